@@ -51,6 +51,7 @@ type RoomChange struct {
 	Room   string
 	Moved  []string // ids of these peers, sorted
 	Ended  bool     // a session of the room has ended
+	Closed []*Ring  // of the sessions that have ended, in order. Machine.Ring does not find them any more
 	Queues bool     // watchers are told of the queue of a lock
 	Spans  []string // of this node's requests that have changed the room, if they are traced; package cluster sets them
 }
@@ -166,14 +167,14 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 		if skipFrames && i+1 < len(frames) && frames[i+1].Room == f.Room {
 			continue
 		}
-		m.append(f, p.View, most)
+		ring := m.append(f, p.View, most)
 		at, ok := changed[f.Room]
 		if !ok {
 			at = len(p.Changed)
 			changed[f.Room] = at
 			p.Changed = append(p.Changed, RoomChange{Room: f.Room})
 		}
-		p.Changed[at].add(f)
+		p.Changed[at].add(f, ring)
 	}
 	for i := range p.Changed {
 		slices.Sort(p.Changed[i].Moved)
@@ -184,9 +185,11 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 	m.notify(p)
 }
 
-// add adds what a frame changes.
-func (c *RoomChange) add(f *RoomFrame) {
-	c.Ended = c.Ended || f.Ended
+// add adds what a frame changes. r is its ring.
+func (c *RoomChange) add(f *RoomFrame, r *Ring) {
+	if f.Ended {
+		c.Ended, c.Closed = true, append(c.Closed, r)
+	}
 	for _, e := range f.Frame.Events {
 		if e.Type == EventPeer && (e.State == "attached" || e.State == "detached" || e.State == "left") {
 			c.Moved = append(c.Moved, e.Peer.ID)
@@ -201,9 +204,9 @@ func (m *Machine) notify(p *Published) {
 	}
 }
 
-// append adds a frame to the ring of its session. If all rings together have more than most bytes, the ring keeps only
-// its newest frames. If the session has ended, it closes and removes the ring.
-func (m *Machine) append(f *RoomFrame, v *View, most int) {
+// append adds a frame to the ring of its session, and returns the ring. If all rings together have more than most
+// bytes, the ring keeps only its newest frames. If the session has ended, it closes and removes the ring.
+func (m *Machine) append(f *RoomFrame, v *View, most int) *Ring {
 	r := m.rings[f.Room]
 	if r == nil {
 		r = newRing(f.Session, f.Floor)
@@ -220,9 +223,10 @@ func (m *Machine) append(f *RoomFrame, v *View, most int) {
 	if f.Ended {
 		m.idle.drop(r)
 		delete(m.rings, f.Room)
-		return
+		return r
 	}
 	m.idle.appended(r, m.state.now)
+	return r
 }
 
 // Snapshot captures the state. Raft writes it while the machine applies new log entries.

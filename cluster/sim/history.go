@@ -199,12 +199,18 @@ func (r *recorder) published(p *fsm.Published) {
 	}
 	for _, change := range p.Changed {
 		room := change.Room
-		if f := r.open[room]; f != nil {
+		f := r.open[room]
+		if f != nil {
 			r.drain(f, p.View.Rev())
 			if closed, _ := f.ring.Closed(); !closed {
 				continue
 			}
 			delete(r.open, room)
+		}
+		for _, ring := range change.Closed {
+			if f == nil || ring != f.ring { // the session has begun and ended in this publication
+				r.begin(room, ring, p.View)
+			}
 		}
 		r.follow(room, p.View)
 	}
@@ -223,14 +229,19 @@ func (r *recorder) followAll(v *fsm.View) {
 // follow begins a segment with the ring of a room's live session.
 func (r *recorder) follow(room string, v *fsm.View) {
 	if ring := r.p.node.Ring(room); ring != nil {
-		f := &following{ring, &Segment{Node: r.node, Room: room, Session: ring.Session(), From: ring.Floor()}}
-		f.segment.To = f.segment.From
-		r.h.mu.Lock()
-		r.h.Segments = append(r.h.Segments, f.segment)
-		r.h.mu.Unlock()
-		r.open[room] = f
-		r.drain(f, v.Rev())
+		r.open[room] = r.begin(room, ring, v)
 	}
+}
+
+// begin begins a segment with the frames that a ring has.
+func (r *recorder) begin(room string, ring *fsm.Ring, v *fsm.View) *following {
+	f := &following{ring, &Segment{Node: r.node, Room: room, Session: ring.Session(), From: ring.Floor()}}
+	f.segment.To = f.segment.From
+	r.h.mu.Lock()
+	r.h.Segments = append(r.h.Segments, f.segment)
+	r.h.mu.Unlock()
+	r.drain(f, v.Rev())
+	return f
 }
 
 // drain appends the new frames of a ring to the segment.
