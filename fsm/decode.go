@@ -77,6 +77,9 @@ const (
 	cborMap   = 5
 )
 
+// The encodings of false and true.
+const cborFalse, cborTrue = 0xf4, 0xf5
+
 // logEntry reads a log entry. It returns false if the library must decode it.
 func (d *decoder) logEntry(p *LogEntry) bool {
 	key := 0
@@ -360,13 +363,12 @@ func (d *decoder) small() uint8 {
 }
 
 func (d *decoder) bool() bool {
-	const no, yes = 0xf4, 0xf5
-	if d.bad || d.pos == len(d.in) || d.in[d.pos] != no && d.in[d.pos] != yes {
+	if d.bad || d.pos == len(d.in) || d.in[d.pos] != cborFalse && d.in[d.pos] != cborTrue {
 		d.bad = true
 		return false
 	}
 	d.pos++
-	return d.in[d.pos-1] == yes
+	return d.in[d.pos-1] == cborTrue
 }
 
 // inside returns the bytes of a string.

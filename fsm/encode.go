@@ -12,12 +12,21 @@ import (
 
 // EncodeCommand encodes a command for Batch.Join.
 func EncodeCommand(cmd *Command) ([]byte, error) {
-	data, err := encMode.Marshal(cmd)
-	if err != nil {
-		return nil, fmt.Errorf("encode command: %w", err)
+	var e writeEncoder
+	if cmd.isWrite() {
+		e.out = make([]byte, 0, cmd.Size()-unusedHeads)
+		e.command(cmd)
+	} else {
+		e.out, e.err = encMode.Marshal(cmd)
 	}
-	return data, nil
+	if e.err != nil {
+		return nil, fmt.Errorf("encode command: %w", e.err)
+	}
+	return e.out, nil
 }
+
+// unusedHeads is how many bytes of its Size a write usually does not need, because it has few of the members.
+var unusedHeads = commandHeads * 3 / 4
 
 // Join sets Encoded from the encodings of the batch's commands. It copies none of them.
 func (b *Batch) Join(commands [][]byte) {
