@@ -48,6 +48,19 @@ func compactJSON(data []byte, what string) ([]byte, *wire.Error) {
 // parseObject parses a request that must be one JSON object; what names it in errors. The values that the
 // object's methods return alias data, which must not change afterwards.
 func parseObject(data []byte, what string) (*object, *wire.Error) {
+	return new(objectSpace).parse(data, what)
+}
+
+// objectSpace has all the memory that most requests need to be parsed.
+type objectSpace struct {
+	object
+	fault fault
+	few   [6]rawMember
+	names [12]string
+}
+
+// parse is like parseObject. The space must be empty.
+func (s *objectSpace) parse(data []byte, what string) (*object, *wire.Error) {
 	compact, err := compactJSON(data, what)
 	if err != nil {
 		return nil, err
@@ -55,16 +68,9 @@ func parseObject(data []byte, what string) (*object, *wire.Error) {
 	if compact[0] != '{' {
 		return nil, badRequest(what, "must be a JSON object")
 	}
-	// One allocation is enough for most requests.
-	r := &struct {
-		object
-		fault fault
-		few   [6]rawMember
-		names [12]string
-	}{}
-	r.object.fault, r.members, r.asked = &r.fault, r.few[:0], r.names[:0]
-	r.parseMembers(compact)
-	return &r.object, nil
+	s.object.fault, s.members, s.asked = &s.fault, s.few[:0], s.names[:0]
+	s.parseMembers(compact)
+	return &s.object, nil
 }
 
 // newObject is an object inside a request.

@@ -49,9 +49,15 @@ func newBudget(accounts *accounts, what resource, limit string, bytes int) *budg
 
 // take takes n bytes for a caller, or refuses the request if there is no place within wait.
 func (b *budget) take(ctx context.Context, who netip.Addr, n int) *wire.Error {
+	share := b.share(who, n)
+	if share.TryAcquire(int64(n)) { // the usual case needs no timer
+		if b.node.TryAcquire(int64(n)) {
+			return nil
+		}
+		share.Release(int64(n))
+	}
 	ctx, cancel := context.WithTimeout(ctx, b.wait)
 	defer cancel()
-	share := b.share(who, n)
 	err := share.Acquire(ctx, int64(n))
 	if err == nil {
 		if err = b.node.Acquire(ctx, int64(n)); err == nil {

@@ -228,7 +228,12 @@ func (o *object) txnCondition() fsm.Condition {
 
 // singleOp is the transaction of a verb that is sent by itself.
 func singleOp(op fsm.Operation) *fsm.Txn {
-	return &fsm.Txn{Then: []fsm.Operation{op}, Single: true}
+	one := &struct { // in one allocation
+		fsm.Txn
+		ops [1]fsm.Operation
+	}{ops: [1]fsm.Operation{op}}
+	one.Then, one.Single = one.ops[:], true
+	return &one.Txn
 }
 
 // checkSize refuses a command that exceeds fsm.MaxCommandBytes when it is encoded.

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"runtime"
+	"sync"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -123,11 +124,18 @@ func (k *socket) readMessage(r io.Reader) ([]byte, error) {
 // castagnoli is the polynomial for which processors have an instruction.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+var objectSpaces = sync.Pool{New: func() any { return new(objectSpace) }}
+
 // receive parses one message and dispatches it. Without an id a request cannot be answered, so the socket
 // is closed.
 func (k *socket) receive(data []byte) {
+	space := objectSpaces.Get().(*objectSpace)
+	defer func() {
+		*space = objectSpace{}
+		objectSpaces.Put(space)
+	}()
 	parsed := k.server.parseTurn(len(data))
-	o, bad := parseObject(data, "message")
+	o, bad := space.parse(data, "message")
 	parsed()
 	if bad != nil {
 		id, ok := findID(data)
@@ -146,6 +154,7 @@ func (k *socket) receive(data []byte) {
 	r := &request{id: uint64(id), o: o, weight: len(data), sum: crc32.Checksum(data, castagnoli), at: time.Now()}
 	r.do, _ = o.str("do")
 	k.dispatch(k.openRequest(r))
+	r.o = nil
 }
 
 // findID finds the id in a message that is not valid JSON as a whole, so that the error can be answered.

@@ -17,11 +17,11 @@ import (
 type request struct {
 	id     uint64
 	do     string
-	o      *object
-	answer int    // about how many bytes the answer has, if it may be large
-	weight int    // bytes that count towards windowBytes until the answer is sent
-	sum    uint32 // checksum of the message, which tells a repeat from another request with the same id
-	repeat bool   // the client has sent it before, so the log may have applied it
+	o      *object // nil when the handler has returned
+	answer int     // about how many bytes the answer has, if it may be large
+	weight int     // bytes that count towards windowBytes until the answer is sent
+	sum    uint32  // checksum of the message, which tells a repeat from another request with the same id
+	repeat bool    // the client has sent it before, so the log may have applied it
 	ticket ticket
 	at     time.Time // when it arrived
 	known  bool      // there is such a verb

@@ -26,7 +26,6 @@ func (k *socket) acquire(r *request) {
 	if !k.admit(r, c) {
 		return
 	}
-	r.o = nil // the request may wait for long; its message must not stay in memory
 	// Announce the wait before the submit: the grant may be published together with the result.
 	w := k.server.grants.announce(k.room, a.Store, a.Key)
 	if full := k.keepWait(r.id, w); full != nil {

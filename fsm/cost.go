@@ -56,7 +56,6 @@ func (v *View) PolicyCost(cmd *Command) int {
 	if cmd.Txn == nil {
 		return 0
 	}
-	s := v.Session(cmd.Room)
 	r, no := v.Rights(cmd.Room, &cmd.Caller)
 	if no != nil || !r.bound {
 		return 0
@@ -65,6 +64,7 @@ func (v *View) PolicyCost(cmd *Command) int {
 	if n == 0 {
 		return 0
 	}
+	s := v.Session(cmd.Room)
 	return n * conditionCost * max(s.writes(cmd.Txn.Then), s.writes(cmd.Txn.Else))
 }
 
@@ -88,6 +88,9 @@ func (s *Session) writes(ops []Operation) (n int) {
 
 // costOf estimates the cost of a branch. Its operations see what earlier ones wrote.
 func (s *Session) costOf(ops []Operation, coming func(store, key string) int) (n int) {
+	if len(ops) == 1 && ops[0].Kind == OpPut && ops[0].If == nil { // the usual case needs no look at the session
+		return entryCost + storeCost(ops[0].Value)
+	}
 	var sizes map[string]int // of values as the operations so far leave them, by place
 	for i := range ops {
 		op := &ops[i]
