@@ -212,12 +212,11 @@ func (b *batcher) send(out *sentBatch) {
 		m.Register = b.n.registration()
 	} else {
 		m.Seq = out.seq
-		m.Commands = make([]fsm.Command, len(out.commands))
 		encoded := make([][]byte, len(out.commands))
 		for i, p := range out.commands {
-			m.Commands[i], encoded[i] = *p.command, p.encoded
+			encoded[i] = p.encoded
 		}
-		m.Join(encoded)
+		m.Join(encoded, out.bytes)
 		out.epoch = b.epoch
 		out.attempts++
 	}

@@ -19,10 +19,9 @@ func (n *Node) serveForward(from Identity, req []byte, reply func([]byte, error)
 		reply(encode(forwardAnswer{Proposed: false}), nil)
 		return
 	}
-	b, err := fsm.DecodeBatch(req)
-	if err == nil {
-		err = checkBatchSender(b, from)
-	}
+	l.reading.Lock()
+	b, err := l.reader.Read(req, func(b *fsm.Batch) error { return checkBatchSender(b, from) })
+	l.reading.Unlock()
 	if err != nil {
 		n.log.Warn("refuse a batch", "from", from.ServerID(), "error", err)
 		reply(nil, err)

@@ -46,7 +46,7 @@ func (l *leadership) enqueue(b *fsm.Batch, reply func(proposed bool)) {
 		l.queue = append(l.queue, p)
 		p.set(l.withoutApplied(b))
 		l.wake.send()
-	} else if !p.inEntry && len(b.Commands) < len(p.batch.Commands) {
+	} else if !p.inEntry && b.Len() < p.batch.Len() {
 		p.set(b) // the sender has given up the commands
 	}
 	p.replyTo = append(p.replyTo, reply)
@@ -116,7 +116,7 @@ func (l *leadership) entryDelay() time.Duration {
 // sizeOf counts the commands and bytes in batches. The caller holds mu.
 func sizeOf(batches []*queuedBatch) (commands, size int) {
 	for _, p := range batches {
-		commands += len(p.batch.Commands)
+		commands += p.batch.Len()
 		size += p.size
 	}
 	return commands, size

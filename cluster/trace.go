@@ -113,7 +113,7 @@ func (n *Node) serveTrace(from Identity, req []byte, reply func([]byte, error)) 
 func (l *leadership) trace(id batchID, spans []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if p := l.underWay[id]; p != nil && len(spans) <= len(p.batch.Commands) {
+	if p := l.underWay[id]; p != nil && len(spans) <= p.batch.Len() {
 		p.spans = spans
 	}
 }

@@ -62,7 +62,7 @@ func EncodeLogEntry(p *LogEntry) ([]byte, error) {
 func (p *LogEntry) fits(size int) error {
 	commands := 0
 	for i := range p.Batches {
-		commands += len(p.Batches[i].Commands)
+		commands += p.Batches[i].Len()
 	}
 	most := MaxCommandBytes + entrySlack
 	if commands > 1 {
@@ -116,14 +116,16 @@ func EncodeBatch(b *Batch) ([]byte, error) {
 	return bytes.Join(parts, nil), nil
 }
 
-// DecodeBatch decodes a batch of another node. All strings of the batch are parts of one copy of data, because the
-// whole batch is soon dropped.
-func DecodeBatch(data []byte) (*Batch, error) {
+// DecodeBatch decodes a batch of another node.
+func DecodeBatch(data []byte) (*Batch, error) { return decodeBatch(new(decoder), data) }
+
+// decodeBatch is like DecodeBatch. The last batch of the decoder must not be used any more, see decoder.reuse.
+func decodeBatch(d *decoder, data []byte) (*Batch, error) {
 	if len(data) > MaxCommandBytes+entrySlack {
 		return nil, fmt.Errorf("decode batch: %d bytes are too many", len(data))
 	}
 	b := new(Batch)
-	d := decoder{in: bytes.Clone(data), text: string(data)}
+	d.reuse(data)
 	if d.batch(b); !d.done() {
 		*b = Batch{}
 		if err := decMode.Unmarshal(data, b); err != nil {
@@ -133,9 +135,34 @@ func DecodeBatch(data []byte) (*Batch, error) {
 	if no := b.malformed(); no != "" {
 		return nil, fmt.Errorf("decode batch: %s", no)
 	}
-	if len(data) <= b.Size() { // entries are filled by this bound, which a wasteful encoding could exceed
-		b.Encoded = [][]byte{d.in}
+	return b, nil
+}
+
+// BatchReader checks batches of other nodes on their way to the log. It uses the same memory for the commands of all of
+// them, so only one goroutine at a time may use it. The zero value is ready.
+type BatchReader struct{ decoder decoder }
+
+// Read decodes a batch, has check look at it, and returns it sealed. data must not change afterwards. check must not
+// keep the commands.
+func (r *BatchReader) Read(data []byte, check func(*Batch) error) (*Batch, error) {
+	if r.decoder.seen == nil {
+		r.decoder = decoder{seen: new(names), borrows: true}
 	}
+	defer r.decoder.reuse(nil)
+	b, err := decodeBatch(&r.decoder, data)
+	if err == nil {
+		err = check(b)
+	}
+	if err != nil {
+		return nil, err
+	}
+	size := b.Size()
+	if len(data) > size { // entries are filled by this bound, which a wasteful encoding could exceed
+		if data, err = EncodeBatch(b); err != nil {
+			return nil, err
+		}
+	}
+	b.Sealed, b.Commands = &Sealed{[][]byte{data}, len(b.Commands), size}, nil
 	return b, nil
 }
 

@@ -76,7 +76,6 @@ func TestProposal_RoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want.Batches[0].Encoded = [][]byte{must(encMode.Marshal(batch))}
 	if d := cmp.Diff(&want.Batches[0], batch); d != "" {
 		t.Errorf("batch (-want +got):\n%s", d)
 	}

@@ -39,8 +39,8 @@ type Batch struct {
 	Register    *Register `cbor:"4,keyasint,omitempty"`
 	Commands    []Command `cbor:"5,keyasint,omitempty"`
 
-	// Encoded has the parts of the encoding of the members above, if it is known. Then they must not change.
-	Encoded [][]byte `cbor:"-"`
+	// Sealed stands for Commands on the way to the log, if it is not nil. Then no member may change.
+	Sealed *Sealed `cbor:"-"`
 }
 
 // Register is what a node tells the others about itself when it starts.

@@ -13,10 +13,10 @@ type decoder struct {
 	in  []byte
 	pos int
 	bad bool // the library must decode this
-	// text is a copy of in, if strings may be parts of it. Otherwise each string is a copy of its own, so that a kept
-	// string does not keep the whole entry in memory.
-	text string
-	seen *names // may be nil
+	// borrows lets byte strings be parts of in. Otherwise each is a copy, so that a kept one does not keep the whole
+	// entry in memory.
+	borrows bool
+	seen    *names // may be nil
 
 	// These are used again for the next entry: see reuse.
 	commands slab[Command]
@@ -380,7 +380,7 @@ func (d *decoder) inside(major byte) []byte {
 
 func (d *decoder) bytes() []byte {
 	b := d.inside(cborBytes)
-	if d.text != "" {
+	if d.borrows {
 		return b
 	}
 	return append(make([]byte, 0, len(b)), b...)
@@ -394,9 +394,6 @@ func (d *decoder) string() string {
 	if !utf8.Valid(b) {
 		d.bad = true
 		return ""
-	}
-	if d.text != "" {
-		return d.text[d.pos-len(b) : d.pos]
 	}
 	return d.seen.add(b)
 }

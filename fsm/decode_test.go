@@ -32,7 +32,7 @@ func decodesAlike(t *testing.T, d *decoder, data []byte) (took bool) {
 	d.reuse(data)
 	took = d.logEntry(p)
 	check("entry", took, p, new(LogEntry))
-	b, cut := new(Batch), decoder{in: bytes.Clone(data), text: string(data)}
+	b, cut := new(Batch), decoder{in: bytes.Clone(data), borrows: true}
 	cut.batch(b)
 	check("batch", cut.done(), b, new(Batch))
 	if !bytes.Equal(data, before) {

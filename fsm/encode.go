@@ -28,8 +28,24 @@ func EncodeCommand(cmd *Command) ([]byte, error) {
 // unusedHeads is how many bytes of its Size a write usually does not need, because it has few of the members.
 var unusedHeads = commandHeads * 3 / 4
 
-// Join sets Encoded from the encodings of the batch's commands. It copies none of them.
-func (b *Batch) Join(commands [][]byte) {
+// Sealed is the encoding of a batch, and what the leader needs to know of its commands.
+type Sealed struct {
+	parts    [][]byte
+	commands int
+	size     int // the Size of the batch with its commands
+}
+
+// Len returns the number of commands.
+func (b *Batch) Len() int {
+	if b.Sealed != nil {
+		return b.Sealed.commands
+	}
+	return len(b.Commands)
+}
+
+// Join seals a batch without Commands with the encodings of its commands. It copies none of them. size is the sum of
+// their Sizes.
+func (b *Batch) Join(commands [][]byte, size int) {
 	if len(commands) == 0 {
 		return
 	}
@@ -38,13 +54,13 @@ func (b *Batch) Join(commands [][]byte) {
 	head = appendHead(append(head, 2), cborUint, b.Incarnation)
 	head = appendHead(append(head, 3), cborUint, b.Seq)
 	head = appendHead(append(head, 5), cborArray, uint64(len(commands)))
-	b.Encoded = append([][]byte{head}, commands...)
+	b.Sealed = &Sealed{append([][]byte{head}, commands...), len(commands), b.Size() + size}
 }
 
 // appendParts appends the parts of the batch's encoding.
 func (b *Batch) appendParts(parts [][]byte) ([][]byte, error) {
-	if b.Encoded != nil {
-		return append(parts, b.Encoded...), nil
+	if b.Sealed != nil {
+		return append(parts, b.Sealed.parts...), nil
 	}
 	data, err := encMode.Marshal(b)
 	return append(parts, data), err

@@ -2,10 +2,13 @@ package fsm
 
 import (
 	"bytes"
+	"fmt"
+	"io"
 	"reflect"
 	"slices"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 )
 
@@ -18,12 +21,55 @@ func TestBatch_JoinGivesTheBytesOfTheLibrary(t *testing.T) {
 		b.Node, b.Seq = rapid.String().Draw(t, "node"), rapid.Uint64().Draw(t, "seq")
 		n := rapid.IntRange(0, 300).Draw(t, "commands")
 		b.Commands = slices.Repeat([]Command{cmd}, n)
-		b.Join(slices.Repeat([][]byte{must(EncodeCommand(&cmd))}, n))
-		if !bytes.Equal(must(EncodeBatch(b)), must(encMode.Marshal(b))) {
-			t.Error("the batch differs")
+		batch, entry, size := must(encMode.Marshal(b)), must(encMode.Marshal(p)), b.Size()
+		b.Commands = nil
+		b.Join(slices.Repeat([][]byte{must(EncodeCommand(&cmd))}, n), n*cmd.Size())
+		if !bytes.Equal(must(EncodeBatch(b)), batch) || b.Len() != n || b.Size() != size {
+			t.Errorf("the batch differs, with %d commands and a size of %d", b.Len(), b.Size())
 		}
-		if !bytes.Equal(must(EncodeLogEntry(p)), must(encMode.Marshal(p))) {
+		if !bytes.Equal(must(EncodeLogEntry(p)), entry) {
 			t.Error("the log entry differs")
+		}
+	})
+}
+
+func TestBatchReader_Read(t *testing.T) {
+	var reader BatchReader
+	accept := func(*Batch) error { return nil }
+	t.Run("a sealed batch stays as it is while later ones are read", func(t *testing.T) {
+		var want, got []*Batch
+		for _, n := range []int{3, 700, 1, 0, 3} {
+			cmd := single("r", Caller{User: "ada"}, putOp(fmt.Sprint("k", n), fmt.Sprint(n)))
+			b := &Batch{Node: "n2", Incarnation: 1, Seq: 9}
+			b.Commands = append(b.Commands, slices.Repeat([]Command{cmd}, n)...)
+			want, got = append(want, b), append(got, must(reader.Read(must(EncodeBatch(b)), func(seen *Batch) error {
+				if d := cmp.Diff(b, seen); d != "" {
+					t.Errorf("check (-want +got):\n%s", d)
+				}
+				return nil
+			})))
+		}
+		for i, b := range got {
+			if !bytes.Equal(must(EncodeBatch(b)), must(EncodeBatch(want[i]))) ||
+				b.Len() != want[i].Len() || b.Size() != want[i].Size() {
+				t.Errorf("batch %d differs, with %d commands and a size of %d", i, b.Len(), b.Size())
+			}
+		}
+	})
+	t.Run("an encoding that is larger than the size is replaced", func(t *testing.T) {
+		long := func(major, n byte) []byte { return []byte{major<<5 | 27, 0, 0, 0, 0, 0, 0, 0, n} }
+		data := slices.Concat(long(cborMap, 4), long(cborUint, 1), long(cborText, 1), []byte("n"),
+			long(cborUint, 2), long(cborUint, 1), long(cborUint, 3), long(cborUint, 1),
+			long(cborUint, 5), long(cborArray, 0))
+		b := must(reader.Read(data, accept))
+		if got := must(EncodeBatch(b)); len(data) <= b.Size() || len(got) > b.Size() {
+			t.Errorf("%d bytes became %d, with a size of %d", len(data), len(got), b.Size())
+		}
+	})
+	t.Run("it returns the error of check", func(t *testing.T) {
+		data := must(EncodeBatch(&Batch{Node: "n2", Incarnation: 1, Seq: 9}))
+		if b, err := reader.Read(data, func(*Batch) error { return io.EOF }); b != nil || err != io.EOF {
+			t.Errorf("got %v, %v", b, err)
 		}
 	})
 }

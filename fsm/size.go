@@ -41,6 +41,9 @@ var (
 
 // Size returns an upper bound of the batch's encoded size.
 func (b *Batch) Size() int {
+	if b.Sealed != nil {
+		return b.Sealed.size
+	}
 	n := batchHeads + len(b.Node)
 	if r := b.Register; r != nil {
 		n += registerHeads + len(r.PeerAddr) + len(r.HTTPAddr) + len(r.Version) + listSize(r.Features)
