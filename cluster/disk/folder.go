@@ -301,7 +301,7 @@ func openBolt(path string) (_ *checksummedStore, err error) {
 			return nil, err
 		}
 	}
-	s.db, err = raftboltdb.New(raftboltdb.Options{
+	db, err := raftboltdb.New(raftboltdb.Options{
 		Path: path,
 		BoltOptions: &bbolt.Options{
 			Timeout: time.Second, // for bolt's own file lock; lockDir has locked the folder already
@@ -314,6 +314,7 @@ func openBolt(path string) (_ *checksummedStore, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
+	s.db = leanStore(db)
 	return s, nil
 }
 
