@@ -35,7 +35,9 @@ func eachText(v reflect.Value, name string, f func(name string)) {
 			setNumbers(v.Field(i))
 		}
 		for i := range v.NumField() {
-			eachText(v.Field(i), name+"."+v.Type().Field(i).Name, f)
+			if member := v.Type().Field(i); member.Tag.Get("cbor") != "-" {
+				eachText(v.Field(i), name+"."+member.Name, f)
+			}
 		}
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
