@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +33,7 @@ type conn struct {
 	ws      *websocket.Conn
 	silence atomic.Int64 // how long the server may be silent, in ns
 	frame   bytes.Buffer // the last frame; belongs to the reader
+	written wire.Frame   // the last answer to a plain write; likewise
 
 	wake        chan struct{}
 	stop        chan struct{}
@@ -66,6 +68,7 @@ const (
 type outgoing struct {
 	opcode  byte
 	payload []byte
+	id      uint64 // unless it is 0, the payload is a JSON object that gets it as its first member
 }
 
 // newConn begins to use a WebSocket. When ctx ends, it closes the WebSocket with code 1000: the
@@ -75,33 +78,37 @@ func newConn(ctx context.Context, ws *websocket.Conn) *conn {
 	ws.SetReadLimit(maxFrame)
 	ws.SetPingHandler(func(data string) error {
 		c.heard()
-		c.put(websocket.PongMessage, []byte(data))
+		c.put(outgoing{opcode: websocket.PongMessage, payload: []byte(data)})
 		return nil
 	})
 	ws.SetPongHandler(func(string) error { c.heard(); return nil })
 	c.writer.Go(c.write)
 	c.stopWaiting = context.AfterFunc(ctx, func() {
 		defer close(c.left)
-		c.put(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""))
+		normal := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
+		c.put(outgoing{opcode: websocket.CloseMessage, payload: normal})
 	})
 	return c
 }
 
 // send queues a frame. It does not block.
-func (c *conn) send(data []byte) { c.put(websocket.TextMessage, data) }
+func (c *conn) send(data []byte) { c.put(outgoing{opcode: websocket.TextMessage, payload: data}) }
 
-func (c *conn) put(opcode byte, payload []byte) {
+// ask queues a request. body is a JSON object without the id. It does not block.
+func (c *conn) ask(id uint64, body []byte) { c.put(outgoing{websocket.TextMessage, body, id}) }
+
+func (c *conn) put(f outgoing) {
 	c.mu.Lock()
 	if !c.closing {
-		c.queue = append(c.queue, outgoing{opcode, payload})
-		if len(payload) > largeFrame {
+		c.queue = append(c.queue, f)
+		if len(f.payload) > largeFrame {
 			c.large = time.Now()
 		}
-		if c.doubt != nil && opcode == websocket.TextMessage {
+		if c.doubt != nil && f.opcode == websocket.TextMessage {
 			c.askedAt = time.Now()
 			c.doubtIn(answerLimit)
 		}
-		if c.closing = opcode == websocket.CloseMessage; c.closing {
+		if c.closing = f.opcode == websocket.CloseMessage; c.closing {
 			_ = c.ws.NetConn().SetDeadline(time.Now().Add(goodbyeLimit))
 		}
 	}
@@ -144,7 +151,7 @@ func (c *conn) probe() {
 	}
 	c.mu.Unlock()
 	if silent {
-		c.put(websocket.PingMessage, nil)
+		c.put(outgoing{opcode: websocket.PingMessage})
 	}
 }
 
@@ -152,6 +159,7 @@ func (c *conn) probe() {
 // by itself if it breaks.
 func (c *conn) write() {
 	var buf []byte
+	var queue []outgoing
 	for {
 		select {
 		case <-c.wake:
@@ -160,8 +168,7 @@ func (c *conn) write() {
 		}
 		runtime.Gosched() // let goroutines that were answered together queue their next requests
 		c.mu.Lock()
-		queue := c.queue
-		c.queue = nil
+		queue, c.queue = c.queue, queue[:0]
 		c.mu.Unlock()
 		for i, f := range queue {
 			buf = appendFrame(buf, f)
@@ -176,6 +183,7 @@ func (c *conn) write() {
 				buf = nil
 			}
 		}
+		clear(queue)
 	}
 }
 
@@ -183,8 +191,12 @@ func (c *conn) write() {
 // and 5.3), with a random key.
 func appendFrame(b []byte, f outgoing) []byte {
 	const whole, masked = 0x80, 0x80
+	head, rest := make([]byte, 0, 32), f.payload
+	if f.id != 0 {
+		head, rest = append(strconv.AppendUint(append(head, `{"id":`...), f.id, 10), ','), rest[1:]
+	}
 	b = append(b, whole|f.opcode)
-	switch n := len(f.payload); {
+	switch n := len(head) + len(rest); {
 	case n < 126:
 		b = append(b, masked|byte(n))
 	case n < 1<<16:
@@ -195,7 +207,7 @@ func appendFrame(b []byte, f outgoing) []byte {
 	key := rand.Uint32()
 	b = binary.LittleEndian.AppendUint32(b, key)
 	start := len(b)
-	b = append(b, f.payload...)
+	b = append(append(b, head...), rest...)
 	payload, wide := b[start:], uint64(key)<<32|uint64(key)
 	for ; len(payload) >= 8; payload = payload[8:] {
 		binary.LittleEndian.PutUint64(payload, binary.LittleEndian.Uint64(payload)^wide)
@@ -233,7 +245,8 @@ func (c *conn) move(ago time.Duration) {
 	}
 }
 
-// read reads the next frame. If the server has closed the connection, the error is a *CloseError.
+// read reads the next frame. An answer is valid until the next call, and its members for longer. If the server has
+// closed the connection, the error is a *CloseError.
 func (c *conn) read() (*wire.Frame, error) {
 	kind, reader, err := c.ws.NextReader()
 	if err == nil {
@@ -250,6 +263,9 @@ func (c *conn) read() (*wire.Frame, error) {
 	c.heard()
 	if kind != websocket.TextMessage {
 		return nil, errors.New("connection: binary frame")
+	}
+	if decodeWritten(c.frame.Bytes(), &c.written) {
+		return &c.written, nil
 	}
 	f, err := decodeFrame(c.frame.Bytes())
 	if err != nil {

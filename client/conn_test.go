@@ -48,7 +48,7 @@ func TestConn_FramesArriveWhole(t *testing.T) {
 	for _, n := range lengths {
 		c.send(payload(n))
 	}
-	c.put(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""))
+	c.put(outgoing{opcode: websocket.CloseMessage, payload: websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")})
 	c.send([]byte("after the end"))
 	for _, n := range lengths {
 		if data, ok := <-got; !ok || !bytes.Equal(data, payload(n)) {

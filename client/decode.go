@@ -24,6 +24,24 @@ func decodeFrame(data []byte) (*wire.Frame, error) {
 	return f, nil
 }
 
+// decodeWritten decodes the answer to a plain write, in one pass. For any other text it returns false.
+func decodeWritten(data []byte, into *wire.Frame) bool {
+	s := scan{in: data}
+	if !s.nextText(`{"id":`) {
+		return false
+	}
+	id, ok := s.number()
+	if !ok || !s.nextText(`,"ok":`) {
+		return false
+	}
+	begin := s.at
+	if !s.written(new(outcome)) || !s.next('}') || s.at != len(data) {
+		return false
+	}
+	*into = wire.Frame{ID: id, OK: bytes.Clone(data[begin : s.at-1])}
+	return true
+}
+
 // decodeAnswer decodes the valid JSON of an answer's "ok".
 func decodeAnswer(data []byte, into any) error {
 	if o, isWrite := into.(*outcome); isWrite {
@@ -35,8 +53,8 @@ func decodeAnswer(data []byte, into any) error {
 	return json.Unmarshal(data, into)
 }
 
-// scan reads valid JSON. Its methods return false for what they do not handle: white space, unknown
-// names, strings with escapes or beyond ASCII, numbers that are not whole.
+// scan reads valid JSON; written also checks it. The methods return false for what they do not handle: white
+// space, unknown names, strings with escapes or beyond ASCII, numbers that are not whole.
 type scan struct {
 	in []byte
 	at int
@@ -176,6 +194,16 @@ func (s *scan) next(c byte) bool {
 	return true
 }
 
+// nextText skips a text.
+func (s *scan) nextText(text string) bool {
+	end := min(s.at+len(text), len(s.in))
+	if string(s.in[s.at:end]) != text {
+		return false
+	}
+	s.at = end
+	return true
+}
+
 // object reads an object; member reads the value of a member.
 func (s *scan) object(member func(name []byte) bool) bool {
 	if !s.next('{') {
@@ -219,7 +247,7 @@ func (s *scan) number() (n uint64, ok bool) {
 		n = n*10 + uint64(s.in[s.at]-'0')
 	}
 	digits := s.at - begin
-	return n, 0 < digits && digits <= 18 && !s.fraction()
+	return n, 0 < digits && digits <= 18 && (digits == 1 || s.in[begin] != '0') && !s.fraction()
 }
 
 func (s *scan) fraction() bool {

@@ -32,6 +32,8 @@ func FuzzDecodeFrame(f *testing.F) {
 	}
 	for _, s := range []string{
 		`{"id":7,"ok":{"rev":1,"version":2}}`, `{"id":7,"ok":null}`, `{"id":7,"ok":true ,"rev":1}`, `{"rev":9}`, `{"rev":null}`, `{}`,
+		`{"id":7,"ok":{"rev":01}}`, `{"id":07,"ok":{}}`, `{"id":7,"ok":{"rev":1,}}`, `{"id":7,"ok":{"rev":1}}}`,
+		`{"id":7,"ok":{"rev":1}`, `{"id":7,"ok":{"rev":1},"rev":2}`, `{"id":7,"ok":{"rev":1.5}}`, `{"id":7,"ok`,
 		`{"events":[],"rev":3}`, `{"events":[{"type":"put","key":"a","value":[1,{"b":"]}\""}],"rev":3},{"type":"delete","key":"a","rev":4}],"rev":4}`,
 		`{"events":[{"type":"put","key":"\u0061","rev":3}]}`, `{"events":[{"key":"ä"}]}`, `{"events":[{"by":{"kind":"peer","peer":"p"}}]}`,
 		`{"id":1234567890123456789012}`, `{"id":1.5}`, `{"id":1e3}`, `{"id":-1}`, `{"ID":3}`, `{"id":3`, `{"id":3}}`, `{"id":03}`, `{"ok":tru}`, `[]`, `3`, ``,
@@ -42,6 +44,9 @@ func FuzzDecodeFrame(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		want := new(wire.Frame)
 		wantErr := json.Unmarshal(data, want)
+		if written := new(wire.Frame); decodeWritten(data, written) && (wantErr != nil || !cmp.Equal(want, written)) {
+			t.Errorf("%s: got %+v, want %+v, %v", data, written, want, wantErr)
+		}
 		got, err := decodeFrame(bytes.Clone(data))
 		if (err == nil) != (wantErr == nil) {
 			t.Fatalf("%s: %v, the standard library says %v", data, err, wantErr)
@@ -66,6 +71,9 @@ func TestDecodeFrame_TakesTheUsual(t *testing.T) {
 		if !s.frame(new(wire.Frame)) || s.at != len(data) {
 			t.Errorf("at byte %d it gives up on %s", s.at, data)
 		}
+	}
+	if !decodeWritten([]byte(usualAnswer), new(wire.Frame)) {
+		t.Errorf("decodeWritten gives up on %s", usualAnswer)
 	}
 }
 

@@ -9,32 +9,50 @@ import (
 // Most requests are puts. This file encodes them without reflection, and without reading their values once more. The
 // bytes are those of marshal.
 
+// plain is 1 for the bytes that stand for themselves in a JSON string.
+var plain = func() (table [256]byte) {
+	for c := ' '; c <= '~'; c++ {
+		table[c] = 1
+	}
+	table['"'], table['\\'] = 0, 0
+	return table
+}()
+
 // appendPlain appends a string that needs no escapes. It returns nil for any other.
 func appendPlain(b []byte, s string) []byte {
+	all := byte(1)
 	for i := range len(s) {
-		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
-			return nil
-		}
+		all &= plain[s[i]]
+	}
+	if all == 0 {
+		return nil
 	}
 	return append(append(append(b, '"'), s...), '"')
+}
+
+// marshalPut encodes a put that has no member but key, value and perhaps a store. The value has come from marshal. It
+// returns nil if a name needs escapes.
+func marshalPut(store, key string, value []byte) []byte {
+	b := append(make([]byte, 0, 48+len(store)+len(key)+len(value)), `{"do":"put"`...)
+	if store != "" {
+		b = appendPlain(append(b, `,"store":`...), store)
+	}
+	if b != nil && key != "" {
+		if b = appendPlain(append(b, `,"key":`...), key); b != nil {
+			return append(append(append(b, `,"value":`...), value...), '}')
+		}
+	}
+	return nil
 }
 
 // marshalOp encodes an operation whose value has come from marshal.
 func marshalOp(op *wire.Op) ([]byte, error) {
 	rest := *op
 	rest.Do, rest.Store, rest.Key, rest.Value = "", "", "", nil
-	if op.Do != "put" || op.Key == "" || len(op.Value) == 0 || !reflect.ValueOf(&rest).Elem().IsZero() {
-		return marshal(op)
+	if op.Do == "put" && len(op.Value) > 0 && reflect.ValueOf(&rest).Elem().IsZero() {
+		if b := marshalPut(op.Store, op.Key, op.Value); b != nil {
+			return b, nil
+		}
 	}
-	b := append(make([]byte, 0, 48+len(op.Store)+len(op.Key)+len(op.Value)), `{"do":"put"`...)
-	if op.Store != "" {
-		b = appendPlain(append(b, `,"store":`...), op.Store)
-	}
-	if b != nil {
-		b = appendPlain(append(b, `,"key":`...), op.Key)
-	}
-	if b == nil {
-		return marshal(op)
-	}
-	return append(append(append(b, `,"value":`...), op.Value...), '}'), nil
+	return marshal(op)
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"sync/atomic"
 
 	"conclave/client/wire"
@@ -26,12 +25,11 @@ type request struct {
 
 	// The rest is guarded by mu of the Room. What an answer sets may be read after done is closed.
 	id        uint64
-	frame     []byte // body with the id
-	sent      bool   // on a connection, at least once
-	unsure    bool   // an earlier copy may have been applied
-	abandoned bool   // its caller has given up: it is not sent again
-	waited    bool   // an acquire that had to wait
-	epoch     int    // of the peer, when it was answered
+	sent      bool // on a connection, at least once
+	unsure    bool // an earlier copy may have been applied
+	abandoned bool // its caller has given up: it is not sent again
+	waited    bool // an acquire that had to wait
+	epoch     int  // of the peer, when it was answered
 
 	// queued is called when the request gets an id, and accepted when its answer is ok, both with
 	// mu held. Either may be nil.
@@ -50,12 +48,6 @@ func newRequest(do string, object any) (*request, error) {
 		return nil, fmt.Errorf("encode %s: %w", do, err)
 	}
 	return &request{do: do, body: body}, nil
-}
-
-// encode returns the frame of the request: the body with the id.
-func (req *request) encode() []byte {
-	frame := strconv.AppendUint(append(make([]byte, 0, 28+len(req.body)), `{"id":`...), req.id, 10)
-	return append(append(frame, ','), req.body[1:]...)
 }
 
 // ask sends a request, waits for its answer, and decodes it into out, unless that is nil.
@@ -98,14 +90,14 @@ func (r *Room) submit(req *request) error {
 	}
 	r.lastID++
 	req.id = r.lastID
-	req.frame, req.sent, req.unsure = req.encode(), false, false
+	req.sent, req.unsure = false, false
 	if req.queued != nil {
 		req.queued(req.id)
 	}
 	req.done, req.ok, req.err = make(chan struct{}), nil, nil
 	r.pending[req.id] = req
 	if r.conn != nil {
-		r.conn.send(req.frame)
+		r.conn.ask(req.id, req.body)
 		req.sent = true
 	}
 	return nil
@@ -193,8 +185,7 @@ func (r *Room) post(do string, object any) {
 		return
 	}
 	r.lastID++
-	req.id = r.lastID
-	r.conn.send(req.encode())
+	r.conn.ask(r.lastID, req.body)
 }
 
 // finish ends a request with its answer. The caller holds mu.
@@ -230,7 +221,7 @@ func (r *Room) resend(peerResumed bool) {
 		default:
 			req.unsure = req.sent
 			req.sent = true
-			r.conn.send(req.frame)
+			r.conn.ask(req.id, req.body)
 		}
 	}
 }
