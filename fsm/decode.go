@@ -40,8 +40,8 @@ type slab[T any] struct {
 	wanted int
 }
 
-// mostInSlab is the maximum length of a slab. An entry of small writes has about as many commands.
-const mostInSlab = 512
+// mostInSlab is the maximum length of a slab. A full entry of small writes has no more commands.
+const mostInSlab = 1024
 
 // expect allocates the slice before its first use.
 func (s *slab[T]) expect(n int) {

@@ -14,7 +14,8 @@ import (
 func EncodeCommand(cmd *Command) ([]byte, error) {
 	var e writeEncoder
 	if cmd.isWrite() {
-		e.out = make([]byte, 0, cmd.Size()-unusedHeads)
+		// Few members are set, so what Size allows for the heads of an operation is room for all heads.
+		e.out = make([]byte, 0, cmd.Size()-commandHeads-txnHeads)
 		e.command(cmd)
 	} else {
 		e.out, e.err = encMode.Marshal(cmd)
@@ -24,9 +25,6 @@ func EncodeCommand(cmd *Command) ([]byte, error) {
 	}
 	return e.out, nil
 }
-
-// unusedHeads is how many bytes of its Size a write usually does not need, because it has few of the members.
-var unusedHeads = commandHeads * 3 / 4
 
 // Sealed is the encoding of a batch, and what the leader needs to know of its commands.
 type Sealed struct {
