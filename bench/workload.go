@@ -76,7 +76,7 @@ func workloads() []workload {
 		if n == 1 {
 			better = byP50
 		}
-		add(fmt.Sprintf("put-%d", n), fmt.Sprintf("put, %d clients, each a key of its own", n), better, closedLoop(n,
+		add(fmt.Sprintf("put-%d", n), "put, "+someClients(n)+", each a key of its own", better, closedLoop(n,
 			func(ctx context.Context, s session, i int, v []byte) (bool, error) {
 				return true, s.put(ctx, fmt.Sprintf("key-%d", i), v)
 			}))
@@ -89,7 +89,7 @@ func workloads() []workload {
 			})(ctx, r, p)
 		})
 	for _, n := range []int{1, 64} {
-		add(fmt.Sprintf("get-%d", n), fmt.Sprintf("linearizable get, %d clients", n), byRate, closedLoop(n,
+		add(fmt.Sprintf("get-%d", n), "linearizable get, "+someClients(n), byRate, closedLoop(n,
 			func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
 				return true, s.get(ctx, fmt.Sprintf("key-%d", i))
 			}, func(ctx context.Context, s session, i int, v []byte) error {
@@ -121,6 +121,13 @@ func lockUnlock(ctx context.Context, s session, key string) error {
 		return err
 	}
 	return unlock()
+}
+
+func someClients(n int) string {
+	if n == 1 {
+		return "1 client"
+	}
+	return fmt.Sprintf("%d clients", n)
 }
 
 // dialAll makes n clients.
