@@ -50,17 +50,14 @@ func newBudget(accounts *accounts, what resource, limit string, bytes int) *budg
 // take takes n bytes for a caller, or refuses the request if there is no place within wait.
 func (b *budget) take(ctx context.Context, who netip.Addr, n int) *wire.Error {
 	share := b.share(who, n)
-	if share.TryAcquire(int64(n)) { // the usual case needs no timer
-		if b.node.TryAcquire(int64(n)) {
-			return nil
-		}
-		share.Release(int64(n))
+	hasShare := ctx.Err() == nil && share.TryAcquire(int64(n))
+	if hasShare && b.node.TryAcquire(int64(n)) {
+		return nil // the usual case needs no timer
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.wait)
 	defer cancel()
-	err := share.Acquire(ctx, int64(n))
-	if err == nil {
-		if err = b.node.Acquire(ctx, int64(n)); err == nil {
+	if hasShare || share.Acquire(ctx, int64(n)) == nil {
+		if b.node.Acquire(ctx, int64(n)) == nil {
 			return nil
 		}
 		share.Release(int64(n))
