@@ -2,9 +2,13 @@ package cluster
 
 import (
 	"fmt"
+	"sync"
 
 	"conclave/fsm"
 )
+
+// batchReaders is a pool, so that no follower waits while the batch of another one is read.
+var batchReaders = sync.Pool{New: func() any { return new(fsm.BatchReader) }}
 
 // serveForward queues a batch from another node for the log. The sender must be a member with its present data
 // folder: the network may deliver requests of a former one late. The batch is decoded with the replicas' own limits,
@@ -19,9 +23,9 @@ func (n *Node) serveForward(from Identity, req []byte, reply func([]byte, error)
 		reply(encode(forwardAnswer{Proposed: false}), nil)
 		return
 	}
-	l.reading.Lock()
-	b, err := l.reader.Read(req, func(b *fsm.Batch) error { return checkBatchSender(b, from) })
-	l.reading.Unlock()
+	reader := batchReaders.Get().(*fsm.BatchReader)
+	b, err := reader.Read(req, func(b *fsm.Batch) error { return checkBatchSender(b, from) })
+	batchReaders.Put(reader)
 	if err != nil {
 		n.log.Warn("refuse a batch", "from", from.ServerID(), "error", err)
 		reply(nil, err)

@@ -39,9 +39,6 @@ type leadership struct {
 	transferring sync.Mutex    // held during a transfer of leadership
 	adding       chan struct{} // holds one while a node is added, so that it is not forgotten meanwhile
 
-	reading sync.Mutex // guards reader
-	reader  fsm.BatchReader
-
 	mu           sync.Mutex
 	queue        []*queuedBatch           // batches of all nodes that are in no entry yet, in order of arrival
 	underWay     map[batchID]*queuedBatch // the batches in queue, and those in entries that raft has not answered
