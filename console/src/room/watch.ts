@@ -5,6 +5,7 @@ import type { History, PastEvent } from '../shapes.js'
 import { Signal } from '../signal.js'
 import { throttle } from '../ui/time.js'
 import type { Copy } from './copy.js'
+import { forgetGone } from './known.js'
 import { type Earlier, type Revision, Timeline } from './timeline.js'
 
 export interface Seen {
@@ -204,6 +205,7 @@ export class RoomWatch {
     if (grown) timeline.trim()
     this.entries ??= room.allEntries().sort(byStoreAndKey)
     const { status, error, session, peers, presence } = room
+    for (const known of [this.names, this.attached]) forgetGone(known, peers)
     const { changes, lockChanges } = this
     const entries = changes === this.seen.get().changes ? this.seen.get().entries : [...this.entries]
     const past = { revisions: timeline.newestFirst(), earlier: timeline.earlier }
