@@ -40,7 +40,7 @@ func (s *Server) webhookProblems() (all []wire.WebhookProblem) {
 		if waited := waitedFor(w, now); w.Paused {
 			say("it is paused, with %d waiting. Unless this cluster is a copy: conclave webhook start %s", waiting, w.Name)
 		} else if waited > lateAfter {
-			say("%d waiting, the oldest for %v. The receiver's last answer: conclave webhook list %s",
+			say("%d waiting, the oldest for %v. For the receiver's answer, run conclave webhook list %s",
 				waiting, waited.Round(time.Second), w.Name)
 		}
 		if n := w.Counts; n.DroppedAt != 0 && now-n.DroppedAt < droppedUpTo.Milliseconds() {
