@@ -285,7 +285,7 @@ func FuzzTransaction(f *testing.F) {
 		if encodeErr != nil {
 			t.Fatal(encodeErr)
 		}
-		if _, err := fsm.DecodeBatch(encoded); err != nil {
+		if _, err := new(fsm.BatchReader).Read(encoded, func(*fsm.Batch) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 	})

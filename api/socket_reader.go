@@ -124,6 +124,8 @@ func (k *socket) readMessage(r io.Reader) ([]byte, error) {
 // castagnoli is the polynomial for which processors have an instruction.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+// objectSpaces has the memory of the objects of requests. It is used again when a handler has returned, so the
+// callbacks of a handler must not use request.o or the objects in it.
 var objectSpaces = sync.Pool{New: func() any { return new(objectSpace) }}
 
 // receive parses one message and dispatches it. Without an id a request cannot be answered, so the socket

@@ -20,7 +20,7 @@ func (k *socket) acquire(r *request) {
 	a := &fsm.Acquire{Store: r.o.store(), Key: r.o.key()}
 	a.Wait, _ = r.o.number("wait_ms", 0, maxWait)
 	a.Lock = *r.o.lockRequest(k.caller)
-	a.Lock.Data = bytes.Clone(a.Lock.Data)
+	a.Lock.Data = bytes.Clone(a.Lock.Data) // the request may wait for long; its message must not stay in memory
 	c := k.command(r, fsm.CommandAcquire)
 	c.Acquire = a
 	if !k.admit(r, c) {

@@ -33,7 +33,7 @@ type conn struct {
 	ws      *websocket.Conn
 	silence atomic.Int64 // how long the server may be silent, in ns
 	frame   bytes.Buffer // the last frame; belongs to the reader
-	written wire.Frame   // the last answer to a plain write; likewise
+	written wire.Frame   // the last answer that decodeWritten took; likewise
 
 	wake        chan struct{}
 	stop        chan struct{}
@@ -94,8 +94,8 @@ func newConn(ctx context.Context, ws *websocket.Conn) *conn {
 // send queues a frame. It does not block.
 func (c *conn) send(data []byte) { c.put(outgoing{opcode: websocket.TextMessage, payload: data}) }
 
-// ask queues a request. body is a JSON object without the id. It does not block.
-func (c *conn) ask(id uint64, body []byte) { c.put(outgoing{websocket.TextMessage, body, id}) }
+// sendRequest queues a request. body is a JSON object without the id. It does not block.
+func (c *conn) sendRequest(id uint64, body []byte) { c.put(outgoing{websocket.TextMessage, body, id}) }
 
 func (c *conn) put(f outgoing) {
 	c.mu.Lock()
@@ -245,8 +245,8 @@ func (c *conn) move(ago time.Duration) {
 	}
 }
 
-// read reads the next frame. An answer is valid until the next call, and its members for longer. If the server has
-// closed the connection, the error is a *CloseError.
+// read reads the next frame. The next call may overwrite an answer, but not what its members point to. If the server
+// has closed the connection, the error is a *CloseError.
 func (c *conn) read() (*wire.Frame, error) {
 	kind, reader, err := c.ws.NextReader()
 	if err == nil {

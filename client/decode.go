@@ -24,7 +24,8 @@ func decodeFrame(data []byte) (*wire.Frame, error) {
 	return f, nil
 }
 
-// decodeWritten decodes the answer to a plain write, in one pass. For any other text it returns false.
+// decodeWritten decodes an answer whose "ok" has at most rev and version, in one pass. For any other text it returns
+// false.
 func decodeWritten(data []byte, into *wire.Frame) bool {
 	s := scan{in: data}
 	if !s.nextText(`{"id":`) {

@@ -97,7 +97,7 @@ func (r *Room) submit(req *request) error {
 	req.done, req.ok, req.err = make(chan struct{}), nil, nil
 	r.pending[req.id] = req
 	if r.conn != nil {
-		r.conn.ask(req.id, req.body)
+		r.conn.sendRequest(req.id, req.body)
 		req.sent = true
 	}
 	return nil
@@ -185,7 +185,7 @@ func (r *Room) post(do string, object any) {
 		return
 	}
 	r.lastID++
-	r.conn.ask(r.lastID, req.body)
+	r.conn.sendRequest(r.lastID, req.body)
 }
 
 // finish ends a request with its answer. The caller holds mu.
@@ -221,7 +221,7 @@ func (r *Room) resend(peerResumed bool) {
 		default:
 			req.unsure = req.sent
 			req.sent = true
-			r.conn.ask(req.id, req.body)
+			r.conn.sendRequest(req.id, req.body)
 		}
 	}
 }

@@ -116,7 +116,7 @@ func EncodeBatch(b *Batch) ([]byte, error) {
 	return bytes.Join(parts, nil), nil
 }
 
-// DecodeBatch decodes a batch of another node.
+// DecodeBatch decodes a batch with its commands. The leader uses a BatchReader instead.
 func DecodeBatch(data []byte) (*Batch, error) { return decodeBatch(new(decoder), data) }
 
 // decodeBatch is like DecodeBatch. The last batch of the decoder must not be used any more, see decoder.reuse.
@@ -142,8 +142,8 @@ func decodeBatch(d *decoder, data []byte) (*Batch, error) {
 // them, so only one goroutine at a time may use it. The zero value is ready.
 type BatchReader struct{ decoder decoder }
 
-// Read decodes a batch, has check look at it, and returns it sealed. data must not change afterwards. check must not
-// keep the commands.
+// Read decodes a batch, has check look at it, and returns it sealed, without Commands. The result keeps data, which
+// must not change afterwards. check must not keep the commands.
 func (r *BatchReader) Read(data []byte, check func(*Batch) error) (*Batch, error) {
 	if r.decoder.seen == nil {
 		r.decoder = decoder{seen: new(names), borrows: true}

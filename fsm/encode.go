@@ -13,8 +13,8 @@ import (
 // EncodeCommand encodes a command for Batch.Join.
 func EncodeCommand(cmd *Command) ([]byte, error) {
 	var e writeEncoder
-	if cmd.isWrite() {
-		// Few members are set, so what Size allows for the heads of an operation is room for all heads.
+	if cmd.encodesByHand() {
+		// A guess: few members are set, so what Size allows for the heads of an operation is enough for all heads.
 		e.out = make([]byte, 0, cmd.Size()-commandHeads-txnHeads)
 		e.command(cmd)
 	} else {
@@ -41,8 +41,8 @@ func (b *Batch) Len() int {
 	return len(b.Commands)
 }
 
-// Join seals a batch without Commands with the encodings of its commands. It copies none of them. size is the sum of
-// their Sizes.
+// Join seals a batch from the encodings of its commands, and copies none of them. size is the sum of their Sizes.
+// Commands must be nil.
 func (b *Batch) Join(commands [][]byte, size int) {
 	if len(commands) == 0 {
 		return

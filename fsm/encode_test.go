@@ -82,7 +82,7 @@ func TestEncodeCommand_GivesTheBytesOfTheLibrary(t *testing.T) {
 		parts := []any{cmd, &cmd.Caller, cmd.Txn, &cmd.Txn.Then[0]}
 		for range rapid.IntRange(0, 30).Draw(t, "members") {
 			setAMember(t, reflect.ValueOf(rapid.SampledFrom(parts).Draw(t, "part")).Elem())
-			if cmd.isWrite() {
+			if cmd.encodesByHand() {
 				byHand++
 			}
 			if got, want := must(EncodeCommand(cmd)), must(encMode.Marshal(cmd)); !bytes.Equal(got, want) {
@@ -105,7 +105,13 @@ func setAMember(t *rapid.T, of reflect.Value) {
 
 func setAny(t *rapid.T, v reflect.Value) {
 	switch kind := v.Kind(); {
-	case !v.CanSet() || kind == reflect.Map:
+	case !v.CanSet():
+	case kind == reflect.Map:
+		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
+		setAny(t, key)
+		setAny(t, value)
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(key, value)
 	case kind == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 		if rapid.Bool().Draw(t, "filled") {

@@ -1,16 +1,16 @@
 package fsm
 
 // writeEncoder encodes the command of a write without reflection, in the bytes that the library gives. Like decoder, it
-// passes rare members to the library. A member that is added to Command, Caller, Txn or Operation must be added here:
-// TestEncodeCommand_GivesTheBytesOfTheLibrary sets each of them.
+// passes rare members to the library. A new member of Command or Operation must be excluded in encodesByHand, or be
+// encoded here like one of Caller or Txn. TestEncodeCommand_GivesTheBytesOfTheLibrary sets each member.
 type writeEncoder struct {
 	out  []byte
 	head int // where the head of the innermost map is: one byte, which counts its members
 	err  error
 }
 
-// isWrite reports whether a command has only members that writeEncoder knows.
-func (cmd *Command) isWrite() bool {
+// encodesByHand reports whether a command has only members that writeEncoder knows.
+func (cmd *Command) encodesByHand() bool {
 	return cmd.Txn != nil && cmd.Acquire == nil && cmd.Join == nil && cmd.Attach == nil && cmd.SetPeer == nil &&
 		cmd.Cancel == nil && cmd.Target == "" && cmd.Reason == "" && cmd.Limits == nil && cmd.Policy == nil &&
 		cmd.Revoke == nil && !cmd.Bar && cmd.Webhook == nil && cmd.Call == nil
@@ -62,7 +62,7 @@ func (e *writeEncoder) operations(key byte, ops []Operation) {
 	}
 	e.key(key).put(cborArray, uint64(len(ops)))
 	for i := range ops {
-		if op := &ops[i]; op.ofOneKey() {
+		if op := &ops[i]; op.encodesByHand() {
 			e.operation(op)
 		} else {
 			e.library(op)
@@ -70,8 +70,8 @@ func (e *writeEncoder) operations(key byte, ops []Operation) {
 	}
 }
 
-// ofOneKey reports whether an operation has only members that writeEncoder knows.
-func (op *Operation) ofOneKey() bool {
+// encodesByHand reports whether an operation has only members that writeEncoder knows.
+func (op *Operation) encodesByHand() bool {
 	return op.TTL >= 0 && op.Lock == nil && len(op.Set)+len(op.Delete)+len(op.Fences) == 0 && op.Message == nil
 }
 
@@ -101,10 +101,10 @@ func (e *writeEncoder) begin() (outer int) {
 
 func (e *writeEncoder) end(outer int) { e.head = outer }
 
-// key begins a member of the innermost map. Keys are below 24.
+// key begins a member of the innermost map.
 func (e *writeEncoder) key(key byte) *writeEncoder {
 	e.out[e.head]++
-	e.out = append(e.out, key)
+	e.put(cborUint, uint64(key))
 	return e
 }
 

@@ -51,9 +51,12 @@ type RoomChange struct {
 	Room   string
 	Moved  []string // ids of these peers, sorted
 	Ended  bool     // a session of the room has ended
-	Closed []*Ring  // of the sessions that have ended, in order. Machine.Ring does not find them any more
 	Queues bool     // watchers are told of the queue of a lock
 	Spans  []string // of this node's requests that have changed the room, if they are traced; package cluster sets them
+
+	// EndedRings are those of the sessions that commands have ended, in order. Machine.Ring does not find them any
+	// more, and the simulation records every frame.
+	EndedRings []*Ring
 }
 
 // NewMachine returns a machine with an empty state. It calls fatal once, when a log entry cannot be read: to
@@ -188,7 +191,7 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 // add adds what a frame changes. r is its ring.
 func (c *RoomChange) add(f *RoomFrame, r *Ring) {
 	if f.Ended {
-		c.Ended, c.Closed = true, append(c.Closed, r)
+		c.Ended, c.EndedRings = true, append(c.EndedRings, r)
 	}
 	for _, e := range f.Frame.Events {
 		if e.Type == EventPeer && (e.State == "attached" || e.State == "detached" || e.State == "left") {

@@ -18,6 +18,9 @@ type leanBolt struct {
 	buf []byte // bolt's lock of the writing transaction guards it
 }
 
+// logsBucket is the bucket in which raft-boltdb keeps the log.
+const logsBucket = "logs"
+
 // keptBufferBytes bounds the buffer that stays for the next write.
 const keptBufferBytes = 2 << 20
 
@@ -48,7 +51,7 @@ func (s *leanBolt) StoreLogs(logs []*raft.Log) error {
 		if cap(buf) <= keptBufferBytes {
 			s.buf = buf
 		}
-		bucket := tx.Bucket([]byte("logs"))
+		bucket := tx.Bucket([]byte(logsBucket))
 		for _, l := range logs {
 			value, err := appendLog(buf, l)
 			if err == nil {
@@ -63,7 +66,7 @@ func (s *leanBolt) StoreLogs(logs []*raft.Log) error {
 	})
 }
 
-// entryHeads is more than an encoded entry has besides its data and extensions.
+// entryHeads bounds the bytes of an encoded entry besides its data and extensions.
 const entryHeads = 128
 
 // appendLog appends an entry as raft-boltdb stores it: a map in the first edition of MessagePack, sorted by name.

@@ -36,7 +36,7 @@ func TestLeanBolt_StoresTheBytesOfTheLibrary(t *testing.T) {
 		}
 		_ = lean.db.View(func(tx *bbolt.Tx) error {
 			for _, l := range logs {
-				value := tx.Bucket([]byte("logs")).Get(binary.BigEndian.AppendUint64(nil, l.Index))
+				value := tx.Bucket([]byte(logsBucket)).Get(binary.BigEndian.AppendUint64(nil, l.Index))
 				values = append(values, bytes.Clone(value))
 			}
 			return nil

@@ -75,7 +75,7 @@ const (
 )
 
 // boltBuckets are the buckets that raft-boltdb makes, in order. It would silently make a missing one again.
-var boltBuckets = []string{"conf", "logs"}
+var boltBuckets = []string{"conf", logsBucket}
 
 var (
 	errBoltShort = errors.New("the file is cut short")

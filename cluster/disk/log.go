@@ -78,7 +78,7 @@ func unsealValue(key, stored []byte) ([]byte, error) {
 
 // checkElement verifies a value outside the log, with its key, or records that the log has an entry.
 func (s *checksummedStore) checkElement(bucket, key, value []byte) error {
-	if string(bucket) != "logs" {
+	if string(bucket) != logsBucket {
 		if bytes.Equal(key, keyJournal) {
 			_, err := unsealMark(value)
 			return err

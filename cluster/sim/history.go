@@ -207,7 +207,7 @@ func (r *recorder) published(p *fsm.Published) {
 			}
 			delete(r.open, room)
 		}
-		for _, ring := range change.Closed {
+		for _, ring := range change.EndedRings {
 			if f == nil || ring != f.ring { // the session has begun and ended in this publication
 				r.begin(room, ring, p.View)
 			}
