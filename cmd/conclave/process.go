@@ -138,7 +138,6 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	fmt.Fprintf(stdout, "conclave %s listening http=%s tls=%s peer=%s peer-tls=%s%s%s\n",
 		o.id, ports.httpAddr, o.tls.http, ports.peerAddr, o.tls.peer, admin, o.joinHint(ports.peerAddr))
 	go announce(ctx, node, o.id, stdout)
-	defer inBackground(followLoad)() // after api.New, which counts the processors
 	defer inBackground(func(ctx context.Context) { tellSystemd(ctx, node) })()
 	defer inBackground(func(ctx context.Context) { o.backups.run(ctx, node, logger) })()
 	defer inBackground(func(ctx context.Context) { front.DeliverWebhooks(ctx, node, o.timeout/2) })()
