@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -26,12 +25,12 @@ const maxWrite = 64 << 10
 
 // conn is a WebSocket. Its owner reads frames, through gorilla. A goroutine of its own writes the
 // frames in the queue: all that are ready by one call, so that they also reach the server together.
+// A caller that has the connection to itself writes its requests without that goroutine.
 // Every frame of the server moves the deadline for the next one.
 //
 // The queue is bounded by the number of requests in flight, which the window of the room bounds.
 type conn struct {
 	ws      *websocket.Conn
-	silence atomic.Int64 // how long the server may be silent, in ns
 	frame   bytes.Buffer // the last frame; belongs to the reader
 	written wire.Frame   // the last answer that decodeWritten took; likewise
 
@@ -45,12 +44,14 @@ type conn struct {
 	queue   []outgoing // guarded by mu
 	closing bool       // the close frame is the last one in the queue; guarded by mu
 	moved   time.Time  // when the deadline of the next frame was set; guarded by mu
+	alone   loneCaller // guarded by mu
 
-	heardAt time.Time   // when the last frame came; guarded by mu
-	askedAt time.Time   // when the last request was queued; guarded by mu
-	large   time.Time   // when the last large frame was queued; guarded by mu
-	doubt   *time.Timer // runs since a request was queued; nil before hello is answered. Guarded by mu
-	doubted bool        // doubt runs; guarded by mu
+	silence time.Duration // how long the server may be silent; guarded by mu
+	heardAt time.Time     // when the last frame came; guarded by mu
+	askedAt time.Time     // when the last request was queued; guarded by mu
+	large   time.Time     // when the last large frame was queued; guarded by mu
+	doubt   *time.Timer   // runs since a request was queued; nil before hello is answered. Guarded by mu
+	doubted bool          // doubt runs; guarded by mu
 }
 
 // A server answers requests within seconds, and pings at once. If it is silent for answerLimit after a request, it gets
@@ -75,13 +76,14 @@ type outgoing struct {
 // peer leaves. The owner reads on until the server has closed it, too, for at most goodbyeLimit.
 func newConn(ctx context.Context, ws *websocket.Conn) *conn {
 	c := &conn{ws: ws, wake: make(chan struct{}, 1), stop: make(chan struct{}), left: make(chan struct{})}
+	c.alone.possible = isTCP(ws.NetConn())
 	ws.SetReadLimit(maxFrame)
 	ws.SetPingHandler(func(data string) error {
-		c.heard()
+		c.heard(0)
 		c.put(outgoing{opcode: websocket.PongMessage, payload: []byte(data)})
 		return nil
 	})
-	ws.SetPongHandler(func(string) error { c.heard(); return nil })
+	ws.SetPongHandler(func(string) error { c.heard(0); return nil })
 	c.writer.Go(c.write)
 	c.stopWaiting = context.AfterFunc(ctx, func() {
 		defer close(c.left)
@@ -99,20 +101,27 @@ func (c *conn) sendRequest(id uint64, body []byte) { c.put(outgoing{websocket.Te
 
 func (c *conn) put(f outgoing) {
 	c.mu.Lock()
-	if !c.closing {
-		c.queue = append(c.queue, f)
-		if len(f.payload) > largeFrame {
-			c.large = time.Now()
-		}
-		if c.doubt != nil && f.opcode == websocket.TextMessage {
-			c.askedAt = time.Now()
-			c.doubtIn(answerLimit)
-		}
-		if c.closing = f.opcode == websocket.CloseMessage; c.closing {
-			_ = c.ws.NetConn().SetDeadline(time.Now().Add(goodbyeLimit))
-		}
+	defer c.mu.Unlock()
+	if c.closing {
+		return
 	}
-	c.mu.Unlock()
+	if len(f.payload) > largeFrame {
+		c.large = time.Now()
+	}
+	if c.doubt != nil && f.opcode == websocket.TextMessage {
+		c.askedAt = time.Now()
+		c.doubtIn(answerLimit)
+	}
+	if c.closing = f.opcode == websocket.CloseMessage; c.closing {
+		_ = c.ws.NetConn().SetDeadline(time.Now().Add(goodbyeLimit))
+	}
+	if c.alone.sends(f) {
+		if err := writeFrame(c.ws.NetConn(), f); err != nil {
+			c.hangUp()
+		}
+		return
+	}
+	c.queue = append(c.queue, f)
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -224,24 +233,31 @@ func (c *conn) hangUp() { _ = c.ws.NetConn().Close() }
 
 // setSilence sets how long the server may be silent from now on.
 func (c *conn) setSilence(d time.Duration) {
-	c.silence.Store(int64(d))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.silence = d
 	c.move(0)
 }
 
-// heard moves the deadline for the next frame. Because that costs more than the frame itself, it
+// heard notes a frame of the server. id is that of the request which it answers, or 0.
+//
+// It moves the deadline for the next frame. Because that costs more than the frame itself, it
 // does so only after a tenth of the allowed silence. When the connection is being closed, the
 // deadline stays, so that closing takes no longer because the server goes on sending.
-func (c *conn) heard() { c.move(time.Duration(c.silence.Load()) / 10) }
-
-// move moves the deadline, unless it was moved less than ago before.
-func (c *conn) move(ago time.Duration) {
+func (c *conn) heard(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.alone.answered(id)
+	c.move(c.silence / 10)
+}
+
+// move moves the deadline, unless it was moved less than ago before. The caller holds mu.
+func (c *conn) move(ago time.Duration) {
 	now := time.Now()
 	c.heardAt = now
 	if !c.closing && now.Sub(c.moved) >= ago {
 		c.moved = now
-		_ = c.ws.SetReadDeadline(now.Add(time.Duration(c.silence.Load())))
+		_ = c.ws.SetReadDeadline(now.Add(c.silence))
 	}
 }
 
@@ -260,17 +276,16 @@ func (c *conn) read() (*wire.Frame, error) {
 		}
 		return nil, fmt.Errorf("connection: %w", err)
 	}
-	c.heard()
 	if kind != websocket.TextMessage {
 		return nil, errors.New("connection: binary frame")
 	}
-	if decodeWritten(c.frame.Bytes(), &c.written) {
-		return &c.written, nil
+	f := &c.written
+	if !decodeWritten(c.frame.Bytes(), f) {
+		if f, err = decodeFrame(c.frame.Bytes()); err != nil {
+			return nil, fmt.Errorf("connection: frame: %w", err)
+		}
 	}
-	f, err := decodeFrame(c.frame.Bytes())
-	if err != nil {
-		return nil, fmt.Errorf("connection: frame: %w", err)
-	}
+	c.heard(f.ID)
 	if c.frame.Cap() > maxWrite {
 		c.frame = bytes.Buffer{}
 	}
