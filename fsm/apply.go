@@ -25,6 +25,8 @@ type RoomFrame struct {
 	Floor         uint64 // revision of the session's event before this frame; StartedRev-1 for the first
 	Frame         *Frame
 	Ended         bool // it is the session's last frame
+
+	sessionBytes int // of a snapshot of the session after the frame
 }
 
 // Apply applies one log entry: first its controls, then its batches. index and term are those of the raft entry.
@@ -33,6 +35,15 @@ type RoomFrame struct {
 // what it was before the entry. Then the entry is applied again, and each command can be undone alone. All replicas do
 // the same, so they stay equal.
 func (s *State) Apply(index, term uint64, p *LogEntry) *Outcome {
+	out := s.apply(index, term, p)
+	for i := range out.Frames {
+		out.Frames[i].Frame.fill()
+	}
+	return out
+}
+
+// apply is Apply for the machine, whose rings fill the frames.
+func (s *State) apply(index, term uint64, p *LogEntry) *Outcome {
 	if rules := p.Rules(); rules > s.rules {
 		s.raise(rules)
 	}

@@ -26,6 +26,7 @@ type change struct {
 
 	changed  bool // something visible has changed
 	events   []*Event
+	first    stored                         // what firstPut stands for
 	floor    uint64                         // the session's LastEventRev before this change
 	acquired []string                       // places of the locks that this transaction acquired
 	fences   map[string]uint64              // the next fence of each lock that this change has granted, by place
@@ -102,6 +103,29 @@ func (c *change) emit(e *Event) {
 	c.changed = true
 }
 
+// firstPut stands in change.events for a put that is the first event. Most stay the only one, and need no Event yet.
+var firstPut = &Event{Type: EventPut}
+
+// emitPut adds the event of an entry that this change has made.
+func (c *change) emitPut(store string, e *Entry) {
+	if put := (stored{store, e}); len(c.events) > 0 {
+		c.emit(new(put.event()))
+	} else {
+		c.first, c.events, c.changed = put, append(c.events, firstPut), true
+	}
+}
+
+// frame makes a frame of the events.
+func (c *change) frame() *Frame {
+	if c.events[0] == firstPut {
+		if len(c.events) == 1 {
+			return &Frame{Rev: c.rev, only: c.first}
+		}
+		c.events[0] = new(c.first.event())
+	}
+	return newFrame(c.rev, c.events)
+}
+
 // deadline tells the leader when something ends. Without this, the thing would stay until the next leader reads all
 // deadlines from the state.
 func (c *change) deadline(d Deadline) {
@@ -157,25 +181,12 @@ func (c *change) commit() {
 		ses.LastEventRev = c.rev
 		ses.policy, ses.policyAt = c.policy, c.s.policiesRev
 	}
-	f := newFrame(c.rev, c.events)
+	f := c.frame()
 	f.Policy = c.policy.policyOrNil()
 	c.out.Frames = append(c.out.Frames, RoomFrame{
-		Room: c.room, Session: ses.ID, Floor: c.floor, Frame: f, Ended: c.ended != nil,
+		Room: c.room, Session: ses.ID, Floor: c.floor, Frame: f, Ended: c.ended != nil, sessionBytes: ses.SnapshotBytes(),
 	})
 	if c.s.webhooks.len() > 0 {
 		c.tellWebhooks(ses)
 	}
-}
-
-// newFrame makes a frame. Most frames have one event, and take one allocation.
-func newFrame(rev uint64, events []*Event) *Frame {
-	if len(events) == 1 {
-		one := &struct {
-			Frame
-			list [1]*Event
-		}{list: [1]*Event{events[0]}}
-		one.Rev, one.Events = rev, one.list[:]
-		return &one.Frame
-	}
-	return &Frame{Rev: rev, Events: append([]*Event(nil), events...)}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sync"
 
-	"conclave/access"
 	"conclave/lock"
 )
 
@@ -104,20 +103,4 @@ func (to *Recipients) lists() [4][]string { return [4][]string{to.Peers, to.Refs
 
 func (to *Recipients) everybody() bool {
 	return len(to.Peers)+len(to.Refs)+len(to.Roles)+len(to.Users) == 0
-}
-
-// Frame has all events of one revision in one room.
-type Frame struct {
-	Rev    uint64
-	Events []*Event
-	Policy *access.Policy // of the room at this revision, nil for the default: it decides who may see the events
-
-	once    sync.Once
-	encoded []byte
-}
-
-// Encoded returns the encoding of the whole frame, for watchers that see all of its events. encode is called once.
-func (f *Frame) Encoded(encode func(*Frame) []byte) []byte {
-	f.once.Do(func() { f.encoded = encode(f) })
-	return f.encoded
 }

@@ -152,14 +152,16 @@ func (m *Machine) apply(l *raft.Log) *Outcome {
 		m.fatal(fmt.Errorf("log entry %d of term %d: %w", l.Index, l.Term, err))
 		return nil
 	}
-	return m.state.Apply(l.Index, l.Term, entry)
+	return m.state.apply(l.Index, l.Term, entry)
 }
 
 // publish makes a new state visible: the rings and the View together. Then it calls the observers. So a reader
 // of the new View finds its new events in the rings.
 func (m *Machine) publish(p *Published, frames []RoomFrame) {
 	p.View = m.state.Publish()
-	changed := make(map[string]int, len(frames))
+	rooms := min(len(frames), m.state.rooms.len()) // about how many have changed
+	changed := make(map[string]int, rooms)
+	p.Changed = slices.Grow(p.Changed, rooms)
 	most := math.MaxInt // bytes of all frames
 	if m.state.most.Bytes > 0 {
 		most = max(m.state.most.Bytes, minFrameBytes) // events may take as much as what they are about
@@ -170,7 +172,7 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 		if skipFrames && i+1 < len(frames) && frames[i+1].Room == f.Room {
 			continue
 		}
-		ring := m.append(f, p.View, most)
+		ring := m.append(f, most)
 		at, ok := changed[f.Room]
 		if !ok {
 			at = len(p.Changed)
@@ -193,6 +195,9 @@ func (c *RoomChange) add(f *RoomFrame, r *Ring) {
 	if f.Ended {
 		c.Ended, c.EndedRings = true, append(c.EndedRings, r)
 	}
+	if f.Frame.isPut() {
+		return
+	}
 	for _, e := range f.Frame.Events {
 		if e.Type == EventPeer && (e.State == "attached" || e.State == "detached" || e.State == "left") {
 			c.Moved = append(c.Moved, e.Peer.ID)
@@ -209,17 +214,13 @@ func (m *Machine) notify(p *Published) {
 
 // append adds a frame to the ring of its session, and returns the ring. If all rings together have more than most
 // bytes, the ring keeps only its newest frames. If the session has ended, it closes and removes the ring.
-func (m *Machine) append(f *RoomFrame, v *View, most int) *Ring {
+func (m *Machine) append(f *RoomFrame, most int) *Ring {
 	r := m.rings[f.Room]
 	if r == nil {
 		r = newRing(f.Session, f.Floor)
 		m.rings[f.Room] = r
 	}
-	own := 0
-	if s := v.Session(f.Room); s != nil && s.ID == f.Session {
-		own = s.SnapshotBytes()
-	}
-	r.append(f.Frame, m.state.now, own, f.Ended)
+	r.append(f.Frame, m.state.now, f.sessionBytes, f.Ended)
 	if m.idle.bytes > most {
 		r.dropBefore(m.state.now - readTime)
 	}

@@ -63,7 +63,7 @@ func replicasAgree(t *rapid.T, oneClient bool) {
 		copied := *p
 		want, got := w.propose(p), other.propose(&copied)
 		opts := cmp.Options{
-			cmpopts.IgnoreUnexported(Event{}, Frame{}), cmpopts.EquateEmpty(),
+			cmpopts.IgnoreUnexported(Event{}, Frame{}), cmp.AllowUnexported(RoomFrame{}), cmpopts.EquateEmpty(),
 			cmp.Comparer(func(a, b *access.Policy) bool { return string(a.JSON()) == string(b.JSON()) }),
 		}
 		if d := cmp.Diff(want, got, opts); d != "" {

@@ -55,6 +55,14 @@ func (r *Ring) Floor() uint64 {
 // After returns the frames with a revision above after and up to upTo, the oldest first. ok is false if some of them
 // were dropped. It returns at least one frame, and no more when they have maxBytes; then more is true.
 func (r *Ring) After(after, upTo uint64, maxBytes int) (frames []*Frame, more, ok bool) {
+	frames, more, ok = r.between(after, upTo, maxBytes)
+	for _, f := range frames { // without mu, for which the machine may wait
+		f.fill()
+	}
+	return frames, more, ok
+}
+
+func (r *Ring) between(after, upTo uint64, maxBytes int) (frames []*Frame, more, ok bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	if after < r.floor {
@@ -125,7 +133,7 @@ func (r *Ring) append(f *Frame, now int64, most int, last bool) {
 	defer r.mu.Unlock()
 	r.slots = append(r.slots, slot{f, r.total, now})
 	r.total += int64(f.Size())
-	r.events += len(f.Events)
+	r.events += f.count()
 	r.activity.count(f)
 	r.dropWhile(func(s slot) bool { return r.total-s.before > int64(most) })
 	r.closed = r.closed || last
@@ -142,7 +150,7 @@ func (r *Ring) dropBefore(at int64) {
 func (r *Ring) dropWhile(old func(slot) bool) {
 	drop := 0
 	for ; drop < len(r.slots)-1 && old(r.slots[drop]); drop++ {
-		r.events -= len(r.slots[drop].frame.Events)
+		r.events -= r.slots[drop].frame.count()
 	}
 	if drop == 0 {
 		return
@@ -168,39 +176,4 @@ func (r *Ring) close(restored bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.closed, r.restored = true, restored
-}
-
-// eventBytes is about how many bytes an event has on the wire, without what users sent. It is not more than the
-// shortest event has.
-const eventBytes = 160
-
-// Size returns about how many bytes the frame has when it is encoded.
-func (f *Frame) Size() int {
-	n := 32
-	for _, e := range f.Events {
-		n += eventBytes + len(e.Key) + len(e.Data)
-		for _, owner := range e.Next {
-			n += 16 + len(owner)
-		}
-		if e.Entry != nil {
-			n += len(e.Entry.Value)
-		}
-		if e.To != nil {
-			n += len(e.Topic) + e.To.bytes()
-		}
-		if e.Peer != nil {
-			n += len(e.Peer.Data) + len(e.Peer.Name) + len(e.Peer.Ref)
-		}
-	}
-	return n
-}
-
-// bytes returns about how much memory the names of recipients take. They are in two lists: as given, and sorted.
-func (to *Recipients) bytes() (n int) {
-	for _, list := range to.lists() {
-		for _, who := range list {
-			n += 32 + len(who)
-		}
-	}
-	return n
 }

@@ -23,8 +23,8 @@ func (a activity) at(wall int64) activity {
 }
 
 func (a *activity) count(f *Frame) {
-	if len(f.Events) > 0 {
-		*a = a.at(f.Events[0].At)
+	if f.count() > 0 {
+		*a = a.at(f.wall())
 		a.counts[0]++
 	}
 }

@@ -295,7 +295,7 @@ func (c *change) store(name string, e, old *Entry) {
 		c.deadline(entryDeadline(name, e))
 	}
 	c.put(name, e, old)
-	c.emit(&Event{Type: EventPut, Store: name, Key: e.Key, Entry: e})
+	c.emitPut(name, e)
 }
 
 // opDelete deletes an entry. If the entry is absent it succeeds and changes nothing, but only if the caller

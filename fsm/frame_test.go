@@ -1,0 +1,72 @@
+package fsm
+
+import (
+	"reflect"
+	"runtime"
+	"sync"
+	"testing"
+)
+
+// A put has the same event whether it is alone in its frame or the first of several, and all readers get the same one.
+func TestFrame_OfAPut(t *testing.T) {
+	d := newDriven(t)
+	d.m.Apply(d.commands(openRoom("r")))
+	opened := d.m.View().Rev()
+	ada := Caller{Kind: CallerServer, User: "ada"}
+	both := single("r", ada, putOp("b", "2"))
+	both.Txn = &Txn{Then: []Operation{putOp("b", "2"), putOp("c", "3")}}
+	d.m.Apply(d.commands(single("r", ada, putOp("a", "1")), both))
+
+	var readers sync.WaitGroup
+	var read [8][]*Event
+	for i := range read {
+		readers.Go(func() {
+			frames, _, _ := d.m.Ring("r").After(opened, opened+2, ringBytes)
+			for _, f := range frames {
+				read[i] = append(read[i], f.Events...)
+			}
+		})
+	}
+	readers.Wait()
+	for _, events := range read {
+		if len(events) != 3 {
+			t.Fatalf("%d events", len(events))
+		}
+		for i, key := range []string{"a", "b", "c"} {
+			want := &Event{
+				Type: EventPut, Rev: opened + 1 + uint64(min(i, 1)), At: 1, By: By{Kind: CallerServer, User: "ada"},
+				Store: DefaultStore, Key: key, Entry: d.m.View().Session("r").Entry(DefaultStore, key),
+			}
+			if !reflect.DeepEqual(events[i], want) || events[i] != read[0][i] {
+				t.Errorf("got %p %+[1]v, want %p %+v", events[i], read[0][i], want)
+			}
+		}
+	}
+}
+
+// A ring treats a frame alike before and after its event is made.
+func TestFrame_CountsAsMuchUnread(t *testing.T) {
+	put := stored{DefaultStore, &Entry{Key: "key", Value: []byte("12345"), Rev: 7, At: 123_456}}
+	unread, plain := newRing("s", 0), newRing("s", 0)
+	unread.append(&Frame{Rev: 7, only: put}, 0, 0, false)
+	plain.append(newFrame(7, []*Event{new(put.event())}), 0, 0, false)
+	figures := func(r *Ring) [3]int { return [3]int{r.Backlog(0), r.memory(), r.Writes(123_456)} }
+	if got, want := figures(unread), figures(plain); got != want {
+		t.Errorf("bytes, memory and writes are %v, want %v", got, want)
+	}
+}
+
+func TestFrame_AnUnreadPutHasNoEvent(t *testing.T) {
+	const puts = 4000
+	d := newDriven(t)
+	d.m.Apply(d.commands(openRoom("r")))
+	before := heapBytes()
+	for range puts {
+		d.m.Apply(d.commands(single("r", Caller{Kind: CallerServer}, putOp("a", "1"))))
+		d.published = nil
+	}
+	if each, event := (heapBytes()-before)/puts, reflect.TypeFor[Event]().Size(); each > uint64(event) {
+		t.Errorf("a put keeps %d bytes, and an event alone has %d", each, event)
+	}
+	runtime.KeepAlive(d)
+}
