@@ -70,6 +70,7 @@ type hub struct {
 	waits     *places // of the requests that wait for a lock
 	seed      maphash.Seed
 	shards    [hubShards]shard
+	writers   shifts         // of the sockets
 	loops     sync.WaitGroup // the shards' goroutines
 	unobserve []func()       // each ends an observation of the node
 

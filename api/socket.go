@@ -40,7 +40,7 @@ var upgrader = websocket.Upgrader{
 }
 
 // socket is one WebSocket connection. Its reader goroutine owns the requests and their order. Its writer
-// goroutine runs only while there is something to write; it owns the outbox and the stream. mu guards what
+// runs in a shift, only while there is something to write; it owns the outbox and the stream. mu guards what
 // both use. No socket waits for another one, and the goroutine that applies the log waits for none.
 type socket struct {
 	server *Server
@@ -191,15 +191,18 @@ func (k *socket) start(f func()) {
 func (k *socket) startLocked(f func()) {
 	k.goroutines++
 	go func() {
-		defer func() {
-			k.mu.Lock()
-			defer k.mu.Unlock()
-			k.goroutines--
-			k.changed.Broadcast()
-		}()
+		defer k.stopped()
 		defer k.recoverPanic()
 		f()
 	}()
+}
+
+// stopped counts one goroutine less.
+func (k *socket) stopped() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.goroutines--
+	k.changed.Broadcast()
 }
 
 // closeWith has the writer close the socket with a code, after it has written its queue. Only the first

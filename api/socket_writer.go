@@ -31,12 +31,15 @@ func (k *socket) wakeWriter() {
 	k.hasWork = true
 	if !k.writing && !k.closed {
 		k.writing = true
-		k.startLocked(k.runWriter)
+		k.goroutines++
+		k.hub.writers.start(k)
 	}
 }
 
-// runWriter is the writer's goroutine. It ends when there is nothing left to write.
+// runWriter is the writer. It returns when there is nothing left to write.
 func (k *socket) runWriter() {
+	defer k.stopped()
+	defer k.recoverPanic()
 	var cut *cutOff
 	for {
 		w, ok := k.nextRound()
