@@ -159,6 +159,7 @@ type clientConn struct {
 
 	mu       sync.Mutex
 	deadline time.Time // set by SetWriteDeadline
+	until    time.Time // the deadline that allowTime has set, if that is still the one in force
 }
 
 // Write goes on for as long as the client reads. It fails when the client has read nothing for stall, or at the
@@ -176,22 +177,26 @@ func (c *clientConn) Write(b []byte) (written int, err error) {
 	}
 }
 
-// allowTime sets the deadline of the next write.
+// allowTime sets the deadline of the next write. It allows a sixteenth more than stall, so that the writes which follow
+// soon need no new timer.
 func (c *clientConn) allowTime() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	until := time.Now().Add(c.stall)
-	if !c.deadline.IsZero() && c.deadline.Before(until) {
-		until = c.deadline
+	if time.Until(c.until) >= c.stall {
+		return nil
 	}
-	return c.Conn.SetWriteDeadline(until)
+	c.until = time.Now().Add(c.stall + c.stall/16)
+	if !c.deadline.IsZero() && c.deadline.Before(c.until) {
+		c.until = c.deadline
+	}
+	return c.Conn.SetWriteDeadline(c.until)
 }
 
 // SetWriteDeadline sets a time at which writes end even if the client reads.
 func (c *clientConn) SetWriteDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.deadline = t
+	c.deadline, c.until = t, time.Time{}
 	return c.Conn.SetWriteDeadline(t)
 }
 

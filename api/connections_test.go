@@ -175,6 +175,28 @@ func TestClientConn_AWriteGoesOnWhileItIsRead(t *testing.T) {
 	})
 }
 
+// A write keeps the deadline of the one before only if that leaves it the whole time.
+func TestClientConn_EachWriteHasTheWholeTime(t *testing.T) {
+	const stall = 16 * time.Second
+	for _, pause := range []time.Duration{0, time.Second / 2, time.Second, 2 * time.Second, time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			server, client := net.Pipe()
+			defer client.Close()
+			conn := &clientConn{Conn: server, stall: stall}
+			go func() { _, _ = client.Read(make([]byte, 1)) }()
+			if _, err := conn.Write([]byte{1}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(pause)
+			begun := time.Now()
+			_, err := conn.Write([]byte{2})
+			if took := time.Since(begun); !errors.Is(err, os.ErrDeadlineExceeded) || took < stall || took > stall*17/16 {
+				t.Errorf("after a pause of %v, a write that nobody reads took %v: %v", pause, took, err)
+			}
+		})
+	}
+}
+
 // count returns how many places are taken.
 func (p *places) count() int {
 	p.mu.Lock()

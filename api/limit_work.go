@@ -28,8 +28,11 @@ const plainBytes = 1 << 10
 type valueKey struct{ room, store, key string }
 
 // trackPending notes how many bytes a submitted transaction may add to values; with sign -1 it removes the
-// note.
+// note. A plain put needs none: it leaves a value that is too small to change an estimate much.
 func (m *meter) trackPending(room string, t *fsm.Txn, sign int) {
+	if t.Single && t.Then[0].Kind == fsm.OpPut && len(t.Then[0].Value) <= plainBytes {
+		return
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t.Brings(func(store, key string, bytes int) {

@@ -53,7 +53,7 @@ func (s *Session) Cost(t *Txn, coming func(store, key string) int) int {
 // PolicyCost estimates the cost of the policy's conditions for a command, as if all of them were looked at for each key
 // that it writes. It comes on top of Session.Cost.
 func (v *View) PolicyCost(cmd *Command) int {
-	if cmd.Txn == nil {
+	if cmd.Txn == nil || v.s.policies.len() == 0 { // the default policy has no conditions
 		return 0
 	}
 	r, no := v.Rights(cmd.Room, &cmd.Caller)
