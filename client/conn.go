@@ -49,7 +49,8 @@ type conn struct {
 	silence time.Duration // how long the server may be silent; guarded by mu
 	heardAt time.Time     // when the last frame came; guarded by mu
 	askedAt time.Time     // when the last request was queued; guarded by mu
-	large   time.Time     // when the last large frame was queued; guarded by mu
+	large   time.Time     // when the last large frame was queued, zero once it is answered; guarded by mu
+	largeID uint64        // of that frame; guarded by mu
 	doubt   *time.Timer   // runs since a request was queued; nil before hello is answered. Guarded by mu
 	doubted bool          // doubt runs; guarded by mu
 }
@@ -60,7 +61,7 @@ type conn struct {
 const (
 	answerLimit = 5 * time.Second
 	pingLimit   = 5 * time.Second
-	// After a frame of more than largeFrame, the link may be busy for uploadLimit. Then there are no pings.
+	// A frame of more than largeFrame may keep the link busy for uploadLimit. Until it is answered there are no pings.
 	largeFrame  = 32 << 10
 	uploadLimit = time.Minute
 )
@@ -106,7 +107,7 @@ func (c *conn) put(f outgoing) {
 		return
 	}
 	if len(f.payload) > largeFrame {
-		c.large = time.Now()
+		c.large, c.largeID = time.Now(), f.id
 	}
 	if c.doubt != nil && f.opcode == websocket.TextMessage {
 		c.askedAt = time.Now()
@@ -248,6 +249,9 @@ func (c *conn) heard(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.alone.answered(id)
+	if c.largeID != 0 && id >= c.largeID { // ids grow, so the server has read it
+		c.large = time.Time{}
+	}
 	c.move(c.silence / 10)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -562,23 +563,35 @@ func TestRoom_OnStatus_may_use_the_room(t *testing.T) {
 
 // A node that hangs keeps its connections open. Its peers have only their grace to come back elsewhere.
 func TestRoom_leaves_a_node_that_hangs(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
-		r, k := s.join(c, JoinOptions{})
-		first := async(func() (*Written, error) { return r.Put(t.Context(), "a", 0) })
-		k.ok(k.next("put"), `{"version":1,"rev":11}`)
-		first.wait()
-		time.Sleep(time.Millisecond)
-		begun := time.Now()
-		put := async(func() (*Written, error) { return r.Put(t.Context(), "a", 1) })
-		k = s.connection() // nobody has taken the put, so the first connection does not answer pings either
-		if d := time.Since(begun); d >= 15*time.Second {
-			t.Errorf("came back after %v, want within the grace of 15 s", d)
-		}
-		k.welcome("p1", true)
-		k.ok(k.next("put"), `{"version":1,"rev":12}`)
-		if _, err := put.wait(); err != nil {
-			t.Error(err)
-		}
-		k.leave(r)
-	})
+	small, large := "", strings.Repeat("x", largeFrame)
+	for name, test := range map[string]struct {
+		answered, unanswered string
+		least, most          time.Duration
+	}{
+		"within the grace of 15 s":      {small, small, 0, 15 * time.Second},
+		"also after a large value":      {large, small, 0, 15 * time.Second},
+		"not while a large one is sent": {large, large, 30 * time.Second, time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+				r, k := s.join(c, JoinOptions{})
+				first := async(func() (*Written, error) { return r.Put(t.Context(), "a", test.answered) })
+				k.ok(k.next("put"), `{"version":1,"rev":11}`)
+				first.wait()
+				time.Sleep(time.Millisecond)
+				begun := time.Now()
+				put := async(func() (*Written, error) { return r.Put(t.Context(), "a", test.unanswered) })
+				k = s.connection() // nobody has taken the put, so the first connection does not answer pings either
+				if d := time.Since(begun); d < test.least || d >= test.most {
+					t.Errorf("came back after %v, want %v to %v", d, test.least, test.most)
+				}
+				k.welcome("p1", true)
+				k.ok(k.next("put"), `{"version":1,"rev":12}`)
+				if _, err := put.wait(); err != nil {
+					t.Error(err)
+				}
+				k.leave(r)
+			})
+		})
+	}
 }
