@@ -159,44 +159,56 @@ type clientConn struct {
 
 	mu       sync.Mutex
 	deadline time.Time // set by SetWriteDeadline
-	until    time.Time // the deadline that allowTime has set, if that is still the one in force
+	stepEnds time.Time // the deadline that allowStep has set, if that is still the one in force
 }
+
+// stallSteps is how often a write that waits looks for progress within stall. Go tells of progress only when a write
+// returns.
+const stallSteps = 16
 
 // Write goes on for as long as the client reads. It fails when the client has read nothing for stall, or at the
 // deadline.
 func (c *clientConn) Write(b []byte) (written int, err error) {
-	for {
-		if err := c.allowTime(); err != nil {
+	now := time.Now()
+	for moved := now; ; {
+		last, err := c.allowStep(now)
+		if err != nil {
 			return written, err
 		}
 		n, err := c.Conn.Write(b[written:])
 		written += n
-		if n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+		if last || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return written, err
+		}
+		if now = time.Now(); n > 0 {
+			moved = now
+		}
+		if now.Sub(moved) >= c.stall {
 			return written, err
 		}
 	}
 }
 
-// allowTime sets the deadline of the next write. It allows a sixteenth more than stall, so that the writes which follow
-// soon need no new timer.
-func (c *clientConn) allowTime() error {
+// allowStep sets the deadline of the next write, unless the present step has time left: a timer for each write would
+// cost more. last reports that the step ends at the deadline of SetWriteDeadline.
+func (c *clientConn) allowStep(now time.Time) (last bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Until(c.until) >= c.stall {
-		return nil
+	if !c.stepEnds.After(now) {
+		c.stepEnds = now.Add(c.stall / stallSteps)
+		if !c.deadline.IsZero() && c.deadline.Before(c.stepEnds) {
+			c.stepEnds = c.deadline
+		}
+		err = c.Conn.SetWriteDeadline(c.stepEnds)
 	}
-	c.until = time.Now().Add(c.stall + c.stall/16)
-	if !c.deadline.IsZero() && c.deadline.Before(c.until) {
-		c.until = c.deadline
-	}
-	return c.Conn.SetWriteDeadline(c.until)
+	return c.stepEnds.Equal(c.deadline), err
 }
 
 // SetWriteDeadline sets a time at which writes end even if the client reads.
 func (c *clientConn) SetWriteDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.deadline, c.until = t, time.Time{}
+	c.deadline, c.stepEnds = t, time.Time{}
 	return c.Conn.SetWriteDeadline(t)
 }
 

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
@@ -175,7 +176,8 @@ func TestClientConn_AWriteGoesOnWhileItIsRead(t *testing.T) {
 	})
 }
 
-// A write keeps the deadline of the one before only if that leaves it the whole time.
+// A write ends soon after its client has read nothing for the whole time, whenever the write before it was. The first
+// bytes of a write often fit into the kernel's buffer.
 func TestClientConn_EachWriteHasTheWholeTime(t *testing.T) {
 	const stall = 16 * time.Second
 	for _, pause := range []time.Duration{0, time.Second / 2, time.Second, 2 * time.Second, time.Minute} {
@@ -183,15 +185,18 @@ func TestClientConn_EachWriteHasTheWholeTime(t *testing.T) {
 			server, client := net.Pipe()
 			defer client.Close()
 			conn := &clientConn{Conn: server, stall: stall}
-			go func() { _, _ = client.Read(make([]byte, 1)) }()
+			go func() { _, _ = io.ReadFull(client, make([]byte, 2)) }()
 			if _, err := conn.Write([]byte{1}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(pause)
+			if pause == 0 { // net/http does so after each answer
+				_ = conn.SetWriteDeadline(time.Time{})
+			}
 			begun := time.Now()
-			_, err := conn.Write([]byte{2})
-			if took := time.Since(begun); !errors.Is(err, os.ErrDeadlineExceeded) || took < stall || took > stall*17/16 {
-				t.Errorf("after a pause of %v, a write that nobody reads took %v: %v", pause, took, err)
+			_, err := conn.Write([]byte{2, 3})
+			if took := time.Since(begun); !errors.Is(err, os.ErrDeadlineExceeded) || took < stall || took > stall*9/8 {
+				t.Errorf("after a pause of %v, a write that is not read to its end took %v: %v", pause, took, err)
 			}
 		})
 	}
