@@ -97,9 +97,10 @@ func newConn(ctx context.Context, ws *websocket.Conn) *conn {
 // send queues a frame. It does not block.
 func (c *conn) send(data []byte) { c.put(outgoing{opcode: websocket.TextMessage, payload: data}) }
 
-// sendRequest queues a request. body is a JSON object without the id. It does not block.
+// sendRequest sends a request. body is a JSON object without the id. It does not block.
 func (c *conn) sendRequest(id uint64, body []byte) { c.put(outgoing{websocket.TextMessage, body, id}) }
 
+// put queues a frame, or writes it if it is the request of a lone caller.
 func (c *conn) put(f outgoing) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -116,7 +117,7 @@ func (c *conn) put(f outgoing) {
 	if c.closing = f.opcode == websocket.CloseMessage; c.closing {
 		_ = c.ws.NetConn().SetDeadline(time.Now().Add(goodbyeLimit))
 	}
-	if c.alone.sends(f) {
+	if c.alone.next(f) {
 		if err := writeFrame(c.ws.NetConn(), f); err != nil {
 			c.hangUp()
 		}
@@ -261,7 +262,7 @@ func (c *conn) move(ago time.Duration) {
 	c.heardAt = now
 	if !c.closing && now.Sub(c.moved) >= ago {
 		c.moved = now
-		_ = c.ws.SetReadDeadline(now.Add(c.silence))
+		_ = c.ws.NetConn().SetDeadline(now.Add(c.silence))
 	}
 }
 

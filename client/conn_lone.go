@@ -12,20 +12,20 @@ const loneBytes = 2 << 10
 // loneCaller notices that a connection has one request at a time. Then the caller writes each one itself: there is
 // nothing to gather, and waking the writer would take a tenth of the time.
 //
-// Such a write cannot block. The server has answered the last frame, so it has read all before it, and the send buffer
-// is empty.
+// Such a write does not block. The server has answered the last frame, so it has read all before it, and the send
+// buffer is empty. With a server that answers what it has not read, the write ends at the connection's deadline.
 type loneCaller struct {
-	possible bool   // the connection has a send buffer
-	last     uint64 // the id of the last frame that was sent, 0 if it has none
-	drained  bool   // that frame is answered
-	before   bool   // the one before it was answered when it was sent
+	possible   bool   // the connection has a send buffer
+	last       uint64 // the id of the last frame that was sent, 0 if it has none
+	drained    bool   // that frame is answered
+	wasDrained bool   // when that frame was sent
 }
 
-// sends notes a frame, and reports whether its caller may write it. Of many callers that were answered together, the
-// first one finds the connection drained, too. So the request before must have found it so as well.
-func (l *loneCaller) sends(f outgoing) bool {
-	alone := l.drained && l.before
-	l.last, l.drained, l.before = f.id, false, l.drained
+// next notes the next frame, and reports whether its caller may write it. That takes two frames in a row that find the
+// connection drained. One is not enough: it may come from the first of many callers that were answered together.
+func (l *loneCaller) next(f outgoing) bool {
+	alone := l.drained && l.wasDrained
+	l.last, l.drained, l.wasDrained = f.id, false, l.drained
 	return alone && l.possible && f.id != 0 && len(f.payload) <= loneBytes
 }
 

@@ -1,13 +1,16 @@
 package client
 
 import (
+	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gorilla/websocket"
 )
@@ -38,7 +41,7 @@ func TestLoneCaller(t *testing.T) {
 				id++
 				f.id = id
 			}
-			got += map[bool]string{false: ".", true: "!"}[l.sends(f)]
+			got += map[bool]string{false: ".", true: "!"}[l.next(f)]
 		}
 		if got != test.want {
 			t.Errorf("%s: got %s, want %s", name, got, test.want)
@@ -56,8 +59,8 @@ func TestIsTCP(t *testing.T) {
 	}
 }
 
-// Requests arrive whole and in order, whether the caller writes them or the connection does.
-func TestConn_LoneRequestsKeepTheirOrder(t *testing.T) {
+// connTo returns a connection over TCP to a server that runs serve.
+func connTo(t *testing.T, serve func(*websocket.Conn)) *conn {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ws, err := new(websocket.Upgrader).Upgrade(w, r, nil)
 		if err != nil {
@@ -65,18 +68,29 @@ func TestConn_LoneRequestsKeepTheirOrder(t *testing.T) {
 			return
 		}
 		defer ws.Close()
-		for kind, data, err := ws.ReadMessage(); err == nil; kind, data, err = ws.ReadMessage() {
-			_ = ws.WriteMessage(kind, data) // the requests have the form of answers
-		}
+		serve(ws)
 	}))
-	defer server.Close()
+	t.Cleanup(server.Close)
 	ws, _, err := websocket.DefaultDialer.DialContext(t.Context(), "ws"+strings.TrimPrefix(server.URL, "http"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := newConn(t.Context(), ws)
-	defer c.close()
-	c.setSilence(uploadLimit)
+	c := newConn(context.WithoutCancel(t.Context()), ws)
+	t.Cleanup(c.close)
+	c.setSilence(time.Minute)
+	return c
+}
+
+// echo answers each request with its own text.
+func echo(ws *websocket.Conn) {
+	for kind, data, err := ws.ReadMessage(); err == nil; kind, data, err = ws.ReadMessage() {
+		_ = ws.WriteMessage(kind, data)
+	}
+}
+
+// Requests arrive whole and in order, whether the caller writes them or the connection does.
+func TestConn_LoneRequestsKeepTheirOrder(t *testing.T) {
+	c := connTo(t, echo)
 	value := func(id uint64) string { // with the object around it, about loneBytes
 		return `"` + strings.Repeat("x", loneBytes-12+int(id%5)) + `"`
 	}
@@ -92,5 +106,34 @@ func TestConn_LoneRequestsKeepTheirOrder(t *testing.T) {
 				t.Fatalf("request %d came back as %+v, %v", answered, f, err)
 			}
 		}
+	}
+}
+
+func TestConn_ALoneCallerNeedsNoWriter(t *testing.T) {
+	c := connTo(t, echo)
+	for id := uint64(1); id <= 5; id++ {
+		if id == 3 { // ends the writer
+			close(c.stop)
+			c.writer.Wait()
+			c.stop = make(chan struct{})
+		}
+		c.sendRequest(id, []byte(`{"ok":{}}`))
+		if f, err := c.read(); err != nil || f.ID != id {
+			t.Fatalf("request %d came back as %+v, %v", id, f, err)
+		}
+	}
+}
+
+// A server that answers without reading fills the send buffer. The caller must not wait for ever.
+func TestConn_ALoneWriteHasADeadline(t *testing.T) {
+	c := connTo(t, func(*websocket.Conn) { <-t.Context().Done() })
+	c.setSilence(time.Second)
+	body := fmt.Appendf(nil, `{"ok":"%s"}`, strings.Repeat("x", loneBytes-10))
+	for id := uint64(1); id < 20_000; id++ { // 40 MB
+		c.sendRequest(id, body)
+		c.heard(id)
+	}
+	if _, err := c.read(); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("the connection is not closed: %v", err)
 	}
 }
