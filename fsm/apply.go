@@ -26,7 +26,7 @@ type RoomFrame struct {
 	Frame         *Frame
 	Ended         bool // it is the session's last frame
 
-	sessionBytes int // of a snapshot of the session after the frame
+	sessionBytes int // of a snapshot of the session after the frame, 0 if it has ended
 }
 
 // Apply applies one log entry: first its controls, then its batches. index and term are those of the raft entry.
@@ -35,15 +35,15 @@ type RoomFrame struct {
 // what it was before the entry. Then the entry is applied again, and each command can be undone alone. All replicas do
 // the same, so they stay equal.
 func (s *State) Apply(index, term uint64, p *LogEntry) *Outcome {
-	out := s.apply(index, term, p)
+	out := s.applyForRings(index, term, p)
 	for i := range out.Frames {
 		out.Frames[i].Frame.fill()
 	}
 	return out
 }
 
-// apply is Apply for the machine, whose rings fill the frames.
-func (s *State) apply(index, term uint64, p *LogEntry) *Outcome {
+// applyForRings is Apply without Frame.fill, which the rings call for their readers.
+func (s *State) applyForRings(index, term uint64, p *LogEntry) *Outcome {
 	if rules := p.Rules(); rules > s.rules {
 		s.raise(rules)
 	}

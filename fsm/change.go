@@ -24,8 +24,8 @@ type change struct {
 	policy *policyRecord
 	under  Totals // what the session counted towards the limits of the policy before
 
-	changed  bool // something visible has changed
-	events   []*Event
+	changed  bool                           // something visible has changed
+	events   []*Event                       // the first may be firstPut, which has only its Type
 	first    stored                         // what firstPut stands for
 	floor    uint64                         // the session's LastEventRev before this change
 	acquired []string                       // places of the locks that this transaction acquired
@@ -103,7 +103,7 @@ func (c *change) emit(e *Event) {
 	c.changed = true
 }
 
-// firstPut stands in change.events for a put that is the first event. Most stay the only one, and need no Event yet.
+// firstPut stands in change.events for a put that is the first event. If no other follows, it needs no Event.
 var firstPut = &Event{Type: EventPut}
 
 // emitPut adds the event of an entry that this change has made.
@@ -175,16 +175,17 @@ func (c *change) commit() {
 	if len(c.events) == 0 {
 		return
 	}
-	ses := c.ended
+	ses, bytes := c.ended, 0
 	if ses == nil {
 		ses = c.write()
+		bytes = ses.SnapshotBytes()
 		ses.LastEventRev = c.rev
 		ses.policy, ses.policyAt = c.policy, c.s.policiesRev
 	}
 	f := c.frame()
 	f.Policy = c.policy.policyOrNil()
 	c.out.Frames = append(c.out.Frames, RoomFrame{
-		Room: c.room, Session: ses.ID, Floor: c.floor, Frame: f, Ended: c.ended != nil, sessionBytes: ses.SnapshotBytes(),
+		Room: c.room, Session: ses.ID, Floor: c.floor, Frame: f, Ended: c.ended != nil, sessionBytes: bytes,
 	})
 	if c.s.webhooks.len() > 0 {
 		c.tellWebhooks(ses)

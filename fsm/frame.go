@@ -12,16 +12,16 @@ type Frame struct {
 	Events []*Event
 	Policy *access.Policy // of the room at this revision, nil for the default: it decides who may see the events
 
-	// Most frames are a single put, and many are never read on this node. Their event would take as much memory as the
-	// entry and its value, so fill makes it for the first reader. Until then nobody may look at Events.
-	only   stored
-	filled sync.Once
+	// Most frames are a single put, and many are never read on this node. An Event takes nearly 400 bytes, so
+	// fill makes it for the first reader. Until then nobody may look at Events.
+	only     stored
+	fillOnce sync.Once
 
-	once    sync.Once
-	encoded []byte
+	encodeOnce sync.Once
+	encoded    []byte
 }
 
-// stored is an entry that was put into a store. That says all that its event does.
+// stored is an entry that was put into a store. Its event can be made from it.
 type stored struct {
 	store string
 	entry *Entry
@@ -45,19 +45,19 @@ func newFrame(rev uint64, events []*Event) *Frame {
 	return &Frame{Rev: rev, Events: append([]*Event(nil), events...)}
 }
 
-// isPut reports whether the frame is a single put, whose Events may be missing.
-func (f *Frame) isPut() bool { return f.only.entry != nil }
+// isSinglePut reports whether the frame is a single put, whose Events may be missing.
+func (f *Frame) isSinglePut() bool { return f.only.entry != nil }
 
-// fill makes Events if they are missing. Each frame passes it before it leaves the package.
+// fill makes Events if they are missing. Call it before other packages get the frame.
 func (f *Frame) fill() {
-	if f.isPut() {
-		f.filled.Do(func() { f.Events = []*Event{new(f.only.event())} })
+	if f.isSinglePut() {
+		f.fillOnce.Do(func() { f.Events = []*Event{new(f.only.event())} })
 	}
 }
 
 // count returns the number of events.
 func (f *Frame) count() int {
-	if f.isPut() {
+	if f.isSinglePut() {
 		return 1
 	}
 	return len(f.Events)
@@ -65,7 +65,7 @@ func (f *Frame) count() int {
 
 // wall returns the wall time of the events. There must be one.
 func (f *Frame) wall() int64 {
-	if f.isPut() {
+	if f.isSinglePut() {
 		return f.only.entry.At
 	}
 	return f.Events[0].At
@@ -73,7 +73,7 @@ func (f *Frame) wall() int64 {
 
 // Encoded returns the encoding of the whole frame, for watchers that see all of its events. encode is called once.
 func (f *Frame) Encoded(encode func(*Frame) []byte) []byte {
-	f.once.Do(func() { f.encoded = encode(f) })
+	f.encodeOnce.Do(func() { f.encoded = encode(f) })
 	return f.encoded
 }
 

@@ -3,6 +3,8 @@ package fsm
 import (
 	"reflect"
 	"runtime"
+	"strconv"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -69,4 +71,22 @@ func TestFrame_AnUnreadPutHasNoEvent(t *testing.T) {
 		t.Errorf("a put keeps %d bytes, and an event alone has %d", each, event)
 	}
 	runtime.KeepAlive(d)
+}
+
+// A ring is as large as its session, but no longer when that has ended: then nothing counts its memory.
+func TestMachine_RingShrinksAtTheEnd(t *testing.T) {
+	d := newDriven(t)
+	open := openRoom("r")
+	open.Open.Limits.SessionBytes = 4 * ringBytes
+	d.m.Apply(d.commands(open))
+	value := strconv.Quote(strings.Repeat("x", 50_000))
+	for i := range 3 * ringBytes / len(value) {
+		d.m.Apply(d.commands(single("r", Caller{Kind: CallerServer}, putOp(strconv.Itoa(i), value))))
+	}
+	ring := d.m.Ring("r")
+	live := ring.Backlog(0)
+	d.m.Apply(d.commands(Command{Kind: CommandEnd, Room: "r"}))
+	if ended := ring.Backlog(0); live < 2*ringBytes || ended > ringBytes {
+		t.Errorf("the ring has %d bytes, and %d after the end", live, ended)
+	}
 }

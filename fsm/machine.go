@@ -152,7 +152,7 @@ func (m *Machine) apply(l *raft.Log) *Outcome {
 		m.fatal(fmt.Errorf("log entry %d of term %d: %w", l.Index, l.Term, err))
 		return nil
 	}
-	return m.state.apply(l.Index, l.Term, entry)
+	return m.state.applyForRings(l.Index, l.Term, entry)
 }
 
 // publish makes a new state visible: the rings and the View together. Then it calls the observers. So a reader
@@ -195,7 +195,7 @@ func (c *RoomChange) add(f *RoomFrame, r *Ring) {
 	if f.Ended {
 		c.Ended, c.EndedRings = true, append(c.EndedRings, r)
 	}
-	if f.Frame.isPut() {
+	if f.Frame.isSinglePut() {
 		return
 	}
 	for _, e := range f.Frame.Events {
