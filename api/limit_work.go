@@ -27,10 +27,14 @@ const plainBytes = 1 << 10
 // valueKey names an entry of a room.
 type valueKey struct{ room, store, key string }
 
+// untrackedBytes is the size up to which the value of a single put is not noted. An operation on such a value may be
+// estimated at half of its cost, until settle corrects that.
+const untrackedBytes = 400
+
 // trackPending notes how many bytes a submitted transaction may add to values; with sign -1 it removes the
-// note. A plain put needs none: it leaves a value that is too small to change an estimate much.
+// note.
 func (m *meter) trackPending(room string, t *fsm.Txn, sign int) {
-	if t.Single && t.Then[0].Kind == fsm.OpPut && len(t.Then[0].Value) <= plainBytes {
+	if t.Single && t.Then[0].Kind == fsm.OpPut && len(t.Then[0].Value) <= untrackedBytes {
 		return
 	}
 	m.mu.Lock()

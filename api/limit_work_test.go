@@ -81,6 +81,23 @@ func TestG12_WorkIsChargedOnValuesThatAreComing(t *testing.T) {
 	}
 }
 
+func TestMeter_NotesAllValuesButThatOfASmallPut(t *testing.T) {
+	for _, test := range []struct {
+		kind        fsm.OpKind
+		bytes, want int
+	}{{fsm.OpPut, untrackedBytes, 0}, {fsm.OpPut, untrackedBytes + 1, untrackedBytes + 1}, {fsm.OpAppend, 3, 3}} {
+		m := &meter{pendingBytes: map[valueKey]int{}}
+		op := fsm.Operation{Kind: test.kind, Store: "s", Key: "k", Value: make([]byte, test.bytes)}
+		m.trackPending("r", singleOp(op), 1)
+		if got := m.pendingBytes[valueKey{"r", "s", "k"}]; got != test.want {
+			t.Errorf("%+v: %d bytes are noted", test, got)
+		}
+		if m.trackPending("r", singleOp(op), -1); len(m.pendingBytes) != 0 {
+			t.Errorf("%+v: the note stays", test)
+		}
+	}
+}
+
 // No number of peers takes more than their room's share, and other rooms have theirs.
 func TestG12_ARoomHasItsShareOfWork(t *testing.T) {
 	clock := &testClock{}

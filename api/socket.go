@@ -77,8 +77,8 @@ type socket struct {
 
 	mu           sync.Mutex
 	changed      sync.Cond // signals a change of any field below
-	goroutines   int       // running, besides the reader
-	writing      bool      // the writer is one of them
+	tasks        int       // the writer and goroutines of start that have not ended
+	writing      bool      // the writer is one of the tasks
 	hasWork      bool      // the writer must look for something to write
 	watching     bool      // the stream has filters, or may get some in the present round
 	queue        []item    // written in this order
@@ -189,19 +189,19 @@ func (k *socket) start(f func()) {
 
 // startLocked is start for callers that hold mu.
 func (k *socket) startLocked(f func()) {
-	k.goroutines++
+	k.tasks++
 	go func() {
-		defer k.stopped()
+		defer k.taskDone()
 		defer k.recoverPanic()
 		f()
 	}()
 }
 
-// stopped counts one goroutine less.
-func (k *socket) stopped() {
+// taskDone counts one task less.
+func (k *socket) taskDone() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.goroutines--
+	k.tasks--
 	k.changed.Broadcast()
 }
 
@@ -252,7 +252,7 @@ func (k *socket) finish() {
 		w.forget()
 	}
 	k.mu.Lock()
-	for k.goroutines > 0 {
+	for k.tasks > 0 {
 		k.changed.Wait()
 	}
 	k.giveBack(k.openBytes)

@@ -8,7 +8,7 @@ import (
 // shiftWriters is how many writers share a goroutine. With short answers they take about busyTime together.
 const shiftWriters = 16
 
-// A writer is what a shift runs: that of a socket. It may block for long.
+// writer is a socket, as a shift sees it. runWriter may block for long.
 type writer interface{ runWriter() }
 
 // shifts runs writers that start at about the same time, as after a log entry, one after the other. A goroutine for
@@ -54,6 +54,8 @@ func (s *shift) work() {
 		go s.work()
 	}
 	for ; next <= s.count; next = s.taken.Add(1) {
-		s.writers[next-1].runWriter()
+		w := s.writers[next-1]
+		s.writers[next-1] = nil // or a writer that blocks would keep closed sockets in memory
+		w.runWriter()
 	}
 }

@@ -31,14 +31,14 @@ func (k *socket) wakeWriter() {
 	k.hasWork = true
 	if !k.writing && !k.closed {
 		k.writing = true
-		k.goroutines++
+		k.tasks++
 		k.hub.writers.start(k)
 	}
 }
 
 // runWriter is the writer. It returns when there is nothing left to write.
 func (k *socket) runWriter() {
-	defer k.stopped()
+	defer k.taskDone()
 	defer k.recoverPanic()
 	var cut *cutOff
 	for {
