@@ -110,6 +110,7 @@ var impure = map[string]string{
 	"fsm/snapshot.go": "writes the snapshot's stream",
 	"fsm/restore.go":  "reads the snapshot's stream",
 	"fsm/event.go":    "caches an event's encoding, once for all goroutines",
+	"fsm/frame.go":    "makes the event of a put and the encoding of a frame, once for all goroutines",
 }
 
 // worldly are imports through which time, chance or the outside could reach
