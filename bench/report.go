@@ -210,6 +210,8 @@ func (r *results) plot(path string) error {
 		{Value: 20, Label: "20"},
 		{Value: 50, Label: "50"},
 		{Value: 100, Label: "100"},
+		{Value: 200, Label: "200"},
+		{Value: 500, Label: "500"},
 	}
 	p.X.Min, p.X.Max = 0.5, 100
 	var names []string
