@@ -36,7 +36,7 @@ func (k *socket) wakeWriter() {
 	}
 }
 
-// runWriter is the writer. It returns when there is nothing left to write.
+// runWriter writes round after round, until there is nothing left to write.
 func (k *socket) runWriter() {
 	defer k.taskDone()
 	defer k.recoverPanic()

@@ -18,7 +18,7 @@ func benchState(b *testing.B, rooms, keys int) (*State, []Command) {
 	seq := uint64(0)
 	apply := func(cmds []Command) []Result {
 		seq++
-		return s.applyForRings(seq, 1, &LogEntry{V: FormatVersion, Batches: []Batch{{Node: "n1", Incarnation: 1, Seq: seq, Commands: cmds}}}).Batches[0].Results
+		return applyBatch(s, seq, cmds).Batches[0].Results
 	}
 	s.Apply(1, 1, &LogEntry{V: FormatVersion, Batches: []Batch{{Node: "n1", Incarnation: 1, Register: &Register{}}}})
 	for r := range rooms {
@@ -65,7 +65,7 @@ func BenchmarkState_Put(b *testing.B) {
 					cmds = append(cmds, cmd)
 				}
 				seq++
-				out := s.applyForRings(seq, 1, &LogEntry{V: FormatVersion, Batches: []Batch{{Node: "n1", Incarnation: 1, Seq: seq, Commands: cmds}}})
+				out := applyBatch(s, seq, cmds)
 				if no := out.Batches[0].Results[63].Refusal; no != nil {
 					b.Fatal(no)
 				}
@@ -99,7 +99,7 @@ func benchApply(b *testing.B, s *State) func(Command) *Result {
 	seq := n.last
 	return func(cmd Command) *Result {
 		seq++
-		out := s.applyForRings(seq, 1, &LogEntry{V: FormatVersion, Batches: []Batch{{Node: "n1", Incarnation: 1, Seq: seq, Commands: []Command{cmd}}}})
+		out := applyBatch(s, seq, []Command{cmd})
 		r := &out.Batches[0].Results[0]
 		if r.Refusal != nil {
 			b.Fatal(r.Refusal)
@@ -274,7 +274,7 @@ func benchCompute(b *testing.B, value string, op func(i int) Operation) {
 	seq := n.last
 	apply := func() {
 		seq++
-		out := s.applyForRings(seq, 1, &LogEntry{V: FormatVersion, Batches: []Batch{{Node: "n1", Incarnation: 1, Seq: seq, Commands: []Command{cmd}}}})
+		out := applyBatch(s, seq, []Command{cmd})
 		if r := out.Batches[0].Results[0]; r.Refusal != nil || !r.Changed {
 			b.Fatal(r.Refusal)
 		}
@@ -309,4 +309,10 @@ func BenchmarkView_Hash(b *testing.B) {
 			}
 		})
 	}
+}
+
+// applyBatch applies the next batch of n1, as the machine does.
+func applyBatch(s *State, seq uint64, cmds []Command) *Outcome {
+	batch := Batch{Node: "n1", Incarnation: 1, Seq: seq, Commands: cmds}
+	return s.applyForRings(seq, 1, &LogEntry{V: FormatVersion, Batches: []Batch{batch}})
 }

@@ -62,6 +62,7 @@ func (r *Ring) After(after, upTo uint64, maxBytes int) (frames []*Frame, more, o
 	return frames, more, ok
 }
 
+// between is After without Frame.fill.
 func (r *Ring) between(after, upTo uint64, maxBytes int) (frames []*Frame, more, ok bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
