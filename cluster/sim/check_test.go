@@ -24,7 +24,8 @@ func calm(t *testing.T) *History {
 }
 
 // TestCheck_Fails shows of every checker that it can fail: a healthy history is
-// spoilt in one place, and the fault is found.
+// spoilt in one place, and the fault is found. The history differs from run to run. So a case adds what it needs,
+// unless every run has plenty of it.
 func TestCheck_Fails(t *testing.T) {
 	healthy := calm(t)
 	if errs := healthy.Check(); len(errs) > 0 {
@@ -159,49 +160,19 @@ func TestCheck_Fails(t *testing.T) {
 			w, i := watchWithFrames(t, h)
 			w.Items[i].Frame = &fsm.Frame{Rev: w.Items[i].Rev}
 		}},
-		{"a snapshot lacks an entry", "the snapshot of rev", func(t *testing.T, h *History) {
-			for _, w := range h.Watches {
-				for i := range w.Items {
-					for key := range w.Items[i].Entries {
-						delete(w.Items[i].Entries, key)
-						return
-					}
-				}
-			}
-			t.Fatal("no snapshot had entries")
+		{"a snapshot lacks an entry", "has 0 entries", func(t *testing.T, h *History) {
+			empty := WatchItem{Rev: somePut(t, h).Result.Rev, Session: h.sessionOf(hall)}
+			h.Watches = append(h.Watches, &Watch{Room: hall, Items: []WatchItem{empty}})
 		}},
 		{"a snapshot goes back", "a snapshot of rev 1 after", func(t *testing.T, h *History) {
 			w, i := watchWithFrames(t, h)
 			w.Items = append(w.Items[:i+1:i+1], WatchItem{Rev: 1})
 		}},
 		{"a lock has two holders", "while", func(t *testing.T, h *History) {
-			dropFrame(h, lockEvent(t, h, "released").Rev)
+			dropFrame(h, lockEvent(t, h, stage, "released").Rev)
 		}},
 		{"a lock for two has three holders", "while 2 hold it", func(t *testing.T, h *History) {
-			l, _ := h.Log()
-			holders := 0
-			var release *fsm.Event // the last event: one of two holders released the lock
-			for _, f := range l.Frames {
-				for _, e := range f.Events {
-					if e.Type != fsm.EventLock || e.Key != pool || e.State == "queue" {
-						continue
-					}
-					if e.State == "acquired" {
-						if release != nil {
-							dropEvent(h, release)
-							return
-						}
-						holders++
-						continue
-					}
-					release = nil
-					if holders == 2 && e.State == "released" {
-						release = e
-					}
-					holders--
-				}
-			}
-			t.Fatal("two never held it")
+			grantBeside(t, h, pool, "second", "third")
 		}},
 		{"somebody shares a lock that is held alone", "got library", func(t *testing.T, h *History) {
 			l, _ := h.Log()
@@ -216,18 +187,18 @@ func TestCheck_Fails(t *testing.T) {
 			t.Fatal("the keeper never let go")
 		}},
 		{"a fence shrinks", "after fence", func(t *testing.T, h *History) {
-			e := lockEvent(t, h, "acquired")
+			e := lockEvent(t, h, stage, "acquired")
 			replaceEvent(h, e, func(c *fsm.Event) { c.Fence += 1 << 30 })
 		}},
 		{"what was not held ended", "which was not held", func(t *testing.T, h *History) {
-			dropFrame(h, lockEvent(t, h, "acquired").Rev)
+			dropFrame(h, lockEvent(t, h, stage, "acquired").Rev)
 		}},
 		{"somebody else wrote under the lock", "holds with fence", func(t *testing.T, h *History) {
 			e := fencedPut(t, h)
 			replaceEvent(h, e, func(c *fsm.Event) { c.By.User = "thief" })
 		}},
 		{"a lease ended early", "before the end of its lease", func(t *testing.T, h *History) {
-			e := lockEvent(t, h, "released")
+			e := lockEvent(t, h, stage, "released")
 			replaceEvent(h, e, func(c *fsm.Event) { c.State = "expired" })
 			h.Renewals = append(h.Renewals,
 				Renewal{Room: hall, Key: stage, Fence: e.Fence, Sent: time.Minute, TTL: time.Second})
@@ -624,13 +595,13 @@ func watchWithFrames(t *testing.T, h *History) (*Watch, int) {
 	return nil, 0
 }
 
-// lockEvent is the first event of a state of the lock in the hall.
-func lockEvent(t *testing.T, h *History, state string) *fsm.Event {
+// lockEvent is the first event of a state of a lock in the hall.
+func lockEvent(t *testing.T, h *History, key, state string) *fsm.Event {
 	t.Helper()
 	for _, s := range h.Segments {
 		for _, f := range s.Frames {
 			for _, e := range f.Events {
-				if e.Type == fsm.EventLock && e.Key == stage && e.State == state {
+				if e.Type == fsm.EventLock && e.Key == key && e.State == state {
 					return e
 				}
 			}
@@ -667,21 +638,25 @@ func dropFrame(h *History, rev uint64) {
 	}
 }
 
-// dropEvent has every node publish the other events of a frame only.
-func dropEvent(h *History, dropped *fsm.Event) {
+// grantBeside has guests get a lock together with its first holder, and in the same mode.
+func grantBeside(t *testing.T, h *History, key string, guests ...string) {
+	t.Helper()
+	first := lockEvent(t, h, key, "acquired")
+	asked := h.Ops[slices.IndexFunc(h.Ops, func(o *Op) bool {
+		return o.Command.Acquire != nil && o.Command.Acquire.Key == key && o.Command.Caller.LockOwner() == first.Owner
+	})]
+	var grants []*fsm.Event
+	for _, guest := range guests {
+		op, cmd, grant := *asked, *asked.Command, copyEvent(first)
+		cmd.Caller.Owner = guest
+		op.Command, grant.Owner = &cmd, cmd.Caller.LockOwner()
+		h.Ops, grants = append(h.Ops, &op), append(grants, grant)
+	}
 	for _, s := range h.Segments {
 		for i, f := range s.Frames {
-			if f.Rev != dropped.Rev {
-				continue
+			if f.Rev == first.Rev {
+				s.Frames[i].Frame = &fsm.Frame{Rev: f.Rev, Events: slices.Concat(f.Events, grants)}
 			}
-			frame := &fsm.Frame{Rev: f.Rev}
-			for _, e := range f.Events {
-				if e.Type != dropped.Type || e.Key != dropped.Key || e.State != dropped.State ||
-					e.Fence != dropped.Fence {
-					frame.Events = append(frame.Events, copyEvent(e))
-				}
-			}
-			s.Frames[i].Frame = frame
 		}
 	}
 }
