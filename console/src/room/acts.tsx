@@ -83,14 +83,21 @@ export function AdmitUser({ room, session, user }: InRoom & { user: string }) {
   )
 }
 
+/** In ms. A request that leaves this long before the end of a delay is very likely to arrive in time. */
+const delayMargin = 3000
+
+/** Without a fence, a break ends every grant. So it is sent only while nobody can get the lock before it arrives. */
+function checkDelay({ holders, delay_ends_in_ms: left }: Lock): void {
+  if (holders.length > 0) throw new Error('The delay is over, and somebody holds the lock now. Nothing was broken.')
+  if (!left) throw new Error('The delay is over, or the leader has not said when it ends. Nothing was broken.')
+  if (left < delayMargin) throw new Error('The delay ends by itself in a moment. Nothing was broken.')
+}
+
 /** Ends the grant that the operator has seen, and no later one. Without a holder, it ends the lock's delay. */
 export function BreakLock({ room, session, lock, holder }: InRoom & { lock: Lock; holder?: Holder }) {
   const run = async () => {
     const target = path`/v1/rooms/${room}/locks/${lock.store}/${lock.key}`
-    // Without a fence, the request ends every grant. The delay may have ended while the dialog was open.
-    if (!holder && (await ask<Lock>(target)).holders.length > 0) {
-      throw new Error('The delay is over, and somebody holds the lock now. Nothing was broken.')
-    }
+    if (!holder) checkDelay(await ask<Lock>(target))
     await act('DELETE', withQuery(target, { break: true, fence: holder?.fence }), { headers: inSession(session) })
     return `The lock of ${lock.key} is broken.`
   }

@@ -147,6 +147,23 @@ test('an operator who ends the delay of a lock does not take it from its next ho
   expect((await stage.api('GET', lock)).holders).toHaveLength(1)
 })
 
+test('a delay that may end before the request arrives is not broken', async () => {
+  const lock = '/v1/rooms/almost/locks/default/stage'
+  await stage.api('PUT', '/v1/rooms/almost')
+  await stage.api('POST', lock, { ttl_ms: 1000, delay_ms: 600_000 })
+  const page = await open('rooms/almost')
+  await switchToAct(page)
+  await press(button(page, 'Break: stage'))
+  const almostOver = { ...(await stage.api('GET', lock)), delay_ends_in_ms: 20 }
+  await page.route(`**${lock}`, route => route.fulfill({ json: almostOver }), { times: 1 })
+  await press(button(page, 'Break the lock'))
+  await sees(page.getByRole('alert'), 'The delay ends by itself')
+  expect((await stage.api('GET', lock)).delay_ends_in_ms).toBeGreaterThan(0)
+
+  await confirm(page, 'Break the lock', { action: 'break_lock', key: 'stage' })
+  await sees(part(page, 'Locks'), 'No lock is held')
+})
+
 test('on a phone, a value of 60 KB shows what has changed, and the timeline finds an early change', async () => {
   const key = (name: string) => `/v1/rooms/large/stores/default/keys/${name}?open_ms=600000`
   await stage.api('PUT', key('early'), 1)
