@@ -55,8 +55,8 @@ func (s *survivor) join(t *testing.T, via *client.Client, room string) error {
 	return nil
 }
 
-// All sockets are at the leader when it is killed. Each comes back through another node as the same peer, and sees every
-// change once and in order. No write fails meanwhile. SOCKETS=10000 makes the figures of docs/sizing.md.
+// All sockets are at the leader when it is killed. Each comes back through another node as the same peer, and sees
+// every change once and in order. No write fails meanwhile. SOCKETS=10000 makes the figures of docs/sizing.md.
 func TestG7_all_sockets_of_a_lost_node_come_back(t *testing.T) {
 	const roomSize = 10
 	peers := make([]survivor, sizeOf(t, "SOCKETS", 200))
