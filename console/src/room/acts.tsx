@@ -86,7 +86,7 @@ export function AdmitUser({ room, session, user }: InRoom & { user: string }) {
 /** In ms. A request that leaves this long before the end of a delay is very likely to arrive in time. */
 const delayMargin = 3000
 
-/** Without a fence, a break ends every grant. So it is sent only while nobody can get the lock before it arrives. */
+/** Without a fence, a break ends every grant. This throws if the delay may be over when the break arrives. */
 function checkDelay({ holders, delay_ends_in_ms: left }: Lock): void {
   if (holders.length > 0) throw new Error('The delay is over, and somebody holds the lock now. Nothing was broken.')
   if (!left) throw new Error('The delay is over, or the leader has not said when it ends. Nothing was broken.')

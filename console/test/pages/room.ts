@@ -133,13 +133,19 @@ test('an act whose answer is lost says so, also after a second attempt and after
   await press(button(page, 'Dismiss'))
 })
 
-test('an operator who ends the delay of a lock does not take it from its next holder', async () => {
-  const lock = '/v1/rooms/delay/locks/default/stage'
-  await stage.api('PUT', '/v1/rooms/delay')
+/** Lets a lease expire that has a long delay, and opens the dialog that ends the delay. */
+async function askToEndDelay(room: string): Promise<{ page: Page; lock: string }> {
+  const lock = `/v1/rooms/${room}/locks/default/stage`
+  await stage.api('PUT', `/v1/rooms/${room}`)
   await stage.api('POST', lock, { ttl_ms: 1000, delay_ms: 600_000 })
-  const page = await open('rooms/delay')
+  const page = await open(`rooms/${room}`)
   await switchToAct(page)
   await press(button(page, 'Break: stage'))
+  return { page, lock }
+}
+
+test('an operator who ends the delay of a lock does not take it from its next holder', async () => {
+  const { page, lock } = await askToEndDelay('delay')
   await stage.api('DELETE', `${lock}?break`)
   await stage.api('POST', lock, { ttl_ms: 600_000 })
   await press(button(page, 'Break the lock'))
@@ -148,16 +154,16 @@ test('an operator who ends the delay of a lock does not take it from its next ho
 })
 
 test('a delay that may end before the request arrives is not broken', async () => {
-  const lock = '/v1/rooms/almost/locks/default/stage'
-  await stage.api('PUT', '/v1/rooms/almost')
-  await stage.api('POST', lock, { ttl_ms: 1000, delay_ms: 600_000 })
-  const page = await open('rooms/almost')
-  await switchToAct(page)
-  await press(button(page, 'Break: stage'))
-  const almostOver = { ...(await stage.api('GET', lock)), delay_ends_in_ms: 20 }
-  await page.route(`**${lock}`, route => route.fulfill({ json: almostOver }), { times: 1 })
-  await press(button(page, 'Break the lock'))
-  await sees(page.getByRole('alert'), 'The delay ends by itself')
+  const { page, lock } = await askToEndDelay('almost')
+  for (const [left, why] of [
+    [20, 'The delay ends by itself'],
+    [undefined, 'the leader has not said when it ends'],
+  ] as const) {
+    const json = { ...(await stage.api('GET', lock)), delay_ends_in_ms: left }
+    await page.route(`**${lock}`, route => route.fulfill({ json }), { times: 1 })
+    await press(button(page, 'Break the lock'))
+    await sees(page.getByRole('alert'), why)
+  }
   expect((await stage.api('GET', lock)).delay_ends_in_ms).toBeGreaterThan(0)
 
   await confirm(page, 'Break the lock', { action: 'break_lock', key: 'stage' })
