@@ -34,7 +34,7 @@ VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unk
 LDFLAGS   = -X main.version=$(VERSION)
 TESTFLAGS ?=
 SOAK     ?= 120
-FROM     ?= 41fff5e
+FROM     ?= bc2f171
 
 # LiveKit's server is built once for each version, outside of this repository: its modules are none of ours.
 LIVEKIT_VERSION = v1.13.5

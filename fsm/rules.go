@@ -11,7 +11,8 @@ import (
 const (
 	FirstRules  = 1 // of the release 3b41128
 	SecondRules = 2 // of the release 41fff5e
-	NewestRules = 3 // of this program, which knows all earlier ones, too
+	ThirdRules  = 3 // of the release bc2f171
+	NewestRules = 4 // of this program, which knows all earlier ones, too
 )
 
 // Each change of a rule, with the number that began it. Lines of released numbers never change.
