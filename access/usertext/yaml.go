@@ -23,13 +23,6 @@ const (
 	AsWritten
 )
 
-// The bounds of a YAML document. A few aliases can stand for billions of values.
-const (
-	maxYAML   = 1 << 20 // bytes
-	maxDepth  = 64
-	maxValues = 1 << 20
-)
-
 // YAMLError is a mistake in a line of YAML.
 type YAMLError struct {
 	Line   int
@@ -60,6 +53,9 @@ func ParseYAML(text []byte, scalars Scalars) (document ast.Node, value any, err 
 	if err := checkTokens(tokens); err != nil {
 		return nil, nil, err
 	}
+	if err := checkShape(tokens); err != nil {
+		return nil, nil, err
+	}
 	keepText(tokens, scalars)
 	file, err := parser.Parse(tokens, 0)
 	if err != nil {
@@ -78,28 +74,20 @@ func ParseYAML(text []byte, scalars Scalars) (document ast.Node, value any, err 
 	case documents > 1:
 		return nil, nil, fmt.Errorf("the file has %d documents; want one, without --- between its parts", documents)
 	}
+	if err := checkAliases(document); err != nil {
+		return nil, nil, err
+	}
 	if err := yaml.NodeToValue(document, &value); err != nil {
 		return nil, nil, explain(source, err)
-	}
-	if spend(maxValues, value) < 0 {
-		return nil, nil, fmt.Errorf("its aliases stand for more than %d values", maxValues)
 	}
 	return document, value, nil
 }
 
 // checkTokens refuses what YAML would take as part of a name, although it looks like syntax or like nothing.
 func checkTokens(tokens token.Tokens) error {
-	depth := 0
 	for _, t := range tokens {
 		advice := ""
-		switch t.Type {
-		case token.SequenceStartType, token.MappingStartType:
-			if depth++; depth > maxDepth {
-				advice = "the brackets are nested too deep"
-			}
-		case token.SequenceEndType, token.MappingEndType:
-			depth--
-		case token.StringType:
+		if t.Type == token.StringType {
 			switch plain := strings.Trim(t.Value, " \t\n"); {
 			case strings.ContainsRune(plain, 0):
 				advice = "a part of the text is in UTF-16, as PowerShell's >> writes it: save all of it as UTF-8"
@@ -157,9 +145,11 @@ var lineMistakes = []struct {
 
 // explain turns an error of the library into ours. The library often notices a mistake only in the next line.
 func explain(source string, err error) error {
-	e := &YAMLError{Line: 1, Detail: err.Error()}
+	e := &YAMLError{Line: 1}
 	if at, ok := errors.AsType[yaml.Error](err); ok && at.GetToken() != nil {
 		e.Line, e.Detail = at.GetToken().Position.Line, at.GetMessage()
+	} else {
+		e.Detail = err.Error() // for a yaml.Error, this renders the source, at a cost that is quadratic in a line's length
 	}
 	lines := strings.Split(source, "\n")
 	for _, number := range []int{e.Line, e.Line - 1, e.Line + 1} {
@@ -174,24 +164,4 @@ func explain(source string, err error) error {
 		}
 	}
 	return e
-}
-
-// spend takes the number of values from a budget. It stops when the result is negative.
-func spend(budget int, value any) int {
-	if budget--; budget < 0 {
-		return budget
-	}
-	switch value := value.(type) {
-	case string:
-		budget -= len(value) / 16
-	case []any:
-		for _, item := range value {
-			budget = spend(budget, item)
-		}
-	case map[string]any:
-		for _, member := range value {
-			budget = spend(budget, member)
-		}
-	}
-	return budget
 }
