@@ -88,6 +88,11 @@ type keyring struct {
 
 // readKeyring reads a keys file and the files that it names. Errors name the entry, and never show a secret.
 func readKeyring(path string, shortSecrets bool) (*keyring, error) {
+	return readKeys(path, shortSecrets, func(*key) bool { return true })
+}
+
+// readKeys checks all entries of a keys file, but loads and returns only the wanted ones.
+func readKeys(path string, shortSecrets bool, wanted func(*key) bool) (*keyring, error) {
 	text, err := usertext.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the keys: %w", err)
@@ -107,7 +112,7 @@ func readKeyring(path string, shortSecrets bool) (*keyring, error) {
 	if len(file.Keys) == 0 {
 		return nil, fmt.Errorf("%s: keys: want at least one", path)
 	}
-	ring := &keyring{keys: file.Keys, read: [][]byte{text}}
+	ring := &keyring{read: [][]byte{text}}
 	names := map[string]bool{}
 	for i, k := range file.Keys {
 		at := fmt.Sprintf("%s: keys[%d]", path, i)
@@ -120,7 +125,9 @@ func readKeyring(path string, shortSecrets bool) (*keyring, error) {
 		if at += " (" + k.name() + ")"; names[k.name()] {
 			return nil, fmt.Errorf("%s: another key has the same id", at)
 		}
-		names[k.name()] = true
+		if names[k.name()] = true; !wanted(k) {
+			continue
+		}
 		content, err := k.load(filepath.Dir(path), shortSecrets)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", at, err)
@@ -130,7 +137,7 @@ func readKeyring(path string, shortSecrets bool) (*keyring, error) {
 				k.warning = bound + " has no value, and so bounds nothing: write a list, or leave the line out"
 			}
 		}
-		ring.read = append(ring.read, content)
+		ring.keys, ring.read = append(ring.keys, k), append(ring.read, content)
 	}
 	return ring, nil
 }

@@ -31,9 +31,10 @@ type Claims struct {
 }
 
 // Sign makes a token with a key of a keys file. For a key with a public_file, privateFile has the private key in PEM
-// (PKCS #8); otherwise it is "". A token that a Verifier with this file would refuse is an error.
+// (PKCS #8); otherwise it is "". A token that a Verifier with this file would refuse is an error. The secrets
+// and public keys of the file's other entries are not read, so they need not be on this machine.
 func Sign(keysFile, id, privateFile string, c Claims, opts Options) (string, error) {
-	ring, err := readKeyring(keysFile, opts.ShortSecrets)
+	ring, err := readKeys(keysFile, opts.ShortSecrets, func(k *key) bool { return k.ID == id })
 	if err != nil {
 		return "", err
 	}
@@ -67,7 +68,7 @@ func Sign(keysFile, id, privateFile string, c Claims, opts Options) (string, err
 		"sub": c.User, "iat": jwt.NewNumericDate(now), "exp": jwt.NewNumericDate(now.Add(c.Lifetime)),
 	}
 	for name, text := range map[string]string{
-		"role": c.Role, "peer": c.Peer, "name": c.Name, "ref": c.Ref, "profile": c.Profile,
+		"role": c.Role, "peer": c.Peer, "name": c.Name, "ref": c.Ref, "profile": c.Profile, "aud": k.Audience,
 	} {
 		if text != "" {
 			members[name] = text

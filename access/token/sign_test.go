@@ -85,3 +85,34 @@ func TestSign_refuses_a_token_that_opens_nothing(t *testing.T) {
 		}
 	}
 }
+
+func TestSign_names_the_audience_of_the_key(t *testing.T) {
+	f := newFolder(t)
+	v := f.open(`keys: [{id: acme, secret_file: acme.secret, audience: rooms.example.com}]`)
+	text, err := token.Sign(f.path("keys.yaml"), "acme", "",
+		token.Claims{User: "ada", Role: "guest", Rooms: []string{"r"}, Lifetime: time.Hour}, f.opts())
+	if err == nil {
+		_, err = v.Verify(t.Context(), text)
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestSign_needs_only_the_key_that_signs(t *testing.T) {
+	f := newFolder(t)
+	f.writePublic("ops", newEC(t))
+	f.write("keys.yaml", `keys:
+  - {id: app, secret_file: elsewhere.secret}
+  - {id: APIx, secret_env: NOT_SET_ON_THIS_MACHINE, format: livekit}
+  - {id: partner, public_file: elsewhere.pem}
+  - {id: ops, public_file: ops.pem, roles: [operator]}`)
+	claims := token.Claims{User: "eve", Role: "operator", Lifetime: time.Hour}
+	if _, err := token.Sign(f.path("keys.yaml"), "ops", f.path("ops.key"), claims, f.opts()); err != nil {
+		t.Error(err)
+	}
+	_, err := token.Sign(f.path("keys.yaml"), "app", "", claims, f.opts())
+	if err == nil || !strings.Contains(err.Error(), "elsewhere.secret") {
+		t.Errorf("got %v, want an error that names the missing file", err)
+	}
+}
