@@ -1,4 +1,4 @@
-# The HTTP interface of Conclave, as GET /openapi.json serves it (openapi.go). It is
+# The HTTP and WebSocket interface of Conclave, as GET /openapi.json serves it (openapi.go). It is
 # written by hand, to be read, and held to the truth by openapi_test.go: every route of
 # routes.go is here and the reverse, and what the tests of this package send and get
 # fits. Sets of answers that many routes share stand under x-answers, which is not
@@ -960,8 +960,10 @@ paths:
       tags: [streams]
       summary: A WebSocket
       description: |
-        Join the room as a peer, or observe it. Text frames, one JSON object each; see the protocol. What is wrong with the caller is
-        told with a close code after the upgrade, since browsers see nothing else. Only a host that is not this server's is refused before.
+        Join the room as a peer, or observe it. Each text frame holds one JSON object. The client sends `SocketRequest`s,
+        and the server sends `SocketFrame`s. Because browsers cannot see the status of a failed upgrade, the server
+        accepts the upgrade and then refuses the caller with a `CloseCode`. Only a request for an unknown host is refused
+        before the upgrade.
       parameters:
         - {name: Upgrade, in: header, required: true, schema: {const: websocket}}
         - {name: Sec-WebSocket-Version, in: header, required: true, schema: {const: "13"}}
@@ -1738,11 +1740,12 @@ components:
         status: {type: integer}
         detail: {type: string}
         code: {$ref: "#/components/schemas/Code"}
-        retry:
-          description: "`never`: asking again gives the same. `safe`: certainly not applied. `unknown`: perhaps applied."
-          enum: [never, safe, unknown]
+        retry: {$ref: "#/components/schemas/Retry"}
         details: {$ref: "#/components/schemas/Details"}
       required: [type, title, status, detail, code, retry]
+    Retry:
+      description: "`never`: asking again gives the same. `safe`: certainly not applied. `unknown`: perhaps applied."
+      enum: [never, safe, unknown]
     Details:
       type: object
       properties:
@@ -2055,7 +2058,7 @@ components:
           additionalProperties: false
     Txn:
       type: object
-      properties:
+      properties: &txn
         if: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Condition"}}
         then: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Operation"}}
         else: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Operation"}}
@@ -2065,61 +2068,58 @@ components:
       description: An operation by its verb; other members are refused.
       oneOf:
         - type: object
-          properties:
+          properties: &get
             do: {const: get}
             store: {$ref: "#/components/schemas/Store"}
             key: {$ref: "#/components/schemas/Key"}
           required: [do, key]
           additionalProperties: false
         - type: object
-          properties: &keyOperation
+          properties: &put
+            <<: &keyOperation
+              store: {$ref: "#/components/schemas/Store"}
+              key: {$ref: "#/components/schemas/Key"}
+              if: {$ref: "#/components/schemas/If"}
+              fence: {$ref: "#/components/schemas/Fence"}
+              ttl_ms: {type: integer, minimum: 1, maximum: 31536000000}
+              bind: {oneOf: [{const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true from a peer."}
             do: {enum: [put, update]}
-            store: {$ref: "#/components/schemas/Store"}
-            key: {$ref: "#/components/schemas/Key"}
-            if: {$ref: "#/components/schemas/If"}
-            fence: {$ref: "#/components/schemas/Fence"}
-            ttl_ms: {type: integer, minimum: 1, maximum: 31536000000}
-            bind: {oneOf: [{const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true from a peer."}
             value: {$ref: "#/components/schemas/Value"}
           required: [do, key, value]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &append
             <<: *keyOperation
             do: {const: append}
-            value: false
             values: {type: array}
             unique: {type: boolean}
           required: [do, key, values]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &remove
             <<: *keyOperation
             do: {const: remove}
-            value: false
             values: {type: array}
           required: [do, key, values]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &add
             <<: *keyOperation
             do: {const: add}
-            value: false
             by: {type: number}
           required: [do, key, by]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &patch
             <<: *keyOperation
             do: {const: patch}
-            value: false
             merge: {$ref: "#/components/schemas/Value"}
             ops: {$ref: "#/components/schemas/JSONPatch"}
           required: [do, key]
           oneOf: [{required: [merge]}, {required: [ops]}]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &delete
             do: {const: delete}
             store: {$ref: "#/components/schemas/Store"}
             key: {$ref: "#/components/schemas/Key"}
@@ -2128,7 +2128,7 @@ components:
           required: [do, key]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &deletePrefix
             do: {const: delete}
             store: {$ref: "#/components/schemas/Store"}
             prefix: {type: string, maxLength: 256}
@@ -2136,7 +2136,7 @@ components:
           required: [do, prefix]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &merge
             do: {const: merge}
             store: {$ref: "#/components/schemas/Store"}
             set: {$ref: "#/components/schemas/Values"}
@@ -2146,7 +2146,7 @@ components:
           anyOf: [{required: [set]}, {required: [delete]}]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &replace
             do: {const: replace}
             store: {$ref: "#/components/schemas/Store"}
             data: {$ref: "#/components/schemas/Values"}
@@ -2154,7 +2154,7 @@ components:
           required: [do, data]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &send
             do: {const: send}
             topic: {$ref: "#/components/schemas/Key"}
             data: {$ref: "#/components/schemas/Value"}
@@ -2163,7 +2163,7 @@ components:
           required: [do, topic, data]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &acquire
             do: {const: acquire}
             store: {$ref: "#/components/schemas/Store"}
             key: {$ref: "#/components/schemas/Key"}
@@ -2176,7 +2176,7 @@ components:
           required: [do, key]
           additionalProperties: false
         - type: object
-          properties:
+          properties: &release
             do: {const: release}
             store: {$ref: "#/components/schemas/Store"}
             key: {$ref: "#/components/schemas/Key"}
@@ -2421,14 +2421,7 @@ components:
         - description: A page of a snapshot. Only the last one, where `more` is false, has `rev`.
           type: object
           properties:
-            snapshot:
-              type: object
-              properties:
-                session: {oneOf: [{$ref: "#/components/schemas/ID"}, {type: "null"}]}
-                stores: {type: object, additionalProperties: {type: array, items: {$ref: "#/components/schemas/Entry"}}}
-                peers: {type: array, items: {$ref: "#/components/schemas/Peer"}}
-                locks: {type: array, items: {$ref: "#/components/schemas/Lock"}}
-              required: [session, stores, peers, locks]
+            snapshot: {$ref: "#/components/schemas/Snapshot"}
             for: {$ref: "#/components/schemas/Rev"}
             rev: {$ref: "#/components/schemas/Rev"}
             more: {type: boolean}
@@ -2447,21 +2440,527 @@ components:
         - description: Ephemeral messages.
           type: object
           properties:
-            ephemeral:
-              type: array
-              items:
-                type: object
-                properties:
-                  topic: {$ref: "#/components/schemas/Key"}
-                  data: {$ref: "#/components/schemas/Value"}
-                  from: {$ref: "#/components/schemas/By"}
-                required: [topic, data, from]
+            ephemeral: {type: array, items: {$ref: "#/components/schemas/Ephemeral"}}
           required: [ephemeral]
         - description: Forget what you have; a snapshot follows.
           type: object
           properties:
             reset: {enum: [compacted, session, restored, policy, slow]}
           required: [reset]
+    Snapshot:
+      description: One page of the state that the filters of a watch match.
+      type: object
+      properties:
+        session: {oneOf: [{$ref: "#/components/schemas/ID"}, {type: "null"}]}
+        stores: {type: object, additionalProperties: {type: array, items: {$ref: "#/components/schemas/Entry"}}}
+        peers: {type: array, items: {$ref: "#/components/schemas/Peer"}}
+        locks: {type: array, items: {$ref: "#/components/schemas/Lock"}}
+      required: [session, stores, peers, locks]
+    Ephemeral:
+      description: A message that is not logged and has no revision.
+      type: object
+      properties:
+        topic: {$ref: "#/components/schemas/Key"}
+        data: {$ref: "#/components/schemas/Value"}
+        from: {$ref: "#/components/schemas/By"}
+      required: [topic, data, from]
+
+    # The WebSocket. To add a verb, add its request to SocketRequest and its result to SocketResults. Then run
+    # `npm run generate` in sdk, which writes the TypeScript types.
+    SocketRequest:
+      description: A frame that a client sends.
+      oneOf:
+        - {$ref: "#/components/schemas/HelloRequest"}
+        - {$ref: "#/components/schemas/GetRequest"}
+        - {$ref: "#/components/schemas/ListRequest"}
+        - {$ref: "#/components/schemas/PutRequest"}
+        - {$ref: "#/components/schemas/UpdateRequest"}
+        - {$ref: "#/components/schemas/AppendRequest"}
+        - {$ref: "#/components/schemas/RemoveRequest"}
+        - {$ref: "#/components/schemas/AddRequest"}
+        - {$ref: "#/components/schemas/PatchRequest"}
+        - {$ref: "#/components/schemas/DeleteRequest"}
+        - {$ref: "#/components/schemas/DeletePrefixRequest"}
+        - {$ref: "#/components/schemas/MergeRequest"}
+        - {$ref: "#/components/schemas/ReplaceRequest"}
+        - {$ref: "#/components/schemas/TxnRequest"}
+        - {$ref: "#/components/schemas/WatchRequest"}
+        - {$ref: "#/components/schemas/UnwatchRequest"}
+        - {$ref: "#/components/schemas/AcquireRequest"}
+        - {$ref: "#/components/schemas/RenewRequest"}
+        - {$ref: "#/components/schemas/ReleaseRequest"}
+        - {$ref: "#/components/schemas/CancelRequest"}
+        - {$ref: "#/components/schemas/LocksRequest"}
+        - {$ref: "#/components/schemas/ValidateRequest"}
+        - {$ref: "#/components/schemas/PeersRequest"}
+        - {$ref: "#/components/schemas/SendRequest"}
+        - {$ref: "#/components/schemas/SetSelfRequest"}
+        - {$ref: "#/components/schemas/RemovePeerRequest"}
+        - {$ref: "#/components/schemas/LeaveRequest"}
+        - {$ref: "#/components/schemas/PingRequest"}
+        - {$ref: "#/components/schemas/AuthRequest"}
+    SocketFrame:
+      description: A frame that a server sends. Responses have the `id` of their request; stream frames have no `id`.
+      oneOf:
+        - {$ref: "#/components/schemas/SocketSuccess"}
+        - {$ref: "#/components/schemas/SocketFailure"}
+        - {$ref: "#/components/schemas/SocketWaiting"}
+        - {$ref: "#/components/schemas/Frame"}
+    SocketSuccess:
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        ok: {type: object, additionalProperties: true, description: "`SocketResults` has its schema for each verb."}
+      required: [id, ok]
+    SocketFailure:
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        error: {$ref: "#/components/schemas/SocketError"}
+      required: [id, error]
+    SocketError:
+      type: object
+      properties:
+        code: {$ref: "#/components/schemas/Code"}
+        message: {type: string}
+        retry: {$ref: "#/components/schemas/Retry"}
+        details: {$ref: "#/components/schemas/Details"}
+      required: [code, message, retry]
+    SocketWaiting:
+      description: An `acquire` is waiting in the queue. Its response follows later.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        waiting:
+          type: object
+          properties:
+            position: {type: integer, minimum: 1, description: 1 is next in the queue.}
+          required: [position]
+      required: [id, waiting]
+    SocketResults:
+      description: Not a frame, but a table. Each field is a verb, and its schema is that of `ok` in the response.
+      type: object
+      properties:
+        hello: {$ref: "#/components/schemas/Welcome"}
+        get: {$ref: "#/components/schemas/GetResult"}
+        list: {$ref: "#/components/schemas/ListResult"}
+        put: {$ref: "#/components/schemas/Written"}
+        update: {$ref: "#/components/schemas/Computed"}
+        append: {$ref: "#/components/schemas/Computed"}
+        remove: {$ref: "#/components/schemas/Computed"}
+        add: {$ref: "#/components/schemas/Computed"}
+        patch: {$ref: "#/components/schemas/Computed"}
+        delete: {$ref: "#/components/schemas/Deleted"}
+        merge: {$ref: "#/components/schemas/Done"}
+        replace: {$ref: "#/components/schemas/Done"}
+        txn: {$ref: "#/components/schemas/TxnResult"}
+        watch: {$ref: "#/components/schemas/Done"}
+        unwatch: {$ref: "#/components/schemas/Empty"}
+        acquire: {$ref: "#/components/schemas/AcquireResult"}
+        renew: {$ref: "#/components/schemas/RenewResult"}
+        release: {$ref: "#/components/schemas/Done"}
+        cancel: {$ref: "#/components/schemas/Empty"}
+        locks: {$ref: "#/components/schemas/LocksResult"}
+        validate: {$ref: "#/components/schemas/ValidateResult"}
+        peers: {$ref: "#/components/schemas/PeersResult"}
+        send: {$ref: "#/components/schemas/Done"}
+        set_self: {$ref: "#/components/schemas/Done"}
+        remove_peer: {$ref: "#/components/schemas/Done"}
+        leave: {$ref: "#/components/schemas/Empty"}
+        ping: {$ref: "#/components/schemas/Pong"}
+        auth: {$ref: "#/components/schemas/AuthResult"}
+    CloseCode:
+      description: After a code from 4000 to 4099, reconnect and resume. Codes from 4100 to 4199 are final.
+      oneOf:
+        - {const: 1000, title: left, description: "The peer has left. A client sends this code only to leave."}
+        - {const: 4001, title: slow, description: The client does not read its frames fast enough.}
+        - {const: 4002, title: draining, description: The node is shutting down.}
+        - {const: 4003, title: no_quorum, description: The node cannot reach a leader.}
+        - {const: 4005, title: full, description: The node accepts no more connections. Another node may.}
+        - {const: 4100, title: unauthenticated, description: The client has no valid token.}
+        - {const: 4101, title: forbidden, description: The origin or the caller is not allowed.}
+        - {const: 4102, title: removed, description: The peer was removed from the room.}
+        - {const: 4103, title: session_ended, description: The session has ended.}
+        - {const: 4104, title: protocol, description: The client has violated the protocol.}
+        - {const: 4105, title: replaced, description: A newer connection has taken over the peer.}
+
+    RequestID: {type: integer, minimum: 1, maximum: 9007199254740991, description: Increases with each new request.}
+    Resume:
+      description: The peer and the stream position of an earlier connection. Observers have no `peer` and `key`.
+      type: object
+      properties:
+        session: {$ref: "#/components/schemas/ID"}
+        peer: {type: string}
+        key: {type: string, description: The `resume_key` of the peer.}
+        rev: {$ref: "#/components/schemas/Rev", description: "Without it, the stream starts with a snapshot."}
+      required: [session]
+    Filter:
+      description: Selects events. An empty filter selects all of them.
+      type: object
+      properties:
+        store: {$ref: "#/components/schemas/Store"}
+        keys: {type: array, items: {$ref: "#/components/schemas/Pattern"}}
+        types: {type: array, items: {$ref: "#/components/schemas/EventType"}}
+        topics: {type: array, items: {$ref: "#/components/schemas/Pattern"}}
+        snapshot: {type: boolean, description: Send a snapshot even if the stream resumes.}
+      additionalProperties: false
+    HelloRequest:
+      description: The first request on a socket. The server ignores unknown fields and lists them in `ignored`.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: hello}
+        v: {const: 1, description: The version of the protocol.}
+        agent: {type: string, description: The name of the client library.}
+        client: {type: string, maxLength: 128, description: "A random name. With `id`, it identifies a retried request."}
+        token: {type: string}
+        name: {$ref: "#/components/schemas/Label"}
+        ref: {$ref: "#/components/schemas/Label"}
+        data: {$ref: "#/components/schemas/Value"}
+        observe: {type: boolean, description: Watch the room without joining it as a peer.}
+        profile: {type: string, description: Applies only if this request starts the session.}
+        resume: {$ref: "#/components/schemas/Resume"}
+        watch: {type: array, maxItems: 64, items: {$ref: "#/components/schemas/Filter"}}
+        lasting: {type: boolean, description: Make the room persistent.}
+        silence_ms: {type: integer, minimum: 0, maximum: 315360000000}
+        grace_ms: {type: integer, minimum: 0, maximum: 600000}
+        linger_ms: {type: integer, minimum: 0, maximum: 86400000}
+      required: [id, do, v]
+    GetRequest:
+      description: Reads one key.
+      type: object
+      properties:
+        <<: *get
+        id: {$ref: "#/components/schemas/RequestID"}
+        consistency: &consistency {enum: [linearizable, stale]}
+        min_rev: {$ref: "#/components/schemas/Rev"}
+      required: [id, do, key]
+      additionalProperties: false
+    ListRequest:
+      description: Reads a page of the entries of a store.
+      type: object
+      properties:
+        <<: &page
+          after: {type: string, description: The `next` of the previous page.}
+          limit: {type: integer, minimum: 1, maximum: 1000}
+          consistency: *consistency
+          min_rev: {$ref: "#/components/schemas/Rev"}
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: list}
+        store: {$ref: "#/components/schemas/Store"}
+        prefix: {type: string}
+      required: [id, do]
+      additionalProperties: false
+    PutRequest:
+      description: Writes one key.
+      type: object
+      properties:
+        <<: *put
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: put}
+      required: [id, do, key, value]
+      additionalProperties: false
+    UpdateRequest:
+      description: Appends to an array, merges into an object, or replaces any other value.
+      type: object
+      properties:
+        <<: *put
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: update}
+      required: [id, do, key, value]
+      additionalProperties: false
+    AppendRequest:
+      description: Appends items to an array.
+      type: object
+      properties:
+        <<: *append
+        id: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, key, values]
+      additionalProperties: false
+    RemoveRequest:
+      description: Removes items from an array.
+      type: object
+      properties:
+        <<: *remove
+        id: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, key, values]
+      additionalProperties: false
+    AddRequest:
+      description: Adds to a number.
+      type: object
+      properties:
+        <<: *add
+        id: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, key, by]
+      additionalProperties: false
+    PatchRequest:
+      description: Applies a merge patch (RFC 7396) or a JSON patch (RFC 6902).
+      type: object
+      properties:
+        <<: *patch
+        id: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, key]
+      oneOf: [{required: [merge]}, {required: [ops]}]
+      additionalProperties: false
+    DeleteRequest:
+      description: Deletes one key.
+      type: object
+      properties:
+        <<: *delete
+        id: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, key]
+      additionalProperties: false
+    DeletePrefixRequest:
+      description: Deletes all keys with a prefix.
+      type: object
+      properties:
+        <<: *deletePrefix
+        id: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, prefix]
+      additionalProperties: false
+    MergeRequest:
+      description: Sets some keys of a store and deletes others.
+      type: object
+      properties:
+        <<: *merge
+        id: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do]
+      anyOf: [{required: [set]}, {required: [delete]}]
+      additionalProperties: false
+    ReplaceRequest:
+      description: Replaces the contents of a store.
+      type: object
+      properties:
+        <<: *replace
+        id: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, data]
+      additionalProperties: false
+    TxnRequest:
+      description: Runs a transaction.
+      type: object
+      properties:
+        <<: *txn
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: txn}
+      required: [id, do, then]
+      additionalProperties: false
+    WatchRequest:
+      description: Adds filters to the stream. A snapshot of what they match follows the response.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: watch}
+        watch: {type: array, minItems: 1, maxItems: 64, items: {$ref: "#/components/schemas/Filter"}}
+      required: [id, do, watch]
+      additionalProperties: false
+    UnwatchRequest:
+      description: Removes the filters of an earlier `watch` or `hello`.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: unwatch}
+        watch: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, watch]
+      additionalProperties: false
+    AcquireRequest:
+      description: Acquires a lock. While it waits, `SocketWaiting` frames report its position.
+      type: object
+      properties:
+        <<: *acquire
+        id: {$ref: "#/components/schemas/RequestID"}
+        wait_ms: {type: integer, minimum: 0, maximum: 86400000}
+      required: [id, do, key]
+      additionalProperties: false
+    RenewRequest:
+      description: Renews the lease of a lock.
+      type: object
+      properties:
+        <<: *release
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: renew}
+      required: [id, do, key, fence]
+      additionalProperties: false
+    ReleaseRequest:
+      description: Releases a lock.
+      type: object
+      properties:
+        <<: *release
+        id: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, key, fence]
+      additionalProperties: false
+    CancelRequest:
+      description: Ends the wait of an earlier `acquire`.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: cancel}
+        request: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, request]
+      additionalProperties: false
+    LocksRequest:
+      description: Reads a page of locks, or the lock of one key.
+      type: object
+      properties:
+        <<: *page
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: locks}
+        store: {$ref: "#/components/schemas/Store"}
+        key: {$ref: "#/components/schemas/Key"}
+        prefix: {type: string, description: "Matches `<store>/<key>`. It cannot be combined with `store`."}
+      required: [id, do]
+      additionalProperties: false
+    ValidateRequest:
+      description: Checks whether a fence belongs to a current grant.
+      type: object
+      properties:
+        <<: *release
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: validate}
+        consistency: *consistency
+        min_rev: {$ref: "#/components/schemas/Rev"}
+      required: [id, do, key, fence]
+      additionalProperties: false
+    PeersRequest:
+      description: Reads a page of peers.
+      type: object
+      properties:
+        <<: *page
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: peers}
+      required: [id, do]
+      additionalProperties: false
+    SendRequest:
+      description: Sends a message.
+      type: object
+      properties:
+        <<: *send
+        id: {$ref: "#/components/schemas/RequestID"}
+        ephemeral: {type: boolean, description: "Deliver the message at most once, without logging it."}
+      required: [id, do, topic, data]
+      additionalProperties: false
+    SetSelfRequest:
+      description: Changes what others see of this peer. An empty string clears a field.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: set_self}
+        name: {$ref: "#/components/schemas/Label"}
+        ref: {$ref: "#/components/schemas/Label"}
+        data: {$ref: "#/components/schemas/Value"}
+      required: [id, do]
+      anyOf: [{required: [name]}, {required: [ref]}, {required: [data]}]
+      additionalProperties: false
+    RemovePeerRequest:
+      description: Removes a peer from the room.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: remove_peer}
+        peer: {$ref: "#/components/schemas/ID"}
+        bar: {type: boolean, default: true, description: Ban the user of the peer.}
+      required: [id, do, peer]
+      additionalProperties: false
+    LeaveRequest:
+      description: Leaves the room. The server responds and then closes the socket with 1000.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: leave}
+      required: [id, do]
+      additionalProperties: false
+    PingRequest:
+      description: Checks the connection.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: ping}
+      required: [id, do]
+      additionalProperties: false
+    AuthRequest:
+      description: Gives this peer the role and variables of a new token of the same user.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: auth}
+        token: {type: string}
+      required: [id, do, token]
+      additionalProperties: false
+
+    Welcome:
+      type: object
+      properties:
+        v: {const: 1}
+        features: {type: array, items: {type: string}}
+        session: {oneOf: [{$ref: "#/components/schemas/ID"}, {type: "null"}], description: Null if an observed room has no session.}
+        peer: {$ref: "#/components/schemas/ID", description: "Absent for an observer."}
+        resume_key: {type: string, description: The secret with which a later connection resumes this peer.}
+        rev: {$ref: "#/components/schemas/Rev"}
+        now: {$ref: "#/components/schemas/Time"}
+        node: {type: string}
+        peer_resumed: {type: boolean}
+        stream_resumed: {type: boolean}
+        limits: {$ref: "#/components/schemas/Limits"}
+        grace_ms: {$ref: "#/components/schemas/Millis"}
+        ping_ms: {$ref: "#/components/schemas/Millis"}
+        window: {type: integer, description: How many requests may be in flight.}
+        ignored: {type: array, items: {type: string}, description: The unknown fields of the request.}
+      required: [v, features, session, rev, now, node, peer_resumed, stream_resumed, ping_ms, window]
+    Empty: {type: object, additionalProperties: false}
+    GetResult:
+      type: object
+      properties:
+        entry: {oneOf: [{$ref: "#/components/schemas/Entry"}, {type: "null"}]}
+        rev: {$ref: "#/components/schemas/Rev"}
+      required: [entry, rev]
+    ListResult:
+      type: object
+      properties:
+        entries: {type: array, items: {$ref: "#/components/schemas/Entry"}}
+        next: {type: string}
+        rev: {$ref: "#/components/schemas/Rev"}
+      required: [entries, rev]
+    AcquireResult:
+      type: object
+      properties:
+        fence: {$ref: "#/components/schemas/Fence"}
+        expires_in_ms: {$ref: "#/components/schemas/Millis", description: "Absent for a lock without a TTL."}
+      required: [fence]
+    RenewResult:
+      type: object
+      properties:
+        expires_in_ms: {$ref: "#/components/schemas/Millis", description: "Absent for a lock without a TTL."}
+    LocksResult:
+      type: object
+      properties:
+        locks: {type: array, items: {$ref: "#/components/schemas/Lock"}}
+        next: {type: string}
+        rev: {$ref: "#/components/schemas/Rev"}
+      required: [locks, rev]
+    ValidateResult:
+      type: object
+      properties:
+        valid: {type: boolean}
+        reason: {type: string, description: "`released`, `expired` or `broken`, if the node still knows."}
+        rev: {$ref: "#/components/schemas/Rev"}
+      required: [valid, rev]
+    PeersResult:
+      type: object
+      properties:
+        peers: {type: array, items: {$ref: "#/components/schemas/Peer"}}
+        next: {type: string}
+        rev: {$ref: "#/components/schemas/Rev"}
+      required: [peers, rev]
+    Pong:
+      type: object
+      properties:
+        rev: {$ref: "#/components/schemas/Rev"}
+        now: {$ref: "#/components/schemas/Time"}
+      required: [rev, now]
+    AuthResult:
+      type: object
+      properties:
+        role: {type: string}
+      required: [role]
 
     Totals:
       type: object

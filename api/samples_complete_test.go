@@ -203,6 +203,7 @@ func members(t *testing.T, text []byte, but ...string) []byte {
 // readConversation reads a file of what a socket said.
 func readConversation(t *testing.T, c *contract, path string, seen found) {
 	asked := map[uint64]string{} // verbs by id
+	requests := map[uint64]string{}
 	refused := map[uint64]bool{}
 	samples := readSamples[sample](t, path)
 	for i, s := range samples {
@@ -221,6 +222,7 @@ func readConversation(t *testing.T, c *contract, path string, seen found) {
 		switch {
 		case s.Close != 0:
 			seen.note("close", s.Close)
+			fits(t, c, where, fmt.Sprint(s.Close), "CloseCode")
 		case s.From == "client":
 			var r struct {
 				ID uint64
@@ -234,7 +236,7 @@ func readConversation(t *testing.T, c *contract, path string, seen found) {
 			if id := o.counter("id", 1); id != nil {
 				r.ID = *id
 			}
-			asked[r.ID] = r.Do
+			asked[r.ID], requests[r.ID] = r.Do, string(s.Frame)
 			seen.note("asked", r.Do)
 			shape, known := verbShapes[r.Do]
 			switch {
@@ -251,12 +253,12 @@ func readConversation(t *testing.T, c *contract, path string, seen found) {
 					text = members(t, s.Frame, "id")
 				}
 				faithful(t, where, text, shape.asked())
-				if r.Do == "txn" {
-					fits(t, c, where, string(text), "Txn")
-				}
 			}
 		case s.From == "server":
-			readFrame(t, c, where, s.Frame, asked, seen)
+			f := readFrame(t, c, where, s.Frame, asked, seen)
+			if err := c.checkSocket(requests[f.ID], string(s.Frame)); err != nil {
+				t.Errorf("%s: %v", where, err)
+			}
 		default:
 			t.Errorf("%s: is from %q", where, s.From)
 		}
@@ -271,7 +273,7 @@ func fits(t *testing.T, c *contract, where, text, schema string) {
 	}
 }
 
-func readFrame(t *testing.T, c *contract, where string, text []byte, asked map[uint64]string, seen found) {
+func readFrame(t *testing.T, c *contract, where string, text []byte, asked map[uint64]string, seen found) *wire.Frame {
 	t.Helper()
 	f := new(wire.Frame)
 	faithful(t, where, text, f)
@@ -288,10 +290,6 @@ func readFrame(t *testing.T, c *contract, where string, text []byte, asked map[u
 			if class := wire.Codes[f.Error.Code]; class.Retry != f.Error.Retry {
 				t.Errorf("%s: retry is %s, want %s", where, f.Error.Retry, class.Retry)
 			}
-			fits(t, c, where, string(marshal(f.Error.Code)), "Code")
-			if f.Error.Details != nil {
-				fits(t, c, where, string(marshal(f.Error.Details)), "Details")
-			}
 		case f.Waiting != nil:
 			seen.note("waiting")
 		case do != "":
@@ -300,11 +298,8 @@ func readFrame(t *testing.T, c *contract, where string, text []byte, asked map[u
 				faithful(t, where, f.OK, shape.answered())
 			}
 			helloForms(do, f, seen)
-			if schema := verbSchemas[do]; schema != "" {
-				fits(t, c, where, string(f.OK), schema)
-			}
 		}
-		return
+		return f
 	case f.Snapshot != nil:
 		seen.note("snapshot, more", *f.More)
 		seen.note("snapshot, for a request", f.For != 0)
@@ -324,13 +319,7 @@ func readFrame(t *testing.T, c *contract, where string, text []byte, asked map[u
 		seen.note("bookmark")
 	}
 	fits(t, c, where, string(text), "Frame")
-}
-
-// verbSchemas are the schemas that answers over a socket share with HTTP.
-var verbSchemas = map[string]string{
-	"put": "Written", "delete": "Deleted", "update": "Computed", "append": "Computed", "remove": "Computed", "add": "Computed",
-	"patch": "Computed", "merge": "Done", "replace": "Done", "txn": "TxnResult", "send": "Done", "set_self": "Done", "remove_peer": "Done",
-	"release": "Done", "watch": "Done",
+	return f
 }
 
 // helloForms notes which of its forms a hello was answered in.

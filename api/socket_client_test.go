@@ -82,6 +82,7 @@ type wsClient struct {
 	id    uint64
 	other []wsFrame
 	hello helloAnswer
+	check trafficCheck
 }
 
 type helloAnswer struct {
@@ -134,6 +135,7 @@ func comma(members string) string {
 
 func (c *wsClient) write(text string) {
 	c.t.Helper()
+	c.check.noteRequest(text)
 	if err := c.ws.WriteMessage(websocket.TextMessage, []byte(text)); err != nil {
 		c.t.Fatalf("write %.100s: %v", text, err)
 	}
@@ -213,7 +215,11 @@ func (c *wsClient) tryRead() (f wsFrame, err error) {
 		return f, err
 	}
 	f.raw = string(data)
-	return f, json.Unmarshal(data, &f)
+	if err := json.Unmarshal(data, &f); err != nil {
+		return f, err
+	}
+	c.check.checkFrame(c.t, f)
+	return f, nil
 }
 
 // next is the next frame that is no answer: kept ones first.

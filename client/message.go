@@ -8,8 +8,8 @@ import (
 	"conclave/client/wire"
 )
 
-// SendOption says who gets a message (ToPeers, ToRefs, ToRoles, Echo) and how (Ephemeral). Without
-// ToPeers, ToRefs and ToRoles it is for everybody in the room; with several of them it is for all
+// SendOption says who gets a message (ToPeers, ToUsers, ToRefs, ToRoles, Echo) and how (Ephemeral). Without
+// ToPeers, ToUsers, ToRefs and ToRoles it is for everybody in the room; with several of them it is for all
 // that any of them names. Over HTTP, every RequestOption is one, too.
 type SendOption interface{ send(*change) error }
 
@@ -20,6 +20,11 @@ func (f sendFunc) send(c *change) error { f(c); return nil }
 // ToPeers sends the message to the peers with those ids.
 func ToPeers(peers ...string) SendOption {
 	return sendFunc(func(c *change) { r := recipients(c); r.Peers = append(r.Peers, peers...) })
+}
+
+// ToUsers sends the message to all peers of those users. A peer's user is the subject of its token.
+func ToUsers(users ...string) SendOption {
+	return sendFunc(func(c *change) { r := recipients(c); r.Users = append(r.Users, users...) })
 }
 
 // ToRefs sends the message to the peers with those refs, which are the app's own ids.
@@ -55,7 +60,7 @@ func newMessage(topic string, data any, opts []SendOption) (*change, error) {
 			return nil, err
 		}
 	}
-	if to := c.To; to != nil && len(to.Peers)+len(to.Refs)+len(to.Roles) == 0 {
+	if to := c.To; to != nil && len(to.Peers)+len(to.Users)+len(to.Refs)+len(to.Roles) == 0 {
 		return nil, wire.Errorf(wire.BadRequest, "the message on %q has an empty list of recipients", topic)
 	}
 	return c, nil

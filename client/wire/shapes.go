@@ -204,6 +204,7 @@ type Op struct {
 // Recipients are the peers that a message is for: all that one of the lists names.
 type Recipients struct {
 	Peers []string `json:"peers,omitempty"`
+	Users []string `json:"users,omitempty"`
 	Refs  []string `json:"refs,omitempty"`
 	Roles []string `json:"roles,omitempty"`
 }
