@@ -1,0 +1,986 @@
+// Generated from api/openapi.yaml by `npm run generate` in sdk. Do not edit.
+
+export type Schemas = components["schemas"];
+export type Verb = Schemas["SocketRequest"]["do"];
+/** The request of a verb, without its id. */
+export type RequestOf<V extends Verb = Verb> = WithoutId<Extract<Schemas["SocketRequest"], { do: V }>>;
+/** The value of `ok` in the response to a verb. */
+export type ResultOf<V extends Verb> = Required<Schemas["SocketResults"]>[V];
+type WithoutId<R> = R extends unknown ? Omit<R, "id"> : never;
+
+export interface components {
+    schemas: {
+        /** @description A frame that a client sends. */
+        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
+        /** @description The first request on a socket. The server ignores unknown fields and lists them in `ignored`. */
+        HelloRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "hello";
+            /**
+             * @description The version of the protocol.
+             * @constant
+             */
+            v: 1;
+            /** @description The name of the client library. */
+            agent?: string;
+            /** @description A random name. With `id`, it identifies a retried request. */
+            client?: string;
+            token?: string;
+            name?: components["schemas"]["Label"];
+            ref?: components["schemas"]["Label"];
+            data?: components["schemas"]["Value"];
+            /** @description Watch the room without joining it as a peer. */
+            observe?: boolean;
+            /** @description Applies only if this request starts the session. */
+            profile?: string;
+            resume?: components["schemas"]["Resume"];
+            watch?: components["schemas"]["Filter"][];
+            /** @description Make the room persistent. */
+            lasting?: boolean;
+            silence_ms?: number;
+            grace_ms?: number;
+            linger_ms?: number;
+        };
+        /** @description Increases with each new request. */
+        RequestID: number;
+        /** @description At most 256 bytes. */
+        Label: string;
+        /** @description Any JSON value, nested at most 128 deep, without members named twice. */
+        Value: unknown;
+        /** @description The peer and the stream position of an earlier connection. Observers have no `peer` and `key`. */
+        Resume: {
+            session: components["schemas"]["ID"];
+            peer?: string;
+            /** @description The `resume_key` of the peer. */
+            key?: string;
+            /** @description Without it, the stream starts with a snapshot. */
+            rev?: components["schemas"]["Rev"];
+        };
+        /** @description Of a peer or a session. */
+        ID: string;
+        /** Format: int64 */
+        Rev: number;
+        /** @description Selects events. An empty filter selects all of them. */
+        Filter: {
+            store?: components["schemas"]["Store"];
+            keys?: components["schemas"]["Pattern"][];
+            types?: components["schemas"]["EventType"][];
+            topics?: components["schemas"]["Pattern"][];
+            /** @description Send a snapshot even if the stream resumes. */
+            snapshot?: boolean;
+        };
+        Store: string;
+        /** @description A name, or a prefix followed by `*`. */
+        Pattern: string;
+        /** @enum {unknown} */
+        EventType: "put" | "delete" | "lock" | "peer" | "message" | "session";
+        /** @description Reads one key. */
+        GetRequest: {
+            /** @constant */
+            do: "get";
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            id: components["schemas"]["RequestID"];
+            /** @enum {unknown} */
+            consistency?: "linearizable" | "stale";
+            min_rev?: components["schemas"]["Rev"];
+        };
+        /** @description 1–256 bytes of UTF-8 without control characters and without `*`. */
+        Key: string;
+        /** @description Reads a page of the entries of a store. */
+        ListRequest: {
+            /** @description The `next` of the previous page. */
+            after?: string;
+            limit?: number;
+            /** @enum {unknown} */
+            consistency?: "linearizable" | "stale";
+            min_rev?: components["schemas"]["Rev"];
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "list";
+            store?: components["schemas"]["Store"];
+            prefix?: string;
+        };
+        /** @description Writes one key. */
+        PutRequest: {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "put";
+            value: components["schemas"]["Value"];
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description What must hold of an entry; all that is given. */
+        If: {
+            rev?: components["schemas"]["Rev"];
+            version?: components["schemas"]["Rev"];
+            /** @constant */
+            absent?: true;
+            /** @constant */
+            exists?: true;
+            value?: components["schemas"]["Value"];
+        };
+        /**
+         * Format: int64
+         * @description The revision at which a lock was granted, or the next numbers if several are granted together.
+         */
+        Fence: number;
+        /** @description Appends to an array, merges into an object, or replaces any other value. */
+        UpdateRequest: {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "update";
+            value: components["schemas"]["Value"];
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description Appends items to an array. */
+        AppendRequest: {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "append";
+            values: unknown[];
+            unique?: boolean;
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description Removes items from an array. */
+        RemoveRequest: {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "remove";
+            values: unknown[];
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description Adds to a number. */
+        AddRequest: {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "add";
+            by: number;
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description Applies a merge patch (RFC 7396) or a JSON patch (RFC 6902). */
+        PatchRequest: {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "patch";
+            merge?: components["schemas"]["Value"];
+            ops?: components["schemas"]["JSONPatch"];
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description RFC 6902. */
+        JSONPatch: ({
+            /** @enum {unknown} */
+            op: "add" | "remove" | "replace" | "move" | "copy" | "test";
+            path: string;
+            from?: string;
+            value?: components["schemas"]["Value"];
+        } & {
+            [key: string]: unknown;
+        })[];
+        /** @description Deletes one key. */
+        DeleteRequest: {
+            /** @constant */
+            do: "delete";
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description Deletes all keys with a prefix. */
+        DeletePrefixRequest: {
+            /** @constant */
+            do: "delete";
+            store?: components["schemas"]["Store"];
+            prefix: string;
+            fences?: components["schemas"]["Fences"];
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description Fences of locked keys by key. */
+        Fences: {
+            [key: string]: components["schemas"]["Fence"];
+        };
+        /** @description Sets some keys of a store and deletes others. */
+        MergeRequest: {
+            /** @constant */
+            do: "merge";
+            store?: components["schemas"]["Store"];
+            set?: components["schemas"]["Values"];
+            delete?: components["schemas"]["Key"][];
+            fences?: components["schemas"]["Fences"];
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description Values by key. */
+        Values: {
+            [key: string]: components["schemas"]["Value"];
+        };
+        /** @description Replaces the contents of a store. */
+        ReplaceRequest: {
+            /** @constant */
+            do: "replace";
+            store?: components["schemas"]["Store"];
+            data: components["schemas"]["Values"];
+            fences?: components["schemas"]["Fences"];
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description Runs a transaction. */
+        TxnRequest: {
+            if?: components["schemas"]["Condition"][];
+            then: components["schemas"]["Operation"][];
+            else?: components["schemas"]["Operation"][];
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "txn";
+        };
+        Condition: {
+            session: components["schemas"]["ID"];
+        } | {
+            rev?: components["schemas"]["Rev"];
+            version?: components["schemas"]["Rev"];
+            /** @constant */
+            absent?: true;
+            /** @constant */
+            exists?: true;
+            value?: components["schemas"]["Value"];
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            fence?: components["schemas"]["Fence"];
+        };
+        /** @description An operation by its verb; other members are refused. */
+        Operation: {
+            /** @constant */
+            do: "get";
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+        } | {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @enum {unknown} */
+            do: "put" | "update";
+            value: components["schemas"]["Value"];
+        } | {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "append";
+            values: unknown[];
+            unique?: boolean;
+        } | {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "remove";
+            values: unknown[];
+        } | {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "add";
+            by: number;
+        } | {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            ttl_ms?: number;
+            /** @description A peer's id, or true from a peer. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "patch";
+            merge?: components["schemas"]["Value"];
+            ops?: components["schemas"]["JSONPatch"];
+        } | {
+            /** @constant */
+            do: "delete";
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+        } | {
+            /** @constant */
+            do: "delete";
+            store?: components["schemas"]["Store"];
+            prefix: string;
+            fences?: components["schemas"]["Fences"];
+        } | {
+            /** @constant */
+            do: "merge";
+            store?: components["schemas"]["Store"];
+            set?: components["schemas"]["Values"];
+            delete?: components["schemas"]["Key"][];
+            fences?: components["schemas"]["Fences"];
+        } | {
+            /** @constant */
+            do: "replace";
+            store?: components["schemas"]["Store"];
+            data: components["schemas"]["Values"];
+            fences?: components["schemas"]["Fences"];
+        } | {
+            /** @constant */
+            do: "send";
+            topic: components["schemas"]["Key"];
+            data: components["schemas"]["Value"];
+            to?: components["schemas"]["To"];
+            echo?: boolean;
+        } | {
+            /** @constant */
+            do: "acquire";
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            ttl_ms?: components["schemas"]["LockTTL"];
+            mode?: components["schemas"]["Mode"];
+            permits?: components["schemas"]["Permits"];
+            delay_ms?: components["schemas"]["Delay"];
+            release_on_detach?: boolean;
+            data?: components["schemas"]["Value"];
+        } | {
+            /** @constant */
+            do: "release";
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            fence: components["schemas"]["Fence"];
+        };
+        /** @description For each peer that one of the lists names; it must name somebody. */
+        To: {
+            peers?: string[];
+            users?: string[];
+            refs?: string[];
+            roles?: string[];
+        };
+        /** @description Only peers may leave it out. Then the lock lasts as long as the peer. */
+        LockTTL: number;
+        /**
+         * @description Any number of owners hold a shared lock together.
+         * @default exclusive
+         * @enum {unknown}
+         */
+        Mode: "exclusive" | "shared";
+        /**
+         * @description How many owners may hold an exclusive lock at a time (a semaphore).
+         * @default 1
+         */
+        Permits: number;
+        /**
+         * @description How long nobody is granted the lock after the lease has expired.
+         * @default 0
+         */
+        Delay: number;
+        /** @description Adds filters to the stream. A snapshot of what they match follows the response. */
+        WatchRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "watch";
+            watch: components["schemas"]["Filter"][];
+        };
+        /** @description Removes the filters of an earlier `watch` or `hello`. */
+        UnwatchRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "unwatch";
+            watch: components["schemas"]["RequestID"];
+        };
+        /** @description Acquires a lock. While it waits, `SocketWaiting` frames report its position. */
+        AcquireRequest: {
+            /** @constant */
+            do: "acquire";
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            ttl_ms?: components["schemas"]["LockTTL"];
+            mode?: components["schemas"]["Mode"];
+            permits?: components["schemas"]["Permits"];
+            delay_ms?: components["schemas"]["Delay"];
+            release_on_detach?: boolean;
+            data?: components["schemas"]["Value"];
+            id: components["schemas"]["RequestID"];
+            wait_ms?: number;
+        };
+        /** @description Renews the lease of a lock. */
+        RenewRequest: {
+            /** @constant */
+            do: "renew";
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            fence: components["schemas"]["Fence"];
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description Releases a lock. */
+        ReleaseRequest: {
+            /** @constant */
+            do: "release";
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            fence: components["schemas"]["Fence"];
+            id: components["schemas"]["RequestID"];
+        };
+        /** @description Ends the wait of an earlier `acquire`. */
+        CancelRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "cancel";
+            request: components["schemas"]["RequestID"];
+        };
+        /** @description Reads a page of locks, or the lock of one key. */
+        LocksRequest: {
+            /** @description The `next` of the previous page. */
+            after?: string;
+            limit?: number;
+            /** @enum {unknown} */
+            consistency?: "linearizable" | "stale";
+            min_rev?: components["schemas"]["Rev"];
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "locks";
+            store?: components["schemas"]["Store"];
+            key?: components["schemas"]["Key"];
+            /** @description Matches `<store>/<key>`. It cannot be combined with `store`. */
+            prefix?: string;
+        };
+        /** @description Checks whether a fence belongs to a current grant. */
+        ValidateRequest: {
+            /** @constant */
+            do: "validate";
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            fence: components["schemas"]["Fence"];
+            id: components["schemas"]["RequestID"];
+            /** @enum {unknown} */
+            consistency?: "linearizable" | "stale";
+            min_rev?: components["schemas"]["Rev"];
+        };
+        /** @description Reads a page of peers. */
+        PeersRequest: {
+            /** @description The `next` of the previous page. */
+            after?: string;
+            limit?: number;
+            /** @enum {unknown} */
+            consistency?: "linearizable" | "stale";
+            min_rev?: components["schemas"]["Rev"];
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "peers";
+        };
+        /** @description Sends a message. */
+        SendRequest: {
+            /** @constant */
+            do: "send";
+            topic: components["schemas"]["Key"];
+            data: components["schemas"]["Value"];
+            to?: components["schemas"]["To"];
+            echo?: boolean;
+            id: components["schemas"]["RequestID"];
+            /** @description Deliver the message at most once, without logging it. */
+            ephemeral?: boolean;
+        };
+        /** @description Changes what others see of this peer. An empty string clears a field. */
+        SetSelfRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "set_self";
+            name?: components["schemas"]["Label"];
+            ref?: components["schemas"]["Label"];
+            data?: components["schemas"]["Value"];
+        };
+        /** @description Removes a peer from the room. */
+        RemovePeerRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "remove_peer";
+            peer: components["schemas"]["ID"];
+            /**
+             * @description Ban the user of the peer.
+             * @default true
+             */
+            bar?: boolean;
+        };
+        /** @description Leaves the room. The server responds and then closes the socket with 1000. */
+        LeaveRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "leave";
+        };
+        /** @description Checks the connection. */
+        PingRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "ping";
+        };
+        /** @description Gives this peer the role and variables of a new token of the same user. */
+        AuthRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "auth";
+            token: string;
+        };
+        /** @description A frame that a server sends. Responses have the `id` of their request; stream frames have no `id`. */
+        SocketFrame: components["schemas"]["SocketSuccess"] | components["schemas"]["SocketFailure"] | components["schemas"]["SocketWaiting"] | components["schemas"]["Frame"];
+        SocketSuccess: {
+            id: components["schemas"]["RequestID"];
+            /** @description `SocketResults` has its schema for each verb. */
+            ok: {
+                [key: string]: unknown;
+            };
+        };
+        SocketFailure: {
+            id: components["schemas"]["RequestID"];
+            error: components["schemas"]["SocketError"];
+        };
+        SocketError: {
+            code: components["schemas"]["Code"];
+            message: string;
+            retry: components["schemas"]["Retry"];
+            details?: components["schemas"]["Details"];
+        };
+        /**
+         * @description The set is closed.
+         * @enum {unknown}
+         */
+        Code: "bad_request" | "unauthenticated" | "forbidden" | "not_found" | "no_session" | "conflict" | "locked" | "stale_fence" | "not_holder" | "lock_timeout" | "wrong_type" | "limit_exceeded" | "rate_limited" | "session_ended" | "unavailable" | "unknown_outcome" | "internal";
+        /**
+         * @description `never`: asking again gives the same. `safe`: certainly not applied. `unknown`: perhaps applied.
+         * @enum {unknown}
+         */
+        Retry: "never" | "safe" | "unknown";
+        Details: {
+            /** @description What is wrong: a member like `then[2].if.rev`, a parameter, a header. */
+            field?: string;
+            feature?: string;
+            reason?: string;
+            action?: string;
+            store?: components["schemas"]["Store"];
+            key?: string;
+            topic?: string;
+            peer?: string;
+            watch?: components["schemas"]["Rev"];
+            exists?: boolean;
+            version?: components["schemas"]["Rev"];
+            rev?: components["schemas"]["Rev"];
+            value?: components["schemas"]["Value"];
+            owner?: string;
+            fence?: components["schemas"]["Fence"];
+            expires_in_ms?: components["schemas"]["Millis"];
+            type?: string;
+            limit?: string;
+            max?: number;
+            actual?: number;
+            retry_after_ms?: components["schemas"]["Millis"];
+            /** @description Which operation of the transaction. */
+            index?: number;
+            request_id?: string;
+        };
+        /** Format: int64 */
+        Millis: number;
+        /** @description An `acquire` is waiting in the queue. Its response follows later. */
+        SocketWaiting: {
+            id: components["schemas"]["RequestID"];
+            waiting: {
+                /** @description 1 is next in the queue. */
+                position: number;
+            };
+        };
+        /** @description What a watcher gets at once. */
+        Frame: {
+            snapshot: components["schemas"]["Snapshot"];
+            for?: components["schemas"]["Rev"];
+            rev?: components["schemas"]["Rev"];
+            more: boolean;
+        } | {
+            events: components["schemas"]["Event"][];
+            rev: components["schemas"]["Rev"];
+        } | {
+            rev: components["schemas"]["Rev"];
+        } | {
+            ephemeral: components["schemas"]["Ephemeral"][];
+        } | {
+            /** @enum {unknown} */
+            reset: "compacted" | "session" | "restored" | "policy" | "slow";
+        };
+        /** @description One page of the state that the filters of a watch match. */
+        Snapshot: {
+            session: components["schemas"]["ID"] | null;
+            stores: {
+                [key: string]: components["schemas"]["Entry"][];
+            };
+            peers: components["schemas"]["Peer"][];
+            locks: components["schemas"]["Lock"][];
+        };
+        Entry: {
+            key: components["schemas"]["Key"];
+            value: components["schemas"]["Value"];
+            /** @description Changes since the key was created: 1, 2, 3 … */
+            version: components["schemas"]["Rev"];
+            /** @description Of its last change. */
+            rev: components["schemas"]["Rev"];
+            created_rev: components["schemas"]["Rev"];
+            by: components["schemas"]["By"];
+            at: components["schemas"]["Time"];
+            expires_at?: components["schemas"]["Time"];
+            bound_to?: components["schemas"]["ID"];
+        };
+        /** @description The author of a change. */
+        By: {
+            /** @enum {unknown} */
+            kind: "peer" | "server" | "system";
+            peer?: components["schemas"]["ID"];
+            ref?: string;
+            user?: string;
+        };
+        Time: string;
+        Peer: {
+            peer: components["schemas"]["ID"];
+            user?: string;
+            ref?: string;
+            role: string;
+            name?: string;
+            data?: components["schemas"]["Value"];
+            /** @enum {unknown} */
+            state: "attached" | "detached";
+            joined_at: components["schemas"]["Time"];
+            joined_rev: components["schemas"]["Rev"];
+            /** @description With `who`: the node that has its socket. */
+            node?: string;
+        };
+        Lock: {
+            store: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            /** @enum {unknown} */
+            mode: "exclusive" | "shared";
+            permits: number;
+            holders: {
+                owner: string;
+                fence: components["schemas"]["Fence"];
+                since: components["schemas"]["Time"];
+                /** @description As the leader counts it. Absent in snapshots, if the leader cannot be asked, and without a TTL. */
+                expires_in_ms?: components["schemas"]["Millis"];
+                /** @description With `who`: the whole time of a lease. */
+                ttl_ms?: components["schemas"]["Millis"];
+                delay_ms?: components["schemas"]["Millis"];
+                data?: components["schemas"]["Value"];
+                /** @description With `who`, like the next three. */
+                user?: string;
+                peer?: components["schemas"]["ID"];
+                /** @description Of the peer. */
+                name?: string;
+                /** @description Of a caller without a token. */
+                address?: string;
+            }[];
+            queue: {
+                owner: string;
+                since: components["schemas"]["Time"];
+                /** @description With `who`, like the next three. */
+                user?: string;
+                peer?: components["schemas"]["ID"];
+                /** @description Of the peer. */
+                name?: string;
+                /** @description Of a caller without a token. */
+                address?: string;
+            }[];
+            /** @description For how long nobody gets the lock. Absent in snapshots, and if the leader cannot be asked. */
+            delay_ends_in_ms?: components["schemas"]["Millis"];
+        };
+        Event: {
+            /** @constant */
+            type: "put";
+            store: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            value: components["schemas"]["Value"];
+            version: components["schemas"]["Rev"];
+            rev: components["schemas"]["Rev"];
+            created_rev: components["schemas"]["Rev"];
+            by: components["schemas"]["By"];
+            at: components["schemas"]["Time"];
+            expires_at?: components["schemas"]["Time"];
+            bound_to?: components["schemas"]["ID"];
+            /** @description Only in the history with `all`. */
+            previous?: components["schemas"]["Value"];
+        } | {
+            /** @constant */
+            type: "delete";
+            store: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            by: components["schemas"]["By"];
+            at: components["schemas"]["Time"];
+            /** @enum {unknown} */
+            reason: "deleted" | "expired" | "unbound" | "replaced";
+            rev: components["schemas"]["Rev"];
+            /** @description Only in the history with `all`. */
+            previous?: components["schemas"]["Value"];
+        } | {
+            /** @constant */
+            type: "lock";
+            store: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            /** @enum {unknown} */
+            state: "acquired" | "released" | "expired" | "broken";
+            owner: string;
+            fence: components["schemas"]["Fence"];
+            waiting: number;
+            rev: components["schemas"]["Rev"];
+            /** @description Only in the history with `all`, like `at`. */
+            by?: components["schemas"]["By"];
+            at?: components["schemas"]["Time"];
+            /** @description Only in the history with `all`: the user of the owner. */
+            user?: string;
+        } | {
+            /** @constant */
+            type: "lock";
+            store: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            /** @enum {unknown} */
+            state: "queue";
+            waiting: number;
+            /** @description The first owners in line. */
+            next: string[];
+            rev: components["schemas"]["Rev"];
+            /** @description Only in the history with `all`, like `at`. */
+            by?: components["schemas"]["By"];
+            at?: components["schemas"]["Time"];
+        } | {
+            /** @constant */
+            type: "peer";
+            /** @enum {unknown} */
+            state: "joined" | "updated" | "detached" | "attached" | "left";
+            peer: components["schemas"]["Peer"];
+            /**
+             * @description Of one that has left.
+             * @enum {unknown}
+             */
+            reason?: "left" | "removed" | "grace" | "expired";
+            rev: components["schemas"]["Rev"];
+            /** @description Only in the history with `all`, like `at`. */
+            by?: components["schemas"]["By"];
+            at?: components["schemas"]["Time"];
+        } | {
+            /** @constant */
+            type: "message";
+            topic: components["schemas"]["Key"];
+            data: components["schemas"]["Value"];
+            from: components["schemas"]["By"];
+            at: components["schemas"]["Time"];
+            rev: components["schemas"]["Rev"];
+        } | {
+            /** @constant */
+            type: "session";
+            /** @enum {unknown} */
+            state: "started" | "ended";
+            session: components["schemas"]["ID"];
+            /**
+             * @description Of one that has ended.
+             * @enum {unknown}
+             */
+            reason?: "ended" | "empty" | "idle";
+            rev: components["schemas"]["Rev"];
+            /** @description Only in the history with `all`, like `at`. */
+            by?: components["schemas"]["By"];
+            at?: components["schemas"]["Time"];
+        };
+        /** @description A message that is not logged and has no revision. */
+        Ephemeral: {
+            topic: components["schemas"]["Key"];
+            data: components["schemas"]["Value"];
+            from: components["schemas"]["By"];
+        };
+        /** @description Not a frame, but a table. Each field is a verb, and its schema is that of `ok` in the response. */
+        SocketResults: {
+            hello?: components["schemas"]["Welcome"];
+            get?: components["schemas"]["GetResult"];
+            list?: components["schemas"]["ListResult"];
+            put?: components["schemas"]["Written"];
+            update?: components["schemas"]["Computed"];
+            append?: components["schemas"]["Computed"];
+            remove?: components["schemas"]["Computed"];
+            add?: components["schemas"]["Computed"];
+            patch?: components["schemas"]["Computed"];
+            delete?: components["schemas"]["Deleted"];
+            merge?: components["schemas"]["Done"];
+            replace?: components["schemas"]["Done"];
+            txn?: components["schemas"]["TxnResult"];
+            watch?: components["schemas"]["Done"];
+            unwatch?: components["schemas"]["Empty"];
+            acquire?: components["schemas"]["AcquireResult"];
+            renew?: components["schemas"]["RenewResult"];
+            release?: components["schemas"]["Done"];
+            cancel?: components["schemas"]["Empty"];
+            locks?: components["schemas"]["LocksResult"];
+            validate?: components["schemas"]["ValidateResult"];
+            peers?: components["schemas"]["PeersResult"];
+            send?: components["schemas"]["Done"];
+            set_self?: components["schemas"]["Done"];
+            remove_peer?: components["schemas"]["Done"];
+            leave?: components["schemas"]["Empty"];
+            ping?: components["schemas"]["Pong"];
+            auth?: components["schemas"]["AuthResult"];
+        };
+        Welcome: {
+            /** @constant */
+            v: 1;
+            features: string[];
+            /** @description Null if an observed room has no session. */
+            session: components["schemas"]["ID"] | null;
+            /** @description Absent for an observer. */
+            peer?: components["schemas"]["ID"];
+            /** @description The secret with which a later connection resumes this peer. */
+            resume_key?: string;
+            rev: components["schemas"]["Rev"];
+            now: components["schemas"]["Time"];
+            node: string;
+            peer_resumed: boolean;
+            stream_resumed: boolean;
+            limits?: components["schemas"]["Limits"];
+            grace_ms?: components["schemas"]["Millis"];
+            ping_ms: components["schemas"]["Millis"];
+            /** @description How many requests may be in flight. */
+            window: number;
+            /** @description The unknown fields of the request. */
+            ignored?: string[];
+        };
+        Limits: {
+            value_bytes: number;
+            keys_per_store: number;
+            stores: number;
+            session_bytes: number;
+            peers: number;
+            peer_data_bytes: number;
+            message_bytes: number;
+            locks: number;
+            lock_waiters: number;
+            writes_per_s: number;
+            writes_burst: number;
+        };
+        GetResult: {
+            entry: components["schemas"]["Entry"] | null;
+            rev: components["schemas"]["Rev"];
+        };
+        ListResult: {
+            entries: components["schemas"]["Entry"][];
+            next?: string;
+            rev: components["schemas"]["Rev"];
+        };
+        Written: {
+            version: components["schemas"]["Rev"];
+            rev: components["schemas"]["Rev"];
+        };
+        /** @description A repeated request gets no `value` if the entry was changed since the first answer. */
+        Computed: {
+            value?: components["schemas"]["Value"];
+            version: components["schemas"]["Rev"];
+            rev: components["schemas"]["Rev"];
+        };
+        Deleted: {
+            existed: boolean;
+            rev: components["schemas"]["Rev"];
+        };
+        Done: {
+            rev: components["schemas"]["Rev"];
+        };
+        TxnResult: {
+            /** @description Whether the conditions held, and `then` ran. */
+            applied: boolean;
+            rev: components["schemas"]["Rev"];
+            results: {
+                version?: components["schemas"]["Rev"];
+                value?: components["schemas"]["Value"];
+                existed?: boolean;
+                fence?: components["schemas"]["Fence"];
+                entry?: components["schemas"]["Entry"] | null;
+                /** @description Of a `get` without `entry`. */
+                rev?: components["schemas"]["Rev"];
+            }[];
+        };
+        Empty: Record<string, never>;
+        AcquireResult: {
+            fence: components["schemas"]["Fence"];
+            /** @description Absent for a lock without a TTL. */
+            expires_in_ms?: components["schemas"]["Millis"];
+        };
+        RenewResult: {
+            /** @description Absent for a lock without a TTL. */
+            expires_in_ms?: components["schemas"]["Millis"];
+        };
+        LocksResult: {
+            locks: components["schemas"]["Lock"][];
+            next?: string;
+            rev: components["schemas"]["Rev"];
+        };
+        ValidateResult: {
+            valid: boolean;
+            /** @description `released`, `expired` or `broken`, if the node still knows. */
+            reason?: string;
+            rev: components["schemas"]["Rev"];
+        };
+        PeersResult: {
+            peers: components["schemas"]["Peer"][];
+            next?: string;
+            rev: components["schemas"]["Rev"];
+        };
+        Pong: {
+            rev: components["schemas"]["Rev"];
+            now: components["schemas"]["Time"];
+        };
+        AuthResult: {
+            role: string;
+        };
+        /** @description After a code from 4000 to 4099, reconnect and resume. Codes from 4100 to 4199 are final. */
+        CloseCode: 1000 | 4001 | 4002 | 4003 | 4005 | 4100 | 4101 | 4102 | 4103 | 4104 | 4105;
+    };
+    responses: never;
+    parameters: never;
+    requestBodies: never;
+    headers: never;
+    pathItems: never;
+}
