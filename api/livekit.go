@@ -9,6 +9,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"conclave/access/token"
+	"conclave/client/wire"
 	"conclave/fsm"
 )
 
@@ -23,9 +24,11 @@ type liveKitEvent struct {
 	Event     string      `json:"event"`
 	CreatedAt json.Number `json:"createdAt"` // Unix s
 	Room      struct {
-		Name string `json:"name"` // not the sid, which changes when LiveKit's server starts again
+		Name string `json:"name"` // names our room
+		SID  string `json:"sid"`  // changes with each call, and when LiveKit's server starts again
 	} `json:"room"`
-	Participant struct {
+	RoomEndReason any `json:"roomEndReason"` // a name, or its number; servers before 1.13.7 send none
+	Participant   struct {
 		Identity         string      `json:"identity"`
 		JoinedAt         json.Number `json:"joinedAt"`
 		JoinedAtMs       json.Number `json:"joinedAtMs"`
@@ -33,20 +36,61 @@ type liveKitEvent struct {
 	} `json:"participant"`
 }
 
-// liveKitKinds are the events that count. All others are answered, and change nothing.
-var liveKitKinds = map[string]fsm.CallEventKind{
-	"participant_joined": fsm.CallJoined, "participant_left": fsm.CallLeft, "track_published": fsm.CallActive,
-	"room_finished": fsm.CallFinished,
+// The kinds of events by the reason that LiveKit gives, as a name and as a number: DisconnectReason and RoomEndReason
+// in livekit_models.proto. The kind 0 means that the event is ignored.
+var (
+	disconnectKinds = []liveKitReason{
+		{"SERVER_SHUTDOWN", 3, fsm.CallInterrupted},
+		{"PARTICIPANT_REMOVED", 4, fsm.CallRemoved},
+		{"ROOM_DELETED", 5, fsm.CallDeleted},
+		{"MIGRATION", 8, fsm.CallInterrupted},
+		{"ROOM_CLOSED", 10, 0}, // room_finished says why
+	}
+	roomEndKinds = []liveKitReason{
+		{"ROOM_END_API_DELETE", 1, fsm.CallDeleted},
+		{"ROOM_END_SERVER_SHUTDOWN", 3, 0},
+		{"ROOM_END_SUPERSEDED", 4, 0},
+		{"ROOM_END_OPEN_FAILED", 5, 0},
+	}
+)
+
+type liveKitReason struct {
+	name   string
+	number float64
+	kind   fsm.CallEventKind
+}
+
+func kindByReason(reasons []liveKitReason, reason any, otherwise fsm.CallEventKind) fsm.CallEventKind {
+	for _, r := range reasons {
+		if reason == r.name || reason == r.number {
+			return r.kind
+		}
+	}
+	return otherwise
+}
+
+// kind returns what an event means here, or 0 if it is ignored.
+func (e *liveKitEvent) kind() fsm.CallEventKind {
+	switch e.Event {
+	case "participant_joined":
+		return fsm.CallJoined
+	case "track_published":
+		return fsm.CallActive
+	case "participant_left":
+		return kindByReason(disconnectKinds, e.Participant.DisconnectReason, fsm.CallLeft)
+	case "participant_connection_aborted": // replaces participant_left if the media connection was never established
+		return kindByReason(disconnectKinds, e.Participant.DisconnectReason, 0)
+	case "room_finished":
+		return kindByReason(roomEndKinds, e.RoomEndReason, fsm.CallFinished)
+	}
+	return 0
 }
 
 // callEvent translates an event. It returns nil for one that does not count.
 func (e *liveKitEvent) callEvent() *fsm.CallEvent {
-	kind, p := liveKitKinds[e.Event], &e.Participant
-	if kind == 0 || badKey(e.Room.Name) != "" || kind != fsm.CallFinished && badKey(p.Identity) != "" {
+	kind, p := e.kind(), &e.Participant
+	if kind == 0 || badKey(e.Room.Name) != "" || !kind.OfWholeCall() && badKey(p.Identity) != "" {
 		return nil // no token has such a room or user
-	}
-	if kind == fsm.CallLeft && (p.DisconnectReason == "PARTICIPANT_REMOVED" || p.DisconnectReason == 4.0) {
-		kind = fsm.CallRemoved
 	}
 	number := func(n json.Number) int64 {
 		value, _ := n.Int64()
@@ -82,9 +126,17 @@ func (s *Server) postLiveKit(c *gin.Context, in *input) error {
 	if json.Unmarshal(body, &e) != nil {
 		return badRequest("body", "is not an event of LiveKit")
 	}
-	rev := s.node.View().Rev()
-	if event := e.callEvent(); event != nil && from.Covers(e.Room.Name) && s.mayCount(e.Room.Name, event) {
-		cmd := &fsm.Command{Kind: fsm.CommandCall, Room: e.Room.Name, Caller: fsm.Caller{Kind: fsm.CallerSystem}, Call: event}
+	v, err := s.node.Read(c.Request.Context()) // the local view may lack a revocation or a ban
+	if err != nil {
+		return err
+	}
+	// LiveKit signs each webhook anew, so the time of issue cannot lift the revocation.
+	if v.KeyRevoked(from.Key) {
+		return wire.Errorf(wire.Unauthenticated, "the key %s was revoked; to accept its webhooks again, run "+
+			"conclave policy unrevoke --key", from.Key).With("reason", "revoked")
+	}
+	rev := v.Rev()
+	if cmd := e.command(v); cmd != nil && from.Covers(cmd.Room) {
 		r, err := s.node.Do(c.Request.Context(), cmd)
 		if err := outcome(r, err); err != nil && (r == nil || r.Refusal.Code != fsm.CodeNoSession) {
 			return err
@@ -95,20 +147,45 @@ func (s *Server) postLiveKit(c *gin.Context, in *input) error {
 	return answer(c, http.StatusOK, rev, revBody(rev)(nil))
 }
 
-// mayCount reports whether an event is worth a place in the log. A track only shows that a removed user is back.
-func (s *Server) mayCount(room string, e *fsm.CallEvent) bool {
-	session := s.node.View().Session(room)
-	return e.Kind != fsm.CallActive || session != nil && session.BarredByCall(e.User)
+// command returns the command for an event, or nil if the event is not worth a place in the log.
+func (e *liveKitEvent) command(v *fsm.View) *fsm.Command {
+	event, session := e.callEvent(), v.Session(e.Room.Name)
+	// A track only shows that a removed user is back.
+	if event == nil || event.Kind == fsm.CallActive && (session == nil || !session.BarredByCall(event.User)) {
+		return nil
+	}
+	cmd := &fsm.Command{Kind: fsm.CommandCall, Room: e.Room.Name, Caller: fsm.Caller{Kind: fsm.CallerSystem}, Call: event}
+	switch tooNew := v.TooNew(cmd) != nil; {
+	case tooNew && e.Event == "room_finished": // until an upgrade is finished, a deletion is an ordinary end
+		event.Kind = fsm.CallFinished
+	case tooNew:
+		return nil
+	case event.Kind == fsm.CallDeleted && badKey(e.Room.SID) == "":
+		// One deletion causes an event for each participant. The later ones must not end the room's next session.
+		cmd.Idem = "livekit deleted " + e.Room.SID
+	}
+	return cmd
+}
+
+// issuedOf returns the fsm.Token.Issued of a caller.
+func issuedOf(id *token.Identity) int64 {
+	switch {
+	case id.IssuedAt.IsZero():
+		return 0
+	case id.Renewable:
+		return fsm.RenewedAt(id.IssuedAt.Unix())
+	}
+	return max(id.IssuedAt.Unix(), 0)
 }
 
 // auditCall writes a line if an event has removed a user or ended a session.
 func (s *Server) auditCall(in *input, from *token.CallServer, cmd *fsm.Command, r *fsm.Result) {
 	what := []any{"key_id", from.Key, "room", cmd.Room}
 	switch {
-	case !r.Changed:
+	case !r.Changed || r.Repeated:
 	case cmd.Call.Kind == fsm.CallRemoved:
 		s.auditHTTP(in, "livekit_removed", &cmd.Caller, r.Rev, append(what, "target", cmd.Call.User)...)
-	case cmd.Call.Kind == fsm.CallFinished:
+	case cmd.Call.Kind.OfWholeCall():
 		s.auditHTTP(in, "livekit_finished", &cmd.Caller, r.Rev, append(what, "session", r.Session)...)
 	}
 }

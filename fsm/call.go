@@ -14,13 +14,19 @@ const (
 	CallRemoved  CallEventKind = 3 // left, because somebody has removed the user
 	CallActive   CallEventKind = 4 // the user has done something in the call
 	CallFinished CallEventKind = 5
+
+	CallDeleted     CallEventKind = 6 // somebody has ended the call for everybody
+	CallInterrupted CallEventKind = 7 // the user has lost the call, because its server stops or hands the call over
 )
+
+// OfWholeCall reports whether events of this kind are about the call, and not about one user.
+func (k CallEventKind) OfWholeCall() bool { return k == CallFinished || k == CallDeleted }
 
 // CallEvent is the content of CommandCall.
 type CallEvent struct {
 	Kind CallEventKind `cbor:"1,keyasint"`
 	At   int64         `cbor:"2,keyasint"`           // Unix ms; the latest time at which it may have happened
-	User string        `cbor:"3,keyasint,omitempty"` // of all but CallFinished
+	User string        `cbor:"3,keyasint,omitempty"` // of all but CallFinished and CallDeleted
 	// Connection is when the user's connection to the call began, in Unix ms. CallActive does not know it.
 	Connection int64 `cbor:"4,keyasint,omitempty"`
 }
@@ -29,14 +35,23 @@ type CallEvent struct {
 // not show that: a program could join again and again, so that no removal ever counts.
 const comeBack = 2000
 
+// stopTime is how long, in ms, a stopping call server may take from dropping a user to finishing the call.
+const stopTime = 5000
+
 // call applies an event. One that does not count changes nothing, and is not refused.
 func (c *change) call(e *CallEvent) *Refusal {
 	if c.ses.StartedAt > e.At {
 		return nil
 	}
-	if e.Kind == CallFinished {
-		if c.ses.overSince(e.At, c.wall-c.s.now) {
+	switch e.Kind {
+	case CallFinished:
+		if c.ses.overSince(e.At, c.wall-c.s.now) && !c.ses.interruptedNear(e.At) {
 			c.end("empty")
+		}
+		return nil
+	case CallDeleted:
+		if !c.ses.Lasting && c.ses.joined && !c.ses.hasNextCall(e.At) {
+			c.end("ended")
 		}
 		return nil
 	}
@@ -50,7 +65,7 @@ func (c *change) call(e *CallEvent) *Refusal {
 	case e.Connection < u.Connection:
 		return nil
 	case e.Connection > u.Connection:
-		u.Connection, u.RemovedAt = e.Connection, 0
+		u.Connection, u.RemovedAt, u.InterruptedAt = e.Connection, 0, 0
 		if u.BarredByCall {
 			u.Barred, u.BarredByCall = false, false
 		}
@@ -66,6 +81,8 @@ func (c *change) call(e *CallEvent) *Refusal {
 		return c.barAs(e.User, u)
 	case e.Kind == CallLeft:
 		c.endGraces(e.User, e.At)
+	case e.Kind == CallInterrupted:
+		u.InterruptedAt = e.At
 	}
 	if u == before || !known && c.ses.users.len() >= maxUsers/2 { // the other half is for bars and roles
 		return nil
@@ -88,6 +105,40 @@ func (s *Session) overSince(at, offset int64) bool {
 		return over
 	})
 	return over
+}
+
+// interruptedNear reports whether the call server has dropped a user at about a wall time. Servers that do not say why
+// a call has finished give only this sign that they are stopping.
+func (s *Session) interruptedNear(at int64) (found bool) {
+	s.users.scan("", "", func(_ string, u userRecord) bool {
+		found = u.InterruptedAt != 0 && at <= u.InterruptedAt+stopTime
+		return !found
+	})
+	return found
+}
+
+// hasNextCall reports whether the session already serves a call after one that ended at a wall time: somebody has
+// joined the room or the call since, or a backend has written to the empty room.
+func (s *Session) hasNextCall(at int64) (found bool) {
+	s.Peers(func(p *Peer) bool {
+		found = p.JoinedAt > at
+		return !found
+	})
+	s.users.scan("", "", func(_ string, u userRecord) bool {
+		found = found || u.Connection > at
+		return !found
+	})
+	if s.peers.len() > 0 || s.LastEventRev == s.emptySince {
+		return found
+	}
+	s.stores.scan("", "", func(_ string, store *store) bool {
+		store.entries.scan("", "", func(_ string, e *Entry) bool {
+			found = found || e.Rev > s.emptySince && e.At > at-1000 // events have whole seconds
+			return !found
+		})
+		return !found
+	})
+	return found
 }
 
 // awaySince reports whether a peer is in its grace, and was so at a wall time.
@@ -123,12 +174,21 @@ func (s *Session) BarredByCall(user string) bool {
 // call checks the form of CommandCall.
 func (f *form) call(cmd *Command) {
 	e := cmd.Call
-	if !f.check("call", e != nil && e.Kind >= CallJoined && e.Kind <= CallFinished && cmd.Caller.Kind == CallerSystem) {
+	if !f.check("call", e != nil && e.Kind >= CallJoined && e.Kind <= CallInterrupted &&
+		cmd.Caller.Kind == CallerSystem) {
 		return
 	}
 	f.check("createdAt", e.At > 0 && e.At < MaxTotal)
-	f.check("joinedAt", e.Connection >= 0 && (e.Connection > 0 || e.Kind >= CallActive))
-	if f.text("identity", e.User); e.Kind != CallFinished {
+	f.check("joinedAt", e.Connection >= 0 && (e.Connection > 0 || e.Kind == CallActive || e.Kind.OfWholeCall()))
+	if f.text("identity", e.User); !e.Kind.OfWholeCall() {
 		f.check("identity", e.User != "")
 	}
+}
+
+// callEndingIn returns the field of a request that needs the feature "call_endings".
+func callEndingIn(cmd *Command) string {
+	if cmd.Call != nil && cmd.Call.Kind > CallFinished {
+		return "event"
+	}
+	return ""
 }

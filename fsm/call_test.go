@@ -131,6 +131,40 @@ func TestCall_ItsEndEndsOnlyASessionThatIsOver(t *testing.T) {
 	}
 }
 
+func TestCall_ItsDeletionEndsTheSessionUnlessTheNextCallHasBegun(t *testing.T) {
+	writeAgenda := func(w *world, _ Caller) { w.must(single("a", Caller{}, putOp("agenda", "1"))) }
+	leave := func(w *world, ada Caller) { w.leave("a", ada) }
+	for name, test := range map[string]struct {
+		before, after func(w *world, ada Caller) // the deletion
+		ends          bool
+	}{
+		"somebody is attached":        {ends: true},
+		"somebody left later":         {after: leave, ends: true},
+		"a backend wrote before":      {before: func(w *world, ada Caller) { leave(w, ada); writeAgenda(w, ada) }, ends: true},
+		"a backend has written since": {before: leave, after: writeAgenda},
+		"somebody has joined since":   {after: func(w *world, _ Caller) { w.joinedAs("a", "bob", "guest") }},
+		"somebody is in the next call": {after: func(w *world, _ Caller) {
+			w.must(callCommand(CallEvent{Kind: CallJoined, At: w.wall(), User: "ada", Connection: w.wall()}))
+		}},
+		"the room lasts": {before: func(w *world, _ Caller) {
+			w.must(Command{Kind: CommandOpen, Room: "a", Open: &Open{Limits: standardLimits, Lasting: true, AlsoLive: true}})
+		}},
+	} {
+		w, ada := inCall(t)
+		if test.before != nil {
+			test.before(w, ada)
+		}
+		w.now += 2000
+		deleted := CallEvent{Kind: CallDeleted, At: w.wall()}
+		if w.now++; test.after != nil {
+			test.after(w, ada)
+		}
+		if w.must(callCommand(deleted)); (w.s.Publish().Session("a") == nil) != test.ends {
+			t.Errorf("%s: ended: %v", name, !test.ends)
+		}
+	}
+}
+
 // Whatever arrives, and in whatever order: a user is barred just if the newest connection that was told of was removed.
 func TestCall_TheOrderOfEventsDoesNotMatter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

@@ -97,7 +97,7 @@ func (cmd *Command) Check() *Refusal {
 			f.text("user", r.User)
 			f.text("key", r.Key)
 			f.duration("for_ms", r.For)
-			f.check("for_ms", r.For > 0)
+			f.check("for_ms", r.For > 0 || r.Lift)
 		}
 	case CommandAuth:
 		f.check("auth", cmd.Caller.Kind == CallerPeer && cmd.Caller.Token != nil)

@@ -202,7 +202,7 @@ type Token struct {
 	Name   string            `cbor:"5,keyasint,omitempty"` // of the peer; nobody else can change it
 	Ref    string            `cbor:"6,keyasint,omitempty"` // likewise
 	Key    string            `cbor:"7,keyasint,omitempty"` // id of the key that signed the token
-	Issued int64             `cbor:"8,keyasint,omitempty"` // Unix s; 0 if the token does not say
+	Issued int64             `cbor:"8,keyasint,omitempty"` // Unix s; 0 if the token does not say; see also RenewedAt
 }
 
 // SetPolicy sets the policy of the rooms that fit a pattern.
@@ -217,7 +217,8 @@ type SetPolicy struct {
 type Revoke struct {
 	User string `cbor:"1,keyasint,omitempty"`
 	Key  string `cbor:"2,keyasint,omitempty"`
-	For  int64  `cbor:"3,keyasint"` // ms
+	For  int64  `cbor:"3,keyasint"`           // ms
+	Lift bool   `cbor:"4,keyasint,omitempty"` // end the revocation instead; For is not used
 }
 
 // LockOwner returns the caller as an owner of locks. It returns the zero Owner if the caller cannot own any.

@@ -207,7 +207,7 @@ func (c *change) recall(cmd *Command) (*Result, *Refusal) {
 	}
 	// A command that names the live session did not end an earlier one.
 	live := c.ses != nil && cmd.Session == c.ses.ID && c.has(endingIsForItsSession)
-	if !live && (cmd.Kind == CommandEnd || cmd.Kind == CommandLeave) {
+	if !live && (cmd.Kind == CommandEnd || cmd.Kind == CommandLeave || cmd.Kind == CommandCall) {
 		return c.s.endings.recall(cmd, c.s.now)
 	}
 	return nil, nil

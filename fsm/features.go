@@ -19,6 +19,8 @@ var features = []feature{
 	{"claims_and_values", claimsAndValues, claimOrValueIn},
 	{"lasting", sessionsCanLast, lifetimeIn},
 	{"webhooks", webhooks, webhookIn},
+	{"call_endings", callEndings, callEndingIn},
+	{"unrevoke", renewedTokens, unrevokeIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

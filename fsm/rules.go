@@ -40,6 +40,9 @@ const (
 	claimsAndValues       = 3 // in policies
 	sessionsCanLast       = 3
 	webhooks              = 3 // to receivers, and from call servers
+
+	renewedTokens = 4 // see RenewedAt; revocations can be lifted
+	callEndings   = 4 // CallDeleted and CallInterrupted
 )
 
 // has reports whether a rule is in force.

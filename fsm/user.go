@@ -19,6 +19,8 @@ type userRecord struct {
 	Connection   int64 `cbor:"4,keyasint,omitempty"`
 	RemovedAt    int64 `cbor:"5,keyasint,omitempty"`
 	BarredByCall bool  `cbor:"6,keyasint,omitempty"` // that removal has set Barred, so a newer connection lifts it
+
+	InterruptedAt int64 `cbor:"7,keyasint,omitempty"` // when the call server dropped that connection in order to stop
 }
 
 const (

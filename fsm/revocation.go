@@ -1,0 +1,80 @@
+package fsm
+
+// revocation refuses tokens. Immutable.
+type revocation struct {
+	At    int64 `cbor:"1,keyasint"` // wall time, Unix ms: tokens that were issued later count
+	Until int64 `cbor:"2,keyasint"` // cluster time
+}
+
+const maxRevocations = 10_000
+
+// The keys of State.revocations.
+func revokedUser(user string) string { return "user\x00" + user }
+func revokedKey(key string) string   { return "key\x00" + key }
+
+// revoked reports whether a token was revoked.
+func (s *State) revoked(user string, t *Token) bool {
+	if s.revocations.len() == 0 {
+		return false
+	}
+	ofKey := t.Issued
+	if ofKey < 0 && s.has(renewedTokens) {
+		ofKey = -ofKey
+	}
+	return s.refuses(revokedUser(user), t.Issued) || s.refuses(revokedKey(t.Key), ofKey)
+}
+
+// refuses reports whether a revocation is in force for a token that was issued at a time, in Unix s.
+func (s *State) refuses(name string, issued int64) bool {
+	r, ok := s.revocations.get(name)
+	return ok && r.Until > s.now && issued*1000 <= r.At
+}
+
+// RenewedAt returns the Token.Issued of a token that a call server may have renewed by itself, at a time in Unix s.
+// Such a time says nothing about what the app's backend wants, so it does not lift the revocation of a user. It is
+// stored as a negative number, which the rules of every release take as earlier than any revocation.
+func RenewedAt(seconds int64) int64 { return -max(seconds, 0) }
+
+// KeyRevoked reports whether a revocation of a key is in force.
+func (v *View) KeyRevoked(key string) bool { return v.s.refuses(revokedKey(key), 0) }
+
+// revoke adds a revocation, and drops those that are over. With Revoke.Lift it removes one, if that is in force.
+func (c *change) revoke(r *Revoke) *Refusal {
+	name := revokedKey(r.Key)
+	if r.User != "" {
+		name = revokedUser(r.User)
+	}
+	if r.Lift {
+		if c.s.refuses(name, 0) {
+			c.s.revocations.write(c.s.gen).Delete(name)
+			c.s.revokedRev, c.changed = c.rev, true
+		}
+		return nil
+	}
+	all := c.s.revocations.write(c.s.gen)
+	var over []string
+	all.Scan(func(name string, r revocation) bool {
+		if r.Until <= c.s.now {
+			over = append(over, name)
+		}
+		return true
+	})
+	for _, name := range over {
+		all.Delete(name)
+	}
+	old, ok := all.Get(name)
+	if n := all.Len() + 1; !ok && n > maxRevocations {
+		return overLimit("revocations", maxRevocations, n)
+	}
+	all.Set(name, revocation{At: max(old.At, c.wall), Until: max(old.Until, c.s.now+r.For)})
+	c.s.revokedRev, c.changed = c.rev, true
+	return nil
+}
+
+// unrevokeIn returns the field of a request that needs the feature "unrevoke".
+func unrevokeIn(cmd *Command) string {
+	if cmd.Revoke != nil && cmd.Revoke.Lift {
+		return "unrevoke"
+	}
+	return ""
+}

@@ -1,0 +1,44 @@
+package fsm
+
+import "testing"
+
+func TestRevoke_ARenewedTokenLiftsOnlyTheRevocationOfItsKey(t *testing.T) {
+	for _, test := range []struct {
+		rules   int
+		revoke  Revoke
+		refused bool
+	}{
+		{renewedTokens, Revoke{User: "ada"}, true},
+		{renewedTokens, Revoke{Key: "lk"}, false},
+		{ThirdRules, Revoke{User: "ada"}, true},
+		{ThirdRules, Revoke{Key: "lk"}, true}, // as the nodes of that release decide
+	} {
+		w := newWorldAt(t, test.rules)
+		test.revoke.For = 60_000
+		w.must(Command{Kind: CommandRevoke, Revoke: &test.revoke})
+		now := w.wall() / 1000
+		if !w.s.revoked("ada", &Token{Key: "lk", Issued: RenewedAt(now)}) {
+			t.Errorf("%+v: a token from before the revocation is accepted", test)
+		}
+		if got := w.s.revoked("ada", &Token{Key: "lk", Issued: RenewedAt(now + 5)}); got != test.refused {
+			t.Errorf("%+v: a renewed token is refused: %v", test, got)
+		}
+	}
+}
+
+func TestRevoke_LiftEndsOnlyTheNamedRevocation(t *testing.T) {
+	w := newWorld(t)
+	for _, user := range []string{"ada", "bob"} {
+		w.must(Command{Kind: CommandRevoke, Revoke: &Revoke{User: user, For: 60_000}})
+	}
+	lift := Command{Kind: CommandRevoke, Revoke: &Revoke{User: "ada", Lift: true}}
+	if first, second := w.must(lift), w.must(lift); !first.Changed || second.Changed {
+		t.Errorf("changed: got %v and %v, want true and false", first.Changed, second.Changed)
+	}
+	if !w.mayJoin("ada") || w.mayJoin("bob") {
+		t.Errorf("ada may join: %v, bob may join: %v", w.mayJoin("ada"), w.mayJoin("bob"))
+	}
+	if newWorldAt(t, ThirdRules).s.Publish().TooNew(&lift) == nil {
+		t.Error("the command may enter the log while nodes cannot read it")
+	}
+}
