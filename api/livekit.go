@@ -172,7 +172,7 @@ func issuedOf(id *token.Identity) int64 {
 	switch {
 	case id.IssuedAt.IsZero():
 		return 0
-	case id.Renewable:
+	case id.Renewable():
 		return fsm.RenewedAt(id.IssuedAt.Unix())
 	}
 	return max(id.IssuedAt.Unix(), 0)

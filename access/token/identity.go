@@ -24,13 +24,15 @@ type Identity struct {
 
 	IssuedAt time.Time // zero if the token does not say
 	Expires  time.Time
-	// Renewable reports that the token may come from LiveKit's server, which renews the tokens of its participants
-	// without asking the app's backend.
-	Renewable bool
 
 	// rooms are exact names, or prefixes with "*". A room must fit one of them, and one of bounds, which are the key's.
 	rooms, bounds []string
+	renewable     bool
 }
+
+// Renewable reports whether the token may come from LiveKit's server, which renews the tokens of its participants
+// without asking the app's backend.
+func (id *Identity) Renewable() bool { return id.renewable }
 
 // Covers reports whether the token is for a room. What the caller may do there is up to the policy.
 func (id *Identity) Covers(room string) bool {

@@ -50,7 +50,7 @@ func (c *claims) livekit(k *key) (*Identity, error) {
 	if err := c.get([]target{{"video", &video}, {"name", &name}, {"attributes", &attributes}}); err != nil {
 		return nil, err
 	}
-	id := &Identity{Name: cut(name, maxText), Renewable: true}
+	id := &Identity{Name: cut(name, maxText), renewable: true}
 	id.Who.User = c.Subject
 	// Here a name with "*" would be a pattern, and with "*" alone a token for all rooms.
 	if isName(video.Room) && !strings.Contains(video.Room, "*") {
