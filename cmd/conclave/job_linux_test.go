@@ -100,6 +100,24 @@ func TestLock_the_whole_job(t *testing.T) {
 			t.Errorf("afterwards: %v", err)
 		}
 	})
+	t.Run("names what it stops when the command has ended", func(t *testing.T) {
+		t.Parallel()
+		r := &lockRun{t: t, cmd: exec.Command(binary, "lock", "jobs", "left", "--",
+			"sh", "-c", "nohup sleep 600 >/dev/null 2>&1 & echo worker $!.")}
+		r.cmd.Stdout, r.cmd.Stderr, r.cmd.SysProcAttr = &r.out, &r.out, &syscall.SysProcAttr{Setsid: true}
+		r.start(n)
+		worker := r.prints(`worker (\d+)\.`)
+		r.prints(`are stopped: \w+ \(pid ` + worker + `\).*setsid`)
+		processEnds(t, worker)
+	})
+	t.Run("ignores a hangup under nohup", func(t *testing.T) {
+		t.Parallel()
+		r := &lockRun{t: t, cmd: exec.Command("nohup", binary, "lock", "jobs", "hangup", "--",
+			"sh", "-c", "kill -HUP $PPID $$; echo survived")}
+		r.cmd.Stdout, r.cmd.Stderr, r.cmd.SysProcAttr = &r.out, &r.out, &syscall.SysProcAttr{Setsid: true}
+		r.start(n)
+		r.prints("survived")
+	})
 	for name, rest := range map[string]string{"alone": "", "piped": " | cat"} {
 		t.Run("uses the terminal "+name, func(t *testing.T) {
 			t.Parallel()

@@ -42,3 +42,6 @@ func (j *job) signal(sig os.Signal) {
 		}
 	}
 }
+
+// rest returns nothing: on Windows, the processes that outlive the command are not stopped.
+func (j *job) rest() []string { return nil }

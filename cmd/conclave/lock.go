@@ -50,7 +50,8 @@ CONCLAVE_LOCK_OWNER.
 
 The lock is lost if somebody breaks it, or if no node confirms it for as long as --ttl.
 Then, and when COMMAND ends, all that is left of its process group gets SIGTERM, and
-SIGKILL after --grace. The lock is released when the group is empty.
+SIGKILL after --grace. The lock is released when the group is empty. To keep a process
+that COMMAND starts in the background, start it with setsid; nohup is not enough.
 
 Signals are passed on to the group. The exit code is that of COMMAND, or 128 + N if
 signal N ended it. It is 124 if the lock was not free within --wait, 1 if it was
@@ -110,7 +111,10 @@ func underLock(
 ) error {
 	// A signal ends the wait for the lock. A later one goes to the child.
 	signals := make(chan os.Signal, 8)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGQUIT)
+	if !signal.Ignored(syscall.SIGHUP) { // under nohup, the command inherits that it is ignored
+		signal.Notify(signals, syscall.SIGHUP)
+	}
 	defer signal.Stop(signals)
 
 	lock, err := acquire(ctx, h, room, key, o, signals)
@@ -188,7 +192,7 @@ func supervise(lock *client.Lock, child *exec.Cmd, signals <-chan os.Signal, gra
 	if err != nil {
 		return startError(child.Path, err)
 	}
-	var kill <-chan time.Time
+	var kill, settled <-chan time.Time
 	terminated := false // many programs take a second SIGTERM to mean "at once"
 	end := func() {
 		if !terminated {
@@ -208,6 +212,11 @@ func supervise(lock *client.Lock, child *exec.Cmd, signals <-chan os.Signal, gra
 			lost()
 			end()
 		case err = <-job.exited:
+			settled = time.After(settleTime)
+		case <-settled:
+			if !terminated {
+				warnOfRest(child.Stderr, job.rest())
+			}
 			end()
 		case <-kill:
 			job.signal(syscall.SIGKILL)
