@@ -7,6 +7,7 @@ import (
 	"net/http/httputil"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"conclave/cmd/conclave/cli"
@@ -45,18 +46,56 @@ func forwardTo(addr func() string) http.Handler {
 	}
 }
 
-// publicFiles is a folder without its hidden files, such as .env, and without links that lead out of it.
+// publicFiles is a directory without its hidden files, such as .env, and without symbolic links that lead to hidden
+// files or out of the directory.
 type publicFiles string
 
 func (dir publicFiles) Open(name string) (fs.File, error) {
-	if hiddenPath(name) {
+	target, ok := dir.resolve(name)
+	if !ok {
 		return nil, fs.ErrNotExist
 	}
-	f, err := os.OpenInRoot(string(dir), name)
+	f, err := os.OpenInRoot(string(dir), target)
 	if err != nil {
 		return nil, fs.ErrNotExist
 	}
-	return f, nil
+	return publicFile{f, dir, name}, nil
+}
+
+// resolve returns the path within the directory that a name leads to, and whether that may be served.
+func (dir publicFiles) resolve(name string) (target string, ok bool) {
+	root := realPath(string(dir))
+	target, err := filepath.Rel(root, realPath(filepath.Join(root, name)))
+	// pnpm links each package to a hidden directory.
+	visible := strings.ReplaceAll(filepath.ToSlash(target), "node_modules/.pnpm/", "node_modules/")
+	return target, err == nil && !hiddenPath(name) && !hiddenPath(visible)
+}
+
+// publicFile is an open file or directory. As a directory, it lists only the entries that may be served.
+type publicFile struct {
+	*os.File
+	dir  publicFiles
+	name string
+}
+
+func (f publicFile) ReadDir(n int) ([]fs.DirEntry, error) {
+	entries, err := f.File.ReadDir(n)
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
+		_, ok := f.dir.resolve(filepath.Join(f.name, e.Name()))
+		return !ok
+	}), err
+}
+
+// realPath returns the absolute form of a path, with the symbolic links resolved in the part of it that exists.
+func realPath(path string) string {
+	path, _ = filepath.Abs(path) // it fails only without a working directory
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(realPath(parent), filepath.Base(path))
+	}
+	return path
 }
 
 // hiddenPath reports whether a part of a relative path begins with a dot.
@@ -72,9 +111,7 @@ func checkStatic(static, data string) error {
 	if _, err := os.ReadDir(static); err != nil {
 		return cli.Usagef("--static: want the folder of a page: %w", err)
 	}
-	static, _ = filepath.Abs(static) // it fails only without a working directory
-	data, _ = filepath.Abs(data)
-	if inside, err := filepath.Rel(static, data); err == nil && !hiddenPath(inside) {
+	if inside, err := filepath.Rel(realPath(static), realPath(data)); err == nil && !hiddenPath(inside) {
 		return cli.Usagef(
 			"--static would serve the nodes' data; give --data a folder elsewhere, or a hidden one such as .data")
 	}
