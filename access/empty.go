@@ -10,13 +10,13 @@ func (p *Policy) Allows(who Who) bool {
 	return who.Role == Server || who.Role == Operator || who.Opens
 }
 
-// CheckNew refuses a policy that nobody can have meant to set. Parse accepts it, because it may be stored already.
+// CheckNew returns an error for a policy that closes its rooms to all users. Such a policy is valid, but is more often
+// a mistake than intended, so tools ask before they set it.
 func (p *Policy) CheckNew() error {
 	for name := range p.roles {
 		if p.Allows(Who{Role: name}) {
 			return nil
 		}
 	}
-	return errorAt("roles", "empty: no role has a right, so everybody would have to leave, hosts too; "+
-		"to close these rooms, give rights only to a role that no token has")
+	return errorAt("roles", "empty: no role has a right, so everybody has to leave these rooms, hosts too")
 }

@@ -67,8 +67,6 @@ func (s *Server) putPolicy(c *gin.Context, in *input) error {
 		policy, err := access.Parse(body)
 		if err != nil {
 			in.fault.err = badPolicy(err)
-		} else if err := policy.CheckNew(); err != nil {
-			return s.refusePolicy(c, in, set, err)
 		} else {
 			set.Text = policy.JSON()
 		}
@@ -79,23 +77,6 @@ func (s *Server) putPolicy(c *gin.Context, in *input) error {
 	}
 	c.Header("ETag", entityTag(r.Rev))
 	return answer(c, http.StatusOK, r.Rev, marshal(wire.Policy{Rooms: set.Rooms, Rev: r.Rev, Policy: set.Text}))
-}
-
-// refusePolicy refuses a policy that is well-formed, but must not be set. As always, the caller and the condition
-// are checked first (RFC 9110, section 13.2.1).
-func (s *Server) refusePolicy(c *gin.Context, in *input, set *fsm.SetPolicy, why error) error {
-	if err := s.requireOperator(c, in); err != nil {
-		return err
-	}
-	v, err := s.node.Read(c.Request.Context())
-	if err != nil {
-		return err
-	}
-	present, _ := v.Policy(set.Rooms)
-	if no := set.Conflict(present.Rev); no != nil {
-		return no
-	}
-	return badPolicy(why)
 }
 
 // badPolicy refuses a policy. The field is the line that is wrong.
@@ -149,6 +130,8 @@ func (s *Server) operate(c *gin.Context, in *input, cmd *fsm.Command) (*fsm.Resu
 		return nil, err
 	}
 	switch {
+	case cmd.Revoke != nil && cmd.Revoke.Lift:
+		s.auditHTTP(in, "unrevoke_tokens", &cmd.Caller, r.Rev, "of_user", cmd.Revoke.User, "of_key", cmd.Revoke.Key)
 	case cmd.Revoke != nil:
 		s.auditHTTP(in, "revoke_tokens", &cmd.Caller, r.Rev, "of_user", cmd.Revoke.User, "of_key", cmd.Revoke.Key)
 	case cmd.Webhook != nil:
@@ -167,10 +150,8 @@ func (s *Server) operate(c *gin.Context, in *input, cmd *fsm.Command) (*fsm.Resu
 // are newer, and the connections of their peers are closed.
 func (s *Server) revoke(c *gin.Context, in *input) error {
 	o := in.object()
-	x := &fsm.Revoke{User: o.bounded("user", maxKeyBytes), Key: o.bounded("key", maxKeyBytes), For: defaultRevocation}
-	if (x.User == "") == (x.Key == "") {
-		o.refuse("user", "send either user or key")
-	}
+	x := o.revocation()
+	x.For = defaultRevocation
 	if ms, ok := o.number("for_ms", 1, maxEntryTTL); ok {
 		x.For = ms
 	}
@@ -186,6 +167,15 @@ func (s *Server) revoke(c *gin.Context, in *input) error {
 	case <-c.Request.Context().Done():
 	}
 	return answer(c, http.StatusOK, r.Rev, revBody(r.Rev)(nil))
+}
+
+// revocation takes the user or the key that a revocation is about.
+func (o *object) revocation() *fsm.Revoke {
+	x := &fsm.Revoke{User: o.bounded("user", maxKeyBytes), Key: o.bounded("key", maxKeyBytes)}
+	if (x.User == "") == (x.Key == "") {
+		o.refuse("user", "send either user or key")
+	}
+	return x
 }
 
 // testPolicy answers POST /v1/policy/test: whether somebody may do something now, and which line of the policy says so.

@@ -52,9 +52,6 @@ func checkPolicyText(text string) (out wire.PolicyCheck) {
 		out.Warnings = append(out.Warnings, wire.PolicyRemark(warning))
 	}
 	policy, err := access.Parse(document.JSON)
-	if err == nil {
-		err = policy.CheckNew()
-	}
 	var shown []byte
 	if err == nil {
 		shown, err = yaml.JSONToYAML(policy.JSON())
@@ -62,6 +59,9 @@ func checkPolicyText(text string) (out wire.PolicyCheck) {
 	if err != nil {
 		out.Problem = problemIn(document, err)
 		return out
+	}
+	if err := policy.CheckNew(); err != nil {
+		out.Warnings = append(out.Warnings, *problemIn(document, err))
 	}
 	out.Policy, out.YAML, out.Rules = policy.JSON(), string(shown), rulesOf(policy, document)
 	return out

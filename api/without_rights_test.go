@@ -94,19 +94,22 @@ func TestG12_Regression_ForbiddenWritesDoNotCount(t *testing.T) {
 	c.fails(wire.RateLimited, "put", `"key":"k","value":1`)
 }
 
-// A policy without any right would lock everybody out of its rooms.
-func TestRegression_AnEmptyPolicyIsRefused(t *testing.T) {
+// Programs written for the release 41fff5e close rooms with a policy that has no rights.
+func TestRegression_AnEmptyPolicyClosesItsRooms(t *testing.T) {
 	s, keys := newGuarded(t)
-	host := s.sockets().join("r", keys.hello("ada", "host"))
-	for _, policy := range []string{
-		`{"roles":{}}`, `{"roles":{"host":{},"guest":{}}}`, `{"roles":{},"limits":{"rooms":1}}`, `{"roles":null}`, `{}`,
-	} {
+	for _, policy := range []string{`{"roles":{}}`, `{"roles":{"host":{},"guest":{}}}`, `{"roles":{},"limits":{"rooms":1}}`} {
+		s.setPolicy(keys, policy)
+		s.do("PUT", keys0, "1", keys.as("ada", "host")...).refused(wire.Forbidden)
+		check := checkPolicyText(policy)
+		if check.Problem != nil || len(check.Warnings) != 1 || !strings.Contains(check.Warnings[0].Text, "no role has") {
+			t.Errorf("%s: got %+v, want only a warning", policy, check)
+		}
+	}
+	for _, policy := range []string{`{"roles":null}`, `{}`} {
 		if d := s.do("PUT", "/v1/policy?rooms=*", policy, keys.operator()...).refused(wire.BadRequest); d["field"] != "roles" {
 			t.Errorf("%s: got %v", policy, d)
 		}
 	}
-	s.setPolicy(keys, `{"roles":{"host":{"all":true},"out":{}}}`)
-	host.must(nil, "put", `"key":"k","value":1`)
 }
 
 // An empty value must not count as a missing one, which would mean: always, all, or anybody.

@@ -199,6 +199,7 @@ func policyCommands(t *testing.T, n *testNode, keys string) {
 			t.Errorf("%s was %s, and is %s after it was read and set", path, first, second)
 		}
 	}
+	empty := configFile(t, "roles: {}")
 	mallory := n.dialAs(client.StaticToken(signed(t, keys, "mallory", "guest", time.Hour)))
 	const poll = "../../access/testdata/poll.yaml"
 	for _, c := range []struct {
@@ -231,6 +232,11 @@ func policyCommands(t *testing.T, n *testNode, keys string) {
 		{"", "set " + poll + " --if-rev 0", cli.ExitRefused, "conflict: "},
 		{"", "delete", cli.ExitDone, "deleted"},
 		{"", "get --rooms *", cli.ExitRefused, "not_found: "},
+		{"roles: {}", "set - --rooms closed", cli.ExitUsage, "pass --yes"},
+		{"n\n", "set " + empty + " --rooms closed", cli.ExitUsage, "[y/N]"},
+		{"", "get --rooms closed", cli.ExitRefused, "not_found: "},
+		{"y\n", "set " + empty + " --rooms closed", cli.ExitDone, "no role has a right"},
+		{"roles: {}", "set - --rooms lobby,stage --yes", cli.ExitDone, "one room, not a list"},
 		{"", "revoke", cli.ExitUsage, "either --user or --key"},
 		{"", "revoke --user mallory --for 1h", cli.ExitDone, "revoked  mallory"},
 	} {

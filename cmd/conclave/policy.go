@@ -1,10 +1,11 @@
 package main
 
 import (
+	"bufio"
 	"fmt"
 	"io"
+	"os"
 	"strings"
-	"time"
 
 	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
@@ -22,7 +23,9 @@ func newPolicy() *cobra.Command {
 		Use:   "policy",
 		Short: "Say what each role may do; revoke tokens. For operators",
 		Args:  cobra.NoArgs,
-		RunE:  func(*cobra.Command, []string) error { return cli.Usagef("want one of get, set, delete, test, revoke") },
+		RunE: func(*cobra.Command, []string) error {
+			return cli.Usagef("want one of get, set, delete, test, revoke, unrevoke")
+		},
 	}
 	conn.Flags(cmd)
 	cmd.AddCommand(
@@ -88,13 +91,17 @@ func newPolicySet(conn *cli.Connection) *cobra.Command {
 	var (
 		rooms string
 		ifRev uint64
+		yes   bool
 	)
 	cmd := &cobra.Command{
 		Use:   "set FILE",
 		Short: "Set the policy of some rooms",
 		Long: `Set the policy of some rooms. FILE is YAML; - reads it from standard input. It counts from
 now on, also for people who are in a room. If a line is wrong, the error names it, and
-nothing changes.`,
+nothing changes.
+
+A policy in which no role has a right closes its rooms to all users, so the command asks
+before it sets one. In a script, pass --yes.`,
 		Example: `  conclave policy set meeting.yaml
   conclave policy set tenant.yaml --rooms 'acme:*'`,
 		Args: cobra.ExactArgs(1),
@@ -102,6 +109,11 @@ nothing changes.`,
 			document, err := cli.ReadPolicy(args[0], cmd.InOrStdin(), cmd.ErrOrStderr())
 			if err != nil {
 				return &cli.UsageError{Err: err}
+			}
+			if cli.ClosesRooms(document) != nil && !yes {
+				if err := confirmClosing(cmd, rooms, args[0] != "-"); err != nil {
+					return err
+				}
 			}
 			p, err := h.SetPolicy(cmd.Context(), rooms, document, givenRev(cmd, &ifRev))
 			if err != nil {
@@ -114,7 +126,22 @@ nothing changes.`,
 		}),
 	}
 	policyFlags(cmd, &rooms, &ifRev)
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask before setting a policy that closes its rooms")
 	return cmd
+}
+
+// confirmClosing returns an error unless the user agrees to close rooms. It can ask only if the policy has not used up
+// standard input. It never waits for a pipe, which a script's parent may keep open.
+func confirmClosing(cmd *cobra.Command, rooms string, stdinIsFree bool) error {
+	file, isFile := cmd.InOrStdin().(*os.File)
+	if stdinIsFree && (!isFile || cli.IsTerminal(file)) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Close all rooms that match %q? [y/N] ", rooms)
+		reply, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // no reply means no
+		if reply = strings.ToLower(strings.TrimSpace(reply)); reply == "y" || reply == "yes" {
+			return nil
+		}
+	}
+	return cli.Usagef("the policy was not set, because it closes all rooms that match %q; pass --yes to set it", rooms)
 }
 
 // policyFlags adds the flags of a change of a policy.
@@ -226,39 +253,4 @@ func variables(flags []string) (map[string]string, error) {
 		vars[name] = value
 	}
 	return vars, nil
-}
-
-// newPolicyRevoke makes `policy revoke`.
-func newPolicyRevoke(conn *cli.Connection) *cobra.Command {
-	var (
-		user, key string
-		length    time.Duration
-	)
-	cmd := &cobra.Command{
-		Use:   "revoke --user USER | --key ID",
-		Short: "Refuse the tokens that a user has, or that a key has signed",
-		Long: `Refuse all tokens that a user has now, or that were signed with a key until now, and close
-the connections that were made with them. Tokens with a later time of issue (iat) count.
-LiveKit's tokens have none, so they are refused until --for is over.`,
-		Args: cobra.NoArgs,
-		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
-			revoke, name := h.RevokeUser, user
-			if (user == "") == (key == "") {
-				return cli.Usagef("want either --user or --key")
-			} else if key != "" {
-				revoke, name = h.RevokeKey, key
-			}
-			if err := revoke(cmd.Context(), name, length); err != nil {
-				return err
-			}
-			answer := map[string]string{"revoked": name}
-			return conn.Print(cmd.OutOrStdout(), answer, func(w io.Writer) { cli.Row(w, "revoked", name) })
-		}),
-	}
-	f := cmd.Flags()
-	f.StringVar(&user, "user", "", "the `user` whose tokens are refused")
-	f.StringVar(&key, "key", "", "the `id` of the key whose tokens are refused")
-	f.DurationVar(&length, "for", 24*time.Hour,
-		"how long they are refused; only vendors' tokens can be valid for longer than 24 hours")
-	return cmd
 }

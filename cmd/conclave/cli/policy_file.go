@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"conclave/access"
 	"conclave/access/policytext"
 	"conclave/access/usertext"
 )
@@ -28,5 +29,17 @@ func ReadPolicy(path string, stdin io.Reader, warnings io.Writer) (json.RawMessa
 	for _, warning := range document.Warnings {
 		fmt.Fprintf(warnings, "warning: %v\n", &warning)
 	}
+	if err := ClosesRooms(document.JSON); err != nil {
+		fmt.Fprintf(warnings, "warning: %v\n", err)
+	}
 	return document.JSON, nil
+}
+
+// ClosesRooms returns an error if a valid policy gives no role any right.
+func ClosesRooms(document json.RawMessage) error {
+	policy, err := access.Parse(document)
+	if err != nil {
+		return nil // the server names the mistake
+	}
+	return policy.CheckNew()
 }
