@@ -4,6 +4,7 @@
 GOFUMPT     = mvdan.cc/gofumpt@v0.12.0
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0
+APIDIFF     = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 
 # The race detector needs a C compiler. Without one the suite still runs, and says so.
 CC_FOUND := $(shell command -v gcc || command -v clang || command -v cc)
@@ -43,7 +44,7 @@ LIVEKIT         = $(HOME)/.cache/conclave/livekit-$(LIVEKIT_VERSION)
 MAKEFLAGS += --no-print-directory
 
 .PHONY: race-build race-test race-rest plain-test sdk-build sdk-test bin/conclave
-.PHONY: build test sdk livekit livekit-server soak sim faults upgrade bench bench-peers fuzz lint release dev clean
+.PHONY: build test sdk livekit livekit-server soak sim faults upgrade bench bench-peers fuzz lint apidiff release dev clean
 
 build: ## bin/conclave, a static binary
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/conclave ./cmd/conclave
@@ -150,15 +151,23 @@ fuzz: ## every fuzz target for FUZZTIME each
 	  done; \
 	done
 
-lint: ## formatting, vet, staticcheck, known vulnerabilities
+# Vet compiles all dependencies again for each platform. Nothing runs that code, so it is not optimised.
+CROSS_VET = GOGC=400 go vet -gcflags='all=-N -l -dwarf=false' ./...
+
+lint: ## formatting, vet for Linux, Windows and macOS, staticcheck, known vulnerabilities
 	@out=$$(go run $(GOFUMPT) -l .) && test -z "$$out" || { echo "not gofumpt-ed:"; echo "$$out"; exit 1; }
 	go vet ./...
 	go vet -tags broken ./fsm ./cluster/...
+	GOOS=windows GOARCH=amd64 $(CROSS_VET)
+	GOOS=darwin GOARCH=arm64 $(CROSS_VET)
 	GOGC=400 go run $(STATICCHECK) ./...
 	@out=$$(go run $(GOVULNCHECK) ./... 2>&1) && echo "$$out" || { \
 	  echo "$$out"; \
 	  ! echo "$$out" | grep -q '^Vulnerability #' && \
 	  echo "govulncheck could not run (it needs vuln.go.dev): vulnerabilities were NOT checked" >&2; }
+
+apidiff: ## the exported Go API against that of the newest release: make apidiff FROM=41fff5e
+	.ci/apidiff $(APIDIFF) $(FROM)
 
 release: ## programs, Debian packages, a list of modules and checksums, in dist/: make release VERSION=1.0.0
 	deploy/release.sh $(VERSION)

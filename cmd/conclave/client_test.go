@@ -203,7 +203,7 @@ func TestG4_a_paused_holder_cannot_write_afterwards(t *testing.T) {
 		return func() bool { _, err := os.Stat(filepath.Join(dir, name)); return err == nil }
 	}
 	eventually(t, "the command runs", exists("ready"))
-	cmd.Process.Signal(syscall.SIGSTOP) // the holder; its command runs on
+	cmd.Process.Signal(sigStop) // the holder; its command runs on
 	defer cmd.Process.Kill()
 
 	next, err := c.http(0).Lock(t.Context(), "demo", "stage", client.Wait(patience))
@@ -222,7 +222,7 @@ func TestG4_a_paused_holder_cannot_write_afterwards(t *testing.T) {
 		t.Errorf("the new holder's write: %v", err)
 	}
 
-	cmd.Process.Signal(syscall.SIGCONT)
+	cmd.Process.Signal(sigCont)
 	if code := cli.ExitStatus(cmd.Wait()); code == 0 || !strings.Contains(out.String(), "lock on stage lost") {
 		t.Errorf("the old holder exited with %d: %s", code, &out)
 	}

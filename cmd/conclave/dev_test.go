@@ -94,7 +94,7 @@ func (d *devRun) pids() (pids []int) {
 func alive(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
-		return syscall.Kill(pid, 0) == nil && runtime.GOOS != "linux"
+		return signalProcess(pid, 0) == nil && runtime.GOOS != "linux"
 	}
 	_, rest, _ := strings.Cut(string(stat), ") ")
 	return !strings.HasPrefix(rest, "Z")
@@ -118,7 +118,7 @@ func TestDev_survives_the_death_of_the_leader_and_leaves_nothing_behind(t *testi
 
 	leader := d.expect(`(n\d)  http://\S+  pid (\d+)  leads`)
 	pid, _ := strconv.Atoi(leader[2])
-	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+	if err := signalProcess(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	d.put(h, 2)

@@ -217,8 +217,8 @@ func TestG2_a_leader_that_wakes_serves_no_stale_read(t *testing.T) {
 		conns = append(conns, conn)
 	}
 
-	old.signal(syscall.SIGSTOP)
-	defer old.cmd.Process.Signal(syscall.SIGCONT)
+	old.signal(sigStop)
+	defer old.cmd.Process.Signal(sigCont)
 	var others []*testNode
 	for _, n := range c.nodes {
 		if n != old {
@@ -235,7 +235,7 @@ func TestG2_a_leader_that_wakes_serves_no_stale_read(t *testing.T) {
 	for _, conn := range conns {
 		fmt.Fprintf(conn, "GET /v1/rooms/pause/stores/default/keys/x?raw HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	}
-	old.signal(syscall.SIGCONT)
+	old.signal(sigCont)
 	for i, conn := range conns {
 		conn.SetReadDeadline(time.Now().Add(patience))
 		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)

@@ -17,8 +17,8 @@ func TestG1_G2_faults_of_processes(t *testing.T) {
 	short := []string{"--snapshot-threshold", "50", "--trailing-logs", "25", "--timeout", "300ms"}
 	tr := startTrial(startCluster(t, 3, slices.Concat(comparing, short)...))
 	asleep := func(n *testNode) (wake func()) {
-		n.signal(syscall.SIGSTOP)
-		return func() { n.signal(syscall.SIGCONT) }
+		n.signal(sigStop)
+		return func() { n.signal(sigCont) }
 	}
 	tr.run(3,
 		mishap{"the leader is killed", func() func() {

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -289,8 +288,8 @@ var faults = map[string]func(leader *testNode) (undo func()){
 		return n.start
 	},
 	"paused": func(n *testNode) func() {
-		n.signal(syscall.SIGSTOP)
-		return func() { n.signal(syscall.SIGCONT) }
+		n.signal(sigStop)
+		return func() { n.signal(sigCont) }
 	},
 	"stopped": func(n *testNode) func() {
 		if code := n.stop(); code != 0 {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -17,9 +16,9 @@ func TestServe_a_leader_leaves_a_slow_machine(t *testing.T) {
 	go func() {
 		defer close(stopped)
 		for {
-			slow.cmd.Process.Signal(syscall.SIGSTOP)
+			slow.cmd.Process.Signal(sigStop)
 			time.Sleep(190 * time.Millisecond)
-			slow.cmd.Process.Signal(syscall.SIGCONT)
+			slow.cmd.Process.Signal(sigCont)
 			select {
 			case <-stop:
 				return

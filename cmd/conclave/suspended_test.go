@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -66,7 +65,7 @@ func TestG10_a_suspended_watch_wakes_up_in_the_next_session(t *testing.T) {
 			put(room, "live", first+" live")
 			prints(first + " live")
 
-			watch.Process.Signal(syscall.SIGSTOP)
+			watch.Process.Signal(sigStop)
 			for i := range 20 {
 				put(room, fmt.Sprint(first, i), first+strings.Repeat("x", 4000))
 			}
@@ -75,7 +74,7 @@ func TestG10_a_suspended_watch_wakes_up_in_the_next_session(t *testing.T) {
 			}
 			session := open(room, second)
 			meanwhile()
-			watch.Process.Signal(syscall.SIGCONT)
+			watch.Process.Signal(sigCont)
 			put(room, "last", second+" last")
 			prints(second + " last")
 

@@ -1,0 +1,6 @@
+package cluster
+
+// Features returns the features that clients may use, as far as this node knows.
+//
+// Deprecated: Use View().Features().
+func (n *Node) Features() []string { return n.View().Features() }
