@@ -39,13 +39,14 @@ var allowed = map[string][]string{
 	"conclave/access/usertext":   {},
 	"conclave/access/policytext": {"conclave/access", "conclave/access/usertext"},
 	"conclave/fsm/jsontext":      {},
+	"conclave/internal/errno":    {},
 	"conclave/fsm":               {"conclave/fsm/jsontext", "conclave/lock", "conclave/access"},
 	// The core opens no sockets and no stores, so that a whole cluster runs in virtual time.
-	"conclave/cluster":           {"conclave/fsm", "conclave/lock", "conclave/cluster/consensus"},
+	"conclave/cluster":           {"conclave/fsm", "conclave/lock", "conclave/cluster/consensus", "conclave/internal/errno"},
 	"conclave/cluster/consensus": {"conclave/fsm"},
 	"conclave/cluster/disk":      {},
 	"conclave/cluster/cert":      {"conclave/access/usertext"},
-	"conclave/cluster/tcp":       {"conclave/cluster", "conclave/cluster/cert"},
+	"conclave/cluster/tcp":       {"conclave/cluster", "conclave/cluster/cert", "conclave/internal/errno"},
 	"conclave/client/wire":       {},
 	"conclave/client":            {"conclave/client/wire"},
 	"conclave/api/webhook":       {"conclave/fsm"},
@@ -58,12 +59,12 @@ var allowed = map[string][]string{
 	"conclave/cmd/conclave": {
 		"conclave/api", "conclave/cluster", "conclave/cluster/cert", "conclave/cluster/disk", "conclave/cluster/tcp",
 		"conclave/fsm", "conclave/lock", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/token",
-		"conclave/sdk/templates", "conclave/access/usertext",
+		"conclave/sdk/templates", "conclave/access/usertext", "conclave/internal/errno",
 		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/dev", "conclave/cmd/conclave/load",
 	},
 	"conclave/cmd/conclave/cli": {
 		"conclave/api", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/usertext",
-		"conclave/access/policytext",
+		"conclave/access/policytext", "conclave/internal/errno",
 	},
 	// These two reach nodes only as clients do.
 	"conclave/cmd/conclave/dev": {

@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/errno"
 )
 
 // How this node reaches another member.
@@ -122,7 +124,7 @@ func (n *Node) reach(ctx context.Context, m *Member) (how, why string) {
 		return ReachOther, fmt.Sprintf("%s answers at %s", who.Node, addr)
 	case err == nil:
 		return ReachOK, ""
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case errno.Is(err, syscall.ECONNREFUSED):
 		return ReachRefused, err.Error()
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded),
 		errors.As(err, &timeout) && timeout.Timeout():

@@ -48,15 +48,36 @@ type BackupInfo struct {
 	Wall                  int64 // when the last log entry before it was made, Unix ms
 	Rooms, Peers, Entries int
 	Bytes                 int64 // of the file
+	Format                int   // above FormatVersion if a later version has written the backup
 }
 
 // CheckBackup reads a backup to its end and verifies its checksum. Its memory does not grow with the backup.
-func CheckBackup(source io.Reader) (info BackupInfo, err error) {
+func CheckBackup(source io.Reader) (info BackupInfo, err error) { return checkBackup(source, false) }
+
+// CheckAnyBackup is like CheckBackup, but also accepts the format of a later version. It can do so because the framing
+// of records, the checksum, and the numbers of kinds and fields never change. Only that version can restore the backup.
+func CheckAnyBackup(source io.Reader) (info BackupInfo, err error) { return checkBackup(source, true) }
+
+// laterHeader is what can be read of the headerRecord of any format.
+type laterHeader struct {
+	Rev     uint64 `cbor:"2,keyasint"`
+	Cluster string `cbor:"5,keyasint"`
+	Wall    int64  `cbor:"8,keyasint"`
+}
+
+func checkBackup(source io.Reader, anyFormat bool) (info BackupInfo, err error) {
 	counted := &countingReader{from: source}
 	r := newRecordReader(counted)
 	err = r.scan(func(kind byte, data []byte) error {
 		switch kind {
 		case recordHeader:
+			info.Format, _ = formatOf(data) // header reports the error
+			if anyFormat && info.Format > FormatVersion {
+				var h laterHeader
+				_ = versionMode.Unmarshal(data, &h) // for display only
+				info.Cluster, info.Rev, info.Wall = h.Cluster, h.Rev, h.Wall
+				return nil
+			}
 			err := r.header(data)
 			info.Cluster, info.Rev, info.Wall = r.state.cluster, r.state.rev, r.state.wall
 			return err

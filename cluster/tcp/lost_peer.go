@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/errno"
 )
 
 // How the channel finds out that a peer's process has ended, and is not only slow or unreachable: the kernel of the
@@ -24,12 +26,8 @@ const (
 // endedByPeer reports whether the other side has ended a connection. A write or keep-alive that timed out does not
 // count, nor a connection that this side has closed.
 func endedByPeer(err error) bool {
-	for _, end := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE} {
-		if errors.Is(err, end) {
-			return true
-		}
-	}
-	return false
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errno.Is(err, syscall.ECONNRESET, syscall.EPIPE)
 }
 
 // reconnect connects again to a peer that has closed the connection. It returns nil if it cannot. If the reason is
@@ -39,7 +37,7 @@ func (p *peer) reconnect() net.Conn {
 	p.sleep(time.Until(p.dialAfter))
 	for pause := firstLossCheck; pause <= lastLossCheck; pause *= 2 {
 		conn, err := p.dial()
-		refused := errors.Is(err, syscall.ECONNREFUSED)
+		refused := errno.Is(err, syscall.ECONNREFUSED)
 		switch {
 		case err == nil:
 			return conn

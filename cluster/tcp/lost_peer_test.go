@@ -1,6 +1,8 @@
 package tcp
 
 import (
+	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -128,4 +130,14 @@ func testLost_NotWhenThisSideCloses(t *testing.T, a, b *tcpNode) {
 	a.conns.mu.Unlock()
 	a.book.set(b.id(), nobodyListens(t)) // would be refused, if it were dialled
 	notLost(t, lost)
+}
+
+func TestEndedByPeer_knows_the_errors_of_Windows(t *testing.T) {
+	const connectionReset, timedOut = syscall.Errno(10054), syscall.Errno(10060)
+	if !endedByPeer(&net.OpError{Op: "read", Err: connectionReset}) {
+		t.Error("WSAECONNRESET is not recognised")
+	}
+	if endedByPeer(&net.OpError{Op: "read", Err: timedOut}) {
+		t.Error("WSAETIMEDOUT is taken for the end of the connection")
+	}
 }

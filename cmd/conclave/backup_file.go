@@ -44,8 +44,11 @@ func writeBackup(path string, write func(to io.Writer) error) (info fsm.BackupIn
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return info, err
 	}
-	if info, err = fsm.CheckBackup(file); err != nil {
+	if info, err = fsm.CheckAnyBackup(file); err != nil {
 		return info, fmt.Errorf("verify %s: %w", path, err)
+	}
+	if err := file.Close(); err != nil { // Windows cannot rename an open file
+		return info, err
 	}
 	if err := os.Rename(path+unfinished, path); err != nil {
 		return info, err

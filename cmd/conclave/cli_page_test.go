@@ -25,7 +25,7 @@ func TestRoot_every_command_and_flag_is_in_the_page(t *testing.T) {
 	root, _ := newRoot()
 	known := cli.FlagNames(root)
 	for _, m := range mentioned.FindAllStringSubmatch(string(text), -1) {
-		if known[m[1]] == nil && m[1] != "help" {
+		if known[m[1]] == nil && m[1] != "help" && m[1] != "version" {
 			t.Errorf("docs/cli.md speaks of --%s, which no command has", m[1])
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/errno"
 )
 
 // brokenByCR matches first lines whose carriage return becomes part of the interpreter's name, or of a shell's options.
@@ -36,7 +37,7 @@ func startError(path string, err error) error {
 	switch {
 	case script && errors.Is(err, fs.ErrNotExist):
 		return cli.Usagef("the first line of %s names %q, which does not exist", path, interpreter)
-	case errors.Is(err, syscall.ENOEXEC):
+	case errno.Is(err, syscall.ENOEXEC):
 		return cli.Usagef("%s is no program for this machine; a script needs a first line such as #!/bin/sh", path)
 	}
 	return &cli.UsageError{Err: err}

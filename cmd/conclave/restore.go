@@ -93,7 +93,29 @@ func inUse(dir *disk.Folder) (bool, error) {
 // cluster.
 func (o *serveOptions) findCluster(
 	ctx context.Context, certificates certificates, probes *restoreProbes, logger *slog.Logger,
-) (found string, err error) {
+) (string, error) {
+	for told := ""; ; {
+		found, err := o.askForCluster(ctx, certificates)
+		if found != "" || err == nil || ctx.Err() != nil {
+			return found, nil
+		}
+		if err.Error() != told {
+			told = err.Error()
+			probes.waitFor("--restore waits until all nodes in --join answer: " + strings.ReplaceAll(told, "\n", "; "))
+			logger.Warn("--restore waits until all nodes in --join answer, because one of them may have a cluster: "+
+				"start them with empty folders and without --restore, or leave --join out",
+				"reason", strings.ReplaceAll(told, "\n", "; "))
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+// askForCluster asks the other nodes in --join for their cluster. If it finds none, the error names the nodes that have
+// not answered.
+func (o *serveOptions) askForCluster(ctx context.Context, certificates certificates) (found string, err error) {
 	own := o.peerAdvertise
 	if own == "" {
 		own = o.peer
@@ -113,23 +135,7 @@ func (o *serveOptions) findCluster(
 	if err != nil {
 		return "", err
 	}
-	for told := ""; ; {
-		asking, cancel := context.WithTimeout(ctx, max(time.Second, o.timeout)*time.Duration(len(others)))
-		found, err := asker.ClusterAt(asking, others)
-		cancel()
-		if found != "" || err == nil || ctx.Err() != nil {
-			return found, nil
-		}
-		if err.Error() != told {
-			told = err.Error()
-			probes.waitFor("--restore waits until all nodes in --join answer: " + strings.ReplaceAll(told, "\n", "; "))
-			logger.Warn("--restore waits until all nodes in --join answer, because one of them may have a cluster: "+
-				"start them with empty folders and without --restore, or leave --join out",
-				"reason", strings.ReplaceAll(told, "\n", "; "))
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
-	}
+	ctx, cancel := context.WithTimeout(ctx, max(time.Second, o.timeout)*time.Duration(len(others)))
+	defer cancel()
+	return asker.ClusterAt(ctx, others)
 }

@@ -60,6 +60,7 @@ Exit codes:
     3  no node could serve the request, or its outcome is unknown
     4  serve: the data folder cannot be used as it is
   124  a wait took too long`,
+		Version:       versionLine(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
@@ -76,6 +77,7 @@ Exit codes:
 		PersistentPostRun: cli.WarnOfDoubts,
 	}
 	root.PersistentFlags().String("config", "", "a YAML `file` with flags by their names")
+	root.SetVersionTemplate("conclave {{.Version}}\n")
 	root.AddCommand(
 		newNew(), dev.Command(), newServe(), newRecover(),
 		newGet(), newPut(), newUpdate(), newDelete(), newWatch(), newLock(),

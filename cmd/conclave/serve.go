@@ -85,7 +85,7 @@ Start it again after 3. After 2 and 4 somebody has to change something first.`,
 			if err != nil {
 				return err
 			}
-			if err := o.checkEffects(cmd.Flags(), logger); err != nil {
+			if err := o.checkEffects(cmd.Context(), cmd.Flags(), logger); err != nil {
 				return err
 			}
 			cli.WarnOfVariables(cmd, os.Environ(), logger)

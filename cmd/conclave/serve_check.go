@@ -8,6 +8,7 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -16,19 +17,33 @@ import (
 	"conclave/access/usertext"
 	"conclave/api"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/errno"
 )
 
-// checkEffects looks for settings that would not do what they say. A new node refuses them. A node that has data starts
-// and warns, because it may have run so for long, and an upgrade must not stop it.
-func (o *serveOptions) checkEffects(flags *pflag.FlagSet, logger *slog.Logger) error {
-	for _, err := range []error{
-		cli.CheckPath("data", o.data), cli.CheckPath("backup-dir", o.backups.dir),
-		o.checkOrigins(), o.checkUnused(flags), o.checkFounding(),
+// checkEffects looks for settings that would not do what they say. A node of a new cluster refuses them. A node that has
+// data, or that joins an existing cluster, starts and warns: the cluster may have run with these settings for a long
+// time, and neither an upgrade nor a replaced disk must stop a node.
+func (o *serveOptions) checkEffects(ctx context.Context, flags *pflag.FlagSet, logger *slog.Logger) error {
+	onlyJoins := len(o.join) > 0 && (o.replica || o.bootstrapExpect == 0 && o.restore == "")
+	findsCluster := sync.OnceValue(func() bool { return o.findsCluster(ctx) })
+	for _, check := range []struct {
+		err      error
+		harmless bool // the node can run and join with this mistake
+	}{
+		{cli.CheckPath("data", o.data), false},
+		{cli.CheckPath("backup-dir", o.backups.dir), false},
+		{o.checkOrigins(), true},
+		{o.checkUnused(flags), true},
+		{o.checkFounding(), false},
 	} {
-		if err != nil && !hasNode(o.data) {
-			return err
-		} else if err != nil {
-			logger.Warn("a setting is wrong; this node starts only because it has data", "error", err)
+		switch {
+		case check.err == nil:
+		case hasNode(o.data):
+			logger.Warn("a setting is wrong; this node starts only because it has data", "error", check.err)
+		case check.harmless && onlyJoins || findsCluster():
+			logger.Warn("a setting is wrong; this node starts only because it joins an existing cluster", "error", check.err)
+		default:
+			return check.err
 		}
 	}
 	if o.replica && (o.bootstrapExpect > 0 || o.restore != "") { // it may share its settings with the voters
@@ -36,6 +51,16 @@ func (o *serveOptions) checkEffects(flags *pflag.FlagSet, logger *slog.Logger) e
 		o.bootstrapExpect, o.restore = 0, ""
 	}
 	return nil
+}
+
+// findsCluster asks the nodes in --join once whether one of them belongs to a cluster.
+func (o *serveOptions) findsCluster(ctx context.Context) bool {
+	certificates, err := o.tls.open(o.id, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return false
+	}
+	found, _ := o.askForCluster(ctx, certificates) // a node that does not answer shows no cluster
+	return found != ""
 }
 
 // checkOrigins writes the origins as browsers send them.
@@ -147,9 +172,9 @@ func (o *serveOptions) checkMachine(ctx context.Context) error {
 	ports.close()
 	name, ofName := errors.AsType[*net.DNSError](err)
 	switch {
-	case errors.Is(err, syscall.EADDRNOTAVAIL), ofName && name.IsNotFound:
+	case errno.Is(err, syscall.EADDRNOTAVAIL), ofName && name.IsNotFound:
 		return cli.Usagef("%w; want an address of this machine, or 0.0.0.0", err)
-	case errors.Is(err, fs.ErrPermission):
+	case errors.Is(err, fs.ErrPermission), errno.Is(err, syscall.EACCES):
 		return cli.Usagef("%w; want a port from 1024", err)
 	case ctx.Err() != nil:
 		return nil

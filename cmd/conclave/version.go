@@ -22,11 +22,15 @@ func newVersion() *cobra.Command {
 					"version": version, "protocol": wire.Version, "go": runtime.Version(),
 				})
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "conclave %s, protocol %d, %s\n", version, wire.Version,
-				runtime.Version())
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), "conclave", versionLine())
 			return err
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
+}
+
+// versionLine is what `conclave version` and `conclave --version` print after the name.
+func versionLine() string {
+	return fmt.Sprintf("%s, protocol %d, %s", version, wire.Version, runtime.Version())
 }

@@ -62,7 +62,7 @@ func setWebhookMember(s *wire.WebhookSettings, name string, value any) (err erro
 	switch {
 	case texts[name] != nil:
 		if *texts[name] = text; text == "" {
-			return errors.New("want one text")
+			return errors.New("want one string, not a list or nothing")
 		}
 	case lists[name] != nil:
 		*lists[name], err = listOfNames(value)

@@ -6,12 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"github.com/spf13/pflag"
 
 	"conclave/access/usertext"
+	"conclave/internal/errno"
 )
 
 // pathKind returns "file" or "folder" for a flag whose help calls its value so, and "" for others.
@@ -40,7 +40,7 @@ func CheckPath(flag, path string) error {
 func CheckFolder(flag, path string) error {
 	for {
 		info, err := os.Stat(path)
-		missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+		missing := errors.Is(err, fs.ErrNotExist) || errno.Is(err, syscall.ENOTDIR)
 		switch {
 		case missing && !Exists(path) && path != filepath.Dir(path):
 			path = filepath.Dir(path)
@@ -51,7 +51,7 @@ func CheckFolder(flag, path string) error {
 			return Usagef("--%s: %s is a file; want a folder", flag, path)
 		}
 		probe, err := os.CreateTemp(path, ".conclave-*")
-		if IsLocalMistake(err) || errors.Is(err, syscall.EROFS) {
+		if IsLocalMistake(err) || errno.Is(err, syscall.EROFS) {
 			return Usagef("--%s: cannot write to %s: %w", flag, path, errors.Unwrap(err))
 		} else if err != nil {
 			return err
@@ -79,10 +79,9 @@ func CheckNewFile(path string) error {
 func IsLocalMistake(err error) bool {
 	_, ofPath := errors.AsType[*fs.PathError](err)
 	_, ofLink := errors.AsType[*os.LinkError](err)
-	return (ofPath || ofLink) && slices.ContainsFunc([]error{
-		fs.ErrNotExist, fs.ErrExist, fs.ErrPermission,
-		syscall.ENOTDIR, syscall.EISDIR, syscall.ENAMETOOLONG, syscall.ELOOP, syscall.ENOEXEC,
-	}, func(cause error) bool { return errors.Is(err, cause) })
+	return (ofPath || ofLink) &&
+		(errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrPermission) ||
+			errno.Is(err, syscall.ENOTDIR, syscall.EISDIR, syscall.ENAMETOOLONG, syscall.ELOOP, syscall.ENOEXEC))
 }
 
 // WriteSecret replaces a file that only its owner may read.

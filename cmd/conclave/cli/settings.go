@@ -43,6 +43,11 @@ func ApplySettings(cmd *cobra.Command) error {
 				return
 			}
 		}
+		if value, ok := os.LookupEnv(Variable(f.Name)); ok {
+			noteIgnored(cmd, f, value, Variable(f.Name))
+		} else if value, ok := file[f.Name]; ok {
+			noteIgnored(cmd, f, value.text, path)
+		}
 		failed = checkText(cmd, f)
 	})
 	return failed
@@ -71,7 +76,7 @@ func counts(cmd *cobra.Command, f *pflag.Flag, value string) bool {
 		return !slices.Contains([]string{"", AuthNone, AuthTokens}, usertext.Unquote(value))
 	case "delete --prefix":
 		return cmd.Flags().NArg() < 2
-	case "policy revoke --key", "policy revoke --user":
+	case "policy revoke --key", "policy revoke --user", "policy unrevoke --key", "policy unrevoke --user":
 		return !onCommandLine(cmd.Flag("key")) && !onCommandLine(cmd.Flag("user"))
 	case "bench cas --keys", "cluster limits --rooms", "cluster limits --peers":
 		_, err := strconv.Atoi(usertext.Unquote(value))

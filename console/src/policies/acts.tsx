@@ -32,7 +32,16 @@ export function NewPolicy({ begin }: { begin(rooms: string): void }) {
   )
 }
 
-export function SetPolicy({ rooms, text, rev, done }: { rooms: string; text: string; rev: number; done(): void }) {
+interface SetPolicyProps {
+  rooms: string
+  text: string
+  rev: number
+  /** No role has a right in the policy. */
+  closes: boolean
+  done(): void
+}
+
+export function SetPolicy({ rooms, text, rev, closes, done }: SetPolicyProps) {
   const run = async () => {
     const body = oneLine([await checkPolicy(text), 'policy'], Infinity)
     await act('PUT', withQuery('/v1/policy', { rooms }), { body, headers: ifStill(rev) }).catch(explain)
@@ -45,7 +54,8 @@ export function SetPolicy({ rooms, text, rev, done }: { rooms: string; text: str
     </>
   )
   return (
-    <Ask title={title} confirm="Set the policy" run={run}>
+    <Ask title={title} confirm={closes ? 'Close the rooms' : 'Set the policy'} danger={closes} run={run}>
+      {closes && <p className="note warn">No role has a right in this policy. Everybody has to leave, hosts too.</p>}
       <p>It counts at once, on all nodes. People whose role may no longer join are disconnected.</p>
       <p>The nodes keep no comments, and sort the lines.</p>
     </Ask>
@@ -80,8 +90,9 @@ export function Revoke(first: { what?: 'user' | 'key'; name?: string }) {
   return (
     <Ask title={title} confirm="Revoke" danger run={run}>
       <p>
-        They are refused in all rooms, and their connections are closed. Tokens that are issued later count again. This
-        cannot be undone, and may hit your own token.
+        They are refused in all rooms, and their connections are closed. Tokens that are issued later are accepted,
+        except a user's LiveKit tokens: those are refused until the time is over or you run{' '}
+        <code>conclave policy unrevoke</code>. This may affect your own token.
       </p>
       <div className="pair">
         <Field label={what === 'user' ? 'User' : 'Id of the key'}>

@@ -1,6 +1,6 @@
 import { bytes, count } from '../format.js'
 import { oneLine } from '../json.js'
-import type { Policy } from '../shapes.js'
+import type { Policy, PolicyCheck } from '../shapes.js'
 import { ActButton, useActing } from '../ui/acts.js'
 import { Card, ReadFailure } from '../ui/parts.js'
 import { printable } from '../ui/text.js'
@@ -68,22 +68,23 @@ export function Document({ rooms, patterns, choose, policy, draft, deciding }: P
           deciding={line}
           onChange={acting && text !== undefined ? edit : undefined}
         />
-        <Buttons rooms={rooms} policy={policy} draft={draft} valid={!!current?.policy} />
+        <Buttons rooms={rooms} policy={policy} draft={draft} check={current} />
       </Card>
       <Rights check={check} deciding={draft ? undefined : deciding} />
     </div>
   )
 }
 
-function Buttons({ rooms, policy, draft, valid }: { rooms: string; policy?: Policy; draft?: Draft; valid: boolean }) {
+function Buttons(props: { rooms: string; policy?: Policy; draft?: Draft; check?: PolicyCheck }) {
+  const { rooms, policy, draft, check } = props
   return (
     <div className="buttons">
       {draft && (
         <>
           <ActButton
             kind="primary"
-            disabled={!valid}
-            opens={<SetPolicy rooms={rooms} {...draft} done={() => setDraft(rooms)} />}
+            disabled={!check?.policy}
+            opens={<SetPolicy rooms={rooms} {...draft} closes={!check?.rules?.length} done={() => setDraft(rooms)} />}
           >
             Set the policy
           </ActButton>
