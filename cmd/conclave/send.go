@@ -12,16 +12,16 @@ import (
 // newSend makes `conclave send`.
 func newSend() *cobra.Command {
 	var (
-		conn                    cli.Connection
-		session, idempotencyKey string
-		peers, refs, roles      []string
-		text, ephemeral         bool
+		conn                      cli.Connection
+		session, idempotencyKey   string
+		peers, users, refs, roles []string
+		text, ephemeral           bool
 	)
 	cmd := &cobra.Command{
 		Use:   "send ROOM TOPIC DATA",
 		Short: "Send a message to the peers of a room",
-		Long: `Send a JSON message to all peers of a room, or only to those that --to-peer, --to-ref
-and --to-role name. All peers get messages and changes of the room in the same order.
+		Long: `Send a JSON message to all peers of a room, or only to those that --to-peer, --to-user,
+--to-ref and --to-role name. All peers get messages and changes in the same order.
 A message is not stored: a peer that joins later does not get it. With --ephemeral the
 message does not go through the log: each peer that is connected now gets it at most
 once. If DATA is -, it is read from standard input. With --string DATA is text, not
@@ -39,7 +39,7 @@ JSON.`,
 			opts := []client.SendOption{client.InSession(session), client.IdempotencyKey(idempotencyKey)}
 			for flag, option := range map[string]client.SendOption{
 				"to-peer": client.ToPeers(peers...), "to-ref": client.ToRefs(refs...),
-				"to-role": client.ToRoles(roles...),
+				"to-role": client.ToRoles(roles...), "to-user": client.ToUsers(users...),
 			} {
 				if cmd.Flags().Changed(flag) {
 					opts = append(opts, option)
@@ -61,6 +61,7 @@ JSON.`,
 	conn.Flags(cmd)
 	f := cmd.Flags()
 	f.StringSliceVar(&peers, "to-peer", nil, "only to these `peers`")
+	f.StringSliceVar(&users, "to-user", nil, "only to the peers of these `users`, as their tokens name them")
 	f.StringSliceVar(&refs, "to-ref", nil, "only to the peers with these `refs`, the app's own ids")
 	f.StringSliceVar(&roles, "to-role", nil, "only to the peers with these `roles`")
 	f.StringVar(&session, "session", "", "only in this `session` of the room")

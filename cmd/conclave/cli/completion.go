@@ -42,7 +42,7 @@ func (c *Connection) Completes(cmd *cobra.Command, args ...Candidates) {
 	}
 	for name, f := range map[string]Candidates{
 		"store": completeStores, "session": completeSession, "bind": CompletePeers, "to-peer": CompletePeers,
-		"to-ref": completeRefs, "to-role": completeRoles,
+		"to-ref": completeRefs, "to-role": completeRoles, "to-user": completeUsers,
 		"type":    CompleteWords("put", "delete", "lock", "peer", "message", "session"),
 		"profile": CompleteWords("standard", "100ms", "realtimekit", "daily", "large"),
 	} {
@@ -161,6 +161,10 @@ func CompletePeers(ctx context.Context, h *client.HTTP, line CommandLine) ([]str
 
 func completeRefs(ctx context.Context, h *client.HTTP, line CommandLine) ([]string, error) {
 	return ofPeers(ctx, h, line, func(p *wire.Peer) string { return p.Ref })
+}
+
+func completeUsers(ctx context.Context, h *client.HTTP, line CommandLine) ([]string, error) {
+	return ofPeers(ctx, h, line, func(p *wire.Peer) string { return p.User })
 }
 
 func completeRoles(ctx context.Context, h *client.HTTP, line CommandLine) ([]string, error) {
