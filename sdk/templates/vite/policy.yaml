@@ -6,6 +6,8 @@ roles:
     join: true
     peers: true
     read: true
+    send: ~presence   # for usePresence: publish one's own cursor,
+    receive: ~presence   # and see those of the others
     claim: seat/*   # take a free seat, and give it back
     write:
       - {key: vote/$user, value: [Pizza, Soup, Salad]}   # only one's own vote, and only one of these
