@@ -5,10 +5,13 @@
  */
 import type { Peer } from '@conclave/client'
 import { createRoomHooks, type RoomProviderProps } from '@conclave/react'
-import { useParticipants } from '@livekit/components-react'
+import { useMaybeRoomContext, useParticipants } from '@livekit/components-react'
 import type { Participant } from 'livekit-client'
 import { useMemo } from 'react'
-import { readToken, type TokenProps, useToken } from './token.js'
+import { grantsOf, readToken } from './claims.js'
+import { useMove } from './move.js'
+import type { TokenProps } from './source.js'
+import { useToken } from './token.js'
 
 export type ConclaveRoomProps<S extends object> = TokenProps &
   Omit<RoomProviderProps<S>, 'room' | 'token' | 'name' | 'peerRef' | 'observe'>
@@ -20,10 +23,13 @@ export function createLiveKitHooks<S extends object = Record<string, any>>() {
   /** Joins the room that the token names, for its children. It belongs inside of `LiveKitRoom`. */
   function ConclaveRoom(props: ConclaveRoomProps<S>) {
     const { token, tokenOptions, ...options } = props
-    const [current, next] = useToken(props)
+    const call = useMaybeRoomContext()
+    const [own, nextOwn] = useToken(call, props)
+    const move = useMove(call, props, own)
+    const current = move ? move.token : own
     const claims = useMemo(() => (current === undefined ? undefined : readToken(current)), [current])
     const { fallback } = options as Pick<RoomProviderProps<object>, 'fallback'>
-    if (!claims) return <>{typeof fallback === 'function' ? fallback() : fallback}</>
+    if (!current || !claims) return <>{typeof fallback === 'function' ? fallback(move?.error) : fallback}</>
     return (
       <RoomProvider
         {...(options as any)}
@@ -32,7 +38,8 @@ export function createLiveKitHooks<S extends object = Record<string, any>>() {
         peerRef={claims.identity}
         name={claims.name}
         observe={claims.watches}
-        token={next}
+        token={move?.next ?? (typeof token === 'string' ? token : nextOwn)}
+        tokenKey={grantsOf(current)}
       />
     )
   }

@@ -1,25 +1,17 @@
-import { ConclaveError, type Token } from '@conclave/client'
-import { useMaybeRoomContext } from '@livekit/components-react'
-import type { TokenSourceConfigurable, TokenSourceFetchOptions, TokenSourceFixed } from 'livekit-client'
+import type { Participant, Room } from 'livekit-client'
 import { useCallback, useEffect, useRef, useState } from 'react'
+import { grantsOf, names } from './claims.js'
+import { getToken, type TokenProps } from './source.js'
 
-export interface TokenProps {
-  /**
-   * The access token that `LiveKitRoom` gets, or what makes one: a function, or LiveKit's `TokenSource`. It names the
-   * room and this person. Without a token, `fallback` is shown.
-   */
-  token: Token | TokenSourceFixed | TokenSourceConfigurable | undefined
-  /** What a `TokenSource` is asked for. Give the same options as `useSession`. */
-  tokenOptions?: TokenSourceFetchOptions
-}
+/** The pauses between attempts to get a token, in milliseconds. */
+const retryDelays = [250, 1_000, 2_000]
 
 /**
  * Returns the token that says which room to join, and a function that gets one for each connection. A source may name
  * another room each time: `useSession` asks it anew for each call.
  */
-export function useToken(props: TokenProps): [string | undefined, () => Promise<string>] {
-  const { token, tokenOptions } = props
-  const call = useMaybeRoomContext()
+export function useToken(call: Room | undefined, props: TokenProps): [string | undefined, () => Promise<string>] {
+  const { token, tokenOptions, tokenKey } = props
   const latest = useRef(props)
   latest.current = props
   const [fetched, setFetched] = useState<string>()
@@ -33,21 +25,49 @@ export function useToken(props: TokenProps): [string | undefined, () => Promise<
     const turn = ++fetches.current
     const token = await getToken(props)
     if (turn === fetches.current) {
-      const unused = !held.current || held.current.unused || !names(held.current.token, readToken(token))
+      const unused = !held.current || held.current.unused || grantsOf(held.current.token) !== grantsOf(token)
       held.current = { token, source: props.token, unused }
       setFetched(token)
     }
     return token
   }, [])
 
-  const wanted = (typeof token === 'object' || typeof token === 'function') && JSON.stringify(tokenOptions ?? {})
+  /** Fetches a token, and retries for a few seconds unless a later fetch has replaced this one. */
+  const refresh = useCallback(async () => {
+    for (let attempt = 0; ; attempt++) {
+      const turn = fetches.current + 1
+      try {
+        return void (await fetchToken())
+      } catch (e) {
+        const delay = retryDelays[attempt]
+        if (delay !== undefined) await new Promise(resolve => setTimeout(resolve, delay))
+        if (turn !== fetches.current) return
+        if (delay === undefined) return setError(e)
+      }
+    }
+  }, [fetchToken])
+
+  const isSource = !!token && typeof token !== 'string'
+  const wanted = isSource && JSON.stringify([tokenOptions ?? {}, tokenKey])
   useEffect(() => {
-    if (wanted) fetchToken().catch(setError)
-  }, [wanted, fetchToken])
+    if (!wanted) return
+    void refresh()
+    return () => void fetches.current++
+  }, [wanted, refresh])
+
+  useEffect(() => {
+    if (!wanted || !call) return
+    // The room goes on with its present rights if this fails.
+    const changed = (_: unknown, participant: Participant) => {
+      if (participant === call.localParticipant) fetchToken().catch(console.error)
+    }
+    call.on('participantPermissionsChanged', changed)
+    return () => void call.off('participantPermissionsChanged', changed)
+  }, [wanted, call, fetchToken])
 
   useEffect(() => {
     if (!wanted) return
-    const fetchUnless = (fits: unknown) => void (fits || fetchToken().catch(setError))
+    const fetchUnless = (fits: unknown) => void (fits || refresh())
     const fitsCall = () =>
       call?.state === 'connected' &&
       held.current &&
@@ -57,22 +77,20 @@ export function useToken(props: TokenProps): [string | undefined, () => Promise<
     const connected = () => fetchUnless(fitsCall())
     call?.on('connected', connected)
     return () => void call?.off('connected', connected)
-  }, [props, wanted, call, fetchToken])
+  }, [props, wanted, call, refresh])
 
   const next = async () => {
-    if (!wanted) return token as string
     if (!held.current?.unused) return fetchToken()
     held.current.unused = false
     return held.current.token
   }
+  // After a logout, the next source must not begin with the token of the previous user.
+  if (!wanted && fetched) {
+    held.current = undefined
+    setFetched(undefined)
+  }
   if (error) throw error
-  return [wanted ? fetched : (token as string | undefined), next]
-}
-
-/** Reports whether a token is for this room, and for this person if one is given. */
-function names(token: string, { room, identity }: { room?: string; identity?: string }): boolean {
-  const claims = readToken(token)
-  return claims.room === room && (!identity || claims.identity === identity)
+  return [wanted ? fetched : (token as string | undefined) || undefined, next]
 }
 
 /** LiveKit's own sources show the token that they have last fetched. */
@@ -84,36 +102,4 @@ function fitsSource(held: { token: string; source: unknown }, source: TokenProps
   if (typeof source !== 'object') return true // functions are often made anew in each render
   const cached = (source as Caching).getCachedResponseJwtPayload?.()
   return cached ? names(held.token, { room: cached.video?.room, identity: cached.sub }) : source === held.source
-}
-
-async function getToken({ token, tokenOptions }: TokenProps): Promise<string> {
-  if (typeof token === 'function') return token()
-  if (typeof token === 'object') return (await token.fetch(tokenOptions ?? {})).participantToken
-  return token ?? ''
-}
-
-const badToken = (why: string) => new ConclaveError('bad_request', `token: ${why}`)
-
-/** What an access token says about the room and the person. The servers check its signature, not this. */
-export function readToken(token: string) {
-  let claims: {
-    sub?: string
-    name?: string
-    video?: { room?: string; hidden?: boolean; canPublish?: boolean; canPublishData?: boolean }
-  }
-  try {
-    const part = token.split('.')[1]!.replace(/-/g, '+').replace(/_/g, '/')
-    claims = JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(part), c => c.charCodeAt(0))))
-  } catch {
-    throw badToken('this is not an access token of LiveKit')
-  }
-  if (!claims.video?.room) throw badToken('it is for no room: its video grant has no "room"')
-  if (!claims.sub) throw badToken('it has no identity')
-  const { room, hidden, canPublish = true, canPublishData = canPublish } = claims.video
-  return {
-    room,
-    identity: claims.sub,
-    name: claims.name || undefined,
-    watches: hidden || !canPublishData || undefined,
-  }
 }

@@ -62,7 +62,7 @@ class Boundary extends Component<{ children: ReactNode }, { error?: Error }> {
 }
 
 type Props = Parameters<typeof ConclaveRoom>[0]
-const show = (props: Pick<Props, 'token' | 'tokenOptions'>) => (
+const show = (props: Pick<Props, 'token' | 'tokenOptions' | 'tokenKey'>) => (
   <StrictMode>
     <Boundary>
       <ConclaveRoom {...props} servers={cluster.servers} WebSocket={new Network().WebSocket} fallback="Joining…">
@@ -189,4 +189,78 @@ test('another token source is another room', async () => {
   await until(() => text()?.startsWith('one:'))
   rerender(show({ token: source('two') }))
   await until(() => text()?.startsWith('two:'))
+})
+
+function Role() {
+  const room = useRoom()
+  const [self] = useSelf()
+  return <b data-testid="state">{`${room.name}: ${self ? `${self.name} ${self.role}` : 'observer'}`}</b>
+}
+
+const inCall = (call: Room, props: Pick<Props, 'token' | 'tokenKey'>, WebSocket = new Network().WebSocket) => (
+  <StrictMode>
+    <RoomContext.Provider value={call}>
+      <ConclaveRoom {...props} servers={cluster.servers} WebSocket={WebSocket} fallback={error => error?.message}>
+        <Role />
+      </ConclaveRoom>
+    </RoomContext.Provider>
+  </StrictMode>
+)
+
+test.each(['string', 'function'])('promotions, demotions and names follow the token (%s)', async kind => {
+  const call = new Room()
+  const room = `rights ${kind}`
+  const as = (name: string, grant: VideoGrant) => {
+    const token = sign('ada', { roomJoin: true, room, ...grant }, name)
+    return inCall(call, kind === 'string' ? { token } : { token: () => token, tokenKey: token })
+  }
+  const { rerender } = render(as('Ada', { canPublish: false }))
+  await until(() => text() === `${room}: observer`)
+  rerender(as('Ada', {}))
+  await until(() => text() === `${room}: Ada guest`)
+  rerender(as('Ada L.', { roomAdmin: true }))
+  await until(() => text() === `${room}: Ada L. host`)
+  rerender(as('Ada L.', { canPublish: false }))
+  await until(() => text() === `${room}: observer`)
+  expect(warnings.mock.calls).toEqual([])
+})
+
+test('the token function is asked again when LiveKit changes the permissions', async () => {
+  const call = new Room()
+  let canPublish = false
+  render(inCall(call, { token: () => sign('ada', { roomJoin: true, room: 'stage', canPublish }, 'Ada') }))
+  await until(() => text() === 'stage: observer')
+  canPublish = true
+  act(() => void call.emit('participantPermissionsChanged', undefined, call.localParticipant))
+  await until(() => text() === 'stage: Ada guest')
+})
+
+test("the room follows LiveKit's move of the participant", async () => {
+  const call = new Room()
+  const tokenFor = (room: string) => sign('ada', { roomJoin: true, room }, 'Ada')
+  /** Passes a move to LiveKit's client as its signal connection does. */
+  const move = (name: string, token: string) => {
+    const { client } = (call as any).engine
+    client.onTokenRefresh(token)
+    client.onRoomMoved({ room: { name }, otherParticipants: [] })
+  }
+  ;(call as any).engine.setupSignalClientCallbacks()
+  const { rerender, container } = render(inCall(call, { token: tokenFor('plenary') }))
+  await until(() => text() === 'plenary: Ada guest')
+  act(() => move('breakout', tokenFor('breakout')))
+  await until(() => text() === 'breakout: Ada guest')
+  act(() => move('plenary', tokenFor('plenary')))
+  await until(() => text() === 'plenary: Ada guest')
+  act(() => move('nowhere', tokenFor('elsewhere')))
+  await until(() => container.textContent?.includes('moved the participant to "nowhere"'))
+  rerender(inCall(call, { token: tokenFor('next call') }))
+  await until(() => text() === 'next call: Ada guest')
+  expect(warnings.mock.calls).toEqual([])
+})
+
+test('an error page from the token route is retried', async () => {
+  const responses = ['<h1>502 Bad Gateway</h1>', '<h1>502 Bad Gateway</h1>', '<h1>502 Bad Gateway</h1>']
+  render(show({ token: () => responses.pop() ?? sign('ada', { ...inOffice, room: 'retried' }) }))
+  await until(() => text())
+  expect(text()).toBe('retried: undefined ada and 0')
 })

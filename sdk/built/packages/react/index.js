@@ -1,185 +1,198 @@
-// src/index.tsx
-import {
-  ConclaveError,
-  openRoom
-} from "../client/index.js";
-import {
-  createContext,
-  useCallback,
-  useContext,
-  useEffect,
-  useMemo,
-  useRef,
-  useState,
-  useSyncExternalStore
-} from "react";
-import { jsx } from "react/jsx-runtime";
-function createRoomHooks() {
-  const Context = createContext(null);
-  function RoomProvider(props) {
-    const { room: name, peerRef, fallback = null, optional = false, children, ...rest } = props;
-    const options = { ...rest, ref: peerRef };
-    const [room, setRoom] = useState();
-    const [ready, setReady] = useState();
-    const [refusal, setRefusal] = useState();
-    const last = useRef(void 0);
-    const latest = useRef(options);
-    latest.current = options;
-    useEffect(() => {
-      let kept = last.current;
-      if (kept?.name === name && kept.room.status !== "closed") clearTimeout(kept.leave);
-      else {
-        const token = async () => {
-          const { token: token2 } = latest.current;
-          return typeof token2 === "function" ? await token2() : token2;
-        };
-        const options2 = { ...latest.current, token };
-        kept = last.current = { name, room: openRoom(name, options2) };
-      }
-      const mounted = kept;
-      setRoom(mounted.room);
-      mounted.room.ready.then(
-        () => last.current === mounted && setReady(mounted.room),
-        (error) => last.current === mounted && setRefusal({ room: mounted.room, error })
-      );
-      return () => {
-        mounted.leave = setTimeout(() => void mounted.room.leave(), 1e3);
-      };
-    }, [name]);
-    const person = rest.name;
-    const shownPerson = useRef(person);
-    useEffect(() => {
-      if (shownPerson.current === person) return;
-      shownPerson.current = person;
-      void last.current?.room.setSelf({ name: person ?? "" });
-    }, [person]);
-    const shown = optional ? room : ready === room ? ready : void 0;
-    const reason = useReason(shown ? void 0 : room, typeof fallback !== "function");
-    if (refusal && refusal.room === room && room === last.current?.room) throw refusal.error;
-    const content = shown ? children : typeof fallback === "function" ? fallback(reason) : fallback;
-    return /* @__PURE__ */ jsx(Context.Provider, { value: shown ?? null, children: content });
-  }
-  function useRoom() {
-    const room = useContext(Context);
-    if (!room) throw new ConclaveError("bad_request", "this component is not inside of a RoomProvider");
-    return room;
-  }
-  function useWatched(subscribe, get, by = void 0) {
-    const room = useRoom();
-    const start = useCallback((changed) => subscribe(room, changed), [room, by]);
-    const snapshot = () => get(room);
-    return useSyncExternalStore(start, snapshot, snapshot);
-  }
-  function useValue(key) {
-    const room = useRoom();
-    const value = useWatched(
-      (r, changed) => r.subscribe(key, changed),
-      (r) => r.get(key),
-      key
-    );
-    const set = useCallback(
-      (next) => {
-        if (next === void 0) return room.delete(key);
-        return typeof next === "function" ? room.change(key, next) : room.set(key, next);
-      },
-      [room, key]
-    );
-    return [value, set];
-  }
-  function useSelect(select) {
-    const room = useRoom();
-    const last = useRef(void 0);
-    const get = useMemo(() => {
-      let seen;
-      return () => {
-        const state = room.getState();
-        if (seen !== state) {
-          const value = select(state);
-          if (!last.current || !sameParts(last.current.value, value)) last.current = { value };
-          seen = state;
-        }
-        return last.current.value;
-      };
-    }, [room, select]);
-    const start = useCallback((changed) => room.subscribeAll(changed), [room]);
-    return useSyncExternalStore(start, get, get);
-  }
-  const useEntries = (prefix) => useWatched(
-    (r, changed) => r.subscribeAll(changed),
-    (r) => r.entries(prefix),
-    prefix
-  );
-  function useSelf() {
-    const room = useRoom();
-    return [
-      useWatched(
-        (r, changed) => r.onPeers(changed),
-        (r) => r.self
-      ),
-      useCallback((self) => room.setSelf(self), [room])
-    ];
-  }
-  const useOthers = () => useWatched(
-    (r, changed) => r.onPeers(changed),
-    (r) => r.others
-  );
-  function usePresence() {
-    const room = useRoom();
-    const others = useWatched(
-      (r, changed) => r.onPresence(changed),
-      (r) => r.presence
-    );
-    return [others, useCallback((value) => room.setPresence(value), [room])];
-  }
-  function useMessage(topic, listener) {
-    const room = useRoom();
-    const latest = useRef(listener);
-    useEffect(() => {
-      latest.current = listener;
+var __defProp = Object.defineProperty;
+var __defNormalProp = (obj, key, value) => key in obj ? __defProp(obj, key, { enumerable: true, configurable: true, writable: true, value }) : obj[key] = value;
+var __publicField = (obj, key, value) => __defNormalProp(obj, typeof key !== "symbol" ? key + "" : key, value);
+
+// src/lock-hooks.ts
+import { useCallback as useCallback2, useEffect as useEffect2, useMemo, useRef, useState, useSyncExternalStore as useSyncExternalStore2 } from "react";
+
+// src/editor.ts
+var idleTimeout = 6e4;
+var lockWait = 500;
+var retryDelay = 200;
+var asText = (value) => value && typeof value === "object" ? JSON.stringify(value) : String(value ?? "");
+var Editor = class {
+  constructor(room, key) {
+    this.room = room;
+    this.key = key;
+    __publicField(this, "state", { phase: "idle" });
+    __publicField(this, "listeners", /* @__PURE__ */ new Set());
+    /** The person is in the field, so the lock is kept also without a draft. */
+    __publicField(this, "active", false);
+    __publicField(this, "idleTimer");
+    /** The texts that the draft may overwrite: the one it started from, and those that this editor has sent since. */
+    __publicField(this, "replaceable", /* @__PURE__ */ new Set());
+    /** While the lock is held: sends a text, and releases the lock if nothing is left to do. */
+    __publicField(this, "held");
+    __publicField(this, "lastWrite");
+    __publicField(this, "getState", () => this.state);
+    __publicField(this, "subscribe", (listener) => {
+      this.listeners.add(listener);
+      return () => void this.listeners.delete(listener);
     });
-    useEffect(() => room.onMessage(topic, (data, from) => latest.current(data, from)), [room, topic]);
+    __publicField(this, "focus", () => {
+      this.active = true;
+      clearTimeout(this.idleTimer);
+      this.idleTimer = setTimeout(this.blur, idleTimeout);
+      if (this.state.phase === "idle") void this.run();
+    });
+    __publicField(this, "blur", () => {
+      this.active = false;
+      clearTimeout(this.idleTimer);
+      this.held?.releaseIfDone();
+    });
+    __publicField(this, "dismiss", () => this.set({ rejected: void 0 }));
   }
-  const useStatus = () => useWatched(
-    (r, changed) => r.onStatus(changed),
-    (r) => r.status
-  );
+  type(text) {
+    if (this.state.draft === void 0) this.replaceable = /* @__PURE__ */ new Set([asText(this.room.get(this.key))]);
+    this.set({ draft: text });
+    this.held?.write(text);
+    this.focus();
+  }
+  set(change) {
+    this.state = { ...this.state, ...change };
+    for (const listener of this.listeners) listener();
+  }
+  reject() {
+    this.set({ draft: void 0, rejected: this.state.draft ?? this.state.rejected });
+  }
+  get hasWork() {
+    return this.active || this.state.draft !== void 0;
+  }
+  /** Acquires the lock, again after each outage, until the person has left the field and the draft is settled. */
+  async run() {
+    this.set({ phase: "waiting" });
+    while (this.hasWork) {
+      await this.lastWrite;
+      await connectedOrClosed(this.room);
+      if (!this.hasWork) break;
+      try {
+        await this.room.lock(this.key, (lock) => this.edit(lock), { wait: lockWait });
+      } catch (e) {
+        if (this.isFinal(e)) {
+          this.active = false;
+          this.reject();
+        } else await new Promise((resolve) => setTimeout(resolve, retryDelay));
+      }
+    }
+    this.set({ phase: "idle" });
+  }
+  /** A wait for the lock also ends when the connection is slow or lost. That is no reason to give up the draft. */
+  isFinal({ code, retry }) {
+    const { room } = this;
+    if (room.status === "closed") return true;
+    if (code !== "locked" && code !== "lock_timeout") return retry === "never";
+    return room.status === "connected" && !!room.lockOf(this.key)?.holders.some((h) => h.owner !== room.self?.peer);
+  }
+  /** Runs while the lock is held. The lock is released when the promise resolves. */
+  edit(lock) {
+    return new Promise((resolve) => {
+      const release = () => {
+        if (this.held !== held) return;
+        this.held = void 0;
+        this.set({ phase: "waiting" });
+        resolve();
+      };
+      const lost = () => {
+        if (this.held === held) this.active = false;
+        release();
+      };
+      const held = this.held = {
+        write: (text) => this.write(text, lost),
+        releaseIfDone: () => void (this.hasWork || release())
+      };
+      if (lock.signal.aborted) return lost();
+      lock.signal.addEventListener("abort", lost, { once: true });
+      this.set({ phase: "editing" });
+      const { draft } = this.state;
+      if (draft !== void 0) {
+        const shared = asText(this.room.get(this.key));
+        if (shared === draft || this.replaceable.has(shared)) held.write(draft);
+        else this.reject();
+      }
+      held.releaseIfDone();
+    });
+  }
+  write(text, lost) {
+    this.replaceable.add(text);
+    const settle = (error) => {
+      if (this.lastWrite !== write) return;
+      if (error && this.room.status !== "closed" && canRetry(error)) return lost();
+      if (error) this.reject();
+      else if (this.state.draft === text) this.set({ draft: void 0 });
+      this.held?.releaseIfDone();
+    };
+    const write = this.room.set(this.key, text, { deadline: Infinity }).then(() => settle(), settle);
+    this.lastWrite = write;
+  }
+};
+var canRetry = ({ code, retry }) => retry !== "never" || code === "stale_fence" || code === "locked" || code === "unknown_outcome";
+function connectedOrClosed(room) {
+  return new Promise((resolve) => {
+    const check = () => {
+      if (room.status !== "connected" && room.status !== "closed") return;
+      stop();
+      resolve();
+    };
+    const stop = room.onStatus(check);
+    check();
+  });
+}
+
+// src/watch.ts
+import { useCallback, useEffect, useSyncExternalStore } from "react";
+function useWatched(room, subscribe, get, by) {
+  const start = useCallback(subscribe, [room, by]);
+  return useSyncExternalStore(start, get, get);
+}
+var usePeers = (room) => useWatched(
+  room,
+  (changed) => room.onPeers(changed),
+  () => room.peers
+);
+function useReason(room, warn) {
+  const start = useCallback((changed) => room?.onStatus(changed) ?? (() => void 0), [room]);
+  const get = () => room?.error;
+  const reason = useSyncExternalStore(start, get, get);
+  const message = warn && reason?.message;
+  useEffect(() => {
+    if (!message) return;
+    const timer = setTimeout(() => console.warn(`Conclave: ${message}`), 2e3);
+    return () => clearTimeout(timer);
+  }, [message]);
+  return reason;
+}
+
+// src/lock-hooks.ts
+function createLockHooks(useRoom) {
   function useClaim(key) {
     const { subscribe, getState, take, release } = useRoom().claim(key);
-    return { ...useSyncExternalStore(subscribe, getState, getState), take, release };
+    return { ...useSyncExternalStore2(subscribe, getState, getState), take, release };
   }
-  const useConnectionError = () => useReason(useRoom(), false);
   function useLock(key) {
     const room = useRoom();
-    const [state, setState] = useState("free");
+    const [taken, setTaken] = useState();
+    const state = taken?.room === room && taken.key === key ? taken.state : "free";
     const current = useRef(void 0);
-    const lock = useWatched(
-      (r, changed) => r.onLocks(changed),
-      (r) => r.lockOf(key),
-      key
-    );
-    const peers = useWatched(
-      (r, changed) => r.onPeers(changed),
-      (r) => r.peers
-    );
-    const release = useCallback(() => {
+    const holder = useHolder(room, key);
+    const release = useCallback2(() => {
       current.current?.release();
       current.current?.controller.abort();
       current.current = void 0;
-      setState("free");
+      setTaken(void 0);
     }, []);
-    const take = useCallback(
+    const take = useCallback2(
       ({ wait } = {}) => {
         if (current.current) return current.current.granted;
         const controller = new AbortController();
         let free;
         const released = new Promise((done) => free = done);
-        setState("waiting");
+        setTaken({ room, key, state: "waiting" });
         const granted = new Promise((resolve, reject) => {
           room.lock(
             key,
             async (held) => {
               resolve(true);
-              if (current.current === mine) setState("mine");
+              if (current.current === mine) setTaken({ room, key, state: "mine" });
               const lost = new Promise((done) => held.signal.addEventListener("abort", done, { once: true }));
               await Promise.race([released, lost]);
             },
@@ -190,7 +203,7 @@ function createRoomHooks() {
           }).finally(() => {
             if (current.current !== mine) return;
             current.current = void 0;
-            setState("free");
+            setTaken(void 0);
           });
         });
         granted.catch(() => void 0);
@@ -199,79 +212,570 @@ function createRoomHooks() {
       },
       [room, key]
     );
-    useEffect(() => release, [release, room, key]);
-    const owner = lock?.holders[0]?.owner;
+    useEffect2(() => release, [release, room, key]);
     return {
       mine: state === "mine",
       waiting: state === "waiting",
-      holder: peers.find((p) => p.peer === owner),
+      holder,
       take,
       release
     };
   }
   function useEditLock(key) {
     const room = useRoom();
-    const [shared, set] = useValue(key);
-    const lock = useLock(key);
-    const [draft, setDraft] = useState();
-    const [rejected, setRejected] = useState();
-    const typed = useRef(void 0);
-    const idle = useRef(void 0);
-    const { take, release, mine } = lock;
-    const write = useCallback(
-      (text) => {
-        void set(text).catch(() => setRejected(text));
-      },
-      [set]
+    const shared = useWatched(
+      room,
+      (changed) => room.subscribe(key, changed),
+      () => room.get(key),
+      key
     );
-    const begin = useCallback(async () => {
-      clearTimeout(idle.current);
-      idle.current = setTimeout(release, 6e4);
-      const granted = await take({ wait: 500 }).catch(() => false);
-      const text = typed.current;
-      typed.current = void 0;
-      setDraft(void 0);
-      if (text === void 0) return;
-      if (granted) write(text);
-      else setRejected(text);
-    }, [take, release, write]);
-    useEffect(() => () => clearTimeout(idle.current), []);
-    const holder = lock.holder && lock.holder.peer !== room.self?.peer ? lock.holder : void 0;
+    const editor = useMemo(() => new Editor(room, key), [room, key]);
+    const { phase, draft, rejected } = useSyncExternalStore2(editor.subscribe, editor.getState, editor.getState);
+    useEffect2(() => editor.blur, [editor]);
+    const holder = useHolder(room, key);
+    const other = holder?.peer === room.self?.peer ? void 0 : holder;
     return {
-      mine,
+      mine: phase === "editing",
       /** Who else edits the field now. */
-      editor: holder,
+      editor: other,
+      /** What was typed and could not be saved, because somebody else edits or the servers have refused it. */
       rejected,
       /** Forgets the rejected text. */
-      dismiss: () => setRejected(void 0),
+      dismiss: editor.dismiss,
       field: {
-        value: draft ?? (shared && typeof shared === "object" ? JSON.stringify(shared) : String(shared ?? "")),
-        readOnly: !!holder && !lock.waiting,
-        onFocus: () => void begin(),
-        onChange: (e) => {
-          if (mine) write(e.target.value);
-          else {
-            typed.current = e.target.value;
-            setDraft(e.target.value);
-          }
-          void begin();
-        },
-        onBlur: () => {
-          clearTimeout(idle.current);
-          release();
-        }
+        value: draft ?? asText(shared),
+        readOnly: !!other && phase !== "waiting",
+        onFocus: editor.focus,
+        onChange: (e) => editor.type(e.target.value),
+        onBlur: editor.blur
       }
     };
+  }
+  return { useClaim, useLock, useEditLock };
+}
+function useHolder(room, key) {
+  const owner = useWatched(
+    room,
+    (changed) => room.onLocks(changed),
+    () => room.lockOf(key)?.holders[0]?.owner
+  );
+  return usePeers(room).find((p) => p.peer === owner);
+}
+
+// src/peer-hooks.ts
+import { useCallback as useCallback3, useEffect as useEffect3, useRef as useRef2, useSyncExternalStore as useSyncExternalStore3 } from "react";
+function createPeerHooks(useRoom) {
+  function useSelf() {
+    const room = useRoom();
+    return [
+      useWatched(
+        room,
+        (changed) => room.onPeers(changed),
+        () => room.self
+      ),
+      useCallback3((self) => room.setSelf(self), [room])
+    ];
+  }
+  function useOthers() {
+    const room = useRoom();
+    return useWatched(
+      room,
+      (changed) => room.onPeers(changed),
+      () => room.others
+    );
+  }
+  function usePresence() {
+    const room = useRoom();
+    const others = useWatched(
+      room,
+      (changed) => room.onPresence(changed),
+      () => room.presence
+    );
+    return [others, useCallback3((value) => room.setPresence(value), [room])];
+  }
+  function useMessage(topic, listener) {
+    const room = useRoom();
+    const latest = useRef2(listener);
+    useEffect3(() => {
+      latest.current = listener;
+    });
+    useEffect3(() => room.onMessage(topic, (data, from) => latest.current(data, from)), [room, topic]);
+  }
+  function useStatus() {
+    const room = useRoom();
+    const subscribe = useCallback3((changed) => room.onStatus(changed), [room]);
+    return useSyncExternalStore3(
+      subscribe,
+      () => room.status,
+      () => "connecting"
+    );
+  }
+  const useConnectionError = () => useReason(useRoom(), false);
+  return { useSelf, useOthers, usePresence, useMessage, useStatus, useConnectionError };
+}
+
+// src/provider.tsx
+import { ConclaveError, openRoom as openRoom2 } from "../client/index.js";
+import {
+  createContext,
+  useContext,
+  useEffect as useEffect4,
+  useInsertionEffect,
+  useReducer,
+  useState as useState2,
+  useSyncExternalStore as useSyncExternalStore4
+} from "react";
+
+// src/managed-room.ts
+import { openRoom } from "../client/index.js";
+
+// src/claims.ts
+function decode(token) {
+  try {
+    const bytes = atob(token.split(".")[1].replace(/-/g, "+").replace(/_/g, "/"));
+    return { ...JSON.parse(bytes) };
+  } catch {
+    return void 0;
+  }
+}
+function sameUser(a, b) {
+  const [first, second] = [a, b].map(decode);
+  return (first?.user_id ?? first?.sub) === (second?.user_id ?? second?.sub);
+}
+function sameGrants(a, b) {
+  const [first, second] = [a, b].map((token) => {
+    const claims = decode(token);
+    return claims ? JSON.stringify({ ...claims, exp: 0, iat: 0, nbf: 0, jti: 0 }) : token;
+  });
+  return first === second;
+}
+
+// src/request.ts
+function samePlace(a, b) {
+  const servers = ({ options }) => String(options.servers).split(",").sort().join();
+  return a.room === b.room && servers(a) === servers(b) && a.options.ref === b.options.ref && !a.options.observe === !b.options.observe;
+}
+function sameSettings(a, b) {
+  const fixed = ["defaults", "profile", "lasting", "grace", "linger"];
+  return a.options.WebSocket === b.options.WebSocket && fixed.every((name) => sameJSON(a.options[name], b.options[name]));
+}
+function sameJSON(a, b) {
+  return a === b || JSON.stringify(a) === JSON.stringify(b);
+}
+var awaitsToken = ({ options }) => "token" in options && !options.token;
+
+// src/managed-room.ts
+var tokenTimeout = 1e4;
+var tokenRetryDelay = 2e3;
+var ManagedRoom = class {
+  constructor(request) {
+    this.request = request;
+    __publicField(this, "room");
+    /** The first snapshot has arrived. */
+    __publicField(this, "ready", false);
+    /** Why the servers have refused the join. */
+    __publicField(this, "refusal");
+    /** `leave` was called. Children must not get this room any more. */
+    __publicField(this, "left", false);
+    /** The room was taken over from another provider, and the token function has not yet confirmed the user. */
+    __publicField(this, "unverified", false);
+    /** While the token is loading: an observer without a token, which finds out whether the servers need one. */
+    __publicField(this, "probe");
+    /** Called when one of the fields above changes. */
+    __publicField(this, "onChange", () => void 0);
+    __publicField(this, "started", false);
+    __publicField(this, "joinsWithoutToken", false);
+    /** The newest token of the app, and the newest that the servers were given. */
+    __publicField(this, "token");
+    __publicField(this, "presented");
+    /** The `name` and `data` props that the servers were given. */
+    __publicField(this, "self");
+    __publicField(this, "syncing", false);
+    __publicField(this, "tokenChecks", 0);
+    __publicField(this, "checkingToken", false);
+    /** Resumes the latest call of the room's token function, which waits for `update`. Earlier calls have timed out. */
+    __publicField(this, "resume");
+    const { options } = request;
+    this.self = { name: options.name, data: options.data };
+    if (typeof options.token === "string") this.token = options.token || void 0;
+    this.room = openRoom(request.room, { ...options, token: () => this.nextToken() });
+    this.room.ready.then(
+      () => {
+        this.ready = true;
+        void this.sync();
+        this.onChange();
+      },
+      (error) => {
+        if (this.left) return;
+        this.refusal = error;
+        this.onChange();
+      }
+    );
+  }
+  /** Reports whether this is the room that a request asks for, joined as the user that it asks for. */
+  serves(request) {
+    if (this.left || !samePlace(this.request, request)) return false;
+    const { token } = request.options;
+    return typeof token === "function" || !this.token || !!token && this.accepts(token);
+  }
+  /** The room has no token yet, and connects when it gets one. */
+  get waitsForToken() {
+    return awaitsToken(this.request) && !this.joinsWithoutToken;
+  }
+  /** Applies the props of a committed render, which `serves` has accepted. */
+  update(request) {
+    const { token } = request.options;
+    const recheck = this.started && !Object.is(request.tokenKey, this.request.tokenKey);
+    this.request = request;
+    if (!this.started && this.waitsForToken) this.probeServers();
+    this.started = true;
+    if (typeof token === "function") {
+      if (recheck) void this.checkToken();
+    } else {
+      this.tokenChecks++;
+      this.unverified = this.checkingToken = false;
+      this.token = token || void 0;
+    }
+    this.unblock();
+    void this.sync();
+  }
+  /** Applies the props of a provider that takes this room over. Its token function may be for another user. */
+  takeOver(request) {
+    this.request = request;
+    this.unverified = typeof request.options.token === "function";
+    if (this.unverified) void this.checkToken();
+  }
+  leave() {
+    if (this.left) return;
+    this.left = true;
+    void this.probe?.leave();
+    void this.room.leave();
+    this.onChange();
+  }
+  /** A peer can switch to another token of its user. An observer has to connect again to change its rights. */
+  accepts(token) {
+    return !this.token || (this.request.options.observe ? sameGrants : sameUser)(this.token, token);
+  }
+  /** The servers may ask for a token after hours, when the first one has expired. */
+  async nextToken() {
+    if (!this.started || this.waitsForToken) await new Promise((resume) => this.resume = resume);
+    const { token } = this.request.options;
+    const checks = this.tokenChecks;
+    const next = typeof token === "function" ? await token() : token || void 0;
+    if (next && typeof next === "string") {
+      this.presented = next;
+      if (checks === this.tokenChecks) this.token = next;
+      else if (!this.accepts(next)) this.leave();
+    }
+    return next;
+  }
+  unblock() {
+    if (this.waitsForToken || !this.resume) return;
+    void this.probe?.leave();
+    this.probe = void 0;
+    this.resume();
+    this.resume = void 0;
+    this.room.wake();
+  }
+  /** `token={undefined}` also comes from apps whose servers check no tokens. They must not wait for one. */
+  probeServers() {
+    const { servers, WebSocket } = this.request.options;
+    const probe = this.probe = openRoom(this.request.room, { servers, WebSocket, observe: true });
+    const finish = (error) => {
+      if (this.probe !== probe || this.left) return;
+      this.probe = void 0;
+      void probe.leave();
+      this.joinsWithoutToken = error?.code !== "unauthenticated";
+      this.unblock();
+      this.onChange();
+    };
+    probe.ready.then(() => finish(), finish);
+  }
+  /** Calls the token function again, and follows its result as if it were a new `token` prop. */
+  async checkToken() {
+    const check = ++this.tokenChecks;
+    this.checkingToken = true;
+    const isCurrent = () => check === this.tokenChecks && !this.left && this.room.status !== "closed";
+    while (isCurrent()) {
+      const token = await callWithTimeout(this.request.options.token);
+      if (!isCurrent()) return;
+      if (token ? !this.accepts(token) : this.unverified) return this.leave();
+      if (token) {
+        this.token = token;
+        this.unverified = this.checkingToken = false;
+        void this.sync();
+        return this.onChange();
+      }
+      await new Promise((resolve) => setTimeout(resolve, tokenRetryDelay));
+    }
+  }
+  /** Sends what has changed in the props. The token goes first, because it may determine the name. */
+  async sync() {
+    if (this.syncing || !this.ready) return;
+    this.syncing = true;
+    while (!this.left && !this.checkingToken && this.room.status !== "closed") {
+      const { token, presented, self } = this;
+      const { name, data } = this.request.options;
+      const changes = {
+        ...name !== self.name && { name: name ?? "" },
+        ...!sameJSON(data, self.data) && { data: data ?? null }
+      };
+      if (token && presented && !sameGrants(token, presented) && this.room.self) {
+        await this.send(() => this.room.auth(token));
+        this.presented = token;
+      } else if (Object.keys(changes).length && this.room.self) {
+        await this.send(() => this.room.setSelf(changes));
+        this.self = { name, data };
+      } else break;
+    }
+    this.syncing = false;
+  }
+  /** Sends a request until it has a final response. During an outage, each attempt times out. */
+  async send(request) {
+    for (; ; ) {
+      try {
+        return void await request();
+      } catch (e) {
+        const error = e;
+        if (this.left || this.room.status === "closed") return;
+        if (error.retry === "never") {
+          const mustRejoin = error.code === "forbidden" && /^(auth|join)$/.test(String(error.details.action));
+          return mustRejoin ? this.leave() : console.error(error);
+        }
+      }
+    }
+  }
+};
+function callWithTimeout(getToken) {
+  return new Promise((resolve) => {
+    const timer = setTimeout(finish, tokenTimeout);
+    function finish(result) {
+      clearTimeout(timer);
+      resolve(typeof result === "string" && /^\s*[\w.~+/=-]+\s*$/.test(result) ? result : void 0);
+    }
+    new Promise((settle) => settle(getToken())).then(finish, () => finish());
+  });
+}
+
+// src/room-slot.ts
+var leaveDelay = 1e3;
+var commitTimeout = 1e4;
+var idle = /* @__PURE__ */ new Map();
+var owners = /* @__PURE__ */ new WeakMap();
+function keep(managed) {
+  clearTimeout(idle.get(managed));
+  idle.delete(managed);
+}
+function leaveAfter(delay, managed) {
+  keep(managed);
+  const leave = () => {
+    idle.delete(managed);
+    managed.leave();
+  };
+  idle.set(managed, setTimeout(leave, delay));
+}
+function canTakeOver(managed, request) {
+  const [before, now] = [managed.request.options, request.options];
+  const samePerson = !!now.token || !!now.ref || now.name === before.name;
+  const open = managed.ready && managed.room.status !== "closed";
+  return open && samePerson && managed.serves(request) && sameSettings(managed.request, request);
+}
+var RoomSlot = class {
+  constructor(rerender) {
+    this.rerender = rerender;
+    __publicField(this, "current");
+    /** A room that a render has created, and that has not connected yet. */
+    __publicField(this, "prepared");
+    __publicField(this, "stopWatching");
+    /** The provider has had a room, so with `optional` its children are mounted. */
+    __publicField(this, "used", false);
+  }
+  /** Returns the room for a request, if this provider has it. A render may call this. */
+  find(request) {
+    return [this.current, this.prepared].find((managed) => managed?.serves(request));
+  }
+  /** Creates a room for children that cannot wait for an effect. It connects when `acquire` is called. */
+  prepare(request) {
+    const managed = this.prepared = new ManagedRoom(request);
+    managed.onChange = this.rerender;
+    leaveAfter(commitTimeout, managed);
+    return managed;
+  }
+  /** Keeps a prepared room while a committed render uses it: inside a hidden `Activity`, no `acquire` follows. */
+  retain(managed) {
+    if (!managed || managed !== this.prepared) return void 0;
+    keep(managed);
+    return () => void (managed === this.prepared && leaveAfter(leaveDelay, managed));
+  }
+  /** Makes sure that the requested room is open. It is called after each commit. */
+  acquire(request) {
+    const before = this.current;
+    const managed = this.find(request) ?? this.takeOver(request) ?? new ManagedRoom(request);
+    if (managed !== before) {
+      this.release();
+      this.current = managed;
+      if (managed === this.prepared) this.prepared = void 0;
+    }
+    this.stopWatching?.();
+    this.used = true;
+    keep(managed);
+    managed.onChange = this.rerender;
+    owners.set(managed, this);
+    managed.update(request);
+    if (managed !== before) this.rerender();
+  }
+  /** Lets go of the room. It is left soon, unless this provider or another one acquires it. */
+  release() {
+    const managed = this.current;
+    if (!managed || managed.left) return;
+    leaveAfter(leaveDelay, managed);
+    const leaveIfClosed = () => managed.room.status === "closed" && !managed.refusal && managed.leave();
+    this.stopWatching = managed.room.onStatus(leaveIfClosed);
+    leaveIfClosed();
+  }
+  takeOver(request) {
+    const managed = [...idle.keys()].find((managed2) => canTakeOver(managed2, request));
+    if (!managed) return void 0;
+    owners.get(managed)?.lose(managed);
+    managed.takeOver(request);
+    return managed;
+  }
+  /** This provider may only be hidden. If it is shown again, its children must not share the other one's peer. */
+  lose(managed) {
+    if (this.current !== managed) return;
+    this.current = void 0;
+    this.stopWatching?.();
+    this.rerender();
+  }
+};
+
+// src/provider.tsx
+import { jsx } from "react/jsx-runtime";
+function createProvider() {
+  const Context = createContext(null);
+  function RoomProvider(props) {
+    const { room: name, peerRef, tokenKey, fallback = null, optional = false, children, ...rest } = props;
+    const request = { room: name, options: { ...rest, ref: peerRef }, tokenKey };
+    const [, rerender] = useReducer((renders) => renders + 1, 0);
+    const [slot] = useState2(() => new RoomSlot(rerender));
+    const prerendering = usePrerendering();
+    const onServer = prerendering && typeof document === "undefined";
+    let managed = slot.find(request);
+    if (!managed && optional && !onServer && (prerendering || slot.used)) managed = slot.prepare(request);
+    useInsertionEffect(() => slot.retain(managed), [slot, managed]);
+    useEffect4(() => slot.acquire(request));
+    useEffect4(() => () => slot.release(), [slot]);
+    let shown = managed && !managed.unverified && (optional || managed.ready) ? managed.room : void 0;
+    if (optional && onServer) shown = offlineRoom(request);
+    const connecting = managed?.waitsForToken ? managed.probe : managed?.room;
+    const reason = useReason(shown ? void 0 : connecting, typeof fallback !== "function");
+    if (managed?.refusal) throw managed.refusal;
+    const content = shown ? children : typeof fallback === "function" ? fallback(reason) : fallback;
+    return /* @__PURE__ */ jsx(Context.Provider, { value: shown ?? null, children: content });
+  }
+  function useRoom() {
+    const room = useContext(Context);
+    if (!room) throw new ConclaveError("bad_request", "this component is not inside of a RoomProvider");
+    return room;
+  }
+  return { RoomProvider, useRoom };
+}
+var subscribeToNothing = () => () => void 0;
+function usePrerendering() {
+  return useSyncExternalStore4(
+    subscribeToNothing,
+    () => false,
+    () => true
+  );
+}
+function offlineRoom({ room: name, options }) {
+  const room = openRoom2(name, {
+    defaults: options.defaults,
+    servers: "http://localhost",
+    WebSocket: class {
+    },
+    token: () => new Promise(() => void 0)
+  });
+  queueMicrotask(() => void room.leave());
+  return room;
+}
+
+// src/state-hooks.ts
+import { useCallback as useCallback4, useMemo as useMemo2, useRef as useRef3, useSyncExternalStore as useSyncExternalStore5 } from "react";
+
+// src/same-selection.ts
+function sameSelection(a, b, stateChanged) {
+  if (Object.is(a, b)) return true;
+  if (typeof a !== "object" || typeof b !== "object" || !a || !b) return false;
+  const prototype = Object.getPrototypeOf(a);
+  if (prototype !== Object.getPrototypeOf(b)) return false;
+  if (a instanceof Date) return Object.is(a.getTime(), b.getTime());
+  if (a instanceof Set) return sameItems([...a], [...b]);
+  if (a instanceof Map) return sameItems([...a].flat(), [...b].flat());
+  const isPlain = Array.isArray(a) || !prototype || !Object.getPrototypeOf(prototype);
+  if (!isPlain && (stateChanged || !Object.keys(a).length)) return false;
+  return sameItems(Object.entries(a).flat(), Object.entries(b).flat());
+}
+var sameItems = (a, b) => a.length === b.length && a.every((item, i) => Object.is(item, b[i]));
+
+// src/state-hooks.ts
+function createStateHooks(useRoom) {
+  function useValue(key) {
+    const room = useRoom();
+    const value = useWatched(
+      room,
+      (changed) => room.subscribe(key, changed),
+      () => room.get(key),
+      key
+    );
+    const set = useCallback4(
+      (next) => {
+        if (next === void 0) return room.delete(key);
+        return typeof next === "function" ? room.change(key, next) : room.set(key, next);
+      },
+      [room, key]
+    );
+    return [value, set];
+  }
+  function useSelect(select) {
+    const room = useRoom();
+    const last = useRef3(void 0);
+    const get = useMemo2(() => {
+      let seen;
+      return () => {
+        const state = room.getState();
+        if (seen !== state) {
+          const value = select(state);
+          const before = last.current;
+          const same = before && sameSelection(before.value, value, before.state !== state);
+          last.current = { value: same ? before.value : value, state };
+          seen = state;
+        }
+        return last.current.value;
+      };
+    }, [room, select]);
+    const start = useCallback4((changed) => room.subscribeAll(changed), [room]);
+    return useSyncExternalStore5(start, get, get);
+  }
+  function useEntries(prefix) {
+    const room = useRoom();
+    return useWatched(
+      room,
+      (changed) => room.subscribeAll(changed),
+      () => room.entries(prefix),
+      prefix
+    );
   }
   function useQueue(name) {
     const room = useRoom();
     const items = useEntries(`${name}/`);
-    const self = useSelf()[0]?.peer;
-    const peers = useWatched(
-      (r, changed) => r.onPeers(changed),
-      (r) => r.peers
+    const peers = usePeers(room);
+    const self = useWatched(
+      room,
+      (changed) => room.onPeers(changed),
+      () => room.self?.peer
     );
-    const list = useMemo(
+    const list = useMemo2(
       () => items.map((i) => {
         const peer = i.key.slice(name.length + 1);
         return { peer, data: i.value, person: peers.find((p) => p.peer === peer) };
@@ -294,41 +798,19 @@ function createRoomHooks() {
       leave: (peer = room.self?.peer) => peer ? room.delete(key(peer)) : Promise.resolve()
     };
   }
+  return { useValue, useSelect, useEntries, useQueue };
+}
+
+// src/index.tsx
+function createRoomHooks() {
+  const { RoomProvider, useRoom } = createProvider();
   return {
     RoomProvider,
     useRoom,
-    useValue,
-    useSelect,
-    useEntries,
-    useSelf,
-    useOthers,
-    usePresence,
-    useClaim,
-    useLock,
-    useEditLock,
-    useQueue,
-    useMessage,
-    useStatus,
-    useConnectionError
+    ...createStateHooks(useRoom),
+    ...createPeerHooks(useRoom),
+    ...createLockHooks(useRoom)
   };
-}
-function useReason(room, warn) {
-  const start = useCallback((changed) => room?.onStatus(changed) ?? (() => void 0), [room]);
-  const get = () => room?.error;
-  const reason = useSyncExternalStore(start, get, get);
-  const message = warn && reason?.message;
-  useEffect(() => {
-    if (!message) return;
-    const timer = setTimeout(() => console.warn(`Conclave: ${message}`), 2e3);
-    return () => clearTimeout(timer);
-  }, [message]);
-  return reason;
-}
-function sameParts(a, b) {
-  if (Object.is(a, b)) return true;
-  if (typeof a !== "object" || typeof b !== "object" || !a || !b || Array.isArray(a) !== Array.isArray(b)) return false;
-  const keys = Object.keys(a);
-  return keys.length === Object.keys(b).length && keys.every((k) => Object.is(a[k], b[k]));
 }
 export {
   createRoomHooks

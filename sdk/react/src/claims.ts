@@ -1,0 +1,24 @@
+/** Decodes the claims of a JSON Web Token. The servers verify the signature; this only tells tokens apart. */
+function decode(token: string): Record<string, unknown> | undefined {
+  try {
+    const bytes = atob(token.split('.')[1]!.replace(/-/g, '+').replace(/_/g, '/'))
+    return { ...JSON.parse(bytes) }
+  } catch {
+    return undefined
+  }
+}
+
+/** Reports whether two tokens name the same user. For tokens that cannot be decoded, the servers decide. */
+export function sameUser(a: string, b: string): boolean {
+  const [first, second] = [a, b].map(decode)
+  return (first?.user_id ?? first?.sub) === (second?.user_id ?? second?.sub)
+}
+
+/** Reports whether two tokens differ only in their lifetime and id, as after a routine refresh. */
+export function sameGrants(a: string, b: string): boolean {
+  const [first, second] = [a, b].map(token => {
+    const claims = decode(token)
+    return claims ? JSON.stringify({ ...claims, exp: 0, iat: 0, nbf: 0, jti: 0 }) : token
+  })
+  return first === second
+}

@@ -1,0 +1,143 @@
+import type { Claim, Peer, Room } from '@conclave/client'
+import { type ChangeEvent, useCallback, useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react'
+import { asText, Editor } from './editor.js'
+import { usePeers, useWatched } from './watch.js'
+
+// Not exported, so that an app's declaration files need no import for it.
+type Key<S> = keyof S & string
+
+export interface LockState {
+  /** This client holds the lock. */
+  mine: boolean
+  /** This client waits for the lock. */
+  waiting: boolean
+  /** Who holds it, if that is a peer. */
+  holder: Peer | undefined
+  /** Waits for the lock. Resolves to whether it was granted. */
+  take(options?: { wait?: number }): Promise<boolean>
+  /** Releases the lock, or ends the wait. */
+  release(): void
+}
+
+/** The hooks for what only one person has at a time. */
+export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
+  /**
+   * Something that only one person has at a time, like a seat. It stays when the component is unmounted and through a
+   * reload, until `release` or until the person leaves the room.
+   */
+  function useClaim(key: Key<S> | (string & {})): Pick<Claim, 'mine' | 'holder' | 'take' | 'release'> {
+    const { subscribe, getState, take, release } = useRoom().claim(key)
+    return { ...useSyncExternalStore(subscribe, getState, getState), take, release }
+  }
+
+  /** The lock of a key. It is released when the component is unmounted. */
+  function useLock(key: Key<S> | (string & {})): LockState {
+    const room = useRoom()
+    const [taken, setTaken] = useState<{ room: Room<S>; key: string; state: 'waiting' | 'mine' }>()
+    // The effect that releases the lock of an earlier room or key runs only after this render.
+    const state = taken?.room === room && taken.key === key ? taken.state : 'free'
+    const current = useRef<{ controller: AbortController; granted: Promise<boolean>; release(): void }>(undefined)
+    const holder = useHolder(room, key)
+
+    const release = useCallback(() => {
+      current.current?.release()
+      current.current?.controller.abort()
+      current.current = undefined
+      setTaken(undefined)
+    }, [])
+
+    const take = useCallback(
+      ({ wait }: { wait?: number } = {}): Promise<boolean> => {
+        if (current.current) return current.current.granted
+        const controller = new AbortController()
+        let free!: () => void
+        const released = new Promise<void>(done => (free = done))
+        setTaken({ room, key, state: 'waiting' })
+        const granted = new Promise<boolean>((resolve, reject) => {
+          room
+            .lock(
+              key,
+              async held => {
+                resolve(true)
+                if (current.current === mine) setTaken({ room, key, state: 'mine' })
+                const lost = new Promise(done => held.signal.addEventListener('abort', done, { once: true }))
+                await Promise.race([released, lost])
+              },
+              { wait, signal: controller.signal },
+            )
+            .catch(e => {
+              if (e.code === 'locked' || e.code === 'lock_timeout') resolve(false)
+              else reject(e)
+            })
+            .finally(() => {
+              if (current.current !== mine) return
+              current.current = undefined
+              setTaken(undefined)
+            })
+        })
+        granted.catch(() => undefined) // many callers only look at the state
+        const mine = (current.current = { controller, release: free, granted })
+        return granted
+      },
+      [room, key],
+    )
+
+    // biome-ignore lint/correctness/useExhaustiveDependencies: another room or key releases the lock
+    useEffect(() => release, [release, room, key])
+    return {
+      mine: state === 'mine',
+      waiting: state === 'waiting',
+      holder,
+      take,
+      release,
+    }
+  }
+
+  /**
+   * A text field that one person edits at a time. Spread `field` into an `input` or `textarea`. The lock is taken when
+   * the field gets the focus. It is released when the field has lost the focus, or after a minute without input, but
+   * not before the text is saved.
+   */
+  function useEditLock(key: Key<S>) {
+    const room = useRoom()
+    const shared = useWatched(
+      room,
+      changed => room.subscribe(key, changed),
+      () => room.get(key),
+      key,
+    )
+    const editor = useMemo(() => new Editor(room, key), [room, key])
+    const { phase, draft, rejected } = useSyncExternalStore(editor.subscribe, editor.getState, editor.getState)
+    useEffect(() => editor.blur, [editor])
+    const holder = useHolder(room, key)
+    const other = holder?.peer === room.self?.peer ? undefined : holder
+    return {
+      mine: phase === 'editing',
+      /** Who else edits the field now. */
+      editor: other,
+      /** What was typed and could not be saved, because somebody else edits or the servers have refused it. */
+      rejected,
+      /** Forgets the rejected text. */
+      dismiss: editor.dismiss,
+      field: {
+        value: draft ?? asText(shared),
+        readOnly: !!other && phase !== 'waiting',
+        onFocus: editor.focus,
+        onChange: (e: ChangeEvent<HTMLInputElement | HTMLTextAreaElement>) => editor.type(e.target.value),
+        onBlur: editor.blur,
+      },
+    }
+  }
+
+  return { useClaim, useLock, useEditLock }
+}
+
+/** The peer that holds the lock of a key. */
+function useHolder<S extends object>(room: Room<S>, key: string): Peer | undefined {
+  const owner = useWatched(
+    room,
+    changed => room.onLocks(changed),
+    () => room.lockOf(key)?.holders[0]?.owner,
+  )
+  return usePeers(room).find(p => p.peer === owner)
+}

@@ -1,0 +1,218 @@
+import { type ConclaveError, openRoom, type Room, type RoomOptions } from '@conclave/client'
+import { sameGrants, sameUser } from './claims.js'
+import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js'
+
+/** How long the token function may take when it is asked who the user is. */
+const tokenTimeout = 10_000
+const tokenRetryDelay = 2_000
+
+/**
+ * A room that follows the props of a provider. It opens no socket before the first `update`, so a render may create
+ * it. When it can no longer serve those props, it leaves, and the provider opens another one.
+ */
+export class ManagedRoom {
+  readonly room: Room
+  /** The first snapshot has arrived. */
+  ready = false
+  /** Why the servers have refused the join. */
+  refusal?: unknown
+  /** `leave` was called. Children must not get this room any more. */
+  left = false
+  /** The room was taken over from another provider, and the token function has not yet confirmed the user. */
+  unverified = false
+  /** While the token is loading: an observer without a token, which finds out whether the servers need one. */
+  probe?: Room
+  /** Called when one of the fields above changes. */
+  onChange: () => void = () => undefined
+
+  private started = false
+  private joinsWithoutToken = false
+  /** The newest token of the app, and the newest that the servers were given. */
+  private token?: string
+  private presented?: string
+  /** The `name` and `data` props that the servers were given. */
+  private self: { name?: string; data?: unknown }
+  private syncing = false
+  private tokenChecks = 0
+  private checkingToken = false
+  /** Resumes the latest call of the room's token function, which waits for `update`. Earlier calls have timed out. */
+  private resume?: () => void
+
+  constructor(public request: RoomRequest) {
+    const { options } = request
+    this.self = { name: options.name, data: options.data }
+    if (typeof options.token === 'string') this.token = options.token || undefined
+    this.room = openRoom(request.room, { ...options, token: () => this.nextToken() } as RoomOptions<object>) as Room
+    this.room.ready.then(
+      () => {
+        this.ready = true
+        void this.sync()
+        this.onChange()
+      },
+      error => {
+        if (this.left) return
+        this.refusal = error
+        this.onChange()
+      },
+    )
+  }
+
+  /** Reports whether this is the room that a request asks for, joined as the user that it asks for. */
+  serves(request: RoomRequest): boolean {
+    if (this.left || !samePlace(this.request, request)) return false
+    const { token } = request.options
+    return typeof token === 'function' || !this.token || (!!token && this.accepts(token))
+  }
+
+  /** The room has no token yet, and connects when it gets one. */
+  get waitsForToken(): boolean {
+    return awaitsToken(this.request) && !this.joinsWithoutToken
+  }
+
+  /** Applies the props of a committed render, which `serves` has accepted. */
+  update(request: RoomRequest) {
+    const { token } = request.options
+    const recheck = this.started && !Object.is(request.tokenKey, this.request.tokenKey)
+    this.request = request
+    if (!this.started && this.waitsForToken) this.probeServers()
+    this.started = true
+    if (typeof token === 'function') {
+      if (recheck) void this.checkToken()
+    } else {
+      this.tokenChecks++
+      this.unverified = this.checkingToken = false
+      this.token = token || undefined
+    }
+    this.unblock()
+    void this.sync()
+  }
+
+  /** Applies the props of a provider that takes this room over. Its token function may be for another user. */
+  takeOver(request: RoomRequest) {
+    this.request = request
+    this.unverified = typeof request.options.token === 'function'
+    if (this.unverified) void this.checkToken()
+  }
+
+  leave() {
+    if (this.left) return
+    this.left = true
+    void this.probe?.leave()
+    void this.room.leave()
+    this.onChange()
+  }
+
+  /** A peer can switch to another token of its user. An observer has to connect again to change its rights. */
+  private accepts(token: string): boolean {
+    return !this.token || (this.request.options.observe ? sameGrants : sameUser)(this.token, token)
+  }
+
+  /** The servers may ask for a token after hours, when the first one has expired. */
+  private async nextToken(): Promise<string> {
+    if (!this.started || this.waitsForToken) await new Promise<void>(resume => (this.resume = resume))
+    const { token } = this.request.options
+    const checks = this.tokenChecks
+    const next = typeof token === 'function' ? await token() : token || undefined
+    // The room itself rejects a result that is no token.
+    if (next && typeof next === 'string') {
+      this.presented = next
+      if (checks === this.tokenChecks) this.token = next
+      else if (!this.accepts(next)) this.leave() // the app has logged in as somebody else in the meantime
+    }
+    return next!
+  }
+
+  private unblock() {
+    if (this.waitsForToken || !this.resume) return
+    void this.probe?.leave()
+    this.probe = undefined
+    this.resume()
+    this.resume = undefined
+    this.room.wake()
+  }
+
+  /** `token={undefined}` also comes from apps whose servers check no tokens. They must not wait for one. */
+  private probeServers() {
+    const { servers, WebSocket } = this.request.options
+    const probe = (this.probe = openRoom(this.request.room, { servers, WebSocket, observe: true }))
+    const finish = (error?: ConclaveError) => {
+      if (this.probe !== probe || this.left) return
+      this.probe = undefined
+      void probe.leave()
+      this.joinsWithoutToken = error?.code !== 'unauthenticated'
+      this.unblock()
+      this.onChange()
+    }
+    probe.ready.then(() => finish(), finish)
+  }
+
+  /** Calls the token function again, and follows its result as if it were a new `token` prop. */
+  private async checkToken() {
+    const check = ++this.tokenChecks
+    this.checkingToken = true
+    const isCurrent = () => check === this.tokenChecks && !this.left && this.room.status !== 'closed'
+    while (isCurrent()) {
+      const token = await callWithTimeout(this.request.options.token as () => unknown)
+      if (!isCurrent()) return
+      if (token ? !this.accepts(token) : this.unverified) return this.leave()
+      if (token) {
+        this.token = token
+        this.unverified = this.checkingToken = false
+        void this.sync()
+        return this.onChange()
+      }
+      await new Promise(resolve => setTimeout(resolve, tokenRetryDelay))
+    }
+  }
+
+  /** Sends what has changed in the props. The token goes first, because it may determine the name. */
+  private async sync() {
+    if (this.syncing || !this.ready) return
+    this.syncing = true
+    while (!this.left && !this.checkingToken && this.room.status !== 'closed') {
+      const { token, presented, self } = this
+      const { name, data } = this.request.options
+      const changes = {
+        ...(name !== self.name && { name: name ?? '' }),
+        ...(!sameJSON(data, self.data) && { data: data ?? null }),
+      }
+      if (token && presented && !sameGrants(token, presented) && this.room.self) {
+        await this.send(() => this.room.auth(token))
+        this.presented = token
+      } else if (Object.keys(changes).length && this.room.self) {
+        await this.send(() => this.room.setSelf(changes))
+        this.self = { name, data }
+      } else break
+    }
+    this.syncing = false
+  }
+
+  /** Sends a request until it has a final response. During an outage, each attempt times out. */
+  private async send(request: () => Promise<unknown>) {
+    for (;;) {
+      try {
+        return void (await request())
+      } catch (e) {
+        const error = e as ConclaveError
+        if (this.left || this.room.status === 'closed') return
+        if (error.retry === 'never') {
+          // The token is another user's, or its role may not be a peer. Do not go on with the rights of the old one.
+          const mustRejoin = error.code === 'forbidden' && /^(auth|join)$/.test(String(error.details.action))
+          return mustRejoin ? this.leave() : console.error(error)
+        }
+      }
+    }
+  }
+}
+
+/** Resolves to `undefined` if the function fails, takes too long, or returns no token. */
+function callWithTimeout(getToken: () => unknown): Promise<string | undefined> {
+  return new Promise(resolve => {
+    const timer = setTimeout(finish, tokenTimeout)
+    function finish(result?: unknown) {
+      clearTimeout(timer)
+      resolve(typeof result === 'string' && /^\s*[\w.~+/=-]+\s*$/.test(result) ? result : undefined)
+    }
+    new Promise(settle => settle(getToken())).then(finish, () => finish())
+  })
+}

@@ -1,0 +1,96 @@
+import { ConclaveError, openRoom, type Room, type RoomOptions, type WebSocketClass } from '@conclave/client'
+import {
+  createContext,
+  type ReactNode,
+  useContext,
+  useEffect,
+  useInsertionEffect,
+  useReducer,
+  useState,
+  useSyncExternalStore,
+} from 'react'
+import type { RoomRequest } from './request.js'
+import { RoomSlot } from './room-slot.js'
+import { useReason } from './watch.js'
+
+export type RoomProviderProps<S extends object> = RoomOptions<S> & {
+  /** The name of the room. */
+  room: string
+  /**
+   * Shown until the first copy of the room is there, and on the server. A function gets the reason if no server
+   * answers. The room goes on trying.
+   */
+  fallback?: ReactNode | ((error?: ConclaveError) => ReactNode)
+  /** Render the children at once, also on the server. Until the room is there, they see defaults and writes wait. */
+  optional?: boolean
+  /** Your own id of this person or device: the option `ref` of `joinRoom`. React keeps that name for itself. */
+  peerRef?: string
+  /**
+   * If `token` is a function, it is called again whenever this value changes. Pass something that changes with the
+   * user or the role. A new function alone has no effect, because an inline function is new in each render.
+   */
+  tokenKey?: string | number | boolean | null
+  ref?: never
+  children?: ReactNode
+}
+
+export function createProvider<S extends object>() {
+  const Context = createContext<Room<S> | null>(null)
+
+  /** Joins a room for its children, and leaves it a second after it was unmounted. */
+  function RoomProvider(props: RoomProviderProps<S>) {
+    const { room: name, peerRef, tokenKey, fallback = null, optional = false, children, ...rest } = props
+    const request: RoomRequest = { room: name, options: { ...rest, ref: peerRef }, tokenKey }
+    const [, rerender] = useReducer((renders: number) => renders + 1, 0)
+    const [slot] = useState(() => new RoomSlot(rerender))
+    const prerendering = usePrerendering()
+    const onServer = prerendering && typeof document === 'undefined'
+
+    // The room is looked up by the props of this render, so children never get the room of earlier props.
+    let managed = slot.find(request)
+    if (!managed && optional && !onServer && (prerendering || slot.used)) managed = slot.prepare(request)
+    useInsertionEffect(() => slot.retain(managed), [slot, managed])
+    useEffect(() => slot.acquire(request))
+    useEffect(() => () => slot.release(), [slot])
+
+    let shown = managed && !managed.unverified && (optional || managed.ready) ? managed.room : undefined
+    if (optional && onServer) shown = offlineRoom(request)
+    const connecting = managed?.waitsForToken ? managed.probe : managed?.room
+    const reason = useReason(shown ? undefined : connecting, typeof fallback !== 'function')
+    if (managed?.refusal) throw managed.refusal
+    const content = shown ? children : typeof fallback === 'function' ? fallback(reason) : fallback
+    return <Context.Provider value={(shown ?? null) as Room<S> | null}>{content}</Context.Provider>
+  }
+
+  /** The room itself, for everything that has no hook. */
+  function useRoom(): Room<S> {
+    const room = useContext(Context)
+    if (!room) throw new ConclaveError('bad_request', 'this component is not inside of a RoomProvider')
+    return room
+  }
+
+  return { RoomProvider, useRoom }
+}
+
+const subscribeToNothing = () => () => undefined
+
+/** True on the server, and in the render that hydrates the server's HTML. */
+function usePrerendering(): boolean {
+  return useSyncExternalStore(
+    subscribeToNothing,
+    () => false,
+    () => true,
+  )
+}
+
+/** A room for rendering on the server. It has the defaults, never gets a token to connect with, and leaves no timer. */
+function offlineRoom({ room: name, options }: RoomRequest): Room {
+  const room = openRoom(name, {
+    defaults: options.defaults,
+    servers: 'http://localhost',
+    WebSocket: class {} as unknown as WebSocketClass,
+    token: () => new Promise<string>(() => undefined),
+  })
+  queueMicrotask(() => void room.leave())
+  return room
+}

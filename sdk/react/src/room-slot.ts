@@ -1,0 +1,112 @@
+import { ManagedRoom } from './managed-room.js'
+import { type RoomRequest, sameSettings } from './request.js'
+
+/** How long a room stays open without a provider. React may mount one again, or the next page may have its own. */
+const leaveDelay = 1_000
+/** How long a room that a render has created waits for React to commit that render. */
+const commitTimeout = 10_000
+
+/** Open rooms that no mounted provider uses, with the timers that leave them. */
+const idle = new Map<ManagedRoom, ReturnType<typeof setTimeout>>()
+/** The provider that has acquired each room last. */
+const owners = new WeakMap<ManagedRoom, RoomSlot>()
+
+function keep(managed: ManagedRoom) {
+  clearTimeout(idle.get(managed))
+  idle.delete(managed)
+}
+
+function leaveAfter(delay: number, managed: ManagedRoom) {
+  keep(managed)
+  const leave = () => {
+    idle.delete(managed)
+    managed.leave()
+  }
+  idle.set(managed, setTimeout(leave, delay))
+}
+
+/** Reports whether a new provider can go on as the peer of an idle room. */
+function canTakeOver(managed: ManagedRoom, request: RoomRequest): boolean {
+  const [before, now] = [managed.request.options, request.options]
+  // Without a token or a ref, only the name tells two people apart.
+  const samePerson = !!now.token || !!now.ref || now.name === before.name
+  const open = managed.ready && managed.room.status !== 'closed'
+  return open && samePerson && managed.serves(request) && sameSettings(managed.request, request)
+}
+
+/** The room of one provider, through changes of its props and through mounts and unmounts of its effects. */
+export class RoomSlot {
+  private current?: ManagedRoom
+  /** A room that a render has created, and that has not connected yet. */
+  private prepared?: ManagedRoom
+  private stopWatching?: () => void
+  /** The provider has had a room, so with `optional` its children are mounted. */
+  used = false
+
+  constructor(private readonly rerender: () => void) {}
+
+  /** Returns the room for a request, if this provider has it. A render may call this. */
+  find(request: RoomRequest): ManagedRoom | undefined {
+    return [this.current, this.prepared].find(managed => managed?.serves(request))
+  }
+
+  /** Creates a room for children that cannot wait for an effect. It connects when `acquire` is called. */
+  prepare(request: RoomRequest): ManagedRoom {
+    const managed = (this.prepared = new ManagedRoom(request))
+    managed.onChange = this.rerender
+    leaveAfter(commitTimeout, managed)
+    return managed
+  }
+
+  /** Keeps a prepared room while a committed render uses it: inside a hidden `Activity`, no `acquire` follows. */
+  retain(managed: ManagedRoom | undefined): (() => void) | undefined {
+    if (!managed || managed !== this.prepared) return undefined
+    keep(managed)
+    return () => void (managed === this.prepared && leaveAfter(leaveDelay, managed))
+  }
+
+  /** Makes sure that the requested room is open. It is called after each commit. */
+  acquire(request: RoomRequest) {
+    const before = this.current
+    const managed = this.find(request) ?? this.takeOver(request) ?? new ManagedRoom(request)
+    if (managed !== before) {
+      this.release()
+      this.current = managed
+      if (managed === this.prepared) this.prepared = undefined
+    }
+    this.stopWatching?.()
+    this.used = true
+    keep(managed)
+    managed.onChange = this.rerender
+    owners.set(managed, this)
+    managed.update(request)
+    if (managed !== before) this.rerender()
+  }
+
+  /** Lets go of the room. It is left soon, unless this provider or another one acquires it. */
+  release() {
+    const managed = this.current
+    if (!managed || managed.left) return
+    leaveAfter(leaveDelay, managed)
+    // A provider that is shown again joins anew if its room has closed. Its children must not see the closed one.
+    const leaveIfClosed = () => managed.room.status === 'closed' && !managed.refusal && managed.leave()
+    this.stopWatching = managed.room.onStatus(leaveIfClosed)
+    leaveIfClosed()
+  }
+
+  private takeOver(request: RoomRequest): ManagedRoom | undefined {
+    const managed = [...idle.keys()].find(managed => canTakeOver(managed, request))
+    if (!managed) return undefined
+    owners.get(managed)?.lose(managed)
+    managed.takeOver(request)
+    return managed
+  }
+
+  /** This provider may only be hidden. If it is shown again, its children must not share the other one's peer. */
+  private lose(managed: ManagedRoom) {
+    if (this.current !== managed) return
+    this.current = undefined
+    this.stopWatching?.()
+    this.rerender()
+  }
+}

@@ -1,0 +1,108 @@
+import type { Changer, Item, Room } from '@conclave/client'
+import { useCallback, useMemo, useRef, useSyncExternalStore } from 'react'
+import { sameSelection } from './same-selection.js'
+import { usePeers, useWatched } from './watch.js'
+
+// Not exported, so that an app's declaration files need no import for it.
+type Key<S> = keyof S & string
+
+/**
+ * Writes a value, or changes it by a function that gets a draft. Passing `undefined` deletes the key. A function that
+ * returns `undefined` keeps its draft; to delete the key, it returns `DELETE`.
+ */
+export type SetValue<V> = (value: V | undefined | Changer<V>) => Promise<void>
+
+/** The hooks that read and write the keys of a room. */
+export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
+  /** A shared value and how to change it, like `useState`. */
+  function useValue<K extends Key<S>>(key: K): [S[K], SetValue<S[K]>] {
+    const room = useRoom()
+    const value = useWatched(
+      room,
+      changed => room.subscribe(key, changed),
+      () => room.get(key),
+      key,
+    )
+    const set = useCallback<SetValue<S[K]>>(
+      next => {
+        if (next === undefined) return room.delete(key)
+        return typeof next === 'function'
+          ? room.change(key, next as Changer<S[K]>)
+          : room.set(key, next as S[K])
+      },
+      [room, key],
+    )
+    return [value, set]
+  }
+
+  /** A part of the state that a function picks. Renders again only if this part changes. */
+  function useSelect<T>(select: (state: Readonly<S>) => T): T {
+    const room = useRoom()
+    const last = useRef<{ value: T; state: Readonly<S> }>(undefined)
+    // React asks again and again, and takes a new object for a change. So the function runs once for each state.
+    const get = useMemo(() => {
+      let seen: Readonly<S> | undefined
+      return () => {
+        const state = room.getState()
+        if (seen !== state) {
+          const value = select(state)
+          const before = last.current
+          const same = before && sameSelection(before.value, value, before.state !== state)
+          last.current = { value: same ? before.value : value, state }
+          seen = state
+        }
+        return last.current!.value
+      }
+    }, [room, select])
+    const start = useCallback((changed: () => void) => room.subscribeAll(changed), [room])
+    return useSyncExternalStore(start, get, get)
+  }
+
+  /** The entries whose keys begin with a prefix, in the order of their creation. */
+  function useEntries<P extends string>(prefix: P) {
+    const room = useRoom()
+    return useWatched(
+      room,
+      changed => room.subscribeAll(changed),
+      () => room.entries(prefix),
+      prefix,
+    )
+  }
+
+  /** A line in which people stand once each, like raised hands. Everybody sees the same order. */
+  function useQueue<D = true>(name: string) {
+    const room = useRoom()
+    const items = useEntries(`${name}/`) as readonly Item<D>[]
+    const peers = usePeers(room)
+    const self = useWatched(
+      room,
+      changed => room.onPeers(changed),
+      () => room.self?.peer,
+    )
+    const list = useMemo(
+      () =>
+        items.map(i => {
+          const peer = i.key.slice(name.length + 1)
+          return { peer, data: i.value, person: peers.find(p => p.peer === peer) }
+        }),
+      [items, peers, name],
+    )
+    const key = (peer: string) => `${name}/${peer}` as Key<S>
+    return {
+      /** Who stands in the line, the first one first. */
+      list,
+      /** The place of this client, from 1; 0 if it does not stand in the line. */
+      place: list.findIndex(i => i.peer === self) + 1,
+      /** Joins the line. Does nothing if this client stands in it already. */
+      join: (data?: D): Promise<void> => {
+        const { self } = room
+        if (!self || room.get(key(self.peer)) !== undefined) return Promise.resolve()
+        return room.set(key(self.peer), (data ?? true) as S[Key<S>], { absent: true, bind: true })
+      },
+      /** Leaves the line, or takes somebody else out of it. */
+      leave: (peer = room.self?.peer): Promise<void> => (peer ? room.delete(key(peer)) : Promise.resolve()),
+    }
+  }
+
+  return { useValue, useSelect, useEntries, useQueue }
+}

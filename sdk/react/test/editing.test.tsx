@@ -1,0 +1,142 @@
+// @vitest-environment jsdom
+import { joinRoom, type Room } from '@conclave/client'
+import { act, cleanup, fireEvent, render, screen } from '@testing-library/react'
+import { type ReactNode, StrictMode } from 'react'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { Cluster, sleep } from '../../test/cluster.js'
+import { Network } from '../../test/flaky.js'
+import { createRoomHooks } from '../src/index.js'
+import { until } from './support.js'
+
+const { RoomProvider, useEditLock, useRoom, useSelect } = createRoomHooks()
+
+let cluster: Cluster
+beforeAll(async () => {
+  cluster = await Cluster.start()
+})
+afterAll(async () => {
+  await sleep(1_100) // a provider leaves its room a second after it was unmounted, and needs the page for that
+  await cluster?.stop()
+})
+afterEach(cleanup)
+
+let room: Room
+let edit: ReturnType<typeof useEditLock>
+
+function Note() {
+  edit = useEditLock('note')
+  return <input {...edit.field} />
+}
+
+function Joined({ children }: { children: ReactNode }) {
+  room = useRoom()
+  return <main>{children}</main>
+}
+
+/** Renders Ada's page, and joins Bob without one. */
+async function start(name: string, children: ReactNode = <Note />, grace = 60_000) {
+  const network = new Network()
+  const bob = await joinRoom(name, { servers: cluster.servers, WebSocket: new Network().WebSocket, grace })
+  onTestFinished(() => bob.leave())
+  const page = (content: ReactNode) => (
+    <StrictMode>
+      <RoomProvider room={name} servers={cluster.servers} WebSocket={network.WebSocket} token={undefined}>
+        <Joined>{content}</Joined>
+      </RoomProvider>
+    </StrictMode>
+  )
+  const { rerender } = render(page(children))
+  await until(() => screen.queryByRole('main')) // these servers need no token, so the provider waits for none
+  const disconnect = async () => {
+    network.down = true
+    network.cut()
+    await until(() => room.status === 'reconnecting')
+  }
+  return { bob, network, disconnect, show: (content: ReactNode) => rerender(page(content)) }
+}
+
+const input = () => screen.getByRole<HTMLInputElement>('textbox')
+const type = (value: string) => fireEvent.change(input(), { target: { value } })
+
+test.each(['blur', 'unmount'])('pasted text is saved after a %s that comes before the lock', async how => {
+  const { bob, show } = await start(`paste-${how}`)
+  fireEvent.focus(input())
+  type('pasted')
+  if (how === 'blur') fireEvent.blur(input())
+  else show(null)
+  await until(() => bob.get('note') === 'pasted' && !bob.lockOf('note'))
+  expect(edit.rejected).toBeUndefined()
+})
+
+test('text typed during an outage that outlasts the wait for the lock is saved', async () => {
+  const { bob, network, disconnect } = await start('outage')
+  await disconnect()
+  fireEvent.focus(input())
+  type('offline')
+  await act(() => sleep(2_700)) // longer than a wait for the lock without a connection
+  fireEvent.blur(input())
+  expect([input().value, edit.rejected]).toEqual(['offline', undefined])
+  network.down = false
+  await until(() => bob.get('note') === 'offline' && !bob.lockOf('note'))
+})
+
+test.each([
+  { name: 'is saved if nobody else has edited', bobs: undefined, saved: 'first, second', rejected: undefined },
+  { name: "does not overwrite another's text", bobs: 'by Bob', saved: 'by Bob', rejected: 'first, second' },
+])('after the lock was lost in an outage, the draft $name', async ({ bobs, saved, rejected }) => {
+  const { bob, network, disconnect } = await start(`lost-${!bobs}`, <Note />, 1_500)
+  fireEvent.focus(input())
+  type('first')
+  await until(() => bob.get('note') === 'first')
+  await disconnect()
+  type('first, second')
+  await until(() => !bob.lockOf('note') && !edit.mine)
+  if (bobs) await bob.set('note', bobs)
+  expect(input().value).toBe('first, second')
+  network.down = false
+  await until(() => bob.get('note') === saved && input().value === saved && edit.rejected === rejected)
+  fireEvent.blur(input())
+  await until(() => !bob.lockOf('note'))
+  expect(bob.get('note')).toBe(saved)
+})
+
+test('text that is typed while another holds the lock is rejected', async () => {
+  const { bob } = await start('held')
+  await bob.lock('note', async () => {
+    fireEvent.focus(input())
+    type('too late')
+    await until(() => edit.rejected === 'too late' && input().value === '' && input().readOnly)
+  })
+})
+
+class Counter {
+  readonly unit = 'items'
+  readonly #count: number
+  constructor(count: number) {
+    this.#count = count
+  }
+  get count() {
+    return this.#count
+  }
+}
+
+test.each<[string, (n: number) => any, (selected: any) => number, boolean]>([
+  ['Set', n => new Set([n]), set => [...set][0], true],
+  ['Map', n => new Map([['n', n]]), map => map.get('n'), true],
+  ['Date', n => new Date(n), date => date.getTime(), true],
+  ['class with private fields', n => new Counter(n), counter => counter.count, false],
+])('useSelect follows a %s', async (kind, wrap, unwrap, comparable) => {
+  const selected = new Set<unknown>()
+  function Selection() {
+    const value = useSelect(state => wrap(state.n ?? 0))
+    selected.add(value)
+    return unwrap(value)
+  }
+  const { bob } = await start(`select-${kind}`, <Selection />)
+  await bob.set('n', 1)
+  await until(() => document.body.textContent === '1')
+  const before = selected.size
+  await bob.set('other', true)
+  await until(() => room.get('other'))
+  if (comparable) expect(selected.size).toBe(before)
+})
