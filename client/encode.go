@@ -54,5 +54,5 @@ func marshalOp(op *wire.Op) ([]byte, error) {
 			return b, nil
 		}
 	}
-	return marshal(op)
+	return marshalRequest(op)
 }

@@ -31,7 +31,7 @@ func (r *Room) sayHello(c *conn) (w *wire.Welcome, err error) {
 // connection is still open for another one.
 func (r *Room) tryHello(c *conn, token string) (*wire.Welcome, error) {
 	h := r.newHello(token)
-	data, err := marshal(h)
+	data, err := marshalRequest(h)
 	if err != nil {
 		return nil, fmt.Errorf("encode hello: %w", err)
 	}

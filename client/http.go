@@ -127,7 +127,7 @@ func (c *call) write(key string) *call {
 func newCall(method, path string, body any) *call {
 	c := &call{method: method, path: path, query: url.Values{}, header: http.Header{}, repeat: method == http.MethodGet}
 	if body != nil {
-		if c.body, c.err = marshal(body); c.err != nil {
+		if c.body, c.err = marshalRequest(body); c.err != nil {
 			c.err = fmt.Errorf("encode request: %w", c.err)
 		}
 		c.header.Set("Content-Type", "application/json")

@@ -89,7 +89,8 @@ func (h *HTTP) CheckPolicy(ctx context.Context, text string) (*wire.PolicyCheck,
 }
 
 // RevokeUser refuses all tokens that a user has now, for some time: 0 means 24 hours, after which all have expired. The
-// user's connections are closed. Tokens that are issued later count, if they say when they were issued.
+// user's connections are closed. Tokens that are issued later are accepted if they have an iat claim, except
+// LiveKit's: see UnrevokeUser.
 func (h *HTTP) RevokeUser(ctx context.Context, user string, length time.Duration) error {
 	return h.revoke(ctx, "user", user, length)
 }

@@ -183,7 +183,7 @@ func (c *change) call(room string) (*call, error) {
 		call.header.Set("Content-Type", kind)
 	}
 	if c.Do == "replace" && c.Fences != nil { // the body has the entries alone
-		fences, err := marshal(c.Fences)
+		fences, err := marshalRequest(c.Fences)
 		if err != nil {
 			return nil, err
 		}

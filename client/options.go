@@ -273,7 +273,7 @@ func Bound() WriteOption {
 // BoundTo deletes the entry when that peer leaves. The error is ErrNotFound if the peer is not in
 // the room.
 func BoundTo(peer string) WriteOption {
-	return writeFunc(func(c *change) (err error) { c.Bind, err = marshal(peer); return err })
+	return writeFunc(func(c *change) (err error) { c.Bind, err = marshalRequest(peer); return err })
 }
 
 // newChange makes an operation with its options.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"sync/atomic"
 
 	"conclave/client/wire"
@@ -43,7 +44,7 @@ type request struct {
 
 // newRequest makes a request. The object is encoded: it has the verb and its members.
 func newRequest(do string, object any) (*request, error) {
-	body, err := marshal(object)
+	body, err := marshalRequest(object)
 	if err != nil {
 		return nil, fmt.Errorf("encode %s: %w", do, err)
 	}
@@ -88,6 +89,9 @@ func (r *Room) submit(req *request) error {
 	if err := r.ready(req); err != nil {
 		return err
 	}
+	if err := checkSize(req, r.lastID+1); err != nil {
+		return err
+	}
 	r.lastID++
 	req.id = r.lastID
 	req.sent, req.unsure = false, false
@@ -101,6 +105,21 @@ func (r *Room) submit(req *request) error {
 		req.sent = true
 	}
 	return nil
+}
+
+// maxRequest is the size of the largest frame that the servers accept.
+const maxRequest = 2 << 20
+
+// checkSize refuses a request that is too large with this id. A server would close the connection with 4104, which
+// ends the Room.
+func checkSize(req *request, id uint64) error {
+	var digits [20]byte
+	size := len(req.body) + len(`"id":,`) + len(strconv.AppendUint(digits[:0], id, 10))
+	if size <= maxRequest {
+		return nil
+	}
+	return wire.Errorf(wire.LimitExceeded, "%s: the request has %d bytes, and the limit is 2 MiB", req.do, size).
+		With("limit", "body_bytes").With("max", float64(maxRequest)).With("actual", float64(size))
 }
 
 // await waits for the answer to a request. If the answer says that nothing was applied and a repeat

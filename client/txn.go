@@ -3,6 +3,7 @@ package client
 import (
 	"encoding/json"
 	"time"
+	"unicode/utf8"
 
 	"conclave/client/wire"
 )
@@ -84,7 +85,8 @@ func AcquireOp(key string, ttl time.Duration) Op {
 func ReleaseOp(key string, fence uint64) Op { return Op{Do: "release", Key: key, Fence: &fence} }
 
 func must(op operation) Op {
-	if op.err != nil {
+	// An invalid key may come from a user, so it does not panic. The operation has it in Key, and Txn refuses it.
+	if op.err != nil && utf8.ValidString(op.Key) {
 		panic("client: " + op.err.Error())
 	}
 	return op.Op
@@ -131,11 +133,17 @@ func jsonPatchOp(key string, ops any) operation {
 }
 
 func mergeOp(set map[string]any, remove []string) operation {
+	if key := invalidKey(set); key != "" {
+		return operation{Op{Do: "merge", Key: key}, checkText("key", key)}
+	}
 	data, err := encode("values of", "merge", orEmpty(set))
 	return operation{Op{Do: "merge", Set: data, Delete: remove}, err}
 }
 
 func replaceOp(data map[string]any) operation {
+	if key := invalidKey(data); key != "" {
+		return operation{Op{Do: "replace", Key: key}, checkText("key", key)}
+	}
 	all, err := encode("values of", "replace", orEmpty(data))
 	return operation{Op{Do: "replace", Data: all}, err}
 }
