@@ -43,7 +43,7 @@ LIVEKIT         = $(HOME)/.cache/conclave/livekit-$(LIVEKIT_VERSION)
 
 MAKEFLAGS += --no-print-directory
 
-.PHONY: race-build race-test race-rest plain-test sdk-build sdk-test bin/conclave
+.PHONY: race-build race-test race-rest plain-test sdk-build sdk-test scenarios bin/conclave
 .PHONY: build test sdk livekit livekit-server soak sim faults upgrade bench bench-peers fuzz lint apidiff release dev clean
 
 build: ## bin/conclave, a static binary
@@ -55,8 +55,9 @@ test: ## the whole suite, end-to-end tests over real processes included
 	@test -n "$(RACE)" || echo "no C compiler found: the suite runs without the race detector" >&2
 	@if command -v npm >/dev/null && npm ping >/dev/null 2>&1; then \
 	  sdk=sdk-test && $(MAKE) -j2 sdk-build race-build; \
-	else echo "no npm, or no connection to its registry: the TypeScript packages are not tested" >&2; fi && \
-	  $(MAKE) -k -j3 race-test plain-test $$sdk $(ALSO) race-rest
+	else drivers=DRIVERS=go && \
+	  echo "no npm, or no connection to its registry: the TypeScript packages are not tested" >&2; fi && \
+	  $(MAKE) -k -j3 race-test plain-test $$sdk $(ALSO) race-rest scenarios $$drivers
 	$(GO_TEST) -run 'hostile_clients/^(computed|a_lock|wide|bodies|answers|hundreds)' ./cmd/conclave
 
 # make lint runs vet.
@@ -74,7 +75,7 @@ race-test: bin/conclave
 	$(RACE_TEST) $(RACE_FIRST)
 
 race-rest: bin/conclave
-	$(RACE_TEST) $$(go list ./... | grep -vxF "$$(go list $(PROGRAMS) $(RACE_FIRST))")
+	$(RACE_TEST) $$(go list ./... | grep -vxF "$$(go list $(PROGRAMS) $(RACE_FIRST) ./sdk/scenarios)")
 
 plain-test: bin/conclave
 	$(GO_TEST) -p 1 -skip hostile_clients $(PROGRAMS)
@@ -112,6 +113,11 @@ sdk-build: $(NPM_CI) $(CONSOLE_CI)
 sdk-test: bin/conclave
 	cd sdk && npm run check && CONCLAVE=$(CURDIR)/bin/conclave npm test
 	cd console && { npm run check & CONCLAVE=$(CURDIR)/bin/conclave npm test && wait $$!; }
+
+# Go's test cache does not know the files that drivers read. The TypeScript driver uses the committed sdk/built.
+scenarios: bin/conclave $(if $(filter go,$(DRIVERS)),,$(NPM_CI)) ## all clients against real nodes: DRIVERS=go RUN=go/W3
+	DRIVERS='$(DRIVERS)' CONCLAVE=$(CURDIR)/bin/conclave \
+	  $(GO_TEST) -count=1 $(if $(RUN),-run 'Scenarios/$(RUN)') ./sdk/scenarios
 
 livekit-server: $(LIVEKIT)/server
 

@@ -81,6 +81,9 @@ var allowed = map[string][]string{
 	"conclave/docs/guides/result": {"conclave/client/wire"},
 	// Support for tests, never part of a binary (see testSupport).
 	"conclave/cluster/sim": {"conclave/cluster", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
+	// The conformance suite reaches nodes and clients only as their users do.
+	"conclave/sdk/scenarios":            {"conclave/fsm/jsontext"},
+	"conclave/sdk/scenarios/drivers/go": {"conclave/client"},
 }
 
 // testSupport are packages that exist for tests of other packages, and so may

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"strconv"
+
+	"conclave/client"
+)
+
+// write runs a write, waits until the mirror has its revision, and reads the key.
+func (h *handle) write(ctx context.Context, room *membership, c call, ok fields) error {
+	opts := []client.WriteOption{client.InStore(c.Store)}
+	if l, held := h.locks.Load(c.Key); held {
+		opts = append(opts, client.Under(l.(*client.Lock)))
+	}
+	rev, err := room.apply(ctx, c, opts)
+	if err == nil {
+		err = room.mirror.Until(ctx, func() bool { return room.mirror.Rev() >= rev })
+	}
+	room.read(ok, "value", c.Store, c.Key)
+	return err
+}
+
+func (m *membership) apply(ctx context.Context, c call, opts []client.WriteOption) (rev uint64, err error) {
+	var value any = json.RawMessage(c.Value)
+	if c.Value == "NaN" {
+		value = math.NaN()
+	}
+	switch c.Do {
+	case "set":
+		written, err := m.Put(ctx, c.Key, value, opts...)
+		if err != nil {
+			return 0, err
+		}
+		return written.Rev, nil
+	case "delete":
+		deleted, err := m.Delete(ctx, c.Key, opts...)
+		if err != nil {
+			return 0, err
+		}
+		return deleted.Rev, nil
+	case "change":
+		return client.Transact(ctx, m.Room, func(tx *client.Tx) error { return change(ctx, tx, c, opts) })
+	}
+	compute := map[string]func(context.Context, string, any, ...client.WriteOption) (*client.Computed, error){
+		"update": m.Update, "append": m.Append, "remove": m.Remove, "add": m.Add,
+	}
+	computed, err := compute[c.Do](ctx, c.Key, value, opts...)
+	if err != nil {
+		return 0, err
+	}
+	return computed.Rev, nil
+}
+
+// change adds to a number, or to a number in an object.
+func change(ctx context.Context, tx *client.Tx, c call, opts []client.WriteOption) error {
+	if c.Field == "" {
+		n, _, err := client.GetAs[int](ctx, tx, c.Key)
+		if err != nil {
+			return err
+		}
+		return tx.Put(c.Key, n+c.Plus, opts...)
+	}
+	numbers, _, err := client.GetAs[map[string]json.Number](ctx, tx, c.Key)
+	if err != nil {
+		return err
+	}
+	if numbers == nil {
+		numbers = map[string]json.Number{}
+	}
+	n, _ := numbers[c.Field].Int64() // an absent field counts as 0
+	numbers[c.Field] = json.Number(strconv.FormatInt(n+int64(c.Plus), 10))
+	return tx.Put(c.Key, numbers, opts...)
+}

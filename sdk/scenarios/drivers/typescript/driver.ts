@@ -1,0 +1,169 @@
+// The driver of the TypeScript client. ../../README.md describes the protocol.
+import { createInterface } from 'node:readline'
+import { ConclaveError, joinRoom, type Room, type WebSocketClass } from '@conclave/client'
+import WebSocket from 'ws'
+
+/** A line of input. Each call has only the fields that it needs. */
+interface Call {
+  id: number
+  client: string
+  do: string
+  room: string
+  servers: string[]
+  name: string
+  tokens: string[]
+  store?: string
+  key: string
+  value: string
+  topic: string
+  plus: number
+  field?: string
+  other?: string
+  listener?: 'throws' | 'stalls'
+  ephemeral?: boolean
+  deadline_ms?: number
+  wait_ms?: number
+}
+
+type Result = object | undefined
+
+const write = (line: object) => process.stdout.write(`${JSON.stringify(line)}\n`)
+const parse = (text: string) => (text === 'NaN' ? Number.NaN : JSON.parse(text))
+const text = (value: unknown): string | undefined => JSON.stringify(value)
+const listenerError = new Error('the listener throws on purpose')
+
+class Client {
+  private room!: Room
+  /** By key: ends the scope of the lock that is held, and resolves when `lock` has returned. */
+  private readonly held = new Map<string, () => Promise<unknown>>()
+  private readonly waits = new Map<string, AbortController>()
+
+  constructor(private readonly name: string) {}
+
+  private notify(event: string, fields: object = {}) {
+    write({ client: this.name, event, ...fields })
+  }
+
+  private store(c: Call) {
+    return c.store ? this.room.store(c.store) : this.room
+  }
+
+  /** Runs a write, and reads its key as soon as it has returned. */
+  private async written(c: Call, start: (options: { deadline: number }) => Promise<void>) {
+    await start({ deadline: c.deadline_ms ?? 120_000 })
+    return { value: text(this.store(c).get(c.key)) }
+  }
+
+  /** This client has no methods for the server's operations. It derives them from what a function does to a draft. */
+  private change(c: Call, change: (old: any) => unknown) {
+    return this.written(c, options => this.store(c).change(c.key, change, options))
+  }
+
+  private async join(c: Call) {
+    const token = () => {
+      this.notify('token')
+      const next = c.tokens.length > 1 ? c.tokens.shift() : c.tokens[0]
+      if (!next) throw new Error('the token function fails on purpose')
+      return next
+    }
+    const { servers, name } = c
+    this.room = await joinRoom(c.room, {
+      servers,
+      name,
+      token,
+      timeout: 120_000,
+      WebSocket: WebSocket as unknown as WebSocketClass,
+    })
+    this.room.onError(e => this.notify('error', { code: e.code }))
+    this.room.onStatus((status, { error, newPeer, newSession }) =>
+      this.notify('status', { status, code: error?.code, new_peer: !!newPeer, new_session: !!newSession }),
+    )
+  }
+
+  private lock(c: Call) {
+    const wait = new AbortController()
+    this.waits.set(c.key, wait)
+    return new Promise<Result>((granted, failed) => {
+      const scope: Promise<void> = this.room.lock(
+        c.key,
+        ({ fence, signal }) =>
+          new Promise<void>(end => {
+            this.held.set(c.key, () => {
+              end()
+              return scope.catch(() => undefined)
+            })
+            signal.addEventListener('abort', () => {
+              this.notify('lost', { key: c.key })
+              end()
+            })
+            granted({ fence })
+          }),
+        { wait: c.wait_ms, signal: wait.signal },
+      )
+      scope.catch(failed)
+    })
+  }
+
+  readonly calls: Record<string, (c: Call) => unknown> = {
+    join: c => this.join(c),
+    leave: async () => void (await this.room?.leave()),
+    wake: () => this.room.wake(),
+    read: c => ({ value: text(this.store(c).get(c.key)) }),
+    peers: () => ({ names: this.room.peers.map(p => p.name).sort() }),
+    subscribe: c =>
+      void this.room.subscribe(c.key, value => {
+        this.notify('value', { key: c.key, value: text(value), other: c.other && text(this.room.get(c.other)) })
+        if (c.listener === 'throws') throw listenerError
+        return c.listener === 'stalls' ? new Promise(() => undefined) : undefined
+      }),
+
+    set: c => this.written(c, options => this.store(c).set(c.key, parse(c.value), options)),
+    delete: c => this.written(c, options => this.store(c).delete(c.key, options)),
+    change: c =>
+      this.change(c, old => {
+        if (!c.field) return (old ?? 0) + c.plus
+        return { ...old, [c.field]: (old?.[c.field] ?? 0) + c.plus }
+      }),
+    update: c => this.change(c, old => Object.assign(old ?? {}, parse(c.value))),
+    append: c => this.change(c, old => [...(old ?? []), ...parse(c.value)]),
+    remove: c => this.change(c, old => old.filter((item: unknown) => !parse(c.value).includes(item))),
+    add: c => this.change(c, old => (old ?? 0) + parse(c.value)),
+
+    listen: c =>
+      void this.room.onMessage(c.topic, data => this.notify('message', { topic: c.topic, value: text(data) })),
+    send: c => this.room.send(c.topic, parse(c.value), { ephemeral: c.ephemeral, deadline: 120_000 }),
+    set_presence: c => this.room.setPresence(parse(c.value)),
+    presence: c => ({ value: text(this.room.presence.get(this.room.peers.find(p => p.name === c.name)?.peer ?? '')) }),
+
+    lock: c => this.lock(c),
+    unlock: async c => void (await this.held.get(c.key)?.()),
+    cancel: c => this.waits.get(c.key)?.abort(),
+    claim: async c => ({ mine: (await this.room.claim(c.key).take()).mine }),
+    unclaim: c => this.room.claim(c.key).release(),
+    mine: c => ({ mine: this.room.claim(c.key).mine }),
+  }
+}
+
+const clients = new Map<string, Client>()
+
+async function run(call: Call) {
+  const client = clients.get(call.client) ?? new Client(call.client)
+  clients.set(call.client, client)
+  try {
+    write({ id: call.id, ok: (await client.calls[call.do]!(call)) ?? {} })
+  } catch (e) {
+    if (!(e instanceof ConclaveError)) throw e // the client promises a single error type
+    write({ id: call.id, error: { code: e.code, retry: e.retry, message: e.message } })
+  }
+}
+
+// The client rethrows a listener's error from a timer, so that it reaches the app's error reporting.
+process.on('uncaughtException', e => {
+  if (e !== listenerError) throw e
+})
+
+createInterface({ input: process.stdin })
+  .on('line', line => void run(JSON.parse(line)))
+  .on('close', () => {
+    for (const client of clients.values()) client.calls.leave!({} as Call)
+  })

@@ -1,0 +1,63 @@
+//go:build unix
+
+package scenarios
+
+import (
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+const ruleCount = 31
+
+// Each rule of the manual has a scenario that at least one current client runs, and scenarios name only such rules.
+func TestRules_all_have_scenarios(t *testing.T) {
+	page, err := os.ReadFile(root + "/docs/writing-a-client.md")
+	must(t, err)
+	covered := map[string]bool{}
+	for _, m := range regexp.MustCompile(`(?m)^\* \*\*([A-Z]\d+)\.`).FindAllSubmatch(page, -1) {
+		covered[string(m[1])] = false
+	}
+	if len(covered) < ruleCount {
+		t.Fatalf("found %d rules in docs/writing-a-client.md, want at least %d", len(covered), ruleCount)
+	}
+	scenarios, err := loadScenarios()
+	must(t, err)
+	for _, s := range scenarios {
+		for _, rule := range s.Rules {
+			if _, known := covered[rule]; !known {
+				t.Errorf("%s names the rule %s, which docs/writing-a-client.md does not have", s.Name, rule)
+			}
+			covered[rule] = covered[rule] || !s.Released
+		}
+	}
+	for rule, ok := range covered {
+		if !ok {
+			t.Errorf("the rule %s has no scenario", rule)
+		}
+	}
+}
+
+// A misspelt name would silently drop a scenario from a released client's list, or a step from a scenario.
+func TestNames_exist(t *testing.T) {
+	scenarios, err := loadScenarios()
+	must(t, err)
+	drivers, err := loadDrivers()
+	must(t, err)
+	for _, d := range drivers {
+		for _, name := range slices.AppendSeq(slices.Clone(d.Passes), maps.Keys(d.Fails)) {
+			if !slices.ContainsFunc(scenarios, func(s *scenario) bool { return s.Name == name }) {
+				t.Errorf("the driver %s names the scenario %s, which does not exist", d.Name, name)
+			}
+		}
+	}
+	for _, s := range scenarios {
+		for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(s.Differs)), maps.Keys(s.Skip)) {
+			if !slices.ContainsFunc(drivers, func(d *driverSpec) bool { return d.Name == name }) {
+				t.Errorf("%s names the driver %s, which does not exist", s.Name, name)
+			}
+		}
+	}
+}
