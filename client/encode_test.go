@@ -25,7 +25,7 @@ func FuzzMarshalOp(f *testing.F) {
 				continue
 			}
 			got, _ := marshalOp(&c.Op)
-			if want, _ := marshal(&c.Op); !bytes.Equal(got, want) {
+			if want, _ := marshalRequest(&c.Op); !bytes.Equal(got, want) {
 				t.Errorf("got %s, want %s", got, want)
 			}
 		}
