@@ -115,7 +115,8 @@ sdk-test: bin/conclave
 	cd console && { npm run check & CONCLAVE=$(CURDIR)/bin/conclave npm test && wait $$!; }
 
 # Go's test cache does not know the files that drivers read. The TypeScript driver uses the committed sdk/built.
-scenarios: bin/conclave $(if $(filter go,$(DRIVERS)),,$(NPM_CI)) ## all clients against real nodes: DRIVERS=go RUN=go/W3
+DRIVERS_NEED = $(if $(findstring typescript,$(or $(DRIVERS),typescript)),$(NPM_CI))
+scenarios: bin/conclave $(DRIVERS_NEED) ## every client against real nodes: make scenarios DRIVERS=go RUN=go/W3
 	DRIVERS='$(DRIVERS)' CONCLAVE=$(CURDIR)/bin/conclave \
 	  $(GO_TEST) -count=1 $(if $(RUN),-run 'Scenarios/$(RUN)') ./sdk/scenarios
 
