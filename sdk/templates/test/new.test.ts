@@ -114,6 +114,12 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     const login = await fetch(`${url}api/token`, { method: 'POST', headers: { Authorization: 'Bearer eve' } })
     const { token, servers } = await login.json()
     for (const key of ['seat/1', 'vote/ada']) expect(await put(servers[0], key, 'Soup', token)).toBe(403)
+    const presence = await fetch(new URL('/v1/rooms/lobby/messages', servers[0]), {
+      method: 'POST',
+      headers: { Authorization: `Bearer ${token}` },
+      body: JSON.stringify({ topic: '~presence', data: { x: 1 }, ephemeral: true }),
+    })
+    expect(presence.status).toBe(200)
     const flags = '--keys .conclave/data/keys.yaml --key dev --user ada --role host --room lobby'.split(' ')
     const host = await run(app, binary(), 'token', 'new', ...flags)
     await expectToSurviveOddValues(page, servers[0], host.stdout.trim())
