@@ -168,3 +168,16 @@ func TestG12_Regression_LargeTextsAreParsedInTurns(t *testing.T) {
 		}
 	}
 }
+
+// A message may wait for a slow watcher, which is charged only for its data.
+func TestEphemeral_DoesNotKeepItsRequestInMemory(t *testing.T) {
+	s := newSocketServer(t, unhurried())
+	c := s.join("r", "")
+	before := heap()
+	for i := range 30 { // the store keeps all that are relayed
+		c.must(nil, "send", fmt.Sprintf(`"ephemeral":true,"topic":"t%d",%s"data":1`, i, strings.Repeat(" ", 1<<20)))
+	}
+	if grown := heap() - before; grown > 15<<20 {
+		t.Errorf("30 messages of one byte take %d bytes", grown)
+	}
+}

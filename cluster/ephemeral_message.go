@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ type Ephemeral struct {
 // afterwards.
 func NewEphemeral(room, session string, rev uint64, by fsm.By, m *fsm.Message) *Ephemeral {
 	e := &Ephemeral{Room: room, Session: session, Rev: rev, By: by, Message: *m}
+	e.Message.Data = bytes.Clone(m.Data) // it may wait for a slow watcher, and must not keep its request in memory
 	e.prepare()
 	return e
 }

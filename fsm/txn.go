@@ -241,6 +241,7 @@ func (c *change) opCompute(op *Operation, r *OpResult) *Refusal {
 	if no := c.mayStore(writeOver(old), op.Store, op.Key, value); no != nil {
 		return no
 	}
+	value = bytes.Clone(value) // a small result must not keep the buffer in which it was computed, or the request
 	e := c.newEntry(op.Key, value, old)
 	e.keepEnds(old)
 	c.setEnds(e, op)
