@@ -3,6 +3,7 @@ package webhook
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -63,10 +64,25 @@ func (s *Sender) Send(ctx context.Context, to *fsm.WebhookSettings, m Message) A
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, maxAnswerBytes) // only the status counts
 	a.Status = resp.StatusCode
-	if seconds, err := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 32); err == nil {
-		a.RetryAfter = time.Duration(seconds) * time.Second
-	}
+	a.RetryAfter = retryAfter(resp.Header, time.Now())
 	return a
+}
+
+// retryAfter reads Retry-After, which has seconds or a date (RFC 9110, section 10.2.3). A date is measured against the
+// response's own Date, so that the receiver's clock need not agree with ours.
+func retryAfter(h http.Header, now time.Time) time.Duration {
+	text := h.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil || errors.Is(err, strconv.ErrRange) {
+		return time.Duration(seconds) * time.Second
+	}
+	until, err := http.ParseTime(text)
+	if err != nil {
+		return 0
+	}
+	if sent, err := http.ParseTime(h.Get("Date")); err == nil {
+		now = sent
+	}
+	return max(0, until.Sub(now))
 }
 
 func (s *Sender) post(ctx context.Context, to *fsm.WebhookSettings, m Message) (*http.Response, error) {
@@ -103,6 +119,10 @@ func (s *Sender) post(ctx context.Context, to *fsm.WebhookSettings, m Message) (
 func describe(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Sprintf("no answer within %v", answerLimit)
+	}
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+		return "the receiver's certificate is signed by an unknown authority; " +
+			"for a private CA, start every node with SSL_CERT_FILE set to a PEM file that has it"
 	}
 	text := err.Error()
 	if request, ok := errors.AsType[*url.Error](err); ok {

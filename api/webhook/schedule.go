@@ -17,17 +17,33 @@ const (
 
 // schedule decides which notice of a webhook is sent next, and when.
 //
-// A room has at most one notice under way, and its own pauses. After atOnce failures in a row, even of one notice, the
-// receiver counts as down: all rooms then get one request at a time, with growing pauses, until one succeeds. Notices
-// that were never tried go first.
+// A room has at most one notice under way, and its own pauses. After atOnce failures in a row the receiver counts as
+// down, and gets one request at a time, with growing pauses, until one succeeds. First attempts and retries are counted
+// apart, and first attempts go first: results that the receiver always refuses must not delay those of other rooms.
 type schedule struct {
 	pause time.Duration // the first one
 
-	rooms     map[string]*room
-	ready     byDue // the rooms without a request under way
+	rooms          map[string]*room
+	ready          byDue // the rooms without a request under way
+	first, retries attempts
+	askedUntil     time.Time // the receiver has asked for no request before this
+}
+
+// attempts has the state of first attempts, or of retries.
+type attempts struct {
 	underWay  int
-	failures  int       // in a row
-	notBefore time.Time // for all rooms
+	failures  int // since the last success of any request
+	notBefore time.Time
+}
+
+// mostRetries is how many retries may be under way, so that those which hang leave places for first attempts.
+const mostRetries = atOnce * 3 / 4
+
+func (s *schedule) attemptsOf(r *room) *attempts {
+	if r.failures == 0 {
+		return &s.first
+	}
+	return &s.retries
 }
 
 // room has the numbers of a room's notices, the oldest first. It has at least one.
@@ -51,22 +67,26 @@ func (s *schedule) add(n *fsm.Notice) {
 // next returns a room whose first notice is to be sent now; the caller must call advance or failed. Otherwise it
 // returns when to ask again, or the zero time if that is after an answer or a new notice.
 func (s *schedule) next(now time.Time) (r *room, again time.Time) {
-	if len(s.ready) == 0 || s.underWay >= atOnce || s.failures >= atOnce && s.underWay > 0 {
+	if len(s.ready) == 0 || s.first.underWay+s.retries.underWay >= atOnce {
 		return nil, time.Time{}
 	}
-	for _, at := range []time.Time{s.notBefore, s.ready[0].due} {
+	a := s.attemptsOf(s.ready[0])
+	if a.failures >= atOnce && a.underWay > 0 || a == &s.retries && a.underWay >= mostRetries {
+		return nil, time.Time{}
+	}
+	for _, at := range []time.Time{s.askedUntil, a.notBefore, s.ready[0].due} {
 		if at.After(now) {
 			return nil, at
 		}
 	}
-	s.underWay++
+	a.underWay++
 	return heap.Pop(&s.ready).(*room), time.Time{}
 }
 
 // advance goes on to the room's next notice. answered is false if the first one was not sent, because it was dropped.
 func (s *schedule) advance(r *room, answered bool) {
-	if s.underWay--; answered {
-		s.failures = 0
+	if s.attemptsOf(r).underWay--; answered {
+		s.first, s.retries = attempts{underWay: s.first.underWay}, attempts{underWay: s.retries.underWay}
 	}
 	if r.numbers, r.failures, r.due = r.numbers[1:], 0, (time.Time{}); len(r.numbers) == 0 {
 		delete(s.rooms, r.name)
@@ -77,16 +97,16 @@ func (s *schedule) advance(r *room, answered bool) {
 
 // failed plans the next attempt. wish is how long the receiver wants to be left alone.
 func (s *schedule) failed(r *room, now time.Time, wish time.Duration) {
-	s.underWay--
+	a := s.attemptsOf(r)
+	a.underWay--
 	r.due = now.Add(s.grown(r.failures, longestPause))
 	r.failures++
 	heap.Push(&s.ready, r)
-	silent := min(wish, longestPause)
-	if s.failures++; s.failures >= atOnce {
-		silent = max(silent, s.grown((s.failures-atOnce)/2, longestSilent))
+	if a.failures++; a.failures >= atOnce {
+		a.notBefore = now.Add(s.grown((a.failures-atOnce)/2, longestSilent))
 	}
-	if until := now.Add(silent); until.After(s.notBefore) {
-		s.notBefore = until
+	if until := now.Add(min(wish, longestPause)); until.After(s.askedUntil) {
+		s.askedUntil = until
 	}
 }
 
