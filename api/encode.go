@@ -60,6 +60,7 @@ func appendBy(b []byte, by fsm.By) []byte {
 	b = appendText(b, "peer", by.Peer)
 	b = appendText(b, "ref", by.Ref)
 	b = appendText(b, "user", by.User)
+	b = appendText(b, "role", by.Role)
 	return append(b, '}')
 }
 

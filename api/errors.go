@@ -86,6 +86,8 @@ func refusal(r *fsm.Refusal) *wire.Error {
 		{"topic", d.Topic},
 		{"field", d.Field},
 		{"feature", d.Feature},
+		{"condition_store", d.ConditionStore},
+		{"condition_key", d.ConditionKey},
 	} {
 		if s.value != "" {
 			e.With(s.name, s.value)

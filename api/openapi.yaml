@@ -86,6 +86,7 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "429": {$ref: "#/components/responses/RateLimited"}
+        "503": {$ref: "#/components/responses/Unavailable"}
         "200":
           description: The server.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
@@ -1756,6 +1757,10 @@ components:
         store: {$ref: "#/components/schemas/Store"}
         key: {type: string}
         topic: {type: string}
+        condition_store: {$ref: "#/components/schemas/Store"}
+        condition_key:
+          type: string
+          description: With the reason `condition`, the key that the policy's `while` is about, if the caller may read it.
         peer: {type: string}
         watch: {$ref: "#/components/schemas/Rev"}
         exists: {type: boolean}
@@ -1772,6 +1777,7 @@ components:
         retry_after_ms: {$ref: "#/components/schemas/Millis"}
         index: {type: integer, minimum: 0, description: Which operation of the transaction.}
         request_id: {type: string}
+        node: {type: string}
 
     Server:
       type: object
@@ -1960,10 +1966,13 @@ components:
       description: The author of a change.
       type: object
       properties:
-        kind: {enum: [peer, server, system]}
+        kind:
+          enum: [peer, server, system]
+          description: "`server` is any caller that is not a peer, also a guest over HTTP. Trust `role`, not `kind`."
         peer: {$ref: "#/components/schemas/ID"}
         ref: {type: string}
         user: {type: string}
+        role: {type: string, description: The role that the author had in the room at the time. Absent without tokens.}
       required: [kind]
     Entry:
       type: object
@@ -2990,7 +2999,12 @@ components:
         rooms: {$ref: "#/components/schemas/Pattern", default: "*"}
         events: {type: array, minItems: 1, items: {$ref: "#/components/schemas/WebhookType"}, default: [session.ended]}
         stores: {type: array, minItems: 1, maxItems: 100, items: {$ref: "#/components/schemas/Store"}}
-        max_bytes: {type: integer, minimum: 65536, description: What may wait. The oldest is dropped first.}
+        max_bytes: {type: integer, minimum: 65536, description: The size of the outbox. Whoever holds the most loses first.}
+        max_body:
+          type: integer
+          minimum: 4096
+          maximum: 4194304
+          description: A larger result is sent with `state_url` in place of its state. The default is 262144.
         allow_http: {type: boolean}
       required: [url, key]
     WebhookType: {enum: [session.started, session.empty, session.ended]}
@@ -3013,6 +3027,7 @@ components:
             too_large: {type: integer, description: These were sent without their state.}
             expired: {type: integer}
             gone: {type: integer, description: The receiver has answered 410.}
+            evicted: {type: integer, description: "These were delivered, but their `state_url` stopped working early."}
             at: {type: string, format: date-time, description: Of the last one.}
           required: [full, too_large, expired, gone]
         last: {$ref: "#/components/schemas/WebhookAnswer"}

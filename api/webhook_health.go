@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -26,6 +27,15 @@ func waitedFor(w *fsm.Webhook, now int64) (d time.Duration) {
 	return d
 }
 
+// refusesBodies reports whether a delivery waits because the receiver finds it too large. The successes of other rooms
+// hide that in Last. A delivery is retried at least every ten minutes.
+func refusesBodies(w *fsm.Webhook, now int64) bool {
+	const lately = 15 * 60_000
+	waiting, _ := w.Outbox()
+	return waiting > 0 &&
+		(w.BodyRefusedAt != 0 && now-w.BodyRefusedAt < lately || w.Last.Status == http.StatusRequestEntityTooLarge)
+}
+
 // webhookProblems says which webhooks need an operator, and why.
 func (s *Server) webhookProblems() (all []wire.WebhookProblem) {
 	now := s.cfg.wall()
@@ -43,9 +53,14 @@ func (s *Server) webhookProblems() (all []wire.WebhookProblem) {
 			say("%d waiting, the oldest for %v. For the receiver's answer, run conclave webhook list %s",
 				waiting, waited.Round(time.Second), w.Name)
 		}
+		if refusesBodies(w, now) {
+			say("the receiver answers 413, so results are too large for it: set max_body (now %d) below its limit, and "+
+				"they are sent with state_url", w.Settings.BodyLimit())
+		}
 		if n := w.Counts; n.DroppedAt != 0 && now-n.DroppedAt < droppedUpTo.Milliseconds() {
 			say("it has dropped results, the last at %s. In all: %d because it was full, %d too large, %d too old, "+
-				"%d answered with 410", formatTime(n.DroppedAt), n.Full, n.TooLarge, n.Expired, n.Gone)
+				"%d answered with 410, %d whose state_url ended early", formatTime(n.DroppedAt), n.Full, n.TooLarge,
+				n.Expired, n.Gone, n.Evicted)
 		}
 	}
 	return all
@@ -60,7 +75,7 @@ var (
 	descWebhookWaiting   = webhookDesc("waiting", "Deliveries that wait.")
 	descWebhookWaited    = webhookDesc("waiting_seconds", "How long the oldest delivery has waited.")
 	descWebhookBytes     = webhookDesc("bytes", "Bytes that the webhook keeps.")
-	descWebhookLimit     = webhookDesc("bytes_limit", "Above so many bytes, the oldest deliveries are dropped.")
+	descWebhookLimit     = webhookDesc("bytes_limit", "Above so many bytes, deliveries are dropped.")
 	descWebhookDelivered = webhookDesc("delivered_total", "Deliveries that the receiver has taken.")
 	descWebhookDropped   = webhookDesc("dropped_total", "Results that the receiver will never get.", "reason")
 )
@@ -92,7 +107,7 @@ func (c webhookCollector) Collect(ch chan<- prometheus.Metric) {
 		n := &w.Counts
 		ch <- prometheus.MustNewConstMetric(descWebhookDelivered, prometheus.CounterValue, float64(n.Delivered), w.Name)
 		for reason, count := range map[string]uint64{
-			"full": n.Full, "too_large": n.TooLarge, "expired": n.Expired, "gone": n.Gone,
+			"full": n.Full, "too_large": n.TooLarge, "expired": n.Expired, "gone": n.Gone, "evicted": n.Evicted,
 		} {
 			ch <- prometheus.MustNewConstMetric(descWebhookDropped, prometheus.CounterValue, float64(count), w.Name, reason)
 		}

@@ -17,9 +17,6 @@ import (
 	"conclave/fsm"
 )
 
-// maxWebhookBody bounds what a receiver is sent. It fetches a larger state from getResult.
-const maxWebhookBody = 256 << 10
-
 // deliveryID names a notice of a webhook. The session's id tells clusters apart.
 func deliveryID(name string, n *fsm.Notice) string {
 	return name + "_" + n.Session + "_" + strconv.FormatUint(n.Number, 36)
@@ -39,7 +36,10 @@ func findDelivery(v *fsm.View, id string) *fsm.Notice {
 // webhookMessage returns what a receiver is sent for a notice.
 func (s *Server) webhookMessage(name string, n *fsm.Notice) webhook.Message {
 	m := webhook.Message{ID: deliveryID(name, n)}
-	var body boundedBody
+	body := boundedBody{most: fsm.DefaultWebhookBody}
+	if w := s.node.View().Webhook(name); w != nil {
+		body.most = w.Settings.BodyLimit()
+	}
 	if writeNotice(&body, n) == nil {
 		m.Body = body.bytes.Bytes()
 		return m
@@ -49,11 +49,14 @@ func (s *Server) webhookMessage(name string, n *fsm.Notice) webhook.Message {
 	return m
 }
 
-// boundedBody takes maxWebhookBody bytes.
-type boundedBody struct{ bytes bytes.Buffer }
+// boundedBody takes so many bytes. The receiver fetches a larger state from getResult.
+type boundedBody struct {
+	bytes bytes.Buffer
+	most  int
+}
 
 func (b *boundedBody) Write(more []byte) (int, error) {
-	if b.bytes.Len()+len(more) > maxWebhookBody {
+	if b.bytes.Len()+len(more) > b.most {
 		return 0, errTooLarge
 	}
 	return b.bytes.Write(more)
@@ -135,9 +138,12 @@ func exampleMessage(w *fsm.Webhook) webhook.Message {
 			store = w.Settings.Stores[0]
 		}
 		result.Peers, result.Users = 1, []wire.Visit{{User: "ada", Name: "Ada", FirstAt: begun, LastAt: ended}}
+		by := wire.By{Kind: "peer", Peer: "p1", User: "ada"}
 		result.Stores = map[string]map[string]wire.Entry{store: {"votes": {
 			Key: "votes", Value: []byte(`{"ada":"pizza"}`), Version: 1, Rev: 2, CreatedRev: 2, At: begun,
-			By: wire.By{Kind: "peer", Peer: "p1", User: "ada"},
+			By: by,
+		}, "price": { // a receiver that verifies JSON which it has serialised again gets 1.5, and fails at once
+			Key: "price", Value: []byte(`1.50`), Version: 1, Rev: 1, CreatedRev: 1, At: begun, By: by,
 		}}}
 	}
 	if kind == fsm.NoticeEnded {
@@ -155,8 +161,8 @@ func (s *Server) getResult(c *gin.Context, in *input) error {
 	if err := in.done(); err != nil {
 		return err
 	}
-	who := s.identity(c.Request)
-	if _, err := s.caller(c.Request, room, ""); err != nil {
+	by, err := s.caller(c.Request, room, "")
+	if err != nil {
 		return err
 	}
 	v, err := s.node.Read(c.Request.Context())
@@ -164,7 +170,7 @@ func (s *Server) getResult(c *gin.Context, in *input) error {
 		err = s.onlyBackends(in, true)(nil)
 	}
 	if err == nil {
-		err = s.notRevoked(who)
+		_, err = s.sightOf(v, room, &by)
 	}
 	if err != nil {
 		return err

@@ -181,7 +181,8 @@ func (o *object) webhookSettings() *fsm.WebhookSettings {
 	}
 	set.Stores = o.nameList("stores", fsm.MaxWebhookStores, badStore)
 	most, _ := o.number("max_bytes", fsm.MinOutboxBytes, 1<<40)
-	set.MaxBytes = int(most)
+	body, _ := o.number("max_body", fsm.MinWebhookBody, fsm.MaxWebhookBody)
+	set.MaxBytes, set.MaxBody = int(most), int(body)
 	return set
 }
 
@@ -220,9 +221,12 @@ func wireWebhook(v *fsm.View, w *fsm.Webhook, listed int) wire.Webhook {
 		Name: w.Name, Rev: w.Rev, Paused: w.Paused, LimitBytes: v.OutboxLimit(w), Delivered: counts.Delivered,
 		WebhookSettings: wire.WebhookSettings{
 			URL: set.URL, Key: set.Key, Rooms: set.Rooms, Stores: set.Stores, MaxBytes: set.MaxBytes,
-			AllowHTTP: set.AllowHTTP,
+			AllowHTTP: set.AllowHTTP, MaxBody: set.MaxBody,
 		},
-		Dropped: wire.Dropped{Full: counts.Full, TooLarge: counts.TooLarge, Expired: counts.Expired, Gone: counts.Gone},
+		Dropped: wire.Dropped{
+			Full: counts.Full, TooLarge: counts.TooLarge, Expired: counts.Expired, Gone: counts.Gone,
+			Evicted: counts.Evicted,
+		},
 	}
 	for _, t := range set.Events {
 		out.Events = append(out.Events, string(t))

@@ -246,3 +246,38 @@ func TestHTTP_SpeaksTheSamplesOfWebhooks(t *testing.T) {
 	x.ask("POST", liveKitPath, `{"event":"room_finished","createdAt":"1782907200","room":{"name":"studio"}}`).want(200)
 	compareSamples(t, "http_webhooks.json", x.list)
 }
+
+// Express refuses bodies above 100 kB.
+func TestWebhooks_MaxBodyIsNamedAfter413AndCuresIt(t *testing.T) {
+	s, keys := newGuarded(t)
+	bodies := make(chan string, 10)
+	settings := receiver(t, "", func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); len(body) > 100_000 {
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+		} else {
+			bodies <- string(body)
+		}
+	})
+	s.do("PUT", "/v1/webhooks/results", settings, keys.operator()...).want(200)
+	s.deliver()
+	backend := keys.as("app", "server")
+	for _, key := range []string{"a", "b"} {
+		s.do("PUT", keys0+key+"?open_ms=60000", `"`+strings.Repeat("v", 60_000)+`"`, backend...).want(201)
+	}
+	s.do("DELETE", "/v1/rooms/r", "", backend...).want(200)
+	named := func() bool { return strings.Contains(fmt.Sprint(s.webhookProblems()), "max_body") }
+	waitFor(t, "the status names max_body", named)
+
+	s.do("PUT", "/v1/webhooks/results", strings.Replace(settings, "{", `{"max_body":4095,`, 1), keys.operator()...).refused(wire.BadRequest)
+	s.do("PUT", "/v1/webhooks/results", strings.Replace(settings, "{", `{"max_body":100000,`, 1), keys.operator()...).want(200)
+	address := delivered(t, <-bodies).Data.StateURL
+	if whole := delivered(t, s.do("GET", address, "", backend...).want(200).body); len(whole.Data.Stores[defaultStore]) != 2 {
+		t.Errorf("got %d entries", len(whole.Data.Stores[defaultStore]))
+	}
+	waitFor(t, "the problem is gone", func() bool { return !named() })
+
+	s.do("POST", "/v1/webhooks/results/test", "", keys.operator()...).want(200)
+	if example := <-bodies; !strings.Contains(example, `"value":1.50`) {
+		t.Errorf("a receiver that verifies JSON which it has serialised again would accept %s", example)
+	}
+}

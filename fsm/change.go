@@ -62,7 +62,7 @@ func (c *change) begin(room string, caller Caller) {
 		c.floor = c.ses.LastEventRev
 	}
 	c.asker = c.ses.peerOf(&caller)
-	c.by = author(c.asker, caller)
+	c.by = c.s.author(c.ses, c.asker, &caller)
 }
 
 // peerOf returns the peer that a caller is, nil if it is none of this session. s may be nil.
@@ -73,14 +73,23 @@ func (s *Session) peerOf(caller *Caller) *Peer {
 	return s.Peer(caller.Peer)
 }
 
-// author returns a caller as others see it. p is its peer, or nil.
-func author(p *Peer, caller Caller) By {
+// author returns a caller as others see it. p is its peer in the session; both may be nil.
+func (s *State) author(ses *Session, p *Peer, caller *Caller) By {
 	by := By{Kind: caller.Kind, User: caller.User}
 	if caller.Kind == CallerPeer {
 		by.Peer = caller.Peer
 	}
 	if p != nil {
 		by.Ref, by.User = p.Ref, p.User
+	}
+	switch t := caller.Token; {
+	case !s.has(authorsHaveRoles):
+	case p != nil:
+		by.Role = p.Role
+	case t != nil && ses != nil:
+		by.Role = ses.roleOf(caller.User, t.Role)
+	case t != nil:
+		by.Role = t.Role
 	}
 	return by
 }
@@ -168,9 +177,15 @@ func (c *change) rollback(m mark) {
 // commit sets the revision of the state, and makes a frame of the events. Fences are revisions, too: those that the
 // change has used are skipped, so that nothing else ever has them.
 func (c *change) commit() {
-	if !c.changed {
-		return
+	if c.changed {
+		c.publish()
 	}
+	if c.s.outboxes.bytes > 0 && c.has(outboxesAreFair) {
+		c.trimOutboxes()
+	}
+}
+
+func (c *change) publish() {
 	c.s.rev = max(c.rev, c.last)
 	if len(c.events) == 0 {
 		return

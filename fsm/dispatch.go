@@ -122,7 +122,7 @@ func (c *change) perform(cmd *Command) Result {
 		if marked && !skipRollback {
 			c.rollback(before)
 		}
-		r = Result{}
+		r, no = Result{}, c.s.nameCondition(no, &c.rights, c.before)
 	}
 	r.Rev, r.Refusal, r.Changed = c.s.rev, no, c.changed
 	if c.changed {

@@ -21,6 +21,7 @@ var features = []feature{
 	{"webhooks", webhooks, webhookIn},
 	{"call_endings", callEndings, callEndingIn},
 	{"unrevoke", renewedTokens, unrevokeIn},
+	{"max_body", webhooksHaveMaxBody, maxBodyIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.
@@ -73,6 +74,13 @@ func lifetimeIn(cmd *Command) string {
 func webhookIn(cmd *Command) string {
 	if cmd.Webhook != nil || cmd.Call != nil {
 		return "webhook"
+	}
+	return ""
+}
+
+func maxBodyIn(cmd *Command) string {
+	if x := cmd.Webhook; x != nil && x.Settings != nil && x.Settings.MaxBody != 0 {
+		return "max_body"
 	}
 	return ""
 }

@@ -38,6 +38,8 @@ func withoutBookkeeping(record any) any {
 		p := *r
 		p.Key, p.Address, p.Since = "", "", 0
 		return &p
+	case *noticeRecord:
+		r.Notice.Holder = ""
 	case *entryRecord:
 		r.Entry.Address = ""
 	case *lockRecord:

@@ -57,7 +57,7 @@ func (c *change) makeLasting(o *Open, peer string) *Refusal {
 		return no
 	}
 	if !c.ses.Lasting {
-		if no := c.moveToLasting(); no != nil {
+		if no := c.moveToLasting(rights.bound); no != nil {
 			return no
 		}
 	}
@@ -69,10 +69,19 @@ func (c *change) makeLasting(o *Open, peer string) *Refusal {
 	return nil
 }
 
-// moveToLasting moves a session into the share of lasting ones, and gives its bars and roles an end.
-func (c *change) moveToLasting() *Refusal {
+// moveToLasting moves a session into the share of lasting ones, and gives its bars and roles an end. hasToken says
+// that the caller has shown one: with this request, or when its peer joined.
+func (c *change) moveToLasting(hasToken bool) *Refusal {
+	if c.has(lastingHasAnOwner) { // otherwise a host could have any number of rooms that guests have started
+		s := c.write()
+		before := s.charge()
+		s.Opener = c.caller.Address
+		c.replaceCharge(before, s.charge())
+	} else {
+		hasToken = c.caller.Token != nil
+	}
 	callers, _ := c.ses.callers.get(c.caller.Address)
-	if no := c.withinLasting(c.ses.held, callers); no != nil {
+	if no := c.withinLasting(c.ses.held, callers, hasToken); no != nil {
 		return no
 	}
 	s := c.write()
@@ -121,7 +130,7 @@ func (s *State) countLastingSession(ses *Session, n int) {
 
 // withinLasting refuses more for lasting sessions than their share allows. callers is the part of more that counts for
 // the caller. Only rooms and entries are checked: people must be able to join a full room, and to delete something.
-func (c *change) withinLasting(more, callers Totals) *Refusal {
+func (c *change) withinLasting(more, callers Totals, hasToken bool) *Refusal {
 	all, _ := c.s.lasting.get(allLasting)
 	theirs, _ := c.s.lasting.get(c.caller.Address)
 	all, theirs = all.plus(1, more), theirs.plus(1, callers)
@@ -137,7 +146,7 @@ func (c *change) withinLasting(more, callers Totals) *Refusal {
 		case t.more <= 0 || t.most == 0:
 		case t.all > t.most:
 			return overTotal(t.limit, t.most, t.all, "cluster")
-		case t.limit == "lasting_rooms" && c.caller.Token == nil: // it may be the backend: see within
+		case t.limit == "lasting_rooms" && !hasToken: // it may be the backend: see within
 		case c.caller.Address != "" && t.theirs > share:
 			return overTotal(t.limit, share, t.theirs, "caller")
 		}

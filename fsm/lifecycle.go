@@ -16,7 +16,7 @@ func (c *change) open(o *Open, byJoin bool) *Refusal {
 		}
 	}
 	if o.Lasting {
-		if no := c.withinLasting(Totals{Rooms: 1}, Totals{Rooms: 1}); no != nil {
+		if no := c.withinLasting(Totals{Rooms: 1}, Totals{Rooms: 1}, c.caller.Token != nil); no != nil {
 			return no
 		}
 	} else if byJoin {

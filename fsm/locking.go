@@ -74,7 +74,7 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 	}
 	w.TTL, w.OnDetach, w.Data = req.TTL, req.OnDetach, req.Data
 	w.Shared, w.Permits, w.Delay = req.Shared, req.Permits, req.Delay
-	w.Until = c.s.now + wait
+	w.Until, w.Place = c.s.now+wait, c.earlierPlace(store, key, &w)
 	old := c.ses.Lock(store, key)
 	// Locks are immutable: the session's lock changes only with setLock.
 	l, a := old.Acquire(w, wait > 0, c.moment(store, key))
@@ -102,6 +102,7 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 		}
 	}
 	c.setLock(store, key, l)
+	c.usePlace(store, key, &w)
 	switch a.Outcome {
 	case lock.Granted:
 		c.noteFence(store, key, a.Fence)
@@ -197,6 +198,9 @@ func (c *change) endWaits(store, key string, waiters []*lock.Waiter, reason stri
 	c.handOver(store, key, c.ses.Lock(store, key).Drop(waiters...), func(int) {
 		for _, w := range waiters {
 			c.drop(store, key, w, waitOver(store, key, reason))
+			if reason == reasonGone || reason == "timeout" {
+				c.keepPlace(store, key, w)
+			}
 		}
 	})
 }
@@ -298,7 +302,7 @@ func (c *change) deny(store, key string, w *lock.Waiter) *Refusal {
 		r, no = c.s.rights(c.room, c.ses, &Caller{User: w.User, Token: unpackToken(w.Token)})
 	}
 	if no == nil {
-		no = r.allow(access.Lock, store, key, asOf{c.ses})
+		no = c.s.nameCondition(r.allow(access.Lock, store, key, asOf{c.ses}), &r, c.ses)
 	}
 	if no != nil || w.Node == "" {
 		return no

@@ -56,12 +56,12 @@ func (v *View) Ephemeral(s *Session, m *Message, caller Caller) (By, *Refusal) {
 	}
 	r, no := v.s.rights(s.Room, s, &caller)
 	if no == nil {
-		no = r.allow(access.Send, "", m.Topic, asOf{s})
+		no = v.s.nameCondition(r.allow(access.Send, "", m.Topic, asOf{s}), &r, s)
 	}
 	if no != nil {
 		return By{}, no
 	}
-	return author(s.peerOf(&caller), caller), s.fits(m)
+	return v.s.author(s, s.peerOf(&caller), &caller), s.fits(m)
 }
 
 // Check refuses a message whose form is wrong.

@@ -36,6 +36,7 @@ type Notice struct {
 	StateLost bool       `cbor:"9,keyasint,omitempty"`  // entries and users were more than the outbox may hold
 	KeptAt    int64      `cbor:"10,keyasint,omitempty"` // wall time of its delivery, if it is kept: see FateKept
 	Restored  bool       `cbor:"11,keyasint,omitempty"` // the session has come from a backup or a recovery
+	Holder    string     `cbor:"12,keyasint,omitempty"` // for whom it counts in a full outbox: see holderOf
 
 	attendance attendance
 	stores     []*store // sorted by name
@@ -62,6 +63,9 @@ func (n *Notice) Entries(f func(store string, e *Entry) bool) {
 // bytes returns what the notice counts towards the limits.
 func (n *Notice) bytes() int {
 	sum := noticeHead + len(n.Room) + n.attendance.bytes
+	if n.Holder != "" {
+		sum += noticeHead + 5*(len(n.Holder)+len(n.Room)) // the indices of the outbox
+	}
 	for _, st := range n.stores {
 		sum += st.bytes + entryHead*st.entries.len()
 	}
@@ -97,7 +101,10 @@ func (c *change) tellWebhooks(ses *Session) {
 	if hooks == nil {
 		return
 	}
-	attendance := c.attend(ses, left)
+	attendance, holder := c.attend(ses, left), ""
+	if types != nil && c.has(outboxesAreFair) {
+		holder = c.holderOf(ses)
+	}
 	for _, w := range hooks {
 		for _, t := range types {
 			if !slices.Contains(w.Settings.Events, t) {
@@ -106,7 +113,7 @@ func (c *change) tellWebhooks(ses *Session) {
 			n := &Notice{
 				Number: c.rev*uint64(len(NoticeTypes)) + uint64(slices.Index(NoticeTypes[:], t)), Type: t, At: c.wall,
 				Room: c.room, Session: ses.ID, StartedAt: ses.StartedAt, Present: ses.peers.len(),
-				Restored: ses.StartedRev <= c.s.restored,
+				Restored: ses.StartedRev <= c.s.restored, Holder: holder,
 			}
 			if t == NoticeEnded {
 				n.Reason = reason

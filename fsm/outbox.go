@@ -4,7 +4,17 @@ package fsm
 type outbox struct {
 	waiting tree[*Notice]
 	kept    tree[*Notice] // see FateKept
-	bytes   int           // of both
+	outboxSize
+
+	// These are computed from the notices, to find whoever holds the most: see outbox.victim.
+	usage    ranking       // of holders in the group "", and of each holder's rooms in the group of its name
+	byHolder tree[*Notice] // by holder and room; then those that are kept before those that wait, the oldest first
+}
+
+// outboxSize is how many bytes the notices of an outbox count, or those of all outboxes.
+type outboxSize struct {
+	bytes     int
+	keptBytes int // the part of bytes that is delivered
 }
 
 // Outbox returns how many notices wait, and how many bytes the webhook keeps.
@@ -35,20 +45,31 @@ func (o *outbox) add(gen uint64, n *Notice) {
 		to = &o.kept
 	}
 	to.write(gen).Set(requestKey(n.Number), n)
-	o.bytes += n.bytes()
+	o.byHolder.write(gen).Set(n.holderKey(), n)
+	o.count(gen, n, n.bytes())
 }
 
 // remove removes a notice from one of the two trees. It returns nil if that does not have it.
 func (o *outbox) remove(gen uint64, from *tree[*Notice], number uint64) *Notice {
 	n, ok := from.write(gen).Delete(requestKey(number))
 	if ok {
-		o.bytes -= n.bytes()
+		o.byHolder.write(gen).Delete(n.holderKey())
+		o.count(gen, n, -n.bytes())
 	}
 	return n
 }
 
-// post adds a notice to a copy of a webhook. To free space it drops what is delivered and kept, then the oldest that
-// wait. A state that could never fit costs no other notice its place.
+// count adds bytes of a notice to the sums.
+func (o *outbox) count(gen uint64, n *Notice, bytes int) {
+	if o.bytes += bytes; n.KeptAt != 0 {
+		o.keptBytes += bytes
+	}
+	o.usage.add(gen, "", n.holder(), bytes)
+	o.usage.add(gen, n.holder(), n.Room, bytes)
+}
+
+// post adds a notice to a copy of a webhook, and drops notices until the outbox is within its limit. A state that could
+// never fit costs no other notice its place.
 func (c *change) post(w *Webhook, n *Notice) {
 	o, gen, limit := &w.outbox, c.s.gen, c.s.outboxLimit(w)
 	if n.bytes() > limit {
@@ -56,7 +77,10 @@ func (c *change) post(w *Webhook, n *Notice) {
 		w.countDrop(&w.Counts.TooLarge, c.wall)
 	}
 	o.add(gen, n)
-	for o.bytes > limit {
+	for c.has(outboxesAreFair) && o.bytes > limit {
+		c.dropNotice(w, o.victim())
+	}
+	for o.bytes > limit { // before that rule: what is delivered and kept, then the oldest that wait
 		from := &o.kept
 		if from.len() == 0 {
 			from = &o.waiting
@@ -96,6 +120,8 @@ func (c *change) applyReport(w *Webhook, r *Report) {
 		}
 	}
 	if r.Last != nil {
-		w.Last = *r.Last
+		if w.Last = *r.Last; w.Last.Status == statusTooLarge && c.has(webhooksHaveMaxBody) {
+			w.BodyRefusedAt = c.wall
+		}
 	}
 }

@@ -221,11 +221,16 @@ func (c *change) admit(cmd *Command) *Refusal {
 		return nil
 	}
 	c.dropExpiredIdems()
+	return c.roomForIdem(cmd.Caller.payer())
+}
+
+// roomForIdem refuses a payer that has no room for another idempotency key.
+func (c *change) roomForIdem(payer string) *Refusal {
 	// An address may use half as much as is free, and a caller as much as its address has left. So there is always
 	// something for others.
-	mem, payer := &c.ses.remembered, cmd.Caller.payer()
+	mem := &c.ses.remembered
 	address, _ := splitPlace(payer)
-	most := min(rememberedKeys-mem.idemBytes, c.s.spare(cmd.Caller.Address)) / 2
+	most := min(rememberedKeys-mem.idemBytes, c.s.spare(address)) / 2
 	for _, name := range [...]string{address, payer} {
 		used, _ := mem.shares.get(name)
 		if used >= most {
@@ -445,9 +450,16 @@ func (c *change) dropExpiredIdems() {
 		return at < later
 	})
 	for _, at := range expired {
-		mem, key := &c.write().remembered, at[len(requestKey(0)):]
-		m, _ := mem.idems.write(c.s.gen).Delete(key)
-		mem.expiring.write(c.s.gen).Delete(at)
+		c.dropIdem(at[len(requestKey(0)):])
+	}
+}
+
+// dropIdem drops an idempotency key, if it is remembered.
+func (c *change) dropIdem(key string) {
+	if m, ok := c.ses.remembered.idems.get(key); ok {
+		mem := &c.write().remembered
+		mem.idems.write(c.s.gen).Delete(key)
+		mem.expiring.write(c.s.gen).Delete(expiryKey(m, key))
 		c.pay(m.payer, -m.size(key))
 	}
 }

@@ -43,6 +43,13 @@ const (
 
 	renewedTokens = 4 // see RenewedAt; revocations can be lifted
 	callEndings   = 4 // CallDeleted and CallInterrupted
+
+	outboxesAreFair     = 4 // whoever holds the most loses first, and all outboxes have one share of the cluster
+	webhooksHaveMaxBody = 4
+	authorsHaveRoles    = 4
+	conditionsAreNamed  = 4 // in a refusal, if only a condition of the policy stands in the way
+	placesInLineAreKept = 4 // for a waiter over HTTP that asks again soon
+	lastingHasAnOwner   = 4 // a session counts for the caller that makes it last
 )
 
 // has reports whether a rule is in force.

@@ -73,8 +73,9 @@ func (r *recordReader) notice(data []byte) error {
 		return errOrder
 	}
 	n.attendance = x.Attendance.attendance(r.state.gen)
+	before := w.outbox.outboxSize
 	w.outbox.add(r.state.gen, n)
-	r.state.count(charge{Totals: Totals{Bytes: n.bytes()}})
+	r.state.countOutbox(before, w.outbox.outboxSize)
 	r.hooks.notice = n
 	return nil
 }
@@ -96,8 +97,10 @@ func (r *recordReader) noticeEntry(data []byte) error {
 		return errOrder
 	}
 	st.bytes += bytes
-	r.hooks.hook.outbox.bytes += bytes + entryHead
-	r.state.count(charge{Totals: Totals{Bytes: bytes + entryHead}})
+	o := &r.hooks.hook.outbox
+	before := o.outboxSize
+	o.count(r.state.gen, n, bytes+entryHead)
+	r.state.countOutbox(before, o.outboxSize)
 	return nil
 }
 

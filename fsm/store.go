@@ -119,7 +119,7 @@ func (c *change) grows(name string, keys, bytes int) *Refusal {
 		return no
 	}
 	if more := (Totals{Bytes: bytes}); c.ses.Lasting {
-		if no := c.withinLasting(more, more); no != nil {
+		if no := c.withinLasting(more, more, c.caller.Token != nil); no != nil {
 			return no
 		}
 	}

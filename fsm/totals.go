@@ -156,6 +156,7 @@ func (c *change) within(more Totals) *Refusal {
 	}
 	address := c.caller.Address
 	most, all := &c.s.most, c.s.held.plus(1, more)
+	all.Bytes -= c.s.givesWay()
 	theirs, _ := c.s.callers.get(address)
 	theirs = theirs.plus(1, more)
 	for _, t := range [...]struct {
@@ -272,7 +273,7 @@ func (s *State) spare(address string) int {
 	if s.most.Bytes == 0 {
 		return math.MaxInt
 	}
-	left := s.most.Bytes - s.held.Bytes
+	left := s.most.Bytes - s.held.Bytes + s.givesWay()
 	if address != "" {
 		theirs, _ := s.callers.get(address)
 		left = min(left, s.most.Bytes/callerShare-theirs.Bytes)

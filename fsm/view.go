@@ -8,6 +8,7 @@ type By struct {
 	Peer string     `cbor:"2,keyasint,omitempty"`
 	Ref  string     `cbor:"3,keyasint,omitempty"`
 	User string     `cbor:"4,keyasint,omitempty"`
+	Role string     `cbor:"5,keyasint,omitempty"` // that the author had in the room at the time
 }
 
 // Entry is a key with its value. It is immutable: a change makes a new one.

@@ -14,6 +14,13 @@ const (
 	MinOutboxBytes   = 64 << 10
 	MaxReportNotices = 10_000
 
+	// The bounds of WebhookSettings.MaxBody, and what 0 stands for. A body without the state always fits.
+	MinWebhookBody     = 4 << 10
+	MaxWebhookBody     = 4 << 20
+	DefaultWebhookBody = 256 << 10
+
+	statusTooLarge = 413
+
 	defaultOutboxBytes = 64 << 20
 	outboxShare        = 16 // by default a webhook keeps at most a sixteenth of the cluster's bytes
 )
@@ -48,7 +55,11 @@ type WebhookSettings struct {
 	Stores    []string     `cbor:"5,keyasint,omitempty"` // whose entries are sent; none: all
 	MaxBytes  int          `cbor:"6,keyasint,omitempty"` // of the outbox; 0: see View.OutboxLimit
 	AllowHTTP bool         `cbor:"7,keyasint,omitempty"`
+	MaxBody   int          `cbor:"8,keyasint,omitempty"` // of a request: see BodyLimit
 }
+
+// BodyLimit returns how many bytes a request to the receiver may have. The receiver fetches a larger state.
+func (s *WebhookSettings) BodyLimit() int { return cmp.Or(s.MaxBody, DefaultWebhookBody) }
 
 // Fate is what has become of a notice.
 type Fate uint8
@@ -86,7 +97,8 @@ type Deliveries struct {
 	TooLarge  uint64 `cbor:"3,keyasint,omitempty"` // their state was dropped, because it alone was above the limit
 	Expired   uint64 `cbor:"4,keyasint,omitempty"`
 	Gone      uint64 `cbor:"5,keyasint,omitempty"`
-	DroppedAt int64  `cbor:"6,keyasint,omitempty"` // wall time of the last of these four, Unix ms
+	DroppedAt int64  `cbor:"6,keyasint,omitempty"` // wall time of the last drop of any kind, Unix ms
+	Evicted   uint64 `cbor:"7,keyasint,omitempty"` // delivered, but their state was dropped early to free space
 }
 
 // Webhook is a receiver with its outbox. It is immutable: a change makes a new one.
@@ -97,6 +109,8 @@ type Webhook struct {
 	Paused   bool            `cbor:"4,keyasint,omitempty"` // notices are collected, but not sent
 	Counts   Deliveries      `cbor:"5,keyasint"`
 	Last     Attempt         `cbor:"6,keyasint"`
+	// BodyRefusedAt is when the receiver last answered 413 under these settings, in Unix ms; 0 if it never did.
+	BodyRefusedAt int64 `cbor:"7,keyasint,omitempty"`
 
 	outbox outbox
 }
@@ -127,7 +141,7 @@ func (s *State) outboxLimit(w *Webhook) int {
 	if s.most.Bytes > 0 {
 		byDefault = max(MinOutboxBytes, min(byDefault, s.most.Bytes/outboxShare))
 	}
-	return cmp.Or(w.Settings.MaxBytes, byDefault)
+	return min(cmp.Or(w.Settings.MaxBytes, byDefault), s.allOutboxesLimit())
 }
 
 // changeWebhook applies CommandWebhook. A report takes no revision: no client can see it.
@@ -146,14 +160,14 @@ func (c *change) changeWebhook(x *WebhookChange) *Refusal {
 	}
 	switch x.Do {
 	case WebhookDelete:
-		c.s.count(charge{Totals: Totals{Bytes: -w.outbox.bytes}})
+		c.s.countOutbox(w.outbox.outboxSize, outboxSize{})
 		c.s.webhooks.write(c.s.gen).Delete(x.Name)
 		c.changed = true
 		return nil
 	case WebhookReport:
 		c.applyReport(&w, x.Report)
 	case WebhookSet:
-		w.Settings, w.Rev, c.changed = *x.Settings, c.rev, true
+		w.Settings, w.BodyRefusedAt, w.Rev, c.changed = *x.Settings, 0, c.rev, true
 	default:
 		w.Paused, w.Rev, c.changed = x.Do == WebhookPause, c.rev, true
 	}
@@ -166,11 +180,11 @@ func NoWebhook() *Refusal { return refuse(CodeNotFound, "no webhook has this nam
 
 // putWebhook stores a webhook, and counts its outbox towards the cluster's totals.
 func (s *State) putWebhook(w *Webhook) {
-	more := w.outbox.bytes
+	var before outboxSize
 	if old, ok := s.webhooks.write(s.gen).Set(w.Name, w); ok {
-		more -= old.outbox.bytes
+		before = old.outbox.outboxSize
 	}
-	s.count(charge{Totals: Totals{Bytes: more}})
+	s.countOutbox(before, w.outbox.outboxSize)
 }
 
 // webhook checks the form of CommandWebhook.
@@ -194,6 +208,7 @@ func (f *form) webhook(x *WebhookChange) {
 			f.name("stores", name, MaxStoreBytes)
 		}
 		f.check("max_bytes", s.MaxBytes == 0 || s.MaxBytes >= MinOutboxBytes && s.MaxBytes < MaxTotal)
+		f.check("max_body", s.MaxBody == 0 || s.MaxBody >= MinWebhookBody && s.MaxBody <= MaxWebhookBody)
 	}
 	if r := x.Report; r != nil {
 		f.check("report", r.Fate <= FateExpired && len(r.Numbers) <= MaxReportNotices)

@@ -166,7 +166,7 @@ func TestWebhook_TheListOfUsersIsBounded(t *testing.T) {
 
 func TestWebhook_ADeadReceiverStaysWithinItsLimit(t *testing.T) {
 	const sessions = 10_000
-	w := newWorld(t)
+	w := newWorldAt(t, ThirdRules) // outbox_shares_test.go has the later rules
 	w.setWebhook("small", WebhookSettings{MaxBytes: 1 << 20})
 	w.setWebhook("large", WebhookSettings{})
 	for i := range sessions {
@@ -226,6 +226,7 @@ func TestWebhook_AReportCountsOnceAndWhatIsKeptGoesFirst(t *testing.T) {
 		t.Errorf("%+v, kept %v", h.Counts, h.Notice(n[4].Number))
 	}
 	w.finish("new", 50_000)
+	want.Evicted++
 	if h := w.s.Publish().Webhook("h"); h.Counts != want || h.Notice(n[4].Number) != nil || h.Notice(n[0].Number) == nil {
 		t.Errorf("%+v; %s", h.Counts, told(w.s.Publish(), "h"))
 	}

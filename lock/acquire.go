@@ -8,7 +8,7 @@ const (
 	Refused Outcome = iota // another owner holds it, or this owner in a smaller mode, or it is in its delay
 	Granted                // the owner now holds the lock
 	Held                   // the owner held it already: same fence, extended lease
-	Queued                 // it has a new place at the end of the queue
+	Queued                 // it has a new place in the queue
 	Waits                  // the same request has a place in the queue already
 )
 
@@ -28,7 +28,8 @@ type Answer struct {
 // exclusive lock while it shares the lock): it would wait for itself.
 //
 // A repeated request (see Lock.same) keeps its place in the queue, and the node that asked last gets the answer.
-// Another request of an owner that waits gets a place of its own. Both are answered together.
+// Another request of an owner that waits gets a place of its own. Both are answered together. A request with a
+// Waiter.Place enters the queue there, and not at the end.
 func (l *Lock) Acquire(w Waiter, wait bool, t Moment) (*Lock, Answer) {
 	w.Permits = max(w.Permits, 1)
 	if l == nil {
@@ -54,7 +55,7 @@ func (l *Lock) Acquire(w Waiter, wait bool, t Moment) (*Lock, Answer) {
 	w.ID, w.Since = t.Rev, t.Wall
 	next := l.change()
 	next.addWaiter(&w)
-	return next, Answer{Outcome: Queued, Position: next.Waiting(), Waiter: w.ID}
+	return next, Answer{Outcome: Queued, Position: next.Position(w.ID), Waiter: w.ID}
 }
 
 // same returns the first place in the queue of the same request as w, nil if there is none. The owner must be the same,

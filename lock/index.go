@@ -44,7 +44,7 @@ func (w *Waiter) mode() uint64 {
 	if w.Shared {
 		return 1
 	}
-	return uint64(w.Permits) << 1
+	return uint64(max(w.Permits, 1)) << 1
 }
 
 // indexKeys yields the keys of a waiter.
@@ -77,14 +77,20 @@ func (l *Lock) dropHolder(h *Holder) {
 }
 
 func (l *Lock) addWaiter(w *Waiter) {
-	l.queue = l.queue.with(number(w.ID), w, l.draft)
+	l.queue = l.queue.with(w.turn(), w, l.draft)
+	if w.Place != 0 {
+		l.ahead = l.ahead.with(number(w.ID), w.Place, l.draft)
+	}
 	for m := range w.indexKeys {
 		l.index = l.index.with(m, m.id, l.draft)
 	}
 }
 
 func (l *Lock) dropWaiter(w *Waiter) {
-	l.queue = l.queue.without(number(w.ID), l.draft)
+	l.queue = l.queue.without(w.turn(), l.draft)
+	if w.Place != 0 {
+		l.ahead = l.ahead.without(number(w.ID), l.draft)
+	}
 	for m := range w.indexKeys {
 		l.index = l.index.without(m, l.draft)
 	}
@@ -106,6 +112,18 @@ func (l *Lock) find(m indexKey) iter.Seq[uint64] {
 // Places returns an owner's places in the queue, in order.
 func (l *Lock) Places(o Owner) []*Waiter {
 	return l.places(indexKey{owner: o, kind: keyMode}, func(*indexKey) bool { return true })
+}
+
+// FirstPlace returns the earliest place in the queue that w's owner has for w's mode, nil if it has none.
+func (l *Lock) FirstPlace(w *Waiter) *Waiter {
+	if l == nil {
+		return nil
+	}
+	// A later wait never has an earlier place than the one with the lowest ID, whose place it would have taken.
+	for id := range l.find(indexKey{owner: w.Owner, kind: keyMode, number: w.mode()}) {
+		return l.Waiter(id)
+	}
+	return nil
 }
 
 // PlacesOf returns the places in the queue that one request of an owner took.
@@ -132,6 +150,6 @@ func (l *Lock) places(from indexKey, match func(*indexKey) bool) (list []*Waiter
 		}
 		list = append(list, l.Waiter(uint64(id)))
 	}
-	slices.SortFunc(list, func(a, b *Waiter) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(list, func(a, b *Waiter) int { return a.turn().compare(b.turn()) })
 	return list
 }

@@ -23,7 +23,8 @@ type Lock struct {
 	ToldNext int64
 
 	holders *tree[number, *Holder]   // by fence, which is the order of the grants
-	queue   *tree[number, *Waiter]   // by ID, which is the order of the queue
+	queue   *tree[turn, *Waiter]     // in the order of the queue
+	ahead   *tree[number, uint64]    // the Place of each waiter that has one, by ID
 	index   *tree[*indexKey, number] // fences and IDs by owner and by request
 	draft   *draft                   // the change that made this lock
 	data    int                      // bytes of the data of all holders
@@ -92,6 +93,24 @@ type Waiter struct {
 	// Token is what package fsm needs to decide, when its turn comes, whether a waiter without a peer may have the
 	// lock.
 	Token []byte `cbor:"19,keyasint,omitempty"`
+
+	// Place is the ID of an earlier wait of the owner, whose place in line this one has taken; 0 if there is none.
+	Place uint64 `cbor:"20,keyasint,omitempty"`
+}
+
+// QueuedAt returns the revision from which the waiter's place in line dates.
+func (w *Waiter) QueuedAt() uint64 { return cmp.Or(w.Place, w.ID) }
+
+// turn is the order of the queue.
+type turn struct{ queuedAt, id uint64 }
+
+func (w *Waiter) turn() turn { return turn{w.QueuedAt(), w.ID} }
+
+func (t turn) compare(o turn) int {
+	if t.queuedAt != o.queuedAt {
+		return cmp.Compare(t.queuedAt, o.queuedAt)
+	}
+	return cmp.Compare(t.id, o.id)
 }
 
 // Moment is the revision and the time of a change, as the log says.
@@ -180,7 +199,7 @@ func (l *Lock) Holders() iter.Seq[*Holder] {
 func (l *Lock) Queue() iter.Seq[*Waiter] {
 	return func(yield func(*Waiter) bool) {
 		if l != nil {
-			l.queue.each(nil, func(_ number, w *Waiter) bool { return yield(w) })
+			l.queue.each(nil, func(_ turn, w *Waiter) bool { return yield(w) })
 		}
 	}
 }
@@ -238,16 +257,18 @@ func (l *Lock) Waiter(id uint64) *Waiter {
 	if l == nil {
 		return nil
 	}
-	w, _ := l.queue.get(number(id))
+	place, _ := l.ahead.get(number(id))
+	w, _ := l.queue.get(turn{cmp.Or(place, id), id})
 	return w
 }
 
 // Position returns the position in the queue of the waiter with this ID. 1 is the next; 0 means that it does not wait.
 func (l *Lock) Position(id uint64) int {
-	if l.Waiter(id) == nil {
+	w := l.Waiter(id)
+	if w == nil {
 		return 0
 	}
-	return l.queue.before(number(id)) + 1
+	return l.queue.before(w.turn()) + 1
 }
 
 // Tell returns the lock with other values of Untold and ToldNext.

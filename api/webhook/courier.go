@@ -172,9 +172,11 @@ func (c *courier) logDrops(w *fsm.Webhook) {
 	now, told := w.Counts, c.counts
 	full, large := now.Full-told.Full, now.TooLarge-told.TooLarge
 	expired, gone := now.Expired-told.Expired, now.Gone-told.Gone
-	if full+large+expired+gone > 0 && time.Since(c.toldAt) >= sweepEvery {
+	evicted := now.Evicted - told.Evicted
+	if full+large+expired+gone+evicted > 0 && time.Since(c.toldAt) >= sweepEvery {
 		c.counts, c.toldAt = now, time.Now()
-		c.log.Warn("a webhook has dropped results", "full", full, "too_large", large, "expired", expired, "gone", gone)
+		c.log.Warn("a webhook has dropped results", "full", full, "too_large", large, "expired", expired, "gone", gone,
+			"evicted", evicted)
 	}
 }
 

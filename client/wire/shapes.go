@@ -7,10 +7,12 @@ const Version = 1
 
 // By is the author of a change.
 type By struct {
-	Kind string `json:"kind"` // peer, server, system
+	// Kind is peer, server or system. "server" is any caller that is not a peer, also a guest over HTTP: trust Role.
+	Kind string `json:"kind"`
 	Peer string `json:"peer,omitempty"`
 	Ref  string `json:"ref,omitempty"`
 	User string `json:"user,omitempty"`
+	Role string `json:"role,omitempty"` // that the author had in the room at the time
 }
 
 // Entry is one key of a store.

@@ -15,6 +15,7 @@ type WebhookSettings struct {
 	Stores    []string `json:"stores,omitempty"` // default: all
 	MaxBytes  int      `json:"max_bytes,omitempty"`
 	AllowHTTP bool     `json:"allow_http,omitempty"`
+	MaxBody   int      `json:"max_body,omitempty"` // a larger result is sent with state_url; default: 256 KiB
 }
 
 // Webhook is a receiver, and how delivery to it goes.
@@ -44,7 +45,8 @@ type Dropped struct {
 	TooLarge uint64 `json:"too_large"`
 	Expired  uint64 `json:"expired"`
 	Gone     uint64 `json:"gone"`
-	At       string `json:"at,omitempty"` // of the last one
+	Evicted  uint64 `json:"evicted,omitempty"` // delivered, but their state_url stopped working early
+	At       string `json:"at,omitempty"`      // of the last one
 }
 
 // WebhookAnswer is how a request to a receiver has ended.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"path/filepath"
 	"strings"
 
@@ -71,7 +72,8 @@ settings. FILE is YAML; - reads it from standard input:
   rooms: class-*            # default: as before, or all for a new webhook
   events: [session.ended]   # also session.started and session.empty
   stores: [default, polls]  # whose entries are sent; default: all
-  max_bytes: 67108864       # what may wait; the oldest is dropped first`,
+  max_bytes: 67108864       # size of the outbox; whoever holds the most loses first
+  max_body: 100000          # a larger result is sent with state_url; default: 262144`,
 		Example: `  conclave webhook set results.yaml`,
 		Args:    cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
@@ -206,7 +208,7 @@ func printWebhooks(w io.Writer, all []wire.Webhook) {
 	for _, h := range all {
 		d := h.Dropped
 		cli.Row(w, h.Name, h.Rooms, webhookState(&h), h.Waiting, cli.Cell(h.WaitingSince), h.Delivered,
-			d.Full+d.TooLarge+d.Expired+d.Gone, known(h.Last != nil, h.Last))
+			d.Full+d.TooLarge+d.Expired+d.Gone+d.Evicted, known(h.Last != nil, h.Last))
 	}
 }
 
@@ -217,15 +219,21 @@ func printWebhook(w io.Writer, h *wire.Webhook) {
 	cli.Row(w, "key", h.Key)
 	cli.Row(w, "events", strings.Join(h.Events, ", "))
 	cli.Row(w, "stores", cmp.Or(strings.Join(h.Stores, ", "), "(all)"))
+	if h.MaxBody != 0 {
+		cli.Row(w, "max_body", h.MaxBody)
+	}
 	cli.Row(w, "state", webhookState(h))
 	cli.Row(w, "waiting", fmt.Sprintf("%d, with %d of %d bytes", h.Waiting, h.Bytes, h.LimitBytes))
 	cli.Row(w, "delivered", h.Delivered)
 	if d := h.Dropped; d.At != "" {
-		cli.Row(w, "dropped", fmt.Sprintf("%d full, %d too large, %d expired, %d gone; the last at %s",
-			d.Full, d.TooLarge, d.Expired, d.Gone, d.At))
+		cli.Row(w, "dropped", fmt.Sprintf("%d full, %d too large, %d expired, %d gone, %d evicted; the last at %s",
+			d.Full, d.TooLarge, d.Expired, d.Gone, d.Evicted, d.At))
 	}
 	if h.Last != nil {
 		cli.Row(w, "last answer", h.Last.String()+", at "+h.Last.At)
+		if h.Last.Status == http.StatusRequestEntityTooLarge {
+			cli.Row(w, "", "set max_body below the receiver's limit, and larger results are sent with state_url")
+		}
 	}
 	if len(h.Next) > 0 {
 		cli.Row(w)

@@ -70,12 +70,17 @@ func setWebhookMember(s *wire.WebhookSettings, name string, value any) (err erro
 		if s.MaxBytes, err = strconv.Atoi(text); err != nil || s.MaxBytes <= 0 {
 			return errors.New("want a number of bytes in digits, such as 67108864")
 		}
+	case name == "max_body":
+		if s.MaxBody, err = strconv.Atoi(text); err != nil || s.MaxBody <= 0 {
+			return errors.New("want a number of bytes in digits, such as 100000")
+		}
 	case name == "allow_http":
 		if s.AllowHTTP, err = strconv.ParseBool(text); err != nil {
 			return errors.New("want true or false")
 		}
 	default:
-		return errors.New("there is no such setting; there are url, key, rooms, events, stores, max_bytes, allow_http")
+		return errors.New("there is no such setting; " +
+			"there are url, key, rooms, events, stores, max_bytes, max_body, allow_http")
 	}
 	return err
 }

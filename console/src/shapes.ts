@@ -199,7 +199,7 @@ export interface Webhook {
   bytes: number
   limit_bytes: number
   delivered: number
-  dropped: { full: number; too_large: number; expired: number; gone: number; at?: string }
+  dropped: { full: number; too_large: number; expired: number; gone: number; evicted?: number; at?: string }
   last?: WebhookAnswer
   /** The oldest that wait, if one webhook was asked for. */
   next?: { id: string; type: string; room: string; at: string }[]

@@ -145,14 +145,15 @@ const reasons = {
   too_large: 'because of their size',
   expired: 'after three days',
   gone: 'because the receiver answered 410',
+  evicted: 'whose state_url ended early to free space',
 }
 
 function Dropped({ dropped }: Pick<Webhook, 'dropped'>) {
-  const told = (Object.keys(reasons) as (keyof typeof reasons)[]).filter(reason => dropped[reason] > 0)
+  const told = (Object.keys(reasons) as (keyof typeof reasons)[]).filter(reason => dropped[reason])
   if (told.length === 0) return null
   return (
     <p className="note warn">
-      <strong>Dropped:</strong> {told.map(reason => `${count(dropped[reason])} ${reasons[reason]}`).join(', ')}.{' '}
+      <strong>Dropped:</strong> {told.map(reason => `${count(dropped[reason] ?? 0)} ${reasons[reason]}`).join(', ')}.{' '}
       {dropped.at && (
         <>
           The last one was <Ago at={dropped.at} />.

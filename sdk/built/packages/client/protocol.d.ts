@@ -604,6 +604,9 @@ export interface components {
             store?: components["schemas"]["Store"];
             key?: string;
             topic?: string;
+            condition_store?: components["schemas"]["Store"];
+            /** @description With the reason `condition`, the key that the policy's `while` is about, if the caller may read it. */
+            condition_key?: string;
             peer?: string;
             watch?: components["schemas"]["Rev"];
             exists?: boolean;
@@ -621,6 +624,7 @@ export interface components {
             /** @description Which operation of the transaction. */
             index?: number;
             request_id?: string;
+            node?: string;
         };
         /** Format: int64 */
         Millis: number;
@@ -673,11 +677,16 @@ export interface components {
         };
         /** @description The author of a change. */
         By: {
-            /** @enum {unknown} */
+            /**
+             * @description `server` is any caller that is not a peer, also a guest over HTTP. Trust `role`, not `kind`.
+             * @enum {unknown}
+             */
             kind: "peer" | "server" | "system";
             peer?: components["schemas"]["ID"];
             ref?: string;
             user?: string;
+            /** @description The role that the author had in the room at the time. Absent without tokens. */
+            role?: string;
         };
         Time: string;
         Peer: {
