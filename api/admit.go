@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"conclave/client/wire"
 	"conclave/fsm"
 )
 
@@ -30,8 +31,8 @@ type ticket struct {
 func (s *Server) admit(ctx context.Context, c *fsm.Command, a arrival) (ticket, error) {
 	size := c.Size()
 	a.from.wrote(c.Room, c.Caller.User, size)
-	if no := s.node.View().TooNew(c); no != nil {
-		return ticket{}, no
+	if err := s.checkFeatures(ctx, c); err != nil {
+		return ticket{}, err
 	}
 	if size > fsm.MaxCommandBytes {
 		return ticket{}, checkSize(c)
@@ -61,6 +62,31 @@ func (s *Server) arrivalOf(in *input, c *fsm.Command) arrival {
 		}
 	}
 	return a
+}
+
+// checkFeatures refuses a command that needs rules which have not begun. This node may be behind, so it refuses only
+// after a linearizable read.
+func (s *Server) checkFeatures(ctx context.Context, c *fsm.Command) error {
+	if s.node.View().TooNew(c) == nil {
+		return nil
+	}
+	v, err := s.currentRules(ctx)
+	if err != nil {
+		return err
+	}
+	if no := v.TooNew(c); no != nil {
+		return no
+	}
+	return nil
+}
+
+// currentRules returns a view that has the rules in force.
+func (s *Server) currentRules(ctx context.Context) (*fsm.View, error) {
+	v, err := s.node.Read(ctx)
+	if err == nil && v.Rules() == fsm.FirstRules { // the first leader begins its rules just after reads become possible
+		return nil, wire.Errorf(wire.Unavailable, "the cluster is starting")
+	}
+	return v, err
 }
 
 // checkExcess refuses a large command that would exceed a limit, so that a flood of them does not fill the log. This

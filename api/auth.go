@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"net/http"
@@ -25,55 +26,95 @@ type Authenticator interface {
 // for operators. They may do everything.
 var anybody = &token.Identity{}
 
-// identityKey is the key of a request's *token.Identity in its context.
-type identityKey struct{}
+// principal is the sender of a request. It is determined once, by authenticate, and nothing else reads credentials.
+type principal struct {
+	// id is who the token names. If a peer's key has decided, id comes from that peer and never from a token beside the
+	// key: it is nil unless the peer is a backend.
+	id *token.Identity
+	// peer is the peer whose valid key the request has, and profile is the profile of its session.
+	peer    *fsm.Peer
+	profile string
+	// badPeer says why the request's peer headers were not accepted. It is reported after the form of the request.
+	badPeer error
+}
 
-// authenticate checks the token of a request before anything else of it is read. A peer may send its resume key
-// instead; then the request has no identity.
+// principalKey is the key of a request's *principal in its context.
+type principalKey struct{}
+
+// authenticate determines the sender of a request before anything else of it is read. A valid peer key decides, and a
+// token beside it is ignored. Otherwise the token must be valid.
 func (s *Server) authenticate(c *gin.Context) {
-	if s.auth == nil {
+	r := c.Request
+	asPeer := c.Param("room") != "" && (r.Header.Get(headerPeer) != "" || r.Header.Get(headerPeerKey) != "")
+	if s.auth == nil && !asPeer {
 		return
 	}
-	r := c.Request
-	id, err := anybody, error(nil)
-	if !onThisMachine(c) {
-		id, err = s.auth.Verify(r.Context(), bearer(r))
+	who, err := &principal{id: anybody}, error(nil)
+	if s.auth != nil && !onThisMachine(c) {
+		who.id, err = s.auth.Verify(r.Context(), bearer(r))
+	}
+	if asPeer {
+		if p, bad := s.authenticatePeer(c, who.id == anybody); bad == nil {
+			who, err = p, nil
+		} else if who.badPeer = bad; err != nil && wireError(bad).Code == wire.Unavailable {
+			err = bad // the key may well be valid
+		}
 	}
 	if err != nil {
-		room, badPath := url.PathUnescape(c.Param("room"))
-		if badPath != nil || room == "" || !s.isPeer(r, room) {
-			s.refuseRequest(c, err)
-			return
-		}
-		id = nil
+		c.Abort()
+		s.refuseEvents(c, explainAdminToken(c, err)) // an ordinary error, except for an EventSource
+		return
 	}
-	c.Request = r.WithContext(context.WithValue(r.Context(), identityKey{}, id))
+	c.Request = r.WithContext(context.WithValue(r.Context(), principalKey{}, who))
 }
 
-// refuseRequest ends a request with an error before its handler.
-func (s *Server) refuseRequest(c *gin.Context, err error) {
-	c.Abort()
-	s.fail(c, err)
-}
-
-// isPeer reports whether the headers of a request have the id and the resume key of a peer.
-func (s *Server) isPeer(r *http.Request, room string) bool {
-	peer, key := r.Header.Get(headerPeer), r.Header.Get(headerPeerKey)
+// authenticatePeer checks the peer headers of a request in a room. trusted says that the sender needs no token.
+func (s *Server) authenticatePeer(c *gin.Context, trusted bool) (*principal, error) {
+	h := c.Request.Header
+	peer, key := h.Get(headerPeer), h.Get(headerPeerKey)
 	if peer == "" || key == "" {
-		return false
+		return nil, errHalfAPeer
 	}
-	p, err := s.checkPeerKey(r.Context(), room, r.Header.Get(headerSession), peer, key)
-	return err == nil && p.Token != nil
+	room, _ := url.PathUnescape(c.Param("room")) // the handler refuses a malformed name
+	p, err := s.checkPeerKey(c.Request.Context(), room, h.Get(headerSession), peer, key)
+	if err == nil && p.Token == nil && !trusted {
+		err = joinedWithoutToken(peer)
+	}
+	if err != nil {
+		return nil, err
+	}
+	who := &principal{peer: p}
+	if sess := s.node.View().Session(room); sess != nil {
+		who.profile = sess.Profile
+	}
+	if s.auth == nil || p.Token == nil {
+		who.id = anybody
+	} else if id := (&token.Identity{Who: access.Who{User: p.User, Role: p.Token.Role}}); isBackend(id) {
+		who.id = id
+	}
+	return who, nil
 }
 
-// identity returns who sent a request, nil if that is a peer without a token.
-func (s *Server) identity(r *http.Request) *token.Identity {
-	if s.auth == nil {
-		return anybody
+var errHalfAPeer = badRequest(headerPeer, "must be sent together with %s", headerPeerKey)
+
+// The senders of requests for which authenticate has stored none.
+var (
+	unrestricted = &principal{id: anybody} // on a server without tokens
+	anonymous    = &principal{}            // on public routes, and with the secret for monitoring
+)
+
+func (s *Server) principal(r *http.Request) *principal {
+	if who, ok := r.Context().Value(principalKey{}).(*principal); ok {
+		return who
 	}
-	id, _ := r.Context().Value(identityKey{}).(*token.Identity)
-	return id
+	if s.auth == nil {
+		return unrestricted
+	}
+	return anonymous
 }
+
+// identity returns who sent a request, nil if that is a peer of an app's user.
+func (s *Server) identity(r *http.Request) *token.Identity { return s.principal(r).id }
 
 // callerIn returns the caller that has a token, for requests in a room. The token must be for that room. from is the
 // client's address.
@@ -93,9 +134,7 @@ func callerWith(id *token.Identity, from netip.Addr) fsm.Caller {
 		Role: id.Who.Role, Vars: id.Who.Vars, Opens: id.Who.Opens, Peer: id.Who.Peer, Name: id.Name, Ref: id.Ref,
 		Key: id.Key,
 	}}
-	if !id.IssuedAt.IsZero() {
-		by.Token.Issued = id.IssuedAt.Unix()
-	}
+	by.Token.Issued = issuedOf(id)
 	if isBackend(id) {
 		by.Address = "" // the shares are for users
 	}
@@ -147,35 +186,29 @@ const (
 
 var ourHeaders = []string{headerSession, headerPeer, headerPeerKey, headerAudit}
 
-// caller determines the caller of a request in a room: a peer if it sends its key, otherwise the sender of the token.
+// caller returns the caller of a request in a room: a peer if it has sent its key, otherwise the sender of the token.
 // owner is the name under which the latter owns locks.
 func (s *Server) caller(r *http.Request, room, owner string) (fsm.Caller, error) {
-	by, err := callerIn(room, s.identity(r), s.shareOf(s.clientAddress(r)))
+	who, from := s.principal(r), s.shareOf(s.clientAddress(r))
+	switch peer := r.Header.Get(headerPeer); {
+	case who.badPeer == error(errHalfAPeer):
+		return fsm.Caller{}, errHalfAPeer
+	case peer != "" && owner != "" && owner != peer:
+		return fsm.Caller{}, badRequest("owner", "a peer always owns its locks itself; leave owner out")
+	case who.peer != nil:
+		return callerAs(who.peer, from), nil
+	}
+	by, err := callerIn(room, who.id, from)
 	by.Owner = owner
-	peer, key := r.Header.Get(headerPeer), r.Header.Get(headerPeerKey)
-	if peer == "" && key == "" {
+	switch {
+	case who.badPeer == nil:
 		return by, err
-	}
-	if peer == "" || key == "" {
-		return by, badRequest(headerPeer, "must be sent together with %s", headerPeerKey)
-	}
-	if owner != "" && owner != peer {
-		return by, badRequest("owner", "a peer always owns its locks itself; leave owner out")
-	}
-	p, no := s.checkPeerKey(r.Context(), room, r.Header.Get(headerSession), peer, key)
-	if no == nil && p.Token == nil && s.identity(r) != anybody {
-		no = joinedWithoutToken(peer)
-	}
-	if no != nil && err == nil {
+	case wireError(who.badPeer).Code == wire.Unavailable:
+		return by, who.badPeer
+	case err == nil:
 		err = s.allowed(r.Context(), room, &by, hasRights)
 	}
-	if no != nil && err != nil {
-		return by, err // it does not say whether the room has a session
-	}
-	if no != nil {
-		return by, no
-	}
-	return callerAs(p, s.shareOf(s.clientAddress(r))), nil
+	return by, cmp.Or(err, who.badPeer) // only a caller with rights learns whether the room has a session
 }
 
 // joinedWithoutToken refuses a peer that joined while the servers wanted no tokens. It could do everything.

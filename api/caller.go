@@ -21,11 +21,11 @@ func (s *Server) getCaller(c *gin.Context, in *input) error {
 	forOperators := !s.cfg.Admin || c.GetBool(onAdminPort)
 	id := s.identity(c.Request) // nil with the secret for monitoring
 	if id != nil {
-		if err := s.notRevoked(id); err != nil {
+		if err := s.notRevoked(c.Request.Context(), id); err != nil {
 			return err
 		}
 	}
-	operates := id != nil && s.isOperator(id) == nil
+	operates := isOperator(id) == nil
 	if forOperators && (operates || s.monitors(c)) {
 		out.May = append(out.May, wire.MayMonitor)
 	}

@@ -1,11 +1,14 @@
 package api
 
 import (
+	"context"
 	"net/http"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
 	"conclave/client/wire"
+	"conclave/fsm"
 )
 
 // getServer answers GET /v1.
@@ -13,9 +16,30 @@ func (s *Server) getServer(c *gin.Context, in *input) error {
 	if err := in.done(); err != nil {
 		return err
 	}
-	return answer(c, http.StatusOK, s.node.View().Rev(), marshal(wire.ServerInfo{
-		V: wire.Version, Version: s.cfg.Version, Node: s.node.ID(), Features: s.node.View().Features(),
+	v, err := s.viewOfFeatures(c.Request.Context())
+	if err != nil {
+		return wire.Errorf(wire.Unavailable, "this node (version %s) has not yet caught up with a leader, so it does "+
+			"not know the cluster's features", s.cfg.Version).With("node", s.node.ID())
+	}
+	return answer(c, http.StatusOK, v.Rev(), marshal(wire.ServerInfo{
+		V: wire.Version, Version: s.cfg.Version, Node: s.node.ID(), Features: v.Features(),
 	}))
+}
+
+// catchUpWait is how long GET /v1 waits for a node that has just started.
+const catchUpWait = time.Second
+
+// viewOfFeatures returns a view that knows the features. Clients decide by them, so an empty view will not do.
+func (s *Server) viewOfFeatures(ctx context.Context) (*fsm.View, error) {
+	if v := s.node.View(); v.Rules() == fsm.NewestRules {
+		return v, nil // features never go away
+	}
+	if v, err := s.node.Stale(); err == nil {
+		return v, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
+	defer cancel()
+	return s.currentRules(ctx)
 }
 
 // getLive answers /livez: the process runs.
@@ -47,5 +71,5 @@ func (s *Server) mayHearReasons(c *gin.Context) bool {
 		return true
 	}
 	id, err := s.auth.Verify(c.Request.Context(), bearer(c.Request))
-	return err == nil && s.isOperator(id) == nil
+	return err == nil && isOperator(id) == nil && revokedIn(s.node.View(), id) == nil
 }

@@ -56,7 +56,12 @@ func newHostSet(cfg *Config) hostSet {
 
 func (s hostSet) contains(host string) bool {
 	name := hostname(host)
-	if s.all || s.names[name] || name == "localhost" || strings.HasSuffix(name, ".localhost") {
+	return s.all || s.names[name] || isLoopbackName(name)
+}
+
+// isLoopbackName reports whether a result of hostname can only mean this machine.
+func isLoopbackName(name string) bool {
+	if name == "localhost" || strings.HasSuffix(name, ".localhost") {
 		return true // nobody can register a name under localhost (RFC 6761)
 	}
 	ip, err := netip.ParseAddr(name)

@@ -325,7 +325,7 @@ func TestOpenAPI_answersAreAsDescribed(t *testing.T) {
 				if under(op, "responses", fmt.Sprint(sit.status)) == nil {
 					continue // what it answers then is described, or the check of the others finds it
 				}
-				if (id == "getReady" || id == "getProfile") && sit.status == 503 {
+				if (id == "getReady" || id == "getProfile" || id == "getServer") && sit.status == 503 {
 					continue // for other reasons
 				}
 				if sit.prepare != nil {

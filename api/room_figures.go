@@ -49,7 +49,7 @@ func (s *Server) figure(sess *fsm.Session, name string) int {
 }
 
 // largestRooms returns the page of visible rooms with the greatest figures, the greatest first.
-func (s *Server) largestRooms(v *fsm.View, p page, figure string, visible func(room string) bool) []*fsm.Session {
+func (s *Server) largestRooms(visible *visibleRooms, p page, figure string) []*fsm.Session {
 	type ranked struct {
 		sess   *fsm.Session
 		figure int
@@ -61,10 +61,8 @@ func (s *Server) largestRooms(v *fsm.View, p page, figure string, visible func(r
 		})
 		best = best[:min(len(best), p.limit)]
 	}
-	v.Rooms(p.prefix, "", func(sess *fsm.Session) bool {
-		if visible(sess.Room) {
-			best = append(best, ranked{sess, s.figure(sess, figure)})
-		}
+	visible.scan(p.prefix, "", func(sess *fsm.Session) bool {
+		best = append(best, ranked{sess, s.figure(sess, figure)})
 		if len(best) == 2*p.limit {
 			trim()
 		}

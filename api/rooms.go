@@ -118,7 +118,11 @@ func (s *Server) withOpen(in *input, cmd *fsm.Command) *fsm.Command {
 
 // openFor returns the settings of the session that a request may open. asked is the profile that it names, if any.
 func (s *Server) openFor(in *input, asked string, idle int64) *fsm.Open {
-	profile, err := profileFor(s.identity(in.request()), asked)
+	who := s.principal(in.request())
+	profile, err := profileFor(who.id, asked)
+	if _, known := s.profiles[who.profile]; profile == "" && known {
+		profile = who.profile
+	}
 	if err != nil && in.fault.err == nil {
 		in.fault.err = err
 	}
@@ -168,80 +172,6 @@ func (s *Server) do(in *input, cmd *fsm.Command, owner string) (*fsm.Result, err
 	}
 	s.auditInRoom(in, cmd, r)
 	return r, nil
-}
-
-// maxRoomInfo is about the size of a room in a list, at most.
-const maxRoomInfo = 512
-
-// listRooms answers GET /v1/rooms with a page of the rooms that have a live session. The next page starts
-// after the last name, even if that room has closed since.
-func (s *Server) listRooms(c *gin.Context, in *input) error {
-	p, q := in.page(true), in.consistency()
-	order, ranked := in.roomOrder(p)
-	search := in.roomSearch(p, order)
-	if err := in.done(); err != nil {
-		return err
-	}
-	id := s.identity(c.Request)
-	if id != anybody && (id == nil || !id.Lists) {
-		return wire.Errorf(wire.Forbidden, "the token does not allow to list rooms").With("action", "list")
-	}
-	if err := s.notRevoked(id); err != nil {
-		return err
-	}
-	v, err := s.view(c.Request.Context(), q)
-	if err != nil {
-		return err
-	}
-	visible := func(room string) bool { return id == anybody || id.Covers(room) }
-	var list wire.Rooms
-	if search == nil {
-		list = s.pageRooms(v, p, order, ranked, visible)
-	} else {
-		if !visible("*") { // only the pattern of all rooms covers this
-			search.visible = visible
-		}
-		if search.filters() {
-			in.remote.charge(metricsBytes)
-		}
-		list = s.searchRooms(v, search)
-	}
-	return in.answerLarge(v.Rev(), maxRoomInfo*len(list.Rooms), func(b []byte) []byte {
-		return append(b, marshal(list)...)
-	})
-}
-
-// pageRooms returns a page of the visible rooms of a view.
-func (s *Server) pageRooms(v *fsm.View, p page, order string, ranked bool, visible func(room string) bool) wire.Rooms {
-	list := wire.Rooms{Rooms: []wire.RoomSummary{}}
-	add := func(sess *fsm.Session) bool {
-		if len(list.Rooms) == p.limit {
-			list.Next = list.Rooms[p.limit-1].Room
-			return false
-		}
-		if visible(sess.Room) {
-			list.Rooms = append(list.Rooms, summaryOf(sess))
-		}
-		return true
-	}
-	if ranked {
-		for _, sess := range s.largestRooms(v, p, order, visible) {
-			add(sess)
-		}
-	} else {
-		v.Rooms(p.prefix, p.after, add)
-	}
-	if order != "" {
-		s.addFigures(v, list.Rooms)
-	}
-	return list
-}
-
-func summaryOf(sess *fsm.Session) wire.RoomSummary {
-	return wire.RoomSummary{
-		Room: sess.Room, Session: sess.ID, StartedAt: formatTime(sess.StartedAt), Peers: sess.Counts().Peers,
-		LastingRoom: lastingOf(sess),
-	}
 }
 
 // getRoom answers GET /v1/rooms/{room}.

@@ -64,6 +64,7 @@ type socket struct {
 	client          string
 	quota           quota  // of the session, if this is a peer
 	helloID         uint64 // id of the request hello
+	forgetsRepeats  bool   // see mustRepeat
 	helloBucket     level  // bounds the rate of hellos
 	greeting        bool   // the answer to a join is on its way: see noteGreeted
 	lastID          uint64

@@ -19,6 +19,11 @@ func (k *socket) answer(r *request, body func([]byte) []byte) {
 
 // refuse answers a request with an error.
 func (k *socket) refuse(r *request, e *wire.Error) {
+	if k.mustRepeat(r, e) {
+		k.closeWith(wire.CloseNoQuorum, "repeat the write on a new connection: "+string(e.Code))
+		k.push(item{answer: true, weight: r.weight, request: r, send: func() error { return nil }})
+		return
+	}
 	if e.Retry == wire.RetryUnknown {
 		k.mu.Lock()
 		if k.unknown == nil {
@@ -30,6 +35,16 @@ func (k *socket) refuse(r *request, e *wire.Error) {
 		k.mu.Unlock()
 	}
 	k.push(item{answer: true, weight: r.weight, request: r, send: func() error { return k.sendError(r, e) }})
+}
+
+// agentThatForgetsRepeats is the `agent`, as JSON, of the TypeScript clients of 41fff5e and bc2f171.
+const agentThatForgetsRepeats = `"js"`
+
+// mustRepeat reports whether a refusal must be withheld, so that the client reconnects and repeats the same request.
+// "safe" says only that this copy of a write was not applied. Pages that are already deployed take it to mean that no
+// copy was, and would apply the write a second time under a new id.
+func (k *socket) mustRepeat(r *request, e *wire.Error) bool {
+	return r.repeat && r.writes && e.Retry == wire.RetrySafe && k.forgetsRepeats
 }
 
 // refuseCommand answers a request whose command was refused or failed. For a locked key it first asks the

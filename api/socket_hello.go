@@ -25,6 +25,8 @@ type hello struct {
 	key     string // the peer's resume key, of which the log has only a hash
 	watch   filters
 	resume  *resume
+
+	forgetsRepeats bool // see socket.mustRepeat
 }
 
 // resume names the peer and the position in the stream that an earlier connection had.
@@ -57,7 +59,7 @@ func parseHello(r *request) (*hello, *wire.Error) {
 	if o.fault.err != nil {
 		return nil, o.fault.err
 	}
-	o.raw("agent") // for people who read the traffic
+	h.forgetsRepeats = string(o.raw("agent")) == agentThatForgetsRepeats
 	h.ignored = o.ignored()
 	if h.client == "" {
 		h.client = randomName("c") // nobody else can guess it, so nobody can repeat its requests
@@ -107,7 +109,7 @@ func (k *socket) answerHello(r *request) {
 		k.refuseHello(r, bad)
 		return
 	}
-	k.client, k.helloID = h.client, r.id
+	k.client, k.helloID, k.forgetsRepeats = h.client, r.id, h.forgetsRepeats
 	err := k.authenticate(h)
 	var entered *fsm.Result
 	switch {
@@ -135,7 +137,8 @@ func (k *socket) authenticate(h *hello) error {
 	if err == nil {
 		k.caller, err = callerIn(k.room, k.identity, k.server.shareOf(k.remote.addr))
 	}
-	if err != nil && h.resume != nil && h.resume.peer != "" {
+	// A token that is of no use is ignored beside a peer's key.
+	if h.resume != nil && h.resume.peer != "" && (err != nil || revokedIn(k.server.node.View(), k.identity) != nil) {
 		p, no := k.server.checkPeerKey(k.hub.ctx, k.room, h.resume.session, h.resume.peer, h.resume.key)
 		if no != nil && wireError(no).Code == wire.Unavailable {
 			return no
@@ -291,6 +294,9 @@ func (k *socket) mayEnter(h *hello) error {
 // submitAndWait submits a join or an attach and waits for its result. If the outcome is unknown, the peer
 // is detached later unless a socket serves it.
 func (k *socket) submitAndWait(c *fsm.Command) (res *fsm.Result, err error) {
+	if err := k.server.checkFeatures(k.hub.ctx, c); err != nil {
+		return nil, err
+	}
 	defer k.server.turnstile.enter()()
 	done := make(chan struct{})
 	k.submitChecked("hello", c, func(r *fsm.Result, e error) {

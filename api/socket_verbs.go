@@ -22,6 +22,7 @@ type request struct {
 	weight int     // bytes that count towards windowBytes until the answer is sent
 	sum    uint32  // checksum of the message, which tells a repeat from another request with the same id
 	repeat bool    // the client has sent it before, so the log may have applied it
+	writes bool    // it is a command for the log
 	ticket ticket
 	at     time.Time // when it arrived
 	known  bool      // there is such a verb
@@ -121,6 +122,7 @@ func (k *socket) mayRepeat(r *request) bool {
 // same id. A repeated hello may have another token or other filters; therefore its checksum covers only
 // the verb.
 func (k *socket) command(r *request, kind fsm.CommandKind) *fsm.Command {
+	r.writes = kind != fsm.CommandJoin
 	sum := r.sum
 	if kind == fsm.CommandJoin {
 		sum = crc32.Checksum([]byte(r.do), castagnoli)

@@ -31,7 +31,8 @@ type pendingCommand struct {
 // this node has published the change. A command that is refused at once (malformed, or the node is overloaded) is
 // answered before earlier ones, on the caller's goroutine. So is every command while there is no leader for long. done
 // must not block. c must not be changed afterwards. The error is nil, *UnavailableError or *UnknownError; refusals are
-// in the result.
+// in the result. A command that is too new for this node's view is refused, so make a linearizable read before such a
+// one, as Node.Do does.
 func (l *Lane) Submit(c *fsm.Command, done func(*fsm.Result, error)) { l.SubmitTraced("", c, done) }
 
 // SubmitTraced is like Submit, for a client's request that has a span; see Step.
@@ -39,7 +40,12 @@ func (l *Lane) SubmitTraced(span string, c *fsm.Command, done func(*fsm.Result, 
 	b := l.b
 	now := time.Now()
 	p := &pendingCommand{lane: l, command: c, span: span, size: c.Size(), deadline: now.Add(b.n.deadline), reply: done}
+	caughtUp := b.n.caughtUp.Load() // before the view is taken
 	if no := checkCommand(b.n.machine.View(), c, p.size); no != nil {
+		if no.Details.Feature != "" && !caughtUp {
+			done(nil, &UnavailableError{"this node has not yet caught up with a leader"})
+			return
+		}
 		done(&fsm.Result{Rev: b.n.machine.View().Rev(), Refusal: no}, nil)
 		return
 	}

@@ -375,6 +375,12 @@ func (n *Node) NewLane() *Lane { return &Lane{b: n.batcher} }
 // Do writes one command to the log and waits for its result on this node. The error is nil, *UnavailableError or
 // *UnknownError (also if ctx ends). A refusal is in the result.
 func (n *Node) Do(ctx context.Context, c *fsm.Command) (*fsm.Result, error) {
+	// This node may not have applied the log entry that began new rules. Refuse only after a linearizable read.
+	if v := n.machine.View(); v.Rules() < n.cfg.Rules && c.Check() == nil && v.TooNew(c) != nil {
+		if _, err := n.Read(ctx); err != nil {
+			return nil, err
+		}
+	}
 	type outcome struct {
 		result *fsm.Result
 		err    error

@@ -1,0 +1,54 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"conclave/access/token"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+func TestListRooms_LooksOnlyAtTheTenantsRooms(t *testing.T) {
+	s, keys := newGuarded(t)
+	all := []string{"a", "ab", "b-1", "b-2", "b-21", "c", "c1", "z"}
+	for i := range 300 {
+		all = append(all, fmt.Sprint("other-", i))
+	}
+	open, _ := s.newSession("", 300_000)
+	for _, room := range all {
+		if _, err := s.store.Do(t.Context(), &fsm.Command{Kind: fsm.CommandOpen, Room: room, Open: open}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	text := keys.token(token.Claims{User: "app", Role: "server", Rooms: []string{"z", "c", "b-2*", "b-*", "a*", "a", "y*"}})
+	for query, want := range map[string][]string{
+		"":                   {"a", "ab", "b-1", "b-2", "b-21", "c", "z"},
+		"?sort=peers":        {"a", "ab", "b-1", "b-2", "b-21", "c", "z"},
+		"?after=b-2&limit=2": {"b-21", "c"},
+		"?after=c":           {"z"},
+		"?prefix=b":          {"b-1", "b-2", "b-21"},
+		"?prefix=b-2":        {"b-2", "b-21"},
+		"?prefix=c":          {"c"},
+		"?prefix=other":      nil,
+	} {
+		var list wire.Rooms
+		decodeInto(t, s.do("GET", "/v1/rooms"+query, "", "Authorization", "Bearer "+text).want(200).body, &list)
+		var got []string
+		for _, room := range list.Rooms {
+			got = append(got, room.Room)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", query, got, want)
+		}
+	}
+	id, err := keys.Verify(t.Context(), text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	visible := &visibleRooms{view: s.store.View(), patterns: patternsOf(id)}
+	if visible.scan("", "", func(*fsm.Session) bool { return true }); visible.scanned != 7 {
+		t.Errorf("it has looked at %d rooms", visible.scanned)
+	}
+}
