@@ -14,6 +14,9 @@ import (
 	"conclave/cmd/conclave/cli"
 )
 
+// since is what the node has written since its last start.
+func (n *testNode) since() string { return n.log.String()[n.began:] }
+
 // A disk changes what was written while a node is down: bits of its log and of its
 // snapshots, or their length. The node either names the file and does not start, or has lost nothing. With an empty
 // folder it gets everything from the others.

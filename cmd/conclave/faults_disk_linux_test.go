@@ -38,9 +38,6 @@ func (n *testNode) said(why string) {
 	}
 }
 
-// since is what the node has written since its last start.
-func (n *testNode) since() string { return n.log.String()[n.began:] }
-
 // tmpfs mounts a small file system of its own.
 func tmpfs(t *testing.T, dir string, bytes string) {
 	t.Helper()
