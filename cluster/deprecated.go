@@ -4,3 +4,6 @@ package cluster
 //
 // Deprecated: Use View().Features().
 func (n *Node) Features() []string { return n.View().Features() }
+
+// Deprecated: Use [Node.WhyNotReady].
+func (n *Node) Ready() []string { return n.WhyNotReady() }
