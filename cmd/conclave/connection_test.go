@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"conclave/cmd/conclave/cli"
@@ -35,7 +35,7 @@ func TestConnection_token(t *testing.T) {
 		return run(t.Context(), args, strings.NewReader(""), &out, &stderr), stderr.String()
 	}
 	pipe := filepath.Join(dir, "pipe")
-	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+	if err := exec.Command("mkfifo", pipe).Run(); err != nil {
 		t.Fatal(err)
 	}
 	good := file("good", "of.a.file\n")
