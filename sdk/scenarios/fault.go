@@ -49,7 +49,6 @@ type fault struct {
 	Mask    string // forwards the request, and replaces its response with this error code
 	Retry   string // default: that of the code
 	Details object
-	PingMs  int `json:"ping_ms"` // replaces ping_ms in the response to a hello
 }
 
 func (f *fault) UnmarshalJSON(data []byte) error {

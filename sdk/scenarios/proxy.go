@@ -30,6 +30,7 @@ type proxy struct {
 	sockets []*socket          // in the order in which they were opened
 	faults  map[string][]fault // by kind of frame; each frame takes the first one
 	down    bool               // new connections fail
+	pingMs  int                // replaces ping_ms in the responses to hellos, unless it is 0
 	stopped bool
 	peer    string // from the last response to a hello
 	audit   audit
@@ -113,6 +114,7 @@ type command struct {
 	Do     string  // a key of socketActions, "down" or "up"
 	Close  int     // closes the client's socket with this code
 	Inject *string // sends this text frame to the client
+	PingMs int     `json:"ping_ms"`
 }
 
 // socketActions apply to all sockets that are open.
@@ -136,6 +138,8 @@ func (p *proxy) apply(c command) error {
 			return fmt.Errorf("\"on\" takes one of %q, and needs \"faults\"", frameKinds)
 		}
 		action = func(*socket) {}
+	case c.PingMs != 0:
+		action = func(*socket) {}
 	case c.Close != 0:
 		action = func(s *socket) {
 			s.client.send(websocket.CloseMessage, websocket.FormatCloseMessage(c.Close, ""))
@@ -150,6 +154,7 @@ func (p *proxy) apply(c command) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.faults[c.On] = append(p.faults[c.On], c.Faults...)
+	p.pingMs = cmp.Or(c.PingMs, p.pingMs)
 	p.down = c.Do == "down" || c.Do == "refuse_new" || p.down && c.Do != "up"
 	for _, s := range p.sockets {
 		action(s)

@@ -158,8 +158,8 @@ func (s *socket) response(frame object, data []byte) {
 		s.heldResponses = append(s.heldResponses, data)
 	case f.Mask != "":
 		s.respond(id, f.refusal(id))
-	case f.PingMs != 0 && ok != nil:
-		ok["ping_ms"] = encode(f.PingMs)
+	case s.p.pingMs != 0 && ok.has("ping_ms"):
+		ok["ping_ms"] = encode(s.p.pingMs)
 		frame["ok"] = encode(ok)
 		s.respond(id, encode(frame))
 	default:
