@@ -31,9 +31,7 @@ func (s *Server) sendEphemeral(v *fsm.View, session *fsm.Session, by fsm.Caller,
 	if bad := s.meter.take(0, list...); bad != nil {
 		return bad
 	}
-	e := cluster.NewEphemeral(session.Room, session.ID, v.Rev(), author, m)
-	s.hub.queueEphemeral([]*cluster.Ephemeral{e})
-	s.node.Relay(e)
+	s.hub.presence.publish(cluster.NewEphemeral(session.Room, session.ID, v.Rev(), author, m))
 	return nil
 }
 
@@ -50,6 +48,10 @@ func (k *socket) sendVerb(r *request) {
 	}
 	v := k.server.node.View()
 	if session, err := liveSession(v, k.room, k.session); err == nil {
+		if k.mayBeOutdated(v, session, m) {
+			k.confirmRefusal(r, m)
+			return
+		}
 		k.sendEphemeral(r, v, session, m)
 		return
 	}
@@ -64,6 +66,48 @@ func (k *socket) sendVerb(r *request) {
 	}})
 }
 
+// ephemeralSender is what a socket knows about its own ephemeral messages.
+type ephemeralSender struct {
+	sent       atomic.Uint64
+	confirming atomic.Bool // a refusal waits for a linearizable read
+}
+
+// mayBeOutdated reports whether the caller lacks the right to send a message in a view that may be behind, as just
+// after its role was raised. Only one such refusal at a time is checked, so that a forbidden cursor stays cheap.
+func (k *socket) mayBeOutdated(v *fsm.View, session *fsm.Session, m *fsm.Message) bool {
+	if k.server.auth == nil {
+		return false
+	}
+	_, no := v.Ephemeral(session, m, k.caller)
+	return no != nil && no.Code == fsm.CodeForbidden && k.sender.confirming.CompareAndSwap(false, true)
+}
+
+// confirmRefusal decides about a message again, after a linearizable read.
+func (k *socket) confirmRefusal(r *request, m *fsm.Message) {
+	sent := k.sender.sent.Load()
+	k.read(r, read{slow: func() {
+		v, err := k.server.node.Read(k.hub.ctx)
+		k.sender.confirming.Store(false)
+		var session *fsm.Session
+		if err == nil {
+			session, err = liveSession(v, k.room, k.session)
+		}
+		switch {
+		case err != nil:
+			k.refuse(r, k.clientError(r, err))
+		case k.sender.sent.Load() != sent && mayNow(v, session, m, k.caller):
+			k.answer(r, revBody(v.Rev())) // a later message has overtaken it: it may be lost, but not be late
+		default:
+			k.sendEphemeral(r, v, session, m)
+		}
+	}})
+}
+
+func mayNow(v *fsm.View, session *fsm.Session, m *fsm.Message, by fsm.Caller) bool {
+	_, no := v.Ephemeral(session, m, by)
+	return no == nil
+}
+
 // sendEphemeral sends an ephemeral message and answers its request.
 func (k *socket) sendEphemeral(r *request, v *fsm.View, session *fsm.Session, m *fsm.Message) {
 	k.remote.wrote(k.room, k.caller.User, len(m.Data))
@@ -71,6 +115,7 @@ func (k *socket) sendEphemeral(r *request, v *fsm.View, session *fsm.Session, m 
 		k.refuse(r, k.clientError(r, err))
 		return
 	}
+	k.sender.sent.Add(1)
 	k.answer(r, revBody(v.Rev()))
 }
 
@@ -167,6 +212,9 @@ func (b *inbox) take() []*cluster.Ephemeral { return b.waiting.Take(maxWaitingBy
 func (s *stream) sendEphemeral(
 	es []*cluster.Ephemeral, v *fsm.View, session *fsm.Session,
 ) (early []*cluster.Ephemeral, err error) {
+	if len(s.earlyPresence) > 0 {
+		es, s.earlyPresence = append(s.earlyPresence, es...), nil
+	}
 	if len(es) == 0 {
 		return nil, nil
 	}

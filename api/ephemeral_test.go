@@ -183,6 +183,19 @@ func TestEphemeral_IsRefusedLikeAMessage(t *testing.T) {
 	}
 }
 
+// A node that is behind may not know of a new role yet, so it refuses only after a linearizable read.
+func TestEphemeral_IsForbiddenOnlyByThePresentState(t *testing.T) {
+	s, keys := newGuarded(t)
+	s.setPolicy(keys, `{"roles":{"guest":{"join":true}}}`)
+	c := s.sockets().join("r", keys.hello("ada", "guest"))
+	const message = `"topic":"t","data":1,"ephemeral":true`
+	c.fails(wire.Forbidden, "send", message)
+	s.store.breakWith(unavailable("no leader"))
+	c.fails(wire.Unavailable, "send", message)
+	s.store.breakWith(nil)
+	c.fails(wire.Forbidden, "send", message)
+}
+
 // A peer without a socket is the sender of what it sends, and a server of what it
 // sends.
 func TestEphemeral_OverHTTP(t *testing.T) {

@@ -72,7 +72,8 @@ type hub struct {
 	shards    [hubShards]shard
 	writers   shifts         // of the sockets
 	loops     sync.WaitGroup // the shards' goroutines
-	unobserve []func()       // each ends an observation of the node
+	presence  *presence
+	unobserve []func() // each ends an observation of the node
 
 	policiesRev uint64 // of the last publication; only observe uses it
 
@@ -152,7 +153,9 @@ func newHub(s *Server) *hub {
 		shard.signal, shard.ephemeral.signal = make(chan struct{}, 1), make(chan struct{}, 1)
 		h.loops.Go(func() { h.run(shard) })
 	}
-	h.unobserve = []func(){s.node.Observe(h.observe), s.node.ObserveEphemeral(h.queueEphemeral)}
+	h.presence = newPresence(s.node, h.queueEphemeral)
+	h.loops.Go(func() { h.presence.run(h.ctx) })
+	h.unobserve = []func(){s.node.Observe(h.observe), s.node.ObserveEphemeral(h.presence.receive)}
 	return h
 }
 

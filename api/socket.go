@@ -55,6 +55,7 @@ type socket struct {
 	since  time.Time
 
 	lastActivity atomic.Int64 // Unix ms; when the client last sent or took something
+	sender       ephemeralSender
 
 	// Owned by the reader. Hello sets them before other goroutines can see the socket's peer.
 	helloDone       bool

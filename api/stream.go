@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"conclave/cluster"
 	"conclave/fsm"
 )
 
@@ -65,6 +66,10 @@ type stream struct {
 	match   *matcher // of the filters
 	inbox   *inbox   // of the watcher, for ephemeral messages, which are not in the ring
 
+	presence      *presence
+	presenceDue   bool                 // the stream was resumed, and the watcher lacks the current presence values
+	earlyPresence []*cluster.Ephemeral // values that wait until the stream has reached the join of their senders
+
 	// self is the watcher's peer, "" for an observer. peer is that peer in the last view; it decides which messages
 	// are for the watcher.
 	self string
@@ -78,7 +83,7 @@ type stream struct {
 func (s *Server) stream(room string, out sink, in *inbox, to remote, by fsm.Caller) *stream {
 	st := &stream{
 		node: s.node, metrics: s.metrics, room: room, backlog: s.cfg.Backlog, out: out, inbox: in, remote: to,
-		match: new(matcher),
+		match: new(matcher), presence: s.hub.presence,
 	}
 	if s.auth != nil {
 		st.rights = &watcherRights{by: by}
@@ -130,7 +135,7 @@ func (s *stream) resume(session string, rev uint64) bool {
 	if live == nil || live.ID != session || rev < ring.Floor() || rev > v.Rev() || !s.rights.sameSince(v, live, rev) {
 		return false
 	}
-	s.session, s.ring, s.cursor = session, ring, rev
+	s.session, s.ring, s.cursor, s.presenceDue = session, ring, rev, true
 	return true
 }
 
@@ -175,7 +180,10 @@ func (s *stream) follow() (*fsm.View, *fsm.Session, error) {
 		case why == "":
 			s.rights.shown()
 			s.cursor = v.Rev()
-			return v, session, nil
+			if s.presenceDue {
+				s.presenceDue, err = false, s.sendPresence(v, session, s.match)
+			}
+			return v, session, err
 		case resets == maxResets:
 			return nil, nil, errSlow
 		}
@@ -362,7 +370,11 @@ func (s *stream) snapshot(v *fsm.View, session *fsm.Session, fs filters, request
 		}
 		defer done()
 	}
-	return snap.send()
+	if err := snap.send(); err != nil {
+		return err
+	}
+	s.presenceDue = false
+	return s.sendPresence(v, session, snap.match)
 }
 
 func (s *stream) sendReset(why reset) error {

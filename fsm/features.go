@@ -14,6 +14,9 @@ type feature struct {
 	used func(*Command) string
 }
 
+// nodesRememberPresence changes nothing in the state. Its rules only show that all nodes are new enough.
+const nodesRememberPresence = 4
+
 // features are all additions since the second release. A program that does not know their rules cannot read them.
 var features = []feature{
 	{"claims_and_values", claimsAndValues, claimOrValueIn},
@@ -22,6 +25,7 @@ var features = []feature{
 	{"call_endings", callEndings, callEndingIn},
 	{"unrevoke", renewedTokens, unrevokeIn},
 	{"max_body", webhooksHaveMaxBody, maxBodyIn},
+	{"presence", nodesRememberPresence, func(*Command) string { return "" }},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

@@ -1,0 +1,148 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"conclave/fsm"
+)
+
+const watchesAll = `"watch":[{"types":["message"]}]`
+
+func (c *wsClient) shows(value string) {
+	c.t.Helper()
+	c.must(nil, "send", `"topic":"~presence","ephemeral":true,"data":"`+value+`"`)
+}
+
+// wantPresence checks the ephemeral messages that a watcher has got so far.
+func (s *socketServer) wantPresence(c *wsClient, values ...string) {
+	s.t.Helper()
+	s.wave("r")
+	var want []string
+	for _, v := range values {
+		want = append(want, "~presence "+v)
+	}
+	if d := cmp.Diff(want, slices.Sorted(slices.Values(c.catches()))); d != "" {
+		s.t.Error(d)
+	}
+}
+
+func TestPresence_OnlyWhoConnectsIsSentTheCurrentValues(t *testing.T) {
+	s := newSocketServer(t, Config{})
+	var want []string
+	for i := range 150 { // more than fit into one frame
+		c := s.join("r", "")
+		c.shows("old")
+		want = append(want, fmt.Sprintf("v%03d", i))
+		c.shows(want[i])
+	}
+	gone, private := s.join("r", ""), s.join("r", "")
+	gone.shows("gone")
+	gone.must(nil, "leave", "")
+	private.must(nil, "send", `"topic":"~presence","ephemeral":true,"data":"secret","to":{"roles":["host"]}`)
+	private.must(nil, "send", `"topic":"cursor","ephemeral":true,"data":"other topic"`)
+	// The hub delivers in order, so nothing of the above is under way once a later message has arrived.
+	first := s.join("r", watchesAll)
+	first.snapshot(1)
+	s.wave("r")
+	first.catches()
+
+	for _, hello := range []string{watchesAll, watchesAll + `,"observe":true`} {
+		c := s.join("r", hello)
+		c.snapshot(1)
+		s.wantPresence(c, want...)
+		if caught := first.catches(); len(caught) > 0 {
+			t.Errorf("a watcher that was there before got %q", caught)
+		}
+	}
+	chat := s.join("r", `"watch":[{"topics":["chat"]}]`)
+	chat.snapshot(1)
+	s.wantPresence(chat)
+}
+
+func TestPresence_AResumedStreamGetsWhatItHasMissed(t *testing.T) {
+	s := newSocketServer(t, Config{})
+	ada, bob, witness := s.join("r", ""), s.join("r", watchesAll), s.join("r", watchesAll)
+	_, rev := bob.snapshot(1)
+	witness.snapshot(1)
+	bob.shows("own")
+	bob.ws.NetConn().Close()
+	ada.shows("missed")
+	s.wave("r")
+	witness.catches()
+	back := s.join("r", watchesAll+","+bob.resume(rev))
+	if !back.hello.StreamResumed {
+		t.Fatal("the stream was not resumed")
+	}
+	s.wantPresence(back, "missed")
+}
+
+func TestPresence_ANodeThatHasMissedAValueAsksTheOthers(t *testing.T) {
+	_, servers := socketServers(t)
+	ada := servers[0].join("r", "")
+	ada.shows("here")
+	p := servers[1].hub.presence
+	waitFor(t, "the value to be relayed", func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		s := p.sessions[ada.hello.Session]
+		if s != nil {
+			p.forget(s, ada.hello.Peer) // as after a restart
+		}
+		return s != nil
+	})
+	late := servers[1].join("r", watchesAll)
+	late.snapshot(1)
+	got := late.next().Ephemeral
+	for got == nil {
+		got = late.next().Ephemeral
+	}
+	if len(got) != 1 || string(got[0].Data) != `"here"` || got[0].From.Peer != ada.hello.Peer {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestPresence_WaitsForTheJoinOfItsSender(t *testing.T) {
+	s := newSocketServer(t, unhurried())
+	witness := s.join("r", watchesAll)
+	witness.snapshot(1)
+	rev := s.store.View().Rev() + 1
+	by := fsm.By{Kind: fsm.CallerPeer, Peer: fmt.Sprintf("p%d", rev)} // who joins next
+	s.store.receive(presenceMessage("r", witness.hello.Session, rev, by, []byte(`"early"`), nil))
+	s.wantPresence(witness)
+	observer := s.join("r", watchesAll+`,"observe":true`)
+	observer.snapshot(1)
+	s.wantPresence(observer)
+	s.join("r", "")
+	s.wantPresence(observer, "early")
+}
+
+func TestPresence_MemoryIsBoundedAndFreed(t *testing.T) {
+	s := newSocketServer(t, Config{Profile: "large"})
+	p := s.hub.presence
+	used := func() (bytes, records int) {
+		p.sweep()
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return p.bytes, len(p.sessions) + len(p.byCaller)
+	}
+	var peers []*wsClient
+	for i := range 80 {
+		peers = append(peers, s.join("r", ""))
+		peers[i].shows(strings.Repeat("x", 60<<10))
+	}
+	if n, _ := used(); n > maxPresenceSessionBytes || n < maxPresenceSessionBytes/2 {
+		t.Errorf("the values take %d bytes", n)
+	}
+	for _, c := range peers {
+		c.must(nil, "leave", "")
+	}
+	waitFor(t, "the end of the session", func() bool { return s.session("r") == nil })
+	if n, records := used(); n != 0 || records != 0 {
+		t.Errorf("%d bytes and %d records are left", n, records)
+	}
+}
