@@ -77,6 +77,11 @@ export class Cluster {
     this.nodes[i]!.process?.kill('SIGKILL')
   }
 
+  /** Freezes a node, or lets it go on. Its connections stay open. */
+  pause(i: number, paused = true) {
+    this.nodes[i]!.process?.kill(paused ? 'SIGSTOP' : 'SIGCONT')
+  }
+
   revive(i: number) {
     const node = this.nodes[i]!
     const log = openSync(join(this.dir, `${i + 1}.log`), 'a')
@@ -112,7 +117,11 @@ export function binary(): string {
 }
 
 // Above the ports of the Go tests, and below those that the kernel gives to connections while a node is down.
-const [lowestPort, portCount] = [30_100, 2_600]
+// TEST_PORTS=21000-21999 names another range.
+const [firstPort = 30_100, lastPort = 32_700] = process.env.TEST_PORTS?.split('-').map(Number) ?? []
+const [lowestPort, portCount] = [firstPort + 1, lastPort - firstPort - 20]
+/** An address at which nothing listens: its port is never given out. */
+export const deadServer = `http://127.0.0.1:${firstPort}`
 let portsGiven = Math.floor(Math.random() * portCount)
 
 /** Returns ports that are free, each with so many free ones in a row. */

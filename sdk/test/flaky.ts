@@ -1,4 +1,5 @@
 import WebSocket from 'ws'
+import { deadServer } from './cluster.js'
 
 type Frame = Record<string, any>
 
@@ -20,7 +21,7 @@ export class Network {
     return class extends WebSocket {
       private readonly quiet: () => boolean
       constructor(url: string) {
-        super(network.down ? 'ws://127.0.0.1:1' : url)
+        super(network.down ? deadServer.replace('http', 'ws') : url)
         network.connections++
         network.open.add(this)
         const mine = network.connections

@@ -8,6 +8,7 @@ import Daily, { type DailyCall } from '@daily-co/daily-js'
 import { DailyProvider, useMeetingSessionState } from '@daily-co/daily-react'
 import { act, cleanup, render, screen } from '@testing-library/react'
 import { afterEach, beforeEach, expect, inject, test, vi } from 'vitest'
+import { deadServer } from '../../test/cluster.js'
 import { sleep } from '../../test/cluster.js'
 import { connectDaily } from './vendors.js'
 
@@ -165,7 +166,7 @@ test('app messages reach all others, one or some', async () => {
 test("a backend uses Daily's routes", async () => {
   const [call] = join(1) as [DailyCall]
   await joined(1)
-  const servers = `http://127.0.0.1:1, ${inject('servers').join('/, ')}\n` // the first one is down
+  const servers = `${deadServer}, ${inject('servers').join('/, ')}\n` // the first one is down
   const handle = sessionDataRoutes({ servers })
   const room = encodeURIComponent(roomOf(call).name)
   const request = async (path: string, body?: unknown) => {

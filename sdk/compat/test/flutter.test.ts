@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { joinRoom } from '@conclave/client'
 import { expect, inject, test, vi } from 'vitest'
 import WebSocket from 'ws'
+import { deadServer } from '../../test/cluster.js'
 import { HMSException, HMSSDK, type HMSSessionStore, type Socket } from '../flutter/session_store.js'
 import { until } from './until.js'
 
@@ -16,7 +17,7 @@ async function participant(room: string, userName: string) {
     inject('servers'),
     { onSessionStoreAvailable: ({ hmsSessionStore }) => (store = hmsSessionStore) },
     url => {
-      const socket = new WebSocket(network.down ? 'ws://127.0.0.1:1' : url)
+      const socket = new WebSocket(network.down ? deadServer.replace('http', 'ws') : url)
       sockets.push(socket)
       const send = socket.send.bind(socket)
       socket.send = (text: any) => {
