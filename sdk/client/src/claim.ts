@@ -1,7 +1,7 @@
 import type { Core } from './core.js'
 import { badRequest } from './errors.js'
 import { copy, equal } from './json.js'
-import type { Entry, Peer } from './replica.js'
+import { type Entry, isSamePerson, type Peer } from './replica.js'
 import { type KeyDraft, type Place, placeId } from './transaction.js'
 
 /** Who has a claim, as the servers have confirmed it. */
@@ -30,7 +30,15 @@ export class Claim implements ClaimState {
     private readonly core: Core,
     private readonly at: Place,
     private readonly attempt: <T>(make: () => Promise<T>) => Promise<T>,
-  ) {}
+  ) {
+    const name = `claim ${placeId(at)}`
+    const follow = () => {
+      if (core.self && core.entry(at)?.bound_to === core.self) core.lease.hold(name, { body: { do: 'locks', ...at } })
+      else core.lease.drop(name)
+    }
+    core.on(`entry ${placeId(at)}`, follow)
+    queueMicrotask(follow) // React makes claims while it renders, when no listener may be called
+  }
 
   get mine() {
     return this.getState().mine
@@ -44,7 +52,7 @@ export class Claim implements ClaimState {
   getState = (): ClaimState => {
     const holder = this.holderOf(this.core.entry(this.at))
     const mine = !!holder?.peer && holder.peer === this.core.self
-    const now = mine && this.core.away ? free : { mine, holder }
+    const now = mine && this.core.lease.over ? free : { mine, holder }
     if (!equal(now, this.last)) this.last = now
     return this.last
   }
@@ -54,20 +62,22 @@ export class Claim implements ClaimState {
    * no error. `value` is stored under the key. Default: the token's user, or `true`.
    */
   take = (value?: unknown): Promise<ClaimState> =>
-    this.attempt(() => {
+    this.attempt(async () => {
       // `onClick={take}` passes an event, which is not meant as the value.
       const isEvent = typeof (value as Event | undefined)?.preventDefault === 'function'
       const own = value === undefined || isEvent ? undefined : copy(value, this.at.key)
-      return this.write(key => {
+      const taken = await this.write((key): ClaimState => {
         const { self } = this
         if (!self) throw badRequest('an observer cannot take a claim')
         const mine = key.isBoundTo(self.peer)
         const holder = this.holderOf(key.entry)
-        if (key.exists && !mine && !this.isSamePerson(holder)) return { mine, holder }
+        if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder }
         if (own !== undefined) key.set(own, { bind: true })
         else if (!mine) key.set(key.exists ? key.result() : (self.user ?? true), { bind: true })
         return { mine: true, holder: self }
       })
+      // The response may have taken longer than the grace period.
+      return taken.mine && (this.core.lease.over || taken.holder?.peer !== this.core.self) ? this.getState() : taken
     })
 
   /** Gives the claim back. Does nothing if this client does not have it. */
@@ -86,7 +96,7 @@ export class Claim implements ClaimState {
       told = this.last
       listener(told)
     }
-    const stops = [`entry ${placeId(this.at)}`, 'peers', 'status', 'away'].map(topic => this.core.on(topic, tell))
+    const stops = [`entry ${placeId(this.at)}`, 'peers', 'status', 'lease'].map(topic => this.core.on(topic, tell))
     queueMicrotask(tell)
     return () => {
       for (const stop of stops.splice(0)) stop()
@@ -101,7 +111,7 @@ export class Claim implements ClaimState {
     if (this.recovered || !this.self) return
     this.recovered = true
     const { mine, holder } = this
-    if (mine || holder?.state !== 'detached' || !this.isSamePerson(holder)) return
+    if (mine || holder?.state !== 'detached' || !isSamePerson(this.self, holder)) return
     void this.write(key => key.isBoundTo(holder.peer, this.core.self) && key.set(key.result(), { bind: true }))
   }
 
@@ -120,11 +130,5 @@ export class Claim implements ClaimState {
     const { kind, ...author } = entry.by
     const peer = entry.bound_to
     return this.core.replica.peers.get(peer) ?? (author.peer === peer ? author : { peer })
-  }
-
-  /** A token's user says who somebody is. Without tokens, `ref` does. */
-  private isSamePerson(other: ClaimState['holder']) {
-    const { user, ref } = this.self ?? {}
-    return user ? user === other?.user : !!ref && ref === other?.ref
   }
 }

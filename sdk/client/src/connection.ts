@@ -1,7 +1,11 @@
-import { badRequest, ConclaveError, fromWire, roomLeft, type WireError } from './errors.js'
-import { byteLength, type Obj, parse } from './json.js'
+import { now } from './clock.js'
+import { badRequest, ConclaveError, fromWire, roomLeft } from './errors.js'
+import { type Obj, parse } from './json.js'
+import type { RequestOf, ResultOf, Schemas, Verb } from './protocol.js'
 import { probe, unavailable, unreachable } from './reach.js'
-import type { Wire } from './replica.js'
+import { type RequestOptions, Requests } from './requests.js'
+import { type Token, Tokens } from './token.js'
+import type { Frame, Reply, Welcome } from './wire.js'
 
 /** `reconnecting`: the connection is lost, and the room comes back by itself. `closed`: it does not. */
 export type Status = 'connecting' | 'connected' | 'reconnecting' | 'closed'
@@ -17,9 +21,6 @@ export interface WebSocketLike {
 }
 export type WebSocketClass = new (url: string) => WebSocketLike
 
-/** A token, or a function that gets a fresh one. It is called when the servers need a token, not on each reconnect. */
-export type Token = string | (() => string | Promise<string>)
-
 export interface ConnectionOptions {
   room: string
   servers: string[]
@@ -34,8 +35,10 @@ export interface ConnectionOptions {
 /** What the connection tells the room. */
 export interface Handler {
   /** `anew`: this is another peer or another session than before, or the first. */
-  welcome(answer: Wire, anew: boolean): void
-  frame(frame: Wire): void
+  welcome(answer: Welcome, anew: boolean): void
+  frame(frame: Frame): void
+  /** A frame has arrived, and is about to be read. */
+  tick(): void
   status(status: Status, error?: ConclaveError): void
   /** The session of the room is over, while this client was away. It joins the next one. */
   sessionLost(e: ConclaveError): void
@@ -45,25 +48,8 @@ export interface Handler {
   report(e: ConclaveError): void
 }
 
-interface Request {
-  body: Obj
-  /** Given when it is first sent, so that ids grow on the wire. */
-  id?: number
-  sentAt: number
-  /** A lock that is waited for ends with its peer, and is not asked for again by another. */
-  ofPeer: boolean
-  resolve(ok: Wire): void
-  reject(e: ConclaveError): void
-  progress?: (waiting: Wire) => void
-}
-
-interface RequestOptions {
-  ofPeer?: boolean
-  progress?: (waiting: Wire) => void
-  /** Ends the wait for the answer with this error. The signals of React Native cannot carry a reason. */
-  stop?: { signal: AbortSignal; error: ConclaveError }
-}
-
+/** Names this client in `hello`. Servers treat the agent `js` of earlier releases differently. */
+const agent = 'js/0.4.0'
 /** The code for a socket that is given up. React Native's default is 1000, which makes the peer leave. */
 const givenUp = 4000
 const answerTimeout = 3_000
@@ -75,8 +61,12 @@ export class Connection {
   status: Status = 'connecting'
   resume?: { session: string; peer?: string; key?: string }
   private readonly client = randomId()
-  private nextId = 1
-  private readonly requests = new Set<Request>()
+  readonly tokens: Tokens
+  private readonly requests: Requests
+  /** When the last `hello` was sent. */
+  helloSentAt = 0
+  /** How far the servers' clock is ahead of `now`. */
+  ahead = Date.now() - now()
   private socket?: WebSocketLike
   /** The `hello` without an answer. It is sent again under its id, so that it joins only once. */
   private hello?: Obj & { id: number }
@@ -90,15 +80,11 @@ export class Connection {
   trustsProbe = true
   private pingEvery = 20_000
   private heardAt = 0
-  private checkedAt = Date.now()
+  private checkedAt = now()
   private ping?: { until: number }
   private readonly timers = new Set<ReturnType<typeof setTimeout>>()
   private stepTimer?: ReturnType<typeof setTimeout>
   private leaving = false
-  /** A peer comes back by its key alone, but not in a page that was loaded again: another user may sit there now. */
-  private needsToken = true
-  /** The servers have refused a token of the app's function. It gets one more chance. */
-  private refused = false
   /** Why there is no connection. */
   lastError?: ConclaveError
   private readonly ticker: ReturnType<typeof setInterval>
@@ -107,41 +93,34 @@ export class Connection {
     readonly options: ConnectionOptions,
     private readonly handler: Handler,
   ) {
+    this.tokens = new Tokens(options.token)
+    this.requests = new Requests({
+      isConnected: () => this.status === 'connected',
+      send: text => this.send(text),
+      redial: (e, pause) => this.leaving || this.retry(e, pause),
+      later: (f, ms) => this.later(f, ms),
+      report: e => handler.report(e),
+    })
     this.server = Math.floor(Math.random() * options.servers.length)
     this.ticker = setInterval(() => this.check(), 1_000)
     queueMicrotask(() => void this.connect()) // the room listens by then
   }
 
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
-  request(body: Obj, { ofPeer = false, progress, stop }: RequestOptions = {}) {
-    return new Promise<Wire>((resolve, reject) => {
-      if (this.status === 'closed') return reject(this.lastError ?? roomLeft)
-      const r: Request = { body, sentAt: 0, ofPeer, resolve, reject, progress }
-      this.requests.add(r)
-      if (this.status === 'connected') this.transmit(r)
-      // If the servers grant the lock nevertheless, it is released then (see Locks).
-      stop?.signal.addEventListener(
-        'abort',
-        () => {
-          if (!this.requests.delete(r)) return
-          if (r.id) this.cast({ do: 'cancel', request: r.id })
-          reject(stop.error)
-        },
-        { once: true },
-      )
-    })
+  request<V extends Verb>(body: { do: V } & RequestOf, options: RequestOptions = {}): Promise<ResultOf<V>> {
+    if (this.status === 'closed' || (options.once && this.status !== 'connected'))
+      return Promise.reject(this.lastError ?? roomLeft)
+    return this.requests.add(body, options) as Promise<ResultOf<V>>
   }
 
   /** Sends something that is lost if there is no connection. */
-  cast(body: Obj) {
-    if (this.status === 'connected') this.write(this.nextId++, body, e => this.handler.report(e))
+  cast(body: RequestOf) {
+    this.requests.cast(body)
   }
 
-  /** Sends a frame, unless it is so large that the servers would end the connection. */
-  private write(id: number, body: Obj, refuse: (e: ConclaveError) => void) {
-    const text = JSON.stringify({ id, ...body })
-    if (byteLength(text) > 2 << 20) refuse(new ConclaveError('limit_exceeded', 'a request can have at most 2 MiB'))
-    else this.send(text)
+  /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
+  get isLively() {
+    return this.status === 'connected' && now() - this.heardAt < 1.25 * this.pingEvery
   }
 
   private send(text: string) {
@@ -151,12 +130,6 @@ export class Connection {
     } catch {
       queueMicrotask(() => this.socket === socket && this.lost()) // some sockets throw while they close
     }
-  }
-
-  private transmit(r: Request) {
-    r.id ??= this.nextId++
-    r.sentAt = Date.now()
-    this.write(r.id, r.body, e => this.requests.delete(r) && r.reject(e))
   }
 
   private async connect() {
@@ -180,20 +153,20 @@ export class Connection {
     const tries = ++this.unopened
     if (!found.answers && this.trustsProbe && tries !== 7 && tries % 16) return this.retry(found.error)
     let token: string | undefined
-    this.after(helloTimeout, () => this.tell(unavailable("the app's token function has not answered")))
-    try {
-      if (typeof options.token === 'string') token = options.token
-      else if (this.needsToken || !this.resume?.key) token = await options.token?.()
-    } catch (e) {
-      if (signal.aborted) return
+    const failed = (e: ConclaveError) => {
       this.unopened--
-      return this.retry(new ConclaveError('unauthenticated', `the app's token function has failed: ${e}`, 'safe'))
+      return e.retry === 'safe' ? this.retry(e) : this.close(e)
+    }
+    this.after(helloTimeout, () => failed(unavailable("the app's token function has not answered")))
+    try {
+      token = await this.tokens.get(!!this.resume?.key)
+    } catch (e) {
+      return signal.aborted || failed(e as ConclaveError)
     }
     if (signal.aborted) return
-    if (token != null && typeof token !== 'string') return this.close(badRequest('token: must be a string'))
     this.resume ??= options.recall?.(token)
     options.recall = undefined
-    this.open(url, token?.trim(), found.error)
+    this.open(url, token, found.error)
   }
 
   /** Opens a socket and says hello. `failure` is the error if it does not open. */
@@ -213,17 +186,21 @@ export class Connection {
       if (!isCurrent()) return socket.close(givenUp)
       this.unopened = 0
       const { resume } = this
-      this.hello ??= { id: this.nextId++, ...(resume && { resume: { ...resume, rev: this.handler.rev() } }) }
-      this.send(JSON.stringify({ do: 'hello', v: 1, agent: 'js', client, ...options.hello(), ...this.hello, token }))
+      this.hello ??= { id: this.requests.nextId(), ...(resume && { resume: { ...resume, rev: this.handler.rev() } }) }
+      this.helloSentAt = now()
+      this.send(JSON.stringify({ do: 'hello', v: 1, agent, client, ...options.hello(), ...this.hello, token }))
     }
     socket.onmessage = e => {
       if (!isCurrent()) return
-      this.heardAt = Date.now()
+      this.handler.tick()
+      this.heardAt = now()
       this.ping = undefined
       try {
-        const frame = parse(String(e.data)) as Wire
-        if (this.hello && frame.id === this.hello.id) this.greeted(frame)
-        else this.receive(frame)
+        const frame = parse(String(e.data)) as Frame & Reply
+        if (frame.ok?.now) this.ahead = Date.parse(String(frame.ok.now)) - now()
+        if (frame.id === undefined) this.handler.frame(frame)
+        else if (frame.id === this.hello?.id) this.greeted(frame)
+        else this.requests.answer(frame)
       } catch (e) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e}`))
       }
@@ -238,33 +215,15 @@ export class Connection {
     this.stepTimer = setTimeout(f, ms)
   }
 
-  private greeted(frame: Wire) {
+  private greeted(frame: Reply) {
     clearTimeout(this.stepTimer)
-    const hello = this.hello!
+    if (frame.error) return this.turnedAway(fromWire(frame.error))
     this.hello = undefined
-    if (frame.error) {
-      const e = fromWire(frame.error as WireError)
-      if (hello.resume && (e.code === 'session_ended' || (e.code === 'forbidden' && e.details.reason !== 'barred'))) {
-        this.resume = undefined
-        const ended = new ConclaveError('session_ended', 'the session of the room has ended')
-        this.dropRequests(() => true, ended)
-        this.handler.sessionLost(ended)
-        return this.reconnect()
-      }
-      if (e.code === 'unauthenticated' && typeof this.options.token === 'function' && !this.refused) {
-        this.refused = this.needsToken
-        this.needsToken = true
-        return this.reconnect()
-      }
-      // A user who is back in the call may be here before LiveKit's webhook says so. Seven attempts take about 11 s.
-      const mayBeBack = e.details.action === 'call' && !hello.resume && this.failures < 7
-      return e.retry === 'never' && !mayBeBack ? this.close(e) : this.retry(e)
-    }
-    this.needsToken = this.refused = false
-    const ok = frame.ok as Wire
+    this.tokens.accepted()
+    const ok = frame.ok as Welcome
     const anew = !ok.peer_resumed
-    if (anew) {
-      this.dropRequests(r => r.ofPeer, new ConclaveError('lock_timeout', 'this peer was away for too long'))
+    if (anew && this.status !== 'connecting') {
+      this.requests.drop(r => r.ofPeer, new ConclaveError('lock_timeout', 'this peer was away for too long'))
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key }
     this.resume = ok.session ? { session: ok.session, ...asPeer } : undefined // an observer's room may have no session
@@ -272,44 +231,32 @@ export class Connection {
     this.failures = 0
     this.lastError = undefined
     this.status = 'connected'
+    this.requests.resend() // before the room can add requests, which would be sent twice
     this.handler.welcome(ok, anew)
-    for (const r of this.requests) this.transmit(r)
     this.handler.status('connected')
   }
 
-  private receive(frame: Wire) {
-    if (frame.id === undefined) return this.handler.frame(frame)
-    const r = [...this.requests].find(r => r.id === frame.id)
-    if (!r) {
-      // Nobody waits for the answer to a message that may be lost.
-      if (/^(bad|limit|forb)/.test(frame.error?.code)) this.handler.report(fromWire(frame.error))
-      return
+  private turnedAway(e: ConclaveError) {
+    const { resume } = this.hello!
+    // Otherwise an earlier copy of this hello may have joined, and only the same id gets that peer.
+    if (e.retry === 'never' && e.code !== 'unauthenticated') this.hello = undefined
+    if (resume && (e.code === 'session_ended' || (e.code === 'forbidden' && e.details.reason !== 'barred'))) {
+      this.resume = undefined
+      const ended = new ConclaveError('session_ended', 'the session of the room has ended')
+      this.requests.drop(() => true, ended)
+      this.handler.sessionLost(ended)
+      return this.reconnect()
     }
-    if (frame.waiting) {
-      r.sentAt = Infinity
-      return r.progress?.(frame.waiting)
-    }
-    const wait =
-      frame.error?.retry === 'safe' && r.body.do !== 'txn' && 50 + Number(frame.error.details?.retry_after_ms ?? 0)
-    if (wait) {
-      // It was not applied, so it goes again as a new request.
-      r.id = undefined
-      r.sentAt = Infinity
-      this.later(
-        () => this.status === 'connected' && this.requests.has(r) && !r.id && this.transmit(r),
-        wait * (1 + Math.random()),
-      )
-      return
-    }
-    this.requests.delete(r)
-    if (frame.error) r.reject(fromWire(frame.error as WireError))
-    else r.resolve(frame.ok)
+    const error = e.code === 'unauthenticated' ? this.tokens.refused(e) : e
+    if (!error) return this.reconnect()
+    // A user who is back in the call may be here before LiveKit's webhook says so. Seven attempts take about 10 s.
+    const mayBeBack = e.details.action === 'call' && !resume && this.failures < 7
+    return error.retry === 'never' && !mayBeBack ? this.close(error) : this.retry(error)
   }
 
-  private dropRequests(which: (r: Request) => boolean, e: ConclaveError) {
-    for (const r of this.requests) {
-      if (which(r) && this.requests.delete(r)) r.reject(e)
-    }
+  /** The browser says that the network is gone. The socket would stay silent for a long time. */
+  offline = () => {
+    if (this.status === 'connected') this.lost(1006, 'the browser is offline')
   }
 
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
@@ -328,14 +275,14 @@ export class Connection {
     this.retry(unavailable(reason || 'the servers could not be reached'))
   }
 
-  private retry(e: ConclaveError) {
+  private retry(e: ConclaveError, atLeast = 0) {
     this.drop()
     if (this.status === 'closed') return
     // The first attempt comes at once. After the loss of a node, all of its clients come: they spread over time.
     const pause = this.failures++
-      ? Math.min(5_000, 50 * 2 ** this.failures) * (0.5 + Math.random())
+      ? Math.min(3_300, 50 * 2 ** this.failures) * (0.5 + Math.random())
       : Math.random() * 50
-    this.after(pause, () => void this.connect())
+    this.after(Math.max(pause, atLeast), () => void this.connect())
     this.tell(e)
   }
 
@@ -344,6 +291,7 @@ export class Connection {
     const isNew = this.status === 'connected' || (this.status === 'connecting' && e.message !== this.lastError?.message)
     this.lastError = e
     if (this.status === 'connected') this.status = 'reconnecting'
+    this.requests.drop(r => r.once, unavailable(e.message))
     if (isNew) this.handler.status(this.status, e)
   }
 
@@ -364,7 +312,7 @@ export class Connection {
   /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
   wake = () => {
     if (this.status === 'connected' && !this.ping) {
-      this.ping = { until: Date.now() + pingTimeout }
+      this.ping = { until: now() + pingTimeout }
       this.cast({ do: 'ping' })
       this.later(() => this.check(), pingTimeout + 50)
     } else if (this.status === 'reconnecting' && !this.socket) {
@@ -373,15 +321,14 @@ export class Connection {
   }
 
   private check() {
-    const now = Date.now()
+    const time = now()
     // Timers stand still while a laptop sleeps, or an app is in the background.
-    const slept = now > this.checkedAt + answerTimeout
-    this.checkedAt = now
+    const slept = time > this.checkedAt + answerTimeout
+    this.checkedAt = time
     if (this.status !== 'connected') return
-    // A clock that was set back would hide a dead connection. The next one also tells the servers' time.
-    if ((this.ping && now > this.ping.until) || Math.abs(now - this.heardAt) > 2 * this.pingEvery + 1_000)
-      return this.lost()
-    if (slept || [...this.requests].some(r => now > Math.max(r.sentAt, this.heardAt) + answerTimeout)) this.wake()
+    if ((this.ping && time > this.ping.until) || time - this.heardAt > 2 * this.pingEvery + 1_000) return this.lost()
+    const late = time - answerTimeout
+    if (slept || (this.heardAt < late && this.requests.waitsSince(late))) this.wake()
   }
 
   /** Calls a function later, unless the connection is closed before. */
@@ -411,18 +358,18 @@ export class Connection {
     this.timers.forEach(clearTimeout)
     this.drop(1000)
     this.lastError = error
-    this.dropRequests(() => true, error ?? roomLeft)
+    this.requests.drop(() => true, error ?? roomLeft)
     this.handler.status('closed', error)
   }
 }
 
-const closeCodes: Record<number, ConclaveError['code']> = {
+const closeCodes: Partial<Record<number, ConclaveError['code']>> = {
   4100: 'unauthenticated',
   4101: 'forbidden',
   4102: 'forbidden',
   4103: 'session_ended',
   4104: 'bad_request',
-}
+} satisfies Partial<Record<Schemas['CloseCode'], Schemas['Code']>>
 
 /** It need not be secret. React Native has no `crypto`, and its `Math.random` alone would repeat itself too soon. */
 const randomId = () => [Date.now(), Math.random(), Math.random()].join('-')

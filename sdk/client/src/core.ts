@@ -1,8 +1,12 @@
+import { now } from './clock.js'
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js'
 import { badRequest, type ConclaveError, roomLeft } from './errors.js'
 import { freeze, getOrMake, reuse } from './json.js'
-import { type By, type Entry, Replica, type Wire } from './replica.js'
+import { Lease } from './lease.js'
+import type { RequestOf, Schemas } from './protocol.js'
+import { type By, type Entry, isSamePerson, type Peer, Replica } from './replica.js'
 import { type Base, type Place, placeId } from './transaction.js'
+import type { Frame, Welcome } from './wire.js'
 import { Writer } from './writer.js'
 
 /** Who has sent a message. */
@@ -25,37 +29,32 @@ export interface StatusDetail {
 
 type Listener = (...args: any[]) => void
 
-export const presenceTopic = '~presence'
-
 /** The parts of a room together: the copy of the servers' state, the queue of writes, and the connection. */
 export class Core implements Base, Handler {
   readonly connection: Connection
   readonly writer: Writer
+  readonly lease: Lease
   replica = new Replica()
   self?: string
   /** The fences of the locks that are held, by place. */
   readonly fences = new Map<string, number>()
-  readonly presence = new Map<string, unknown>()
   /** Counts the changes of each store, so that lists of it can be kept until the next one. */
   readonly versions = new Map<string, number>()
   /** The node that serves this client. */
   node = ''
-  graceMs = 15_000
-  /** The room is closed, or the grace has passed without a connection. Others may have what this peer had. */
-  away = false
-  private graceTimer?: ReturnType<typeof setTimeout>
-  /** How far the servers' clock is ahead of this one. */
-  ahead = 0
+  features: string[] = []
+  /** Counts the changes of the peers, like `versions`. */
+  peersVersion = 0
 
   private readonly listeners = new Map<string, Set<Listener>>()
   /** What the unanswered writes show. */
   readonly shown = new Map<string, unknown>()
-  /** Places that have changed in this update, with the value that was published before. */
-  private readonly dirty = new Map<string, unknown>()
+  /** Places that have changed in this update, with the value and the entry that were published before. */
+  private readonly dirty = new Map<string, [unknown, Entry | undefined]>()
   private updating = 0
 
   /** Frames that wait for the answer of the transaction under way. */
-  private inbox: Wire[] = []
+  private inbox: Frame[] = []
   private holdAll = false
   private snapshot?: Replica
   receivedRev?: number
@@ -70,7 +69,10 @@ export class Core implements Base, Handler {
     this.writer = new Writer(this, {
       send: async body => {
         try {
-          return await this.connection.request(body)
+          const sentAt = now()
+          const ok = await this.connection.request(body as RequestOf<'txn'>)
+          this.lease.confirm(sentAt)
+          return ok
         } finally {
           // After a reset, the snapshot has the write.
           if (!this.complete) {
@@ -94,6 +96,11 @@ export class Core implements Base, Handler {
         }),
     })
     this.connection = new Connection(options, this)
+    this.lease = new Lease(
+      this.connection,
+      () => this.emit('lease'),
+      () => this.replica.peers.get(this.self!)?.state === 'detached',
+    )
   }
 
   // The state
@@ -107,6 +114,12 @@ export class Core implements Base, Handler {
     return this.shown.has(place) ? this.shown.get(place) : this.replica.entries.get(place)?.value
   }
 
+  /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
+  isOther(peer: Peer | undefined) {
+    const self = this.replica.peers.get(this.self!)
+    return peer?.peer !== this.self && !(peer?.state === 'detached' && isSamePerson(self, peer))
+  }
+
   private show(place: string) {
     this.touch(place)
     const written = this.writer.overlay(place)
@@ -116,7 +129,13 @@ export class Core implements Base, Handler {
 
   /** Notes the published value of a place, before it changes. */
   private touch(place: string) {
-    if (!this.dirty.has(place)) this.dirty.set(place, this.value(place))
+    if (!this.dirty.has(place)) this.dirty.set(place, [this.value(place), this.replica.entries.get(place)])
+    this.outdate(place)
+  }
+
+  private outdate(place: string) {
+    const store = storeOf(place)
+    this.versions.set(store, (this.versions.get(store) ?? 0) + 1)
   }
 
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
@@ -131,23 +150,26 @@ export class Core implements Base, Handler {
 
   private publish() {
     const changed: string[] = []
-    for (const [place, old] of this.dirty) {
-      const now = this.value(place)
-      const value = reuse(old, now)
-      if (value !== now) {
+    const rewritten = new Set<string>()
+    for (const [place, [old, entry]] of this.dirty) {
+      const fresh = this.value(place)
+      const value = reuse(old, fresh)
+      if (value !== fresh) {
         if (this.shown.has(place)) this.shown.set(place, value)
         else this.replica.entries.get(place)!.value = value
       }
       freeze(value)
       if (value !== old) changed.push(place)
+      else if (entry?.rev !== this.replica.entries.get(place)?.rev) rewritten.add(storeOf(place))
+      this.outdate(place)
     }
     const touched = [...this.dirty.keys()]
     this.dirty.clear()
-    const stores = new Set(changed.map(p => p.slice(0, p.indexOf('\0'))))
-    for (const s of stores) this.versions.set(s, (this.versions.get(s) ?? 0) + 1)
+    const stores = new Set(changed.map(storeOf))
     for (const p of changed) this.emit(`key ${p}`)
     for (const p of touched) this.emit(`entry ${p}`) // its holder may have changed, with the same value
     for (const s of stores) this.emit(`store ${s}`)
+    for (const s of rewritten) if (!stores.has(s)) this.emit(`metadata ${s}`)
   }
 
   // Listeners
@@ -182,9 +204,6 @@ export class Core implements Base, Handler {
   }
 
   report(e: ConclaveError) {
-    // Cursors move all the time. Who may not show one need not be told each time.
-    // `e` can also be anything that a function of the app has thrown.
-    if (e?.details?.topic === presenceTopic) return
     if (this.listeners.has('error')) this.emit('error', e)
     else console.error(e)
   }
@@ -195,17 +214,16 @@ export class Core implements Base, Handler {
     return this.complete ? this.receivedRev : undefined
   }
 
-  welcome(ok: Wire, anew: boolean) {
+  welcome(ok: Welcome, anew: boolean) {
     const before = this.self
     this.self = ok.peer
     this.node = ok.node
-    this.ahead = Date.parse(ok.now) - Date.now()
-    this.graceMs = ok.grace_ms ?? this.graceMs
-    if (ok.peer && ok.ignored?.some((member: string) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
+    this.features = ok.features ?? []
+    this.peersVersion++
+    if (ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)))
       this.report(badRequest(`node ${ok.node} is too old for lasting, grace and linger`))
     if (anew && before) {
       this.detail.newPeer = true
-      this.presence.clear()
       this.emit('locks lost')
     }
     if (!ok.stream_resumed) {
@@ -213,10 +231,16 @@ export class Core implements Base, Handler {
       this.inbox.push({ reset: 'reconnected' })
     }
     this.holdAll = this.writer.underWay
+    this.lease.connected(this.connection.helloSentAt, ok.grace_ms)
+  }
+
+  tick() {
+    this.lease.tick()
   }
 
   sessionLost(e: ConclaveError) {
     this.detail.newSession = true
+    this.lease.end()
     this.writer.drop(e)
     this.complete = false
     this.inbox = []
@@ -224,23 +248,18 @@ export class Core implements Base, Handler {
   }
 
   status(status: Status, error?: ConclaveError) {
-    this.away = status === 'closed'
-    clearTimeout(this.graceTimer)
-    if (status === 'reconnecting') {
-      this.graceTimer = setTimeout(() => {
-        this.away = true
-        this.emit('away')
-      }, this.graceMs)
-    }
+    if (status === 'closed' || !this.connection.resume?.peer) this.lease.end(status === 'closed')
+    else if (status === 'reconnecting') this.lease.disconnected()
     if (status === 'closed') this.writer.end(error ?? roomLeft)
     const { detail } = this
     if (status !== 'connecting') this.detail = {}
     this.emit('status', status, { ...detail, ...(error && { error }) } satisfies StatusDetail)
-    if (status === 'closed') this.emit('locks lost')
     this.writer.flush()
   }
 
-  frame(frame: Wire) {
+  frame(frame: Frame) {
+    // A holder learns of its loss at once, even if the frame has to wait.
+    for (const e of frame.events ?? []) if (e.type === 'lock') this.emit('lock received', e)
     this.inbox.push(frame)
     if (frame.reset) this.complete = false
     if (typeof frame.rev === 'number' && !frame.more) {
@@ -255,16 +274,16 @@ export class Core implements Base, Handler {
   }
 
   /** The event of a write arrives just before its answer, and both are applied together. */
-  private mustWait(frame: Wire) {
+  private mustWait(frame: Frame) {
     if (!this.writer.underWay) return false
     return (
       this.holdAll ||
-      !!frame.events?.some((e: Wire) => (e.type === 'put' || e.type === 'delete') && e.by?.peer === this.self)
+      !!frame.events?.some(e => (e.type === 'put' || e.type === 'delete') && e.by?.peer === this.self)
     )
   }
 
   private applyFrames() {
-    let frame: Wire | undefined
+    let frame: Frame | undefined
     let below = false
     while ((frame = this.inbox[0]) && !this.mustWait(frame)) {
       this.inbox.shift()
@@ -274,7 +293,7 @@ export class Core implements Base, Handler {
   }
 
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  private apply(frame: Wire): boolean {
+  private apply(frame: Frame): boolean {
     if (frame.reset) {
       this.snapshot = undefined // half a snapshot is worth nothing
     } else if (frame.snapshot) {
@@ -284,6 +303,8 @@ export class Core implements Base, Handler {
       this.snapshot = undefined
       for (const at of [...this.replica.entries.keys(), ...next.entries.keys()]) this.touch(at)
       this.replica = next
+      this.peersVersion++
+      this.emit('replaced', frame.rev)
       this.emit('peers')
       this.emit('locks')
       this.emit('snapshot')
@@ -292,36 +313,36 @@ export class Core implements Base, Handler {
       for (const m of frame.ephemeral) this.message(m)
     }
     let below = false
-    for (const e of (frame.events ?? []) as Wire[]) {
+    const events = frame.events ?? []
+    // Listeners may read the room, so they are called when the whole revision is applied.
+    const entriesBefore = events.map(e => {
       let before: Entry | undefined
       if (e.type === 'put' || e.type === 'delete') {
-        const at = placeId(e as unknown as Place)
+        const at = placeId(e)
         before = this.replica.entries.get(at)
         this.touch(at)
         below ||= !!this.writer.overlay(at)
       }
+      if (e.type === 'peer') this.peersVersion++
       this.replica.apply(e)
+      return before
+    })
+    for (const [i, e] of events.entries()) {
       if (e.type === 'message') this.message(e)
-      if (e.type === 'peer') {
-        if (e.state === 'left' && this.presence.delete(e.peer.peer)) this.emit('presence')
-        this.emit('peers', e.state)
-      }
+      if (e.type === 'peer') this.emit('peers', e.state)
       if (e.type === 'lock') this.emit('locks', e)
-      this.emit('event', e, before)
+      this.emit('event', e, entriesBefore[i])
     }
     return below
   }
 
-  private message(m: Wire) {
+  private message(m: Schemas['Ephemeral']) {
     const peer = m.from.peer && this.replica.peers.get(m.from.peer)
-    if (m.topic === presenceTopic) {
-      if (!peer) return
-      this.presence.set(m.from.peer, reuse(this.presence.get(m.from.peer), m.data))
-      return this.emit('presence')
-    }
     this.emit(`message ${m.topic}`, m.data, {
       ...m.from,
       ...(peer && { name: peer.name, data: peer.data }),
     } satisfies Sender)
   }
 }
+
+const storeOf = (place: string) => place.slice(0, place.indexOf('\0'))

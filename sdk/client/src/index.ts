@@ -5,7 +5,7 @@
  * @packageDocumentation
  */
 export type { Claim, ClaimState } from './claim.js'
-export type { Status, Token, WebSocketClass, WebSocketLike } from './connection.js'
+export type { Status, WebSocketClass, WebSocketLike } from './connection.js'
 export type { Sender, StatusDetail } from './core.js'
 export { ConclaveError, type ErrorCode, type Retry } from './errors.js'
 export { exactNumber, parse as parseJSON } from './json.js'
@@ -20,6 +20,7 @@ export {
   type RoomOptions,
   type SendOptions,
 } from './room.js'
-export type { Changer, Item, Store, Tx } from './store.js'
+export { type Changer, DELETE, type Item, type Store, type Tx } from './store.js'
+export { type Token, tokenUser } from './token.js'
 export type { SetOptions } from './transaction.js'
 export type { CallOptions } from './writer.js'

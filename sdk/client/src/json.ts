@@ -82,18 +82,22 @@ export function freeze<T>(value: T): T {
 /** The kind of a value, as JSON has it. */
 export const kind = (v: unknown) => (v === null ? 'null' : Array.isArray(v) ? 'array' : typeof v)
 
-/** Returns `next`, but with every part of `old` that is equal. So an equal value keeps its reference. */
+/**
+ * Returns `next`, but with every part of `old` that is equal, also in the order of its fields. So an equal value keeps
+ * its reference.
+ */
 export function reuse<T>(old: unknown, next: T): T {
   if (old === next || typeof next !== 'object' || next === null || typeof old !== 'object' || old === null) return next
   if (Array.isArray(old) !== Array.isArray(next) || inexact.has(next) || inexact.has(old)) return next
   const a = old as Obj
   const b = next as Obj
   const keys = Object.keys(b)
-  let equal = keys.length === Object.keys(a).length
+  const before = Object.keys(a)
+  let equal = keys.length === before.length && keys.every((k, i) => k === before[i])
   for (const k of keys) {
     const v = has(a, k) ? reuse(a[k], b[k]) : b[k]
     if (!has(a, k) || v !== a[k]) equal = false
-    if (v !== b[k]) put(b, k, v)
+    if (v !== b[k] && !Object.isFrozen(b)) put(b, k, v)
   }
   return equal ? (old as T) : next
 }
@@ -124,6 +128,13 @@ export function isInexact(o: unknown, member?: string): boolean {
  * Otherwise it returns `undefined`. The object must be one of a room, such as an entry, or of `parseJSON`.
  */
 export const exactNumber = (holder: object, member: string): string | undefined => inexact.get(holder)?.get(member)
+
+/** Returns a shallow copy without one field. Its rounded numbers keep their digits. */
+export function without(o: Obj, field: string): Obj {
+  const { [field]: _, ...rest } = o
+  if (inexact.has(o)) inexact.set(rest, inexact.get(o)!)
+  return rest
+}
 
 /** Parses an object in JSON, such as an answer over HTTP, and notes the numbers that it has to round. */
 export function parse(text: string): Obj {

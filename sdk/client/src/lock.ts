@@ -1,6 +1,8 @@
+import { now } from './clock.js'
 import type { Core } from './core.js'
 import { ConclaveError } from './errors.js'
 import { type Place, placeId } from './transaction.js'
+import type { LockEvent } from './wire.js'
 
 /** A lock that is held. */
 export interface HeldLock {
@@ -17,36 +19,62 @@ export interface LockOptions {
   signal?: AbortSignal
 }
 
+interface Grant {
+  fence: number
+  /** False if this peer may not read the key. Then neither events nor snapshots have its lock. */
+  visible: boolean
+}
+
+const notInRoom = 'this peer is not in the room any more'
+const unconfirmed = 'the connection was lost for too long'
+const gone = 'the servers no longer have this grant of the lock'
+
 const longest = 24 * 60 * 60 * 1000
 
 /** The locks of a room handle. The servers see one owner, so the callers of this handle queue here first. */
 export class Locks {
   private readonly turns = new Map<string, Promise<void>>()
-  private readonly held = new Map<string, { fence: number; lose: (why: string) => void }>()
+  private readonly held = new Map<string, Grant & { lose(why: string): void }>()
 
   constructor(private readonly core: Core) {
-    core.on('locks lost', () => this.loseAll('this peer is not in the room any more'))
-    core.on('locks', e => {
-      const held = e && e.state !== 'acquired' && e.state !== 'queue' && this.held.get(placeId(e))
-      if (held && held.fence === e.fence) held.lose(`the lock was ${e.state}`)
+    core.on('locks lost', () => this.loseAll(notInRoom))
+    core.on('lease', () => {
+      const { status } = core.connection
+      if (core.lease.over) this.loseAll(status === 'closed' || core.writer.ended ? notInRoom : unconfirmed)
     })
-    // A page that was loaded again may be granted what it asked for before. Nobody would release that.
-    const releaseStray = (place: string) => {
-      const stray = !this.turns.has(place) && core.replica.locks.get(place)?.holders.find(h => h.owner === core.self)
-      if (stray) this.keepTurn(place, this.release(place, stray.fence))
-    }
-    core.on('locks', e => e && releaseStray(placeId(e)))
-    core.on('complete', () => [...core.replica.locks.keys()].forEach(releaseStray))
-    core.on('away', () => this.loseAll('the connection was lost for too long'))
+    core.on('lock received', (e: LockEvent) => {
+      const held = this.held.get(placeId(e))
+      if (e.state !== 'acquired' && e.state !== 'queue' && held?.fence === e.fence) held.lose(`the lock was ${e.state}`)
+    })
+    core.on('replaced', (rev: number) => {
+      // A fence is the revision of its grant, so an older snapshot cannot have the lock.
+      for (const [place, held] of this.held) {
+        if (held.visible && held.fence <= rev && !this.shows(place, held.fence)) held.lose(gone)
+      }
+      for (const place of core.replica.locks.keys()) this.releaseStray(place)
+    })
+    core.on('locks', e => e && this.releaseStray(placeId(e)))
+  }
+
+  private shows(place: string, fence: number) {
+    return !!this.core.replica.locks.get(place)?.holders.some(h => h.fence === fence)
   }
 
   private loseAll(why: string) {
     for (const h of this.held.values()) h.lose(why)
   }
 
-  private keepTurn(place: string, turn: Promise<void>) {
+  /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
+  private releaseStray(place: string) {
+    const { replica, self } = this.core
+    const stray = !this.turns.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self)
+    if (stray) void this.keepTurn(place, this.release(place, stray.fence))
+  }
+
+  private async keepTurn(place: string, turn: Promise<void>) {
     this.turns.set(place, turn)
-    void turn.then(() => this.turns.get(place) === turn && this.turns.delete(place))
+    await turn
+    if (this.turns.get(place) === turn) this.turns.delete(place)
   }
 
   private release(place: string, fence: number): Promise<void> {
@@ -62,11 +90,11 @@ export class Locks {
     { wait = longest, signal }: LockOptions,
   ): Promise<T> {
     const place = placeId(at)
-    const begun = Date.now()
+    const begun = now()
     const before = this.turns.get(place)
     let release!: () => void
     const turn = new Promise<void>(done => (release = done))
-    this.keepTurn(
+    const turnOver = this.keepTurn(
       place,
       (before ?? Promise.resolve()).then(() => turn),
     )
@@ -75,46 +103,95 @@ export class Locks {
     const abortIn = (ms: number) => (wait < longest ? setTimeout(abort, ms) : undefined)
     signal?.addEventListener('abort', abort)
     let timer = abortIn(wait)
-    let fence: number
+    const aborted = new Promise<void>(done => stop.signal.addEventListener('abort', () => done()))
+    const { writer } = this.core
+    let grant: Grant | undefined
     try {
-      if (before && !signal?.aborted) {
-        const late = new Promise((_, reject) => stop.signal.addEventListener('abort', () => reject(timeout)))
-        await Promise.race([before, late])
-      }
+      if (before && !signal?.aborted) await Promise.race([before, aborted])
       clearTimeout(timer)
       // The acquire must not overtake the writes that were made before it.
-      if (this.core.writer.underWay)
-        await this.core.writer.call(() => undefined, { deadline: wait + 1000 }).catch(() => undefined)
-      if (signal?.aborted) throw timeout
-      const left = Math.max(0, wait - Date.now() + begun)
-      timer = abortIn(left + 2000) // without a connection, nobody answers
-      const ok = await this.core.connection.request(
-        { do: 'acquire', ...at, wait_ms: Math.min(longest, left) },
-        { ofPeer: true, stop: { signal: stop.signal, error: timeout } },
-      )
-      fence = ok.fence
+      if (writer.pending && !signal?.aborted) {
+        await Promise.race([writer.call(() => undefined, { deadline: wait + 1000 }).catch(() => undefined), aborted])
+      }
+      const left = () => Math.min(longest, Math.max(0, Math.round(wait - now() + begun)))
+      timer = abortIn(left() + 2000) // without a connection, nobody answers
+      while (!grant) {
+        if (signal?.aborted || stop.signal.aborted) throw timeout
+        grant = await this.acquire(at, left(), stop.signal)
+      }
     } catch (e) {
       release()
+      void turnOver.then(() => this.releaseStray(place))
       throw e
     } finally {
       clearTimeout(timer)
       signal?.removeEventListener('abort', abort)
     }
+    return this.hold(at, grant, stop, work, release)
+  }
+
+  /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
+  private async acquire(at: Place, wait_ms: number, signal: AbortSignal): Promise<Grant | undefined> {
+    const { connection, lease } = this.core
+    const options = { ofPeer: true, stop: { signal, error: timeout } }
+    let sentAt = now()
+    let visible = true
+    let unsure = false
+    const waiting = () => (unsure = true)
+    const { fence } = await connection.request({ do: 'acquire', ...at, wait_ms }, { ...options, waiting })
+    unsure ||= !this.shows(placeId(at), fence)
+    // The response to a request that was sent long ago does not say how old the grant is.
+    while (unsure || !lease.covers(sentAt)) {
+      if (signal.aborted) throw timeout
+      sentAt = now()
+      try {
+        if (!(await connection.request({ do: 'validate', ...at, fence }, options)).valid) return undefined
+      } catch (e) {
+        if ((e as ConclaveError).code !== 'forbidden') throw e
+        visible = false
+      }
+      unsure = false
+    }
+    lease.confirm(sentAt)
+    return { fence, visible }
+  }
+
+  /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
+  private async hold<T>(
+    at: Place,
+    grant: Grant,
+    stop: AbortController,
+    work: (lock: HeldLock) => T | Promise<T>,
+    endTurn: () => void,
+  ): Promise<T> {
+    const { core } = this
+    const { fence } = grant
+    const place = placeId(at)
+    let released: Promise<void> | undefined
+    const release = () => {
+      this.held.delete(place)
+      core.lease.drop(place)
+      return (released ??= this.release(place, fence))
+    }
     const lose = (why: string) => {
+      if (released) return
       const reason = new ConclaveError('stale_fence', why)
       if (!('reason' in stop.signal)) Object.assign(stop.signal, { reason }) // React Native would drop it
       stop.abort(reason)
+      void release() // the servers may still have it, if only the lease has run out
     }
-    this.held.set(place, { fence, lose })
-    this.core.fences.set(place, fence)
+    this.held.set(place, { ...grant, lose })
+    core.fences.set(place, fence)
+    core.lease.hold(place, { body: { do: 'validate', ...at, fence }, invalid: () => lose(gone) })
+    if (core.lease.over) lose(unconfirmed)
     try {
+      if (stop.signal.aborted) throw stop.signal.reason
       return await work({ fence, signal: stop.signal })
     } finally {
       // From here on, writes carry no fence any more. The release comes after those that were made before.
-      this.held.delete(place)
-      this.core.fences.delete(place)
+      core.fences.delete(place)
       // Without a connection, the release comes later, and nobody waits for it.
-      await this.core.whileConnected(this.release(place, fence).then(release))
+      await core.whileConnected(release().then(endTurn))
     }
   }
 }

@@ -34,6 +34,7 @@ export function watchPage(room: string, core: Core, self: Obj): () => void {
   addEventListener('pagehide', hide, { signal })
   addEventListener('pageshow', back, { signal })
   addEventListener('online', connection.wake, { signal })
+  addEventListener('offline', connection.offline, { signal })
   document.addEventListener('visibilitychange', seen, { signal })
   document.addEventListener('securitypolicyviolation', blocked, { signal })
   return () => {

@@ -1,4 +1,6 @@
-import type { Obj } from './json.js'
+import { without } from './json.js'
+import type { Schemas } from './protocol.js'
+import type { LockEvent, WireEvent } from './wire.js'
 
 /** Who has written something. */
 export interface By {
@@ -55,8 +57,9 @@ export type RoomEvent = { rev: number } & (
   | { type: 'session'; state: 'started' | 'ended'; session: string; reason?: string }
 )
 
-/** @internal An event or a page of a snapshot, as the server sends it. */
-export type Wire = Obj & { [member: string]: any }
+/** Reports whether two peers are one person. A token's user says who somebody is. Without tokens, `ref` does. */
+export const isSamePerson = (a: Partial<Peer> | undefined, b: Partial<Peer> | undefined) =>
+  a?.user ? a.user === b?.user : !!a?.ref && a.ref === b?.ref
 
 /** The room as the servers have it at one revision. */
 export class Replica {
@@ -65,27 +68,36 @@ export class Replica {
   readonly peers = new Map<string, Peer>()
   readonly locks = new Map<string, Lock>()
 
+  /**
+   * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
+   * the name decides, for everybody. Places without an entry come last, and keep their order.
+   */
+  readonly byAge = (a: string, b: string) => {
+    const [x, y] = [this.entries.get(a), this.entries.get(b)]
+    return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y)
+  }
+
   /** Adds a page of a snapshot. */
-  add(page: Wire) {
+  add(page: Schemas['Snapshot']) {
     this.session = page.session
-    for (const [store, entries] of Object.entries<Entry[]>(page.stores)) {
+    for (const [store, entries] of Object.entries(page.stores)) {
       for (const e of entries) this.entries.set(`${store}\0${e.key}`, Object.assign(e, { store }))
     }
-    for (const p of page.peers as Peer[]) this.peers.set(p.peer, p)
-    for (const l of page.locks as Wire[]) {
+    for (const p of page.peers) this.peers.set(p.peer, p)
+    for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
         waiting: l.queue.length,
-        next: l.queue.slice(0, 10).map((w: Wire) => w.owner),
+        next: l.queue.slice(0, 10).map(w => w.owner),
       })
     }
   }
 
-  apply(e: Wire) {
-    const at = `${e.store}\0${e.key}`
+  apply(e: WireEvent) {
+    const at = 'key' in e ? `${e.store}\0${e.key}` : ''
     switch (e.type) {
       case 'put':
-        return void this.entries.set(at, e as unknown as Entry)
+        return void this.entries.set(at, without(e, 'type') as unknown as Entry)
       case 'delete':
         return void this.entries.delete(at)
       case 'lock':
@@ -98,9 +110,9 @@ export class Replica {
     }
   }
 
-  private applyLock(at: string, e: Wire) {
+  private applyLock(at: string, e: LockEvent) {
     const old = this.locks.get(at)
-    const lock: Lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: e.next ?? [] }
+    const lock: Lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: ('next' in e && e.next) || [] }
     if (e.state !== 'queue') lock.holders = lock.holders.filter(h => h.fence !== e.fence)
     if (e.state === 'acquired') lock.holders = [...lock.holders, { owner: e.owner, fence: e.fence }]
     if (lock.holders.length || lock.waiting) this.locks.set(at, lock)

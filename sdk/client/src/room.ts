@@ -1,13 +1,17 @@
-import type { Status, Token, WebSocketClass } from './connection.js'
-import { Core, presenceTopic, type Sender, type StatusDetail } from './core.js'
+import { now } from './clock.js'
+import type { Status, WebSocketClass } from './connection.js'
+import { Core, type Sender, type StatusDetail } from './core.js'
 import { badRequest, ConclaveError, roomLeft } from './errors.js'
 import { byteLength, checkOptions, copy, equal, freeze, getOrMake, type Obj } from './json.js'
 import { Locks } from './lock.js'
 import { watchPage } from './page.js'
+import { Presence } from './presence.js'
+import type { RequestOf, Verb } from './protocol.js'
 import { serverList, unreachable } from './reach.js'
 import type { Entry, Peer, RoomEvent } from './replica.js'
 import { recall } from './saved.js'
 import { Store } from './store.js'
+import type { Token } from './token.js'
 import type { CallOptions } from './writer.js'
 
 /** The keys of a state whose types do not allow `undefined`. */
@@ -68,12 +72,8 @@ export interface SendOptions extends CallOptions {
 /** A room, with its default store. */
 export class Room<S extends object = Record<string, any>> extends Store<S> {
   private readonly stores = new Map<string, Store<any>>()
-  private peersList?: Peer[]
-  private othersList?: Peer[]
-  private ownPresence?: unknown
-  private presenceTimer?: ReturnType<typeof setTimeout>
-  private presenceSentAt = 0
-  private presenceMap?: Map<string, unknown>
+  private people?: { version: number; peers: Peer[]; others: Peer[] }
+  private readonly presences: Presence
   private readonly stopPage: () => void
   /** What `hello` says of this peer. */
   private readonly own: Obj
@@ -116,12 +116,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     super(core, new Locks(core), 'default', defaults)
     this.own = self
     this.wanted = copy({ name: options.name, ref, data })
-    core.on('peers', state => {
-      this.peersList = this.othersList = undefined
-      if (state === 'joined' && this.ownPresence !== undefined && core.replica.peers.size <= 100) this.sendPresence()
-    })
-    core.on('presence', () => (this.presenceMap = undefined))
-    core.on('status', s => s === 'connected' && this.ownPresence !== undefined && this.sendPresence())
+    this.presences = new Presence(core)
     this.ready = new Promise<this>((resolve, reject) => {
       core.on('complete', () => resolve(this))
       core.on('status', (s, { error }: StatusDetail) => s === 'closed' && reject(error ?? roomLeft))
@@ -153,7 +148,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
 
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time(): number {
-    return Date.now() + this.core.ahead
+    return Math.round(now() + this.core.connection.ahead)
   }
 
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
@@ -178,12 +173,21 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
 
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers(): readonly Peer[] {
-    return (this.peersList ??= [...this.core.replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev))
+    return this.listPeers().peers
   }
 
-  /** Everybody else in the room. */
+  /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others(): readonly Peer[] {
-    return (this.othersList ??= this.peers.filter(p => p.peer !== this.core.self))
+    return this.listPeers().others
+  }
+
+  private listPeers() {
+    const { peersVersion: version, replica } = this.core
+    if (this.people?.version !== version) {
+      const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev)
+      this.people = { version, peers, others: peers.filter(p => this.core.isOther(p)) }
+    }
+    return this.people
   }
 
   /** This peer; `undefined` for an observer. */
@@ -208,7 +212,8 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
 
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries(): Entry[] {
-    return [...this.core.replica.entries.values()]
+    const { entries, byAge } = this.core.replica
+    return [...entries.keys()].sort(byAge).map(place => entries.get(place)!)
   }
 
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
@@ -241,19 +246,19 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     return this.attempt(async () => {
       if (typeof token !== 'string') throw badRequest('token: must be a string')
       const { role } = await this.ask({ do: 'auth', token: token.trim() })
-      const { options } = this.core.connection
-      if (typeof options.token === 'string') options.token = token
-      return role as string
+      const { tokens } = this.core.connection
+      if (typeof tokens.source === 'string') tokens.source = token
+      return role
     })
   }
 
   /** Sends a request that belongs to this peer, and waits for up to 10 s. */
-  private async ask(body: Obj) {
+  private async ask<V extends Verb>(body: { do: V } & RequestOf) {
     const stop = new AbortController()
     const timer = setTimeout(() => stop.abort(), 10_000)
     const error = new ConclaveError('unavailable', 'no server has answered in time', 'unknown')
     try {
-      return await this.core.connection.request(body, { stop: { signal: stop.signal, error } })
+      return await this.core.connection.request<V>(body, { stop: { signal: stop.signal, error } })
     } finally {
       clearTimeout(timer)
     }
@@ -263,7 +268,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   send(topic: string, data: unknown, { to, echo, ephemeral, ...options }: SendOptions = {}): Promise<void> {
     return this.attempt(async () => {
       checkOptions({ topic, to, echo })
-      const op = { do: 'send', topic, data: copy(data, 'data'), to, echo }
+      const op = { do: 'send' as const, topic, data: copy(data, 'data'), to, echo }
       if (ephemeral) this.core.connection.cast({ ...op, ephemeral })
       else await this.core.writer.call(tx => tx.add(op), options)
     })
@@ -276,26 +281,12 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
 
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value: unknown) {
-    const own = copy(value, 'presence')
-    if (equal(own, this.ownPresence)) return
-    this.ownPresence = own
-    this.sendPresence()
-  }
-
-  private sendPresence() {
-    this.presenceTimer ??= setTimeout(
-      () => {
-        this.presenceTimer = undefined
-        this.presenceSentAt = Date.now()
-        this.core.connection.cast({ do: 'send', topic: presenceTopic, data: this.ownPresence, ephemeral: true })
-      },
-      Math.max(0, this.presenceSentAt + 50 - Date.now()),
-    )
+    this.presences.set(value)
   }
 
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence(): ReadonlyMap<string, unknown> {
-    return (this.presenceMap ??= new Map(this.core.presence))
+    return this.presences.others
   }
 
   /** Calls the listener when somebody's presence changes. */
@@ -314,7 +305,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   async leave(): Promise<void> {
     this.core.writer.ended = roomLeft
     await this.core.whileConnected(this.core.writer.idle())
-    clearTimeout(this.presenceTimer)
+    this.core.lease.end(true) // before the servers can grant this peer's locks to others
     this.stopPage()
     await this.core.connection.leave()
   }

@@ -2,6 +2,7 @@
 // it is read. So a duplicated tab, which gets a copy of the storage, finds nothing and joins as a new peer.
 import type { Connection } from './connection.js'
 import { equal, type Obj } from './json.js'
+import { tokenUser } from './token.js'
 
 /** What a page leaves behind of one connection. */
 export interface Saved {
@@ -54,18 +55,7 @@ export function recall(room: string, self: Obj): (token?: string) => Saved | und
     return found
   }
   // Tokens arrive in any order. So wait for one only if it is needed to tell people apart.
-  if (free.some(s => s.user !== free[0]!.user)) return token => take(userOf(token))
+  if (free.some(s => s.user !== free[0]!.user)) return token => take(tokenUser(token))
   const found = take()
   return () => found
-}
-
-/** The user that a token names. The servers check whether that is true. */
-function userOf(token = ''): string | undefined {
-  try {
-    const bytes = atob(token.split('.')[1]!.replace(/-/g, '+').replace(/_/g, '/'))
-    const claims = JSON.parse(new TextDecoder().decode(Uint8Array.from(bytes, c => c.charCodeAt(0))))
-    return claims.user_id ?? claims.sub
-  } catch {
-    return undefined
-  }
 }

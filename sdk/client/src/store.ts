@@ -2,7 +2,7 @@ import { Answer } from './answer.js'
 import { Claim } from './claim.js'
 import type { Core } from './core.js'
 import { badRequest } from './errors.js'
-import { checkOptions, copy, equal, getOrMake, kind, type Obj } from './json.js'
+import { checkOptions, copy, equal, freeze, getOrMake, kind, type Obj, put } from './json.js'
 import type { HeldLock, LockOptions, Locks } from './lock.js'
 import type { By } from './replica.js'
 import { keyExists, type Place, placeId, type SetOptions, stateDraft, type Transaction } from './transaction.js'
@@ -11,9 +11,12 @@ import type { CallOptions } from './writer.js'
 /** The keys of a state that have a name, without patterns like `hand/${string}`. */
 type Key<S> = keyof S & string
 
+/** Return this from the function of `change` to delete the key. Returning `undefined` changes nothing. */
+export const DELETE: unique symbol = Symbol.for('conclave.delete')
+
 /** What the function of `change` gets: a draft that it may change, or a value like a number that it replaces. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a function that changes its draft returns nothing
-export type Changer<V> = (value: V) => V | void
+export type Changer<V> = (value: V) => V | typeof DELETE | void
 
 /** What the function of `transact` can do besides changing its draft. */
 export interface Tx<S> {
@@ -61,18 +64,27 @@ export class Store<S extends object> {
 
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get<K extends Key<S>>(key: K): S[K] {
-    const value = this.core.value(placeId(this.at(key)))
+    const { running } = this.core.writer
+    const value = running ? running.peek(this.at(key)) : this.core.value(placeId(this.at(key)))
     return (value === undefined ? this.defaults?.[key] : value) as S[K]
   }
 
   /** Returns the whole store as an object, with the defaults. It is the same object until something changes. */
   getState(): Readonly<S> {
+    const { running } = this.core.writer
     const version = this.core.versions.get(this.storeName) ?? 0
-    if (this.state?.version !== version) {
-      const value: Obj = { ...this.defaults }
-      for (const { key, value: v } of this.entries('')) value[key] = v
-      this.state = { version, value: value as S }
+    if (!running && this.state?.version === version) return this.state.value
+    const state: Obj = { ...this.defaults }
+    const items = this.list('')
+    if (running) {
+      for (const key of [...Object.keys(state), ...items.map(i => i.key)]) this.lazily(state, key, key)
+      return state as S
     }
+    for (const { key, value } of items) put(state, key, value)
+    const old = this.state?.value as Obj | undefined
+    const [keys, before] = [Object.keys(state), Object.keys(old ?? {})]
+    const same = old && keys.length === before.length && keys.every((k, i) => k === before[i] && state[k] === old[k])
+    this.state = { version, value: (same ? old : state) as S }
     return this.state.value
   }
 
@@ -83,27 +95,50 @@ export class Store<S extends object> {
 
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries<P extends string>(prefix: P): Items<S, P> {
+    if (this.core.writer.running) {
+      return this.list(prefix).map(item => this.lazily(item, 'value', item.key)) as readonly Item[] as Items<S, P>
+    }
     const version = this.core.versions.get(this.storeName) ?? 0
     const old = this.lists.get(prefix)
     if (old?.version === version) return old.items as Items<S, P>
-    const start = placeId({ store: this.storeName, key: prefix })
-    const { core } = this
-    const { entries } = core.replica
-    const created = (place: string) => entries.get(place)?.created_rev ?? Number.MAX_VALUE
     const before = new Map(old?.items.map(i => [i.key, i]))
-    const items = [...new Set([...entries.keys(), ...core.shown.keys()])]
-      .filter(place => place.startsWith(start) && core.value(place) !== undefined)
-      .sort((a, b) => created(a) - created(b))
-      .map((place): Item => {
-        const key = place.slice(this.storeName.length + 1)
-        const value = core.value(place)
-        const { by, at } = entries.get(place) ?? { by: { kind: 'peer', peer: core.self } }
-        const i = before.get(key)
-        return i && i.value === value && i.at === at ? i : { key, value, by, at }
-      })
+    const items = this.list(prefix).map(item => {
+      const i = before.get(item.key)
+      return i && i.value === item.value && i.at === item.at && equal(i.by, item.by) ? i : item
+    })
     const same = old && items.length === old.items.length && items.every((item, i) => item === old.items[i])
     this.lists.set(prefix, { version, items: same ? old.items : items })
     return (same ? old.items : items) as Items<S, P>
+  }
+
+  /** Lists entries. A function of `change` or `transact` gets them as they are before its own call. */
+  private list(prefix: string): Item[] {
+    const { core, storeName: store } = this
+    const { entries, byAge } = core.replica
+    const { running } = core.writer
+    const start = placeId({ store, key: prefix })
+    return [...new Set([...entries.keys(), ...(running?.keys.keys() ?? []), ...core.shown.keys()])]
+      .filter(place => place.startsWith(start))
+      .sort(byAge)
+      .map((place): Item => {
+        const key = place.slice(store.length + 1)
+        const { by, at } = entries.get(place) ?? { by: { kind: 'peer', peer: core.self } }
+        return { key, value: running ? running.valueBefore({ store, key }) : core.value(place), by, at }
+      })
+      .filter(item => item.value !== undefined)
+  }
+
+  /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
+  private lazily<T extends object>(holder: T, field: string, key: string): T {
+    const { writer } = this.core
+    const tx = writer.running!
+    const at = { store: this.storeName, key }
+    const value = tx.valueBefore(at)
+    const get = () => {
+      if (writer.running === tx) tx.peek(at)
+      return value === undefined ? this.defaults?.[key as Key<S>] : freeze(value)
+    }
+    return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true })
   }
 
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
@@ -112,9 +147,16 @@ export class Store<S extends object> {
     return this.listen(`key ${place}`, () => listener(this.get(key)))
   }
 
-  /** Calls the listener soon, and after every change of the store. */
+  /**
+   * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
+   * count as well.
+   */
   subscribeAll(listener: () => void): () => void {
-    return this.listen(`store ${this.storeName}`, listener)
+    const stops = [
+      this.listen(`store ${this.storeName}`, listener),
+      this.core.on(`metadata ${this.storeName}`, () => this.lists.size && listener()),
+    ]
+    return () => stops.forEach(stop => stop())
   }
 
   private listen(topic: string, listener: () => void) {
@@ -149,6 +191,7 @@ export class Store<S extends object> {
   /**
    * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
    * lost: if somebody else has changed what the function has read, it runs again. So it must not have other effects.
+   * To delete the key, return `DELETE`.
    */
   change<K extends Key<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void> {
     return this.write(
@@ -157,6 +200,7 @@ export class Store<S extends object> {
         const before = tx.result()
         const old = tx.get()
         const returned = refusePromise(change(old as S[K]))
+        if (returned === DELETE) return tx.delete(true)
         if (returned === undefined || returned === old) return
         if (!equal(before, tx.result()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`)

@@ -1,6 +1,6 @@
 import { Assigned, Draft, type Patch, refuseInexact } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
-import { copy, equal, getOrMake, isObject, type Obj } from './json.js'
+import { copy, equal, freeze, getOrMake, isObject, type Obj } from './json.js'
 import type { Entry } from './replica.js'
 import { warnOfShortTtl } from './ttl.js'
 import type { CallOptions } from './writer.js'
@@ -33,6 +33,8 @@ export class KeyDraft {
   private written?: 'set' | 'changed' | 'deleted'
   private options: SetOptions & CallOptions = {}
   private read = false
+  /** A function has read the key through the room, not through its draft. */
+  peeked = false
   /** A function depends on the entry being there, whatever its value. */
   private foundTaken = false
   private draft?: Draft
@@ -85,7 +87,8 @@ export class KeyDraft {
     this.value = new Assigned(value, this.place.key)
   }
 
-  delete() {
+  delete(dependOnAll = false) {
+    this.read ||= dependOnAll
     this.written = 'deleted'
     this.value = undefined
   }
@@ -121,15 +124,16 @@ export class KeyDraft {
   }
 
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  encode(ifs: Obj[], then: Obj[]) {
+  encode(ifs: Obj[], then: Obj[], peeks: Obj[]) {
     const { entry, draft, options, fence, written, changedInPlace } = this
     const value = this.value?.value
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
-    const patch: Patch = { tests: [], writes: [], dependsOnRevision: this.read || !!draft?.dependsOnAll }
+    const patch: Patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked || !!draft?.dependsOnAll }
     draft?.addTo(patch, '', patch.dependsOnRevision)
     if (!written && !changedInPlace) {
       if (this.read || draft) ifs.push({ ...this.place, ...unchanged })
-      else if (this.foundTaken) ifs.push({ ...this.place, exists: true })
+      else if (this.foundTaken && !this.peeked) ifs.push({ ...this.place, exists: true })
+      else if (this.peeked) (this.foundTaken ? ifs : peeks).push({ ...this.place, ...unchanged })
       return
     }
     if (this.foundTaken) ifs.push({ ...this.place, exists: true })
@@ -151,6 +155,8 @@ export class KeyDraft {
   }
 }
 
+export const maxConditions = 128
+
 /** What a transaction needs to know of the room. */
 export interface Base {
   entry(at: Place): Entry | undefined
@@ -166,28 +172,62 @@ export class Transaction {
   /** The keys that were used by the last function. */
   readonly touched = new Set<string>()
   private readonly others: Obj[] = []
+  /** The values that the touched keys had before the last function. */
+  private readonly before = new Map<string, unknown>()
+  /** The greatest key that this transaction creates, by store. */
+  private readonly created = new Map<string, string>()
+  /**
+   * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
+   * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
+   */
+  reorders = false
 
   constructor(private readonly base: Base) {}
 
   key(at: Place, fence?: number): KeyDraft {
     const id = placeId(at)
+    if (!this.touched.has(id)) this.before.set(id, this.valueBefore(at))
     this.touched.add(id)
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.base.entry(at), this.base.absent(at)))
     k.fence = fence ?? k.fence
     return k
   }
 
+  /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
+  valueBefore(at: Place): unknown {
+    const id = placeId(at)
+    if (this.touched.has(id)) return this.before.get(id)
+    const key = this.keys.get(id)
+    return key ? key.result() : this.base.entry(at)?.value
+  }
+
+  /** Returns `valueBefore`, and makes the transaction depend on it. */
+  peek(at: Place): unknown {
+    this.key(at).peeked = true
+    return freeze(this.valueBefore(at))
+  }
+
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
   run<T>(call: (tx: Transaction) => T): T {
     this.touched.clear()
+    this.before.clear()
     Transaction.running = true
     try {
       const result = call(this)
       for (const id of this.touched) this.keys.get(id)!.settle()
+      this.noteCreated()
       return result
     } finally {
       Transaction.running = false
     }
+  }
+
+  private noteCreated() {
+    const { created } = this
+    const made = [...this.touched].filter(id => this.before.get(id) === undefined).map(id => this.keys.get(id)!)
+    const keys = made.filter(k => k.exists)
+    this.reorders ||= keys.some(k => k.entry || k.place.key < (created.get(k.place.store) ?? ''))
+    for (const { place } of keys) if (place.key > (created.get(place.store) ?? '')) created.set(place.store, place.key)
   }
 
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
@@ -216,7 +256,10 @@ export class Transaction {
   encode(): { if?: Obj[]; then: Obj[] } {
     const ifs: Obj[] = []
     const then: Obj[] = []
-    for (const k of this.keys.values()) k.encode(ifs, then)
+    const peeks: Obj[] = []
+    for (const k of this.keys.values()) k.encode(ifs, then, peeks)
+    // A function may read more keys through the room than a transaction has conditions. It must not fail for that.
+    ifs.push(...peeks.slice(0, Math.max(0, maxConditions - ifs.length)))
     then.push(...this.others)
     return ifs.length ? { if: ifs, then } : { then }
   }

@@ -1,7 +1,8 @@
 import { Answer } from './answer.js'
 import { badRequest, ConclaveError } from './errors.js'
 import type { Obj } from './json.js'
-import { type Base, Transaction } from './transaction.js'
+import { mayBeApplied } from './requests.js'
+import { type Base, maxConditions, Transaction } from './transaction.js'
 
 /** A write of the app: a function that makes its operations on the newest state, each time that this state changes. */
 interface Call {
@@ -43,6 +44,8 @@ export interface Link {
 
 const maxOperations = 100
 const maxBytes = 1 << 20
+/** How many extra round trips a burst of writes may spend on creating its keys in the order of the calls. */
+const maxSplits = 10
 
 /**
  * The queue of a room's writes. One transaction is under way at a time. What waits is run in order on the newest state,
@@ -60,6 +63,9 @@ export class Writer {
   /** So many calls are sent one by one, because one of them was refused. */
   private alone = 0
   private attempts = 0
+  private splits = 0
+  /** The transaction in which a function of the app runs at this moment. */
+  running?: Transaction
   private pause?: ReturnType<typeof setTimeout>
   private idlers: (() => void)[] = []
   /** Why no more writes are accepted. */
@@ -75,6 +81,11 @@ export class Writer {
   /** Reports whether a transaction has been sent and has no answer yet. */
   get underWay() {
     return this.busy
+  }
+
+  /** Reports whether any write has no answer yet. */
+  get pending() {
+    return this.busy || this.waiting.length > 0
   }
 
   private get sent(): Call[] {
@@ -102,6 +113,7 @@ export class Writer {
           reject,
         }
         if (deadline < 2 ** 31) call.timer = setTimeout(() => this.expire(), deadline)
+        if (!this.pending) this.splits = 0
         this.waiting.push(call)
         if (optimistic) this.show(call)
         if (!call.settled) this.flush()
@@ -110,10 +122,19 @@ export class Writer {
     )
   }
 
+  private run(tx: Transaction, call: Call) {
+    this.running = tx
+    try {
+      return tx.run(call.run)
+    } finally {
+      this.running = undefined
+    }
+  }
+
   /** Shows one more call. Only the keys that it uses can have changed. */
   private show(call: Call) {
     try {
-      this.shown.run(call.run)
+      this.run(this.shown, call)
     } catch (e) {
       this.fail([call], e)
       return this.refresh()
@@ -137,9 +158,13 @@ export class Writer {
       const tx = new Transaction(base)
       const results: unknown[] = []
       try {
-        while (results.length < calls.length && tx.size < enough) results.push(tx.run(calls[results.length]!.run))
+        const splits = enough < Infinity && this.splits < maxSplits
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.reorders))
+          results.push(this.run(tx, calls[results.length]!))
         calls.length = results.length
-        return { tx, results }
+        if (!splits || !tx.reorders || calls.length < 2) return { tx, results }
+        this.splits++
+        calls.pop() // it goes into the next transaction
       } catch (e) {
         const [bad] = calls.splice(results.length, 1)
         if (!this.sent.includes(bad!)) this.fail([bad!], e)
@@ -177,7 +202,7 @@ export class Writer {
     for (;;) {
       flight = { calls, ...this.runAll(calls, maxOperations, base) }
       body = flight.tx.encode()
-      if (calls.length < 2 || JSON.stringify(body).length <= maxBytes) break
+      if (calls.length < 2 || (flight.tx.size <= maxConditions && JSON.stringify(body).length <= maxBytes)) break
       calls = calls.slice(0, calls.length >> 1)
     }
     this.busy = true
@@ -210,7 +235,7 @@ export class Writer {
       // Another try would undo the later write.
       if (error && overtaken) this.fail(calls, error)
       else if (error) this.refused(calls, error)
-      overtaken ||= !error || error.retry === 'unknown'
+      overtaken ||= !error || error.retry === 'unknown' || error.code === 'unknown_outcome'
     }
     this.busy = false
     this.link.answered()
@@ -231,7 +256,7 @@ export class Writer {
         this.pause = undefined
         this.flush()
       }, wait + more)
-    } else if (open.length > 1 && e.retry === 'never' && e.code !== 'session_ended') {
+    } else if (open.length > 1 && e.retry === 'never' && e.code !== 'session_ended' && e.code !== 'unknown_outcome') {
       this.waiting.unshift(...open)
       this.alone = open.length
     } else {
@@ -282,7 +307,8 @@ export class Writer {
     this.ended = e
     clearTimeout(this.pause)
     this.pause = undefined
-    this.fail([...this.sent, ...this.waiting], e)
+    this.fail(this.sent, e.code === 'session_ended' ? e : mayBeApplied(e))
+    this.fail(this.waiting, e)
     this.refresh()
   }
 

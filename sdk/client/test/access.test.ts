@@ -8,6 +8,7 @@ import { AccessToken, type VideoGrant } from 'livekit-server-sdk'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { binary, Cluster, freePorts, sleep } from '../../test/cluster.js'
+import { FaultProxy } from '../../test/proxy.js'
 import { ConclaveError, joinRoom, type Token, type WebSocketClass } from '../src/index.js'
 
 const apiKey = 'APIconclave'
@@ -57,6 +58,34 @@ test('a guest reads and writes, and the servers say who that is', async () => {
   const ada = await enter(room, await sign('ada', { room }))
   await ada.set('pinned', 'hello')
   expect(ada.self).toMatchObject({ user: 'ada', ref: 'ada', role: 'guest' })
+  await ada.leave()
+})
+
+test('forbidden presence is reported once, and a lock on a key that may not be read stays held', async () => {
+  const room = 'strict'
+  const set = await fetch(`${cluster.servers[0]}/v1/policy?rooms=${room}`, {
+    method: 'PUT',
+    headers: { Authorization: `Bearer ${operator()}` },
+    body: JSON.stringify({ roles: { guest: { join: true, lock: true } } }),
+  })
+  expect(set.status).toBe(200)
+  const proxy = new FaultProxy()
+  const token = await sign('ada', { room })
+  const ada = await joinRoom(room, { servers: cluster.servers, token, WebSocket: proxy.WebSocket })
+  const errors: ConclaveError[] = []
+  ada.onError(e => errors.push(e))
+  for (let i = 1; i <= 3; i++) {
+    ada.setPresence(i)
+    await vi.waitUntil(() => errors.length && proxy.sent.some(f => f.data === i), 60_000)
+  }
+  const aborted = await ada.lock('hidden', async ({ signal }) => {
+    proxy.compacted = true
+    proxy.cut()
+    await new Promise<void>(done => ada.onSnapshot(done))
+    return signal.aborted
+  })
+  expect(aborted).toBe(false)
+  expect(errors).toMatchObject([{ code: 'forbidden', details: { topic: '~presence' } }])
   await ada.leave()
 })
 

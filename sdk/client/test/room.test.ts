@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { Cluster, sleep } from '../../test/cluster.js'
+import { Cluster, deadServer, sleep } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
 import { type BaseOptions, exactNumber, joinRoom, type Room } from '../src/index.js'
 
@@ -458,7 +458,7 @@ await closed
 void ended.set('a', 1)
 await ended.leave()
 
-const nobody = 'http://127.0.0.1:1'
+const nobody = '${deadServer}'
 await joinRoom('x', { servers: nobody, WebSocket, timeout: 300 }).catch(e => e)
 const early = openRoom('x', { servers: nobody, WebSocket })
 early.onError(() => {})
@@ -495,7 +495,7 @@ test('what is wrong is said at once', async () => {
   })
   await expect(join('a*')).rejects.toMatchObject({ code: 'bad_request' })
   await expect(
-    joinRoom('x', { servers: 'http://127.0.0.1:1', WebSocket: new Network().WebSocket, timeout: 300 }),
+    joinRoom('x', { servers: deadServer, WebSocket: new Network().WebSocket, timeout: 300 }),
   ).rejects.toMatchObject({ code: 'unavailable' })
   const a = await join(newRoom())
   await expect(a.set('count', NaN)).rejects.toMatchObject({

@@ -1,0 +1,138 @@
+import { now } from './clock.js'
+import type { Connection } from './connection.js'
+import type { ConclaveError } from './errors.js'
+import type { RequestOf } from './protocol.js'
+
+/** A linearizable read that shows whether the servers still count something as this peer's. */
+interface Probe {
+  body: RequestOf<'validate' | 'locks'>
+  /** Called if `validate` says that the grant is over. */
+  invalid?(): void
+}
+
+/**
+ * How long this peer may trust its locks and claims. The servers keep them for one grace period after they have seen
+ * the connection end, which may be long before this client notices. So trust counts from the time at which the last
+ * confirmed request was sent, and ends a little before the grace period does. While the peer holds something, a probe
+ * renews the lease after each third of its term.
+ */
+export class Lease {
+  /** The lease has run out, and the listeners know. Others may have what this peer had. */
+  private lapsed = false
+  private grace = 15_000
+  private until = 0
+  private confirmedAt = -Infinity
+  private askedAt = -Infinity
+  private dueAt = Infinity
+  private timer?: ReturnType<typeof setTimeout>
+  private readonly probes = new Map<string, Probe>()
+  private ended = false
+
+  constructor(
+    private readonly connection: Connection,
+    private readonly changed: () => void,
+    private readonly isDetached: () => boolean,
+  ) {}
+
+  /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
+  private get term() {
+    return this.grace < 1_000 ? 3_000 : this.grace * 0.9
+  }
+
+  /** Reports whether the peer must assume that it has lost its locks and claims. */
+  get over() {
+    return this.lapsed || (now() >= this.until && !this.excused)
+  }
+
+  /**
+   * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
+   * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
+   */
+  private get excused() {
+    return this.askedAt <= this.confirmedAt && this.connection.isLively
+  }
+
+  /** Reports whether a request that was sent at this time says enough about the present. */
+  covers(sentAt: number) {
+    return now() - sentAt < this.term / 2
+  }
+
+  hold(name: string, probe: Probe) {
+    this.probes.set(name, probe)
+    this.check()
+  }
+
+  drop(name: string) {
+    if (this.probes.delete(name)) this.check()
+  }
+
+  /** The servers have served a request of this peer, which was sent at this time or later. */
+  confirm(sentAt: number) {
+    if (this.ended || sentAt <= this.confirmedAt || this.isDetached()) return
+    this.confirmedAt = sentAt
+    this.until = Math.max(this.until, sentAt + this.term)
+    this.setLapsed(this.lapsed && now() >= this.until)
+    this.check()
+  }
+
+  /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
+  connected(helloSentAt: number, grace = this.grace) {
+    this.grace = grace
+    if (!this.lapsed || !this.probes.size) this.confirm(helloSentAt)
+    this.ask()
+    this.check()
+  }
+
+  disconnected() {
+    this.until = Math.min(this.until, now() + this.grace)
+    this.check()
+  }
+
+  /** Ends the lease now, because this client is no longer the peer that had it. With `forGood` it is never renewed. */
+  end(forGood = false) {
+    this.ended ||= forGood
+    this.until = 0
+    this.setLapsed(true)
+    this.check()
+  }
+
+  /** Frames arrive on time even where timers do not. */
+  tick() {
+    if (now() >= this.dueAt) this.check()
+  }
+
+  private check() {
+    clearTimeout(this.timer)
+    this.dueAt = Infinity
+    if (this.ended || !this.probes.size) return
+    const time = now()
+    if (this.over) this.setLapsed(true)
+    else if (time >= this.until) this.until = time + Math.min(2_000, this.term)
+    const askAt = () => Math.max(this.askedAt, this.confirmedAt) + this.term / 3
+    if (time >= askAt()) this.ask()
+    this.dueAt = Math.min(this.lapsed ? Infinity : this.until, askAt() > time ? askAt() : Infinity)
+    clearTimeout(this.timer) // a listener may have called this method again
+    if (this.dueAt < Infinity && !this.ended) this.timer = setTimeout(() => this.check(), this.dueAt - time)
+  }
+
+  private ask() {
+    if (this.connection.status !== 'connected' || !this.probes.size) return
+    const sentAt = (this.askedAt = now())
+    for (const probe of this.probes.values()) {
+      this.connection.request(probe.body, { once: true }).then(
+        ok => {
+          if ('valid' in ok && !ok.valid) probe.invalid?.()
+          this.confirm(sentAt)
+        },
+        // A peer may hold a key that it may not read. The servers decide that on their present state, too.
+        (e: ConclaveError) => e.code === 'forbidden' && this.confirm(sentAt),
+      )
+    }
+  }
+
+  private setLapsed(lapsed: boolean) {
+    if (lapsed === this.lapsed) return
+    this.lapsed = lapsed
+    this.changed()
+  }
+}

@@ -1,0 +1,141 @@
+import { now } from './clock.js'
+import { ConclaveError, fromWire } from './errors.js'
+import { byteLength, type Obj } from './json.js'
+import type { RequestOf } from './protocol.js'
+import type { Reply } from './wire.js'
+
+export interface RequestOptions {
+  /** The request ends with its peer: the next peer of this client does not repeat it. */
+  ofPeer?: boolean
+  /** The request is neither repeated nor retried. It fails if it gets an error, or if the connection is lost. */
+  once?: boolean
+  /** Called when an `acquire` has to wait. */
+  waiting?: () => void
+  /** Ends the wait for the answer with this error. The signals of React Native cannot carry a reason. */
+  stop?: { signal: AbortSignal; error: ConclaveError }
+}
+
+interface Request extends RequestOptions {
+  body: RequestOf
+  /** Given when it is first sent, so that ids grow on the wire. A repeat has the same id and the same text. */
+  sent?: { id: number; text: string; repeats: number }
+  sentAt: number
+  resolve(ok?: Obj): void
+  reject(e: ConclaveError): void
+}
+
+/** What the requests need of their connection. */
+export interface Line {
+  isConnected(): boolean
+  send(text: string): void
+  /** Gives up the socket, and opens another one after a pause. */
+  redial(e: ConclaveError, pause: number): void
+  later(f: () => void, ms: number): void
+  report(e: ConclaveError): void
+}
+
+/** The requests that have no response yet. Each takes effect at most once, over any number of sockets. */
+export class Requests {
+  private lastId = 0
+  private readonly open = new Set<Request>()
+
+  constructor(private readonly line: Line) {}
+
+  nextId() {
+    return ++this.lastId
+  }
+
+  /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
+  add(body: RequestOf, options: RequestOptions = {}) {
+    return new Promise<Obj | undefined>((resolve, reject) => {
+      const r: Request = { ...options, body, sentAt: 0, resolve, reject }
+      const { stop } = options
+      this.open.add(r)
+      if (this.line.isConnected()) this.transmit(r)
+      const abandon = () => {
+        if (!this.open.delete(r)) return
+        reject(stop!.error)
+        // If the servers grant the lock nevertheless, it is released then (see Locks).
+        if (r.sent && body.do === 'acquire')
+          this.add({ do: 'cancel', request: r.sent.id }, { ofPeer: true }).catch(() => undefined)
+      }
+      stop?.signal.addEventListener('abort', abandon, { once: true })
+    })
+  }
+
+  /** Sends something that is lost if there is no connection. */
+  cast(body: RequestOf) {
+    if (this.line.isConnected()) this.write(JSON.stringify({ id: this.nextId(), ...body }), e => this.line.report(e))
+  }
+
+  /** Sends all open requests over a new socket. */
+  resend() {
+    for (const r of [...this.open]) this.transmit(r)
+  }
+
+  private transmit(r: Request) {
+    if (r.sent) r.sent.repeats++
+    else {
+      const id = this.nextId()
+      r.sent = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 }
+    }
+    r.sentAt = now()
+    this.write(r.sent.text, e => this.open.delete(r) && r.reject(e))
+  }
+
+  /** Sends a frame, unless it is so large that the servers would end the connection. */
+  private write(text: string, refuse: (e: ConclaveError) => void) {
+    if (byteLength(text) > 2 << 20) refuse(new ConclaveError('limit_exceeded', 'a request can have at most 2 MiB'))
+    else this.line.send(text)
+  }
+
+  /** Takes a frame that has an id. */
+  answer(frame: Reply) {
+    const r = [...this.open].find(r => r.sent?.id === frame.id)
+    if (!r) {
+      // Nobody waits for the response to a message that may be lost.
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.line.report(fromWire(frame.error))
+    } else if (frame.waiting) {
+      r.sentAt = Infinity
+      r.waiting?.()
+    } else if (frame.error) {
+      this.refused(r, fromWire(frame.error))
+    } else {
+      this.open.delete(r)
+      r.resolve(frame.ok)
+    }
+  }
+
+  private refused(r: Request, e: ConclaveError) {
+    const { repeats } = r.sent!
+    const wait = Number(e.details.retry_after_ms ?? 0)
+    // `safe` speaks only of this copy of the request: an earlier one may have been applied. Only a repeat under the
+    // same id finds that out, and a socket answers each id once.
+    const undecided = e.retry === 'safe' ? repeats > 0 : e.retry === 'unknown' && e.code === 'unknown_outcome'
+    if (undecided && !r.once) return this.line.redial(e, wait + Math.random() * Math.min(2_000, 50 * 2 ** repeats))
+    if (e.retry === 'safe' && !r.once && r.body.do !== 'txn') {
+      // It was not applied, so it goes again as a new request.
+      r.sent = undefined
+      r.sentAt = Infinity
+      const again = () => this.line.isConnected() && this.open.has(r) && !r.sent && this.transmit(r)
+      return this.line.later(again, (50 + wait) * (1 + Math.random()))
+    }
+    this.open.delete(r)
+    // The servers check rights before they look for an earlier copy, and the rights may have changed since that one.
+    r.reject(repeats && r.body.do === 'txn' && e.code === 'forbidden' ? mayBeApplied(e) : e)
+  }
+
+  /** Reports whether a request that was sent before this time still waits for its response. */
+  waitsSince(time: number) {
+    return [...this.open].some(r => r.sentAt < time)
+  }
+
+  drop(which: (r: RequestOptions) => unknown, e: ConclaveError) {
+    for (const r of this.open) {
+      if (which(r) && this.open.delete(r)) r.reject(e)
+    }
+  }
+}
+
+/** The same error, for a write that the servers may have applied before. */
+export const mayBeApplied = (e: ConclaveError) => new ConclaveError(e.code, e.message, 'unknown', e.details)

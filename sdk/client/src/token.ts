@@ -1,0 +1,74 @@
+import { badRequest, ConclaveError } from './errors.js'
+
+/** A token, or a function that gets a fresh one. It is called when the servers need a token, not on each reconnect. */
+export type Token = string | (() => string | Promise<string>)
+
+/** A `hello` has at most 32 KiB. Anything longer is an error page. */
+const longest = 30_000
+
+const failed = (why: unknown) =>
+  new ConclaveError('unauthenticated', `the app's token function has failed: ${why}`, 'safe')
+
+/** Decides when the app is asked for a token, and whether a refused token ends the room. */
+export class Tokens {
+  /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
+  private needed = true
+  /** The servers have refused a token of the app's function. It gets one more chance. */
+  private refusedOnce = false
+  /** The function may never return anything: this is a mistake in the app, and no passing failure. */
+  private returned = false
+  /** The calls that have not finished. The result of a slow one still serves a later attempt. */
+  private pending?: Promise<unknown>
+
+  constructor(public source?: Token) {}
+
+  /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
+  async get(resumes: boolean): Promise<string | undefined> {
+    const { source } = this
+    let token: unknown = source
+    if (typeof source === 'function') {
+      if (resumes && !this.needed) return undefined
+      try {
+        token = await (this.pending = Promise.race(this.pending ? [this.pending, source()] : [source()]))
+      } catch (e) {
+        throw failed(e)
+      } finally {
+        this.pending = undefined
+      }
+      this.returned ||= token != null
+      // Servers that check no tokens accept a `hello` without one. The others refuse it, and the call has failed.
+      if (typeof token === 'object' || (typeof token === 'string' && token.length > longest)) return undefined
+    }
+    if (token != null && typeof token !== 'string') throw badRequest('token: must be a string')
+    return token?.trim()
+  }
+
+  accepted() {
+    this.needed = this.refusedOnce = false
+  }
+
+  /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
+  refused(e: ConclaveError): ConclaveError | undefined {
+    if (typeof this.source !== 'function') return e
+    if (this.needed && this.returned && /^(missing|malformed)$/.test(String(e.details.reason))) {
+      return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details })
+    }
+    if (this.refusedOnce) return e
+    this.refusedOnce = this.needed
+    this.needed = true
+  }
+}
+
+/** Returns the user that a token names, or `undefined`. Only the servers check whether the token is genuine. */
+export function tokenUser(token = ''): string | undefined {
+  try {
+    const bytes = atob(token.split('.')[1]!.replace(/-/g, '+').replace(/_/g, '/'))
+    const claims = JSON.parse(decodeURIComponent(bytes.replace(/[^ -$&-~]/g, percentEncoded)))
+    return claims.user_id ?? claims.sub
+  } catch {
+    return undefined
+  }
+}
+
+/** React Native has no `TextDecoder`, so UTF-8 is decoded by way of percent-encoding. */
+const percentEncoded = (byte: string) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`
