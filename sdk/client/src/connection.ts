@@ -315,9 +315,14 @@ export class Connection {
       this.ping = { until: now() + pingTimeout }
       this.cast({ do: 'ping' })
       this.later(() => this.check(), pingTimeout + 50)
-    } else if (this.status === 'reconnecting' && !this.socket) {
+    } else if (this.status === 'reconnecting' ? !this.socket : this.status === 'connecting' && this.isPausing) {
       this.reconnect()
     }
+  }
+
+  /** One attempt to connect has failed, and the next has not begun. */
+  private get isPausing() {
+    return !!this.attempt?.signal.aborted
   }
 
   private check() {

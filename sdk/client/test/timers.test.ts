@@ -132,3 +132,13 @@ test('a token function that always takes longer than an attempt still works', as
   await pass(20)
   expect(room.status).toBe('connected')
 })
+
+test('wake ends the pause between the first attempts, and interrupts none', async () => {
+  const token = vi.fn(async () => '')
+  open({ token }).wake()
+  await pass(0)
+  expect(token).toHaveBeenCalledTimes(1)
+  token.mockResolvedValue('good')
+  room.wake()
+  await room.ready
+})
