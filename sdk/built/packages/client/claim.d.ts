@@ -1,4 +1,4 @@
-import type { Peer } from './replica.js';
+import { type Peer } from './replica.js';
 /** Who has a claim, as the servers have confirmed it. */
 export interface ClaimState {
     /** This client has the claim. */
@@ -41,6 +41,4 @@ export declare class Claim implements ClaimState {
     private write;
     private get self();
     private holderOf;
-    /** A token's user says who somebody is. Without tokens, `ref` does. */
-    private isSamePerson;
 }

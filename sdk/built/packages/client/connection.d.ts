@@ -1,6 +1,9 @@
 import { ConclaveError } from './errors.js';
 import { type Obj } from './json.js';
-import type { Wire } from './replica.js';
+import type { RequestOf, ResultOf, Verb } from './protocol.js';
+import { type RequestOptions } from './requests.js';
+import { type Token, Tokens } from './token.js';
+import type { Frame, Welcome } from './wire.js';
 /** `reconnecting`: the connection is lost, and the room comes back by itself. `closed`: it does not. */
 export type Status = 'connecting' | 'connected' | 'reconnecting' | 'closed';
 /** What the SDK uses of a WebSocket. Node 20 has none: pass that of the package `ws`. */
@@ -13,8 +16,6 @@ export interface WebSocketLike {
     close(code?: number, reason?: string): void;
 }
 export type WebSocketClass = new (url: string) => WebSocketLike;
-/** A token, or a function that gets a fresh one. It is called when the servers need a token, not on each reconnect. */
-export type Token = string | (() => string | Promise<string>);
 export interface ConnectionOptions {
     room: string;
     servers: string[];
@@ -28,8 +29,10 @@ export interface ConnectionOptions {
 /** What the connection tells the room. */
 export interface Handler {
     /** `anew`: this is another peer or another session than before, or the first. */
-    welcome(answer: Wire, anew: boolean): void;
-    frame(frame: Wire): void;
+    welcome(answer: Welcome, anew: boolean): void;
+    frame(frame: Frame): void;
+    /** A frame has arrived, and is about to be read. */
+    tick(): void;
     status(status: Status, error?: ConclaveError): void;
     /** The session of the room is over, while this client was away. It joins the next one. */
     sessionLost(e: ConclaveError): void;
@@ -37,15 +40,6 @@ export interface Handler {
     rev(): number | undefined;
     /** An error that nobody waits for. */
     report(e: ConclaveError): void;
-}
-interface RequestOptions {
-    ofPeer?: boolean;
-    progress?: (waiting: Wire) => void;
-    /** Ends the wait for the answer with this error. The signals of React Native cannot carry a reason. */
-    stop?: {
-        signal: AbortSignal;
-        error: ConclaveError;
-    };
 }
 /** One client of a room over all its connections: `connecting → connected → reconnecting → connected | closed`. */
 export declare class Connection {
@@ -58,8 +52,12 @@ export declare class Connection {
         key?: string;
     };
     private readonly client;
-    private nextId;
+    readonly tokens: Tokens;
     private readonly requests;
+    /** When the last `hello` was sent. */
+    helloSentAt: number;
+    /** How far the servers' clock is ahead of `now`. */
+    ahead: number;
     private socket?;
     /** The `hello` without an answer. It is sent again under its id, so that it joins only once. */
     private hello?;
@@ -78,30 +76,28 @@ export declare class Connection {
     private readonly timers;
     private stepTimer?;
     private leaving;
-    /** A peer comes back by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    private needsToken;
-    /** The servers have refused a token of the app's function. It gets one more chance. */
-    private refused;
     /** Why there is no connection. */
     lastError?: ConclaveError;
     private readonly ticker;
     constructor(options: ConnectionOptions, handler: Handler);
     /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
-    request(body: Obj, { ofPeer, progress, stop }?: RequestOptions): Promise<Wire>;
+    request<V extends Verb>(body: {
+        do: V;
+    } & RequestOf, options?: RequestOptions): Promise<ResultOf<V>>;
     /** Sends something that is lost if there is no connection. */
-    cast(body: Obj): void;
-    /** Sends a frame, unless it is so large that the servers would end the connection. */
-    private write;
+    cast(body: RequestOf): void;
+    /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
+    get isLively(): boolean;
     private send;
-    private transmit;
     private connect;
     /** Opens a socket and says hello. `failure` is the error if it does not open. */
     private open;
     /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
     private after;
     private greeted;
-    private receive;
-    private dropRequests;
+    private turnedAway;
+    /** The browser says that the network is gone. The socket would stay silent for a long time. */
+    offline: () => void;
     /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
     private lost;
     private retry;
@@ -111,6 +107,8 @@ export declare class Connection {
     private reconnect;
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     wake: () => void;
+    /** One attempt to connect has failed, and the next has not begun. */
+    private get isPausing();
     private check;
     /** Calls a function later, unless the connection is closed before. */
     private later;
@@ -119,4 +117,3 @@ export declare class Connection {
     /** Ends the connection for good. Without an error, the app has left. */
     close(error?: ConclaveError): void;
 }
-export {};

@@ -1,7 +1,9 @@
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js';
 import { type ConclaveError } from './errors.js';
-import { type By, type Entry, Replica, type Wire } from './replica.js';
+import { Lease } from './lease.js';
+import { type By, type Entry, type Peer, Replica } from './replica.js';
 import { type Base, type Place } from './transaction.js';
+import type { Frame, Welcome } from './wire.js';
 import { Writer } from './writer.js';
 /** Who has sent a message. */
 export interface Sender<D = unknown> extends By {
@@ -20,31 +22,27 @@ export interface StatusDetail {
     newSession?: boolean;
 }
 type Listener = (...args: any[]) => void;
-export declare const presenceTopic = "~presence";
 /** The parts of a room together: the copy of the servers' state, the queue of writes, and the connection. */
 export declare class Core implements Base, Handler {
     readonly absent: (at: Place) => unknown;
     readonly connection: Connection;
     readonly writer: Writer;
+    readonly lease: Lease;
     replica: Replica;
     self?: string;
     /** The fences of the locks that are held, by place. */
     readonly fences: Map<string, number>;
-    readonly presence: Map<string, unknown>;
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
     readonly versions: Map<string, number>;
     /** The node that serves this client. */
     node: string;
-    graceMs: number;
-    /** The room is closed, or the grace has passed without a connection. Others may have what this peer had. */
-    away: boolean;
-    private graceTimer?;
-    /** How far the servers' clock is ahead of this one. */
-    ahead: number;
+    features: string[];
+    /** Counts the changes of the peers, like `versions`. */
+    peersVersion: number;
     private readonly listeners;
     /** What the unanswered writes show. */
     readonly shown: Map<string, unknown>;
-    /** Places that have changed in this update, with the value that was published before. */
+    /** Places that have changed in this update, with the value and the entry that were published before. */
     private readonly dirty;
     private updating;
     /** Frames that wait for the answer of the transaction under way. */
@@ -59,9 +57,12 @@ export declare class Core implements Base, Handler {
     entry(at: Place): Entry | undefined;
     /** The value that the app sees: the servers' state with the unanswered writes. */
     value(place: string): unknown;
+    /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
+    isOther(peer: Peer | undefined): boolean;
     private show;
     /** Notes the published value of a place, before it changes. */
     private touch;
+    private outdate;
     /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
     private update;
     private publish;
@@ -71,10 +72,11 @@ export declare class Core implements Base, Handler {
     whileConnected(what: Promise<unknown>): Promise<unknown>;
     report(e: ConclaveError): void;
     rev(): number | undefined;
-    welcome(ok: Wire, anew: boolean): void;
+    welcome(ok: Welcome, anew: boolean): void;
+    tick(): void;
     sessionLost(e: ConclaveError): void;
     status(status: Status, error?: ConclaveError): void;
-    frame(frame: Wire): void;
+    frame(frame: Frame): void;
     /** The event of a write arrives just before its answer, and both are applied together. */
     private mustWait;
     private applyFrames;

@@ -5,13 +5,14 @@
  * @packageDocumentation
  */
 export type { Claim, ClaimState } from './claim.js';
-export type { Status, Token, WebSocketClass, WebSocketLike } from './connection.js';
+export type { Status, WebSocketClass, WebSocketLike } from './connection.js';
 export type { Sender, StatusDetail } from './core.js';
 export { ConclaveError, type ErrorCode, type Retry } from './errors.js';
 export { exactNumber, parse as parseJSON } from './json.js';
 export type { HeldLock, LockOptions } from './lock.js';
 export type { By, Entry, Lock, Peer, RoomEvent } from './replica.js';
 export { type BaseOptions, type Defaults, joinRoom, openRoom, type Room, type RoomOptions, type SendOptions, } from './room.js';
-export type { Changer, Item, Store, Tx } from './store.js';
+export { type Changer, DELETE, type Item, type Store, type Tx } from './store.js';
+export { type Token, tokenUser } from './token.js';
 export type { SetOptions } from './transaction.js';
 export type { CallOptions } from './writer.js';

@@ -90,11 +90,12 @@ function reuse(old, next) {
   const a = old;
   const b = next;
   const keys = Object.keys(b);
-  let equal2 = keys.length === Object.keys(a).length;
+  const before2 = Object.keys(a);
+  let equal2 = keys.length === before2.length && keys.every((k, i) => k === before2[i]);
   for (const k of keys) {
     const v = has(a, k) ? reuse(a[k], b[k]) : b[k];
     if (!has(a, k) || v !== a[k]) equal2 = false;
-    if (v !== b[k]) put(b, k, v);
+    if (v !== b[k] && !Object.isFrozen(b)) put(b, k, v);
   }
   return equal2 ? old : next;
 }
@@ -114,6 +115,11 @@ function isInexact(o, member) {
   return !!members || Object.values(o).some((v) => isInexact(v));
 }
 var exactNumber = (holder, member) => inexact.get(holder)?.get(member);
+function without(o, field) {
+  const { [field]: _, ...rest } = o;
+  if (inexact.has(o)) inexact.set(rest, inexact.get(o));
+  return rest;
+}
 function parse(text) {
   if (!/[\d.]{16}|\d[eE][+-]?\d/.test(text)) return JSON.parse(text);
   let found = false;
@@ -142,6 +148,18 @@ function decimal(token) {
   const digits = (whole + part).replace(/^0+/, "");
   const short = digits.replace(/0+$/, "");
   return short && `${sign}${short}e${Number(exponent) - part.length + digits.length - short.length}`;
+}
+
+// src/clock.ts
+var slept = 0;
+var last;
+function now() {
+  const wall = Date.now();
+  const steady = performance.now();
+  const gap = last ? wall - last.wall - (steady - last.steady) : 0;
+  if (gap > 1e3) slept += gap;
+  last = { wall, steady };
+  return steady + slept;
 }
 
 // src/reach.ts
@@ -192,7 +210,156 @@ async function probe(url, servers, signal) {
   return { answers: answer.status < 500, error };
 }
 
+// src/requests.ts
+var Requests = class {
+  constructor(line) {
+    this.line = line;
+    __publicField(this, "lastId", 0);
+    __publicField(this, "open", /* @__PURE__ */ new Set());
+  }
+  nextId() {
+    return ++this.lastId;
+  }
+  /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
+  add(body, options = {}) {
+    return new Promise((resolve, reject) => {
+      const r = { ...options, body, sentAt: 0, resolve, reject };
+      const { stop } = options;
+      this.open.add(r);
+      if (this.line.isConnected()) this.transmit(r);
+      const abandon = () => {
+        if (!this.open.delete(r)) return;
+        reject(stop.error);
+        if (r.sent && body.do === "acquire")
+          this.add({ do: "cancel", request: r.sent.id }, { ofPeer: true }).catch(() => void 0);
+      };
+      stop?.signal.addEventListener("abort", abandon, { once: true });
+    });
+  }
+  /** Sends something that is lost if there is no connection. */
+  cast(body) {
+    if (this.line.isConnected()) this.write(JSON.stringify({ id: this.nextId(), ...body }), (e) => this.line.report(e));
+  }
+  /** Sends all open requests over a new socket. */
+  resend() {
+    for (const r of [...this.open]) this.transmit(r);
+  }
+  transmit(r) {
+    if (r.sent) r.sent.repeats++;
+    else {
+      const id = this.nextId();
+      r.sent = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
+    }
+    r.sentAt = now();
+    this.write(r.sent.text, (e) => this.open.delete(r) && r.reject(e));
+  }
+  /** Sends a frame, unless it is so large that the servers would end the connection. */
+  write(text, refuse) {
+    if (byteLength(text) > 2 << 20) refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB"));
+    else this.line.send(text);
+  }
+  /** Takes a frame that has an id. */
+  answer(frame) {
+    const r = [...this.open].find((r2) => r2.sent?.id === frame.id);
+    if (!r) {
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.line.report(fromWire(frame.error));
+    } else if (frame.waiting) {
+      r.sentAt = Infinity;
+      r.waiting?.();
+    } else if (frame.error) {
+      this.refused(r, fromWire(frame.error));
+    } else {
+      this.open.delete(r);
+      r.resolve(frame.ok);
+    }
+  }
+  refused(r, e) {
+    const { repeats } = r.sent;
+    const wait = Number(e.details.retry_after_ms ?? 0);
+    const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
+    if (undecided && !r.once) return this.line.redial(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
+      r.sent = void 0;
+      r.sentAt = Infinity;
+      const again = () => this.line.isConnected() && this.open.has(r) && !r.sent && this.transmit(r);
+      return this.line.later(again, (50 + wait) * (1 + Math.random()));
+    }
+    this.open.delete(r);
+    r.reject(repeats && r.body.do === "txn" && e.code === "forbidden" ? mayBeApplied(e) : e);
+  }
+  /** Reports whether a request that was sent before this time still waits for its response. */
+  waitsSince(time) {
+    return [...this.open].some((r) => r.sentAt < time);
+  }
+  drop(which, e) {
+    for (const r of this.open) {
+      if (which(r) && this.open.delete(r)) r.reject(e);
+    }
+  }
+};
+var mayBeApplied = (e) => new ConclaveError(e.code, e.message, "unknown", e.details);
+
+// src/token.ts
+var longest = 3e4;
+var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
+var Tokens = class {
+  constructor(source) {
+    this.source = source;
+    /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
+    __publicField(this, "needed", true);
+    /** The servers have refused a token of the app's function. It gets one more chance. */
+    __publicField(this, "refusedOnce", false);
+    /** The function may never return anything: this is a mistake in the app, and no passing failure. */
+    __publicField(this, "returned", false);
+    /** The calls that have not finished. The result of a slow one still serves a later attempt. */
+    __publicField(this, "pending");
+  }
+  /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
+  async get(resumes) {
+    const { source } = this;
+    let token = source;
+    if (typeof source === "function") {
+      if (resumes && !this.needed) return void 0;
+      try {
+        token = await (this.pending = Promise.race(this.pending ? [this.pending, source()] : [source()]));
+      } catch (e) {
+        throw failed(e);
+      } finally {
+        this.pending = void 0;
+      }
+      this.returned || (this.returned = token != null);
+      if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
+    }
+    if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
+    return token?.trim();
+  }
+  accepted() {
+    this.needed = this.refusedOnce = false;
+  }
+  /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
+  refused(e) {
+    if (typeof this.source !== "function") return e;
+    if (this.needed && this.returned && /^(missing|malformed)$/.test(String(e.details.reason))) {
+      return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
+    }
+    if (this.refusedOnce) return e;
+    this.refusedOnce = this.needed;
+    this.needed = true;
+  }
+};
+function tokenUser(token = "") {
+  try {
+    const bytes = atob(token.split(".")[1].replace(/-/g, "+").replace(/_/g, "/"));
+    const claims = JSON.parse(decodeURIComponent(bytes.replace(/[^ -$&-~]/g, percentEncoded)));
+    return claims.user_id ?? claims.sub;
+  } catch {
+    return void 0;
+  }
+}
+var percentEncoded = (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, "0")}`;
+
 // src/connection.ts
+var agent = "js/0.4.0";
 var givenUp = 4e3;
 var answerTimeout = 3e3;
 var pingTimeout = 2e3;
@@ -204,8 +371,12 @@ var Connection = class {
     __publicField(this, "status", "connecting");
     __publicField(this, "resume");
     __publicField(this, "client", randomId());
-    __publicField(this, "nextId", 1);
-    __publicField(this, "requests", /* @__PURE__ */ new Set());
+    __publicField(this, "tokens");
+    __publicField(this, "requests");
+    /** When the last `hello` was sent. */
+    __publicField(this, "helloSentAt", 0);
+    /** How far the servers' clock is ahead of `now`. */
+    __publicField(this, "ahead", Date.now() - now());
     __publicField(this, "socket");
     /** The `hello` without an answer. It is sent again under its id, so that it joins only once. */
     __publicField(this, "hello");
@@ -219,59 +390,53 @@ var Connection = class {
     __publicField(this, "trustsProbe", true);
     __publicField(this, "pingEvery", 2e4);
     __publicField(this, "heardAt", 0);
-    __publicField(this, "checkedAt", Date.now());
+    __publicField(this, "checkedAt", now());
     __publicField(this, "ping");
     __publicField(this, "timers", /* @__PURE__ */ new Set());
     __publicField(this, "stepTimer");
     __publicField(this, "leaving", false);
-    /** A peer comes back by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    __publicField(this, "needsToken", true);
-    /** The servers have refused a token of the app's function. It gets one more chance. */
-    __publicField(this, "refused", false);
     /** Why there is no connection. */
     __publicField(this, "lastError");
     __publicField(this, "ticker");
+    /** The browser says that the network is gone. The socket would stay silent for a long time. */
+    __publicField(this, "offline", () => {
+      if (this.status === "connected") this.lost(1006, "the browser is offline");
+    });
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     __publicField(this, "wake", () => {
       if (this.status === "connected" && !this.ping) {
-        this.ping = { until: Date.now() + pingTimeout };
+        this.ping = { until: now() + pingTimeout };
         this.cast({ do: "ping" });
         this.later(() => this.check(), pingTimeout + 50);
-      } else if (this.status === "reconnecting" && !this.socket) {
+      } else if (this.status === "reconnecting" ? !this.socket : this.status === "connecting" && this.isPausing) {
         this.reconnect();
       }
+    });
+    this.tokens = new Tokens(options.token);
+    this.requests = new Requests({
+      isConnected: () => this.status === "connected",
+      send: (text) => this.send(text),
+      redial: (e, pause) => this.leaving || this.retry(e, pause),
+      later: (f, ms) => this.later(f, ms),
+      report: (e) => handler.report(e)
     });
     this.server = Math.floor(Math.random() * options.servers.length);
     this.ticker = setInterval(() => this.check(), 1e3);
     queueMicrotask(() => void this.connect());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
-  request(body, { ofPeer = false, progress, stop } = {}) {
-    return new Promise((resolve, reject) => {
-      if (this.status === "closed") return reject(this.lastError ?? roomLeft);
-      const r = { body, sentAt: 0, ofPeer, resolve, reject, progress };
-      this.requests.add(r);
-      if (this.status === "connected") this.transmit(r);
-      stop?.signal.addEventListener(
-        "abort",
-        () => {
-          if (!this.requests.delete(r)) return;
-          if (r.id) this.cast({ do: "cancel", request: r.id });
-          reject(stop.error);
-        },
-        { once: true }
-      );
-    });
+  request(body, options = {}) {
+    if (this.status === "closed" || options.once && this.status !== "connected")
+      return Promise.reject(this.lastError ?? roomLeft);
+    return this.requests.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
   cast(body) {
-    if (this.status === "connected") this.write(this.nextId++, body, (e) => this.handler.report(e));
+    this.requests.cast(body);
   }
-  /** Sends a frame, unless it is so large that the servers would end the connection. */
-  write(id, body, refuse) {
-    const text = JSON.stringify({ id, ...body });
-    if (byteLength(text) > 2 << 20) refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB"));
-    else this.send(text);
+  /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
+  get isLively() {
+    return this.status === "connected" && now() - this.heardAt < 1.25 * this.pingEvery;
   }
   send(text) {
     const { socket } = this;
@@ -280,11 +445,6 @@ var Connection = class {
     } catch {
       queueMicrotask(() => this.socket === socket && this.lost());
     }
-  }
-  transmit(r) {
-    r.id ?? (r.id = this.nextId++);
-    r.sentAt = Date.now();
-    this.write(r.id, r.body, (e) => this.requests.delete(r) && r.reject(e));
   }
   async connect() {
     if (this.status === "closed") return;
@@ -305,20 +465,20 @@ var Connection = class {
     const tries = ++this.unopened;
     if (!found.answers && this.trustsProbe && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
-    this.after(helloTimeout, () => this.tell(unavailable("the app's token function has not answered")));
-    try {
-      if (typeof options.token === "string") token = options.token;
-      else if (this.needsToken || !this.resume?.key) token = await options.token?.();
-    } catch (e) {
-      if (signal.aborted) return;
+    const failed2 = (e) => {
       this.unopened--;
-      return this.retry(new ConclaveError("unauthenticated", `the app's token function has failed: ${e}`, "safe"));
+      return e.retry === "safe" ? this.retry(e) : this.close(e);
+    };
+    this.after(helloTimeout, () => failed2(unavailable("the app's token function has not answered")));
+    try {
+      token = await this.tokens.get(!!this.resume?.key);
+    } catch (e) {
+      return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (token != null && typeof token !== "string") return this.close(badRequest("token: must be a string"));
     this.resume ?? (this.resume = options.recall?.(token));
     options.recall = void 0;
-    this.open(url, token?.trim(), found.error);
+    this.open(url, token, found.error);
   }
   /** Opens a socket and says hello. `failure` is the error if it does not open. */
   open(url, token, failure) {
@@ -337,17 +497,21 @@ var Connection = class {
       if (!isCurrent()) return socket.close(givenUp);
       this.unopened = 0;
       const { resume } = this;
-      this.hello ?? (this.hello = { id: this.nextId++, ...resume && { resume: { ...resume, rev: this.handler.rev() } } });
-      this.send(JSON.stringify({ do: "hello", v: 1, agent: "js", client, ...options.hello(), ...this.hello, token }));
+      this.hello ?? (this.hello = { id: this.requests.nextId(), ...resume && { resume: { ...resume, rev: this.handler.rev() } } });
+      this.helloSentAt = now();
+      this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
     };
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.heardAt = Date.now();
+      this.handler.tick();
+      this.heardAt = now();
       this.ping = void 0;
       try {
         const frame = parse(String(e.data));
-        if (this.hello && frame.id === this.hello.id) this.greeted(frame);
-        else this.receive(frame);
+        if (frame.ok?.now) this.ahead = Date.parse(String(frame.ok.now)) - now();
+        if (frame.id === void 0) this.handler.frame(frame);
+        else if (frame.id === this.hello?.id) this.greeted(frame);
+        else this.requests.answer(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
@@ -362,30 +526,13 @@ var Connection = class {
   }
   greeted(frame) {
     clearTimeout(this.stepTimer);
-    const hello = this.hello;
+    if (frame.error) return this.turnedAway(fromWire(frame.error));
     this.hello = void 0;
-    if (frame.error) {
-      const e = fromWire(frame.error);
-      if (hello.resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
-        this.resume = void 0;
-        const ended = new ConclaveError("session_ended", "the session of the room has ended");
-        this.dropRequests(() => true, ended);
-        this.handler.sessionLost(ended);
-        return this.reconnect();
-      }
-      if (e.code === "unauthenticated" && typeof this.options.token === "function" && !this.refused) {
-        this.refused = this.needsToken;
-        this.needsToken = true;
-        return this.reconnect();
-      }
-      const mayBeBack = e.details.action === "call" && !hello.resume && this.failures < 7;
-      return e.retry === "never" && !mayBeBack ? this.close(e) : this.retry(e);
-    }
-    this.needsToken = this.refused = false;
+    this.tokens.accepted();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    if (anew) {
-      this.dropRequests((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    if (anew && this.status !== "connecting") {
+      this.requests.drop((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
@@ -393,39 +540,24 @@ var Connection = class {
     this.failures = 0;
     this.lastError = void 0;
     this.status = "connected";
+    this.requests.resend();
     this.handler.welcome(ok, anew);
-    for (const r of this.requests) this.transmit(r);
     this.handler.status("connected");
   }
-  receive(frame) {
-    if (frame.id === void 0) return this.handler.frame(frame);
-    const r = [...this.requests].find((r2) => r2.id === frame.id);
-    if (!r) {
-      if (/^(bad|limit|forb)/.test(frame.error?.code)) this.handler.report(fromWire(frame.error));
-      return;
+  turnedAway(e) {
+    const { resume } = this.hello;
+    if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
+    if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
+      this.resume = void 0;
+      const ended = new ConclaveError("session_ended", "the session of the room has ended");
+      this.requests.drop(() => true, ended);
+      this.handler.sessionLost(ended);
+      return this.reconnect();
     }
-    if (frame.waiting) {
-      r.sentAt = Infinity;
-      return r.progress?.(frame.waiting);
-    }
-    const wait = frame.error?.retry === "safe" && r.body.do !== "txn" && 50 + Number(frame.error.details?.retry_after_ms ?? 0);
-    if (wait) {
-      r.id = void 0;
-      r.sentAt = Infinity;
-      this.later(
-        () => this.status === "connected" && this.requests.has(r) && !r.id && this.transmit(r),
-        wait * (1 + Math.random())
-      );
-      return;
-    }
-    this.requests.delete(r);
-    if (frame.error) r.reject(fromWire(frame.error));
-    else r.resolve(frame.ok);
-  }
-  dropRequests(which, e) {
-    for (const r of this.requests) {
-      if (which(r) && this.requests.delete(r)) r.reject(e);
-    }
+    const error = e.code === "unauthenticated" ? this.tokens.refused(e) : e;
+    if (!error) return this.reconnect();
+    const mayBeBack = e.details.action === "call" && !resume && this.failures < 7;
+    return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
   lost(code = 1006, reason = "") {
@@ -441,11 +573,11 @@ var Connection = class {
     }
     this.retry(unavailable(reason || "the servers could not be reached"));
   }
-  retry(e) {
+  retry(e, atLeast = 0) {
     this.drop();
     if (this.status === "closed") return;
-    const pause = this.failures++ ? Math.min(5e3, 50 * 2 ** this.failures) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(pause, () => void this.connect());
+    const pause = this.failures++ ? Math.min(3300, 50 * 2 ** this.failures) * (0.5 + Math.random()) : Math.random() * 50;
+    this.after(Math.max(pause, atLeast), () => void this.connect());
     this.tell(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
@@ -453,6 +585,7 @@ var Connection = class {
     const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.lastError?.message;
     this.lastError = e;
     if (this.status === "connected") this.status = "reconnecting";
+    this.requests.drop((r) => r.once, unavailable(e.message));
     if (isNew) this.handler.status(this.status, e);
   }
   drop(code = givenUp) {
@@ -467,14 +600,18 @@ var Connection = class {
     this.drop();
     void this.connect();
   }
+  /** One attempt to connect has failed, and the next has not begun. */
+  get isPausing() {
+    return !!this.attempt?.signal.aborted;
+  }
   check() {
-    const now = Date.now();
-    const slept = now > this.checkedAt + answerTimeout;
-    this.checkedAt = now;
+    const time = now();
+    const slept2 = time > this.checkedAt + answerTimeout;
+    this.checkedAt = time;
     if (this.status !== "connected") return;
-    if (this.ping && now > this.ping.until || Math.abs(now - this.heardAt) > 2 * this.pingEvery + 1e3)
-      return this.lost();
-    if (slept || [...this.requests].some((r) => now > Math.max(r.sentAt, this.heardAt) + answerTimeout)) this.wake();
+    if (this.ping && time > this.ping.until || time - this.heardAt > 2 * this.pingEvery + 1e3) return this.lost();
+    const late = time - answerTimeout;
+    if (slept2 || this.heardAt < late && this.requests.waitsSince(late)) this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
   later(f, ms) {
@@ -501,7 +638,7 @@ var Connection = class {
     this.timers.forEach(clearTimeout);
     this.drop(1e3);
     this.lastError = error;
-    this.dropRequests(() => true, error ?? roomLeft);
+    this.requests.drop(() => true, error ?? roomLeft);
     this.handler.status("closed", error);
   }
 };
@@ -514,13 +651,129 @@ var closeCodes = {
 };
 var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 
+// src/lease.ts
+var Lease = class {
+  constructor(connection, changed, isDetached) {
+    this.connection = connection;
+    this.changed = changed;
+    this.isDetached = isDetached;
+    /** The lease has run out, and the listeners know. Others may have what this peer had. */
+    __publicField(this, "lapsed", false);
+    __publicField(this, "grace", 15e3);
+    __publicField(this, "until", 0);
+    __publicField(this, "confirmedAt", -Infinity);
+    __publicField(this, "askedAt", -Infinity);
+    __publicField(this, "dueAt", Infinity);
+    __publicField(this, "timer");
+    __publicField(this, "probes", /* @__PURE__ */ new Map());
+    __publicField(this, "ended", false);
+  }
+  /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
+  get term() {
+    return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
+  }
+  /** Reports whether the peer must assume that it has lost its locks and claims. */
+  get over() {
+    return this.lapsed || now() >= this.until && !this.excused;
+  }
+  /**
+   * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
+   * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
+   */
+  get excused() {
+    return this.askedAt <= this.confirmedAt && this.connection.isLively;
+  }
+  /** Reports whether a request that was sent at this time says enough about the present. */
+  covers(sentAt) {
+    return now() - sentAt < this.term / 2;
+  }
+  hold(name, probe2) {
+    this.probes.set(name, probe2);
+    this.check();
+  }
+  drop(name) {
+    if (this.probes.delete(name)) this.check();
+  }
+  /** The servers have served a request of this peer, which was sent at this time or later. */
+  confirm(sentAt) {
+    if (this.ended || sentAt <= this.confirmedAt || this.isDetached()) return;
+    this.confirmedAt = sentAt;
+    this.until = Math.max(this.until, sentAt + this.term);
+    this.setLapsed(this.lapsed && now() >= this.until);
+    this.check();
+  }
+  /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
+  connected(helloSentAt, grace = this.grace) {
+    this.grace = grace;
+    if (!this.lapsed || !this.probes.size) this.confirm(helloSentAt);
+    this.ask();
+    this.check();
+  }
+  disconnected() {
+    this.until = Math.min(this.until, now() + this.grace);
+    this.check();
+  }
+  /** Ends the lease now, because this client is no longer the peer that had it. With `forGood` it is never renewed. */
+  end(forGood = false) {
+    this.ended || (this.ended = forGood);
+    this.until = 0;
+    this.setLapsed(true);
+    this.check();
+  }
+  /** Frames arrive on time even where timers do not. */
+  tick() {
+    if (now() >= this.dueAt) this.check();
+  }
+  check() {
+    clearTimeout(this.timer);
+    this.dueAt = Infinity;
+    if (this.ended || !this.probes.size) return;
+    const time = now();
+    if (this.over) this.setLapsed(true);
+    else if (time >= this.until) this.until = time + Math.min(2e3, this.term);
+    const askAt = () => Math.max(this.askedAt, this.confirmedAt) + this.term / 3;
+    if (time >= askAt()) this.ask();
+    this.dueAt = Math.min(this.lapsed ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
+    clearTimeout(this.timer);
+    if (this.dueAt < Infinity && !this.ended) this.timer = setTimeout(() => this.check(), this.dueAt - time);
+  }
+  ask() {
+    if (this.connection.status !== "connected" || !this.probes.size) return;
+    const sentAt = this.askedAt = now();
+    for (const probe2 of this.probes.values()) {
+      this.connection.request(probe2.body, { once: true }).then(
+        (ok) => {
+          if ("valid" in ok && !ok.valid) probe2.invalid?.();
+          this.confirm(sentAt);
+        },
+        // A peer may hold a key that it may not read. The servers decide that on their present state, too.
+        (e) => e.code === "forbidden" && this.confirm(sentAt)
+      );
+    }
+  }
+  setLapsed(lapsed) {
+    if (lapsed === this.lapsed) return;
+    this.lapsed = lapsed;
+    this.changed();
+  }
+};
+
 // src/replica.ts
+var isSamePerson = (a, b) => a?.user ? a.user === b?.user : !!a?.ref && a.ref === b?.ref;
 var Replica = class {
   constructor() {
     __publicField(this, "session", null);
     __publicField(this, "entries", /* @__PURE__ */ new Map());
     __publicField(this, "peers", /* @__PURE__ */ new Map());
     __publicField(this, "locks", /* @__PURE__ */ new Map());
+    /**
+     * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
+     * the name decides, for everybody. Places without an entry come last, and keep their order.
+     */
+    __publicField(this, "byAge", (a, b) => {
+      const [x, y] = [this.entries.get(a), this.entries.get(b)];
+      return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
+    });
   }
   /** Adds a page of a snapshot. */
   add(page) {
@@ -538,10 +791,10 @@ var Replica = class {
     }
   }
   apply(e) {
-    const at = `${e.store}\0${e.key}`;
+    const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return void this.entries.set(at, e);
+        return void this.entries.set(at, without(e, "type"));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
@@ -555,7 +808,7 @@ var Replica = class {
   }
   applyLock(at, e) {
     const old = this.locks.get(at);
-    const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: e.next ?? [] };
+    const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
     if (e.state === "acquired") lock.holders = [...lock.holders, { owner: e.owner, fence: e.fence }];
     if (lock.holders.length || lock.waiting) this.locks.set(at, lock);
@@ -728,6 +981,8 @@ var KeyDraft = class {
     __publicField(this, "written");
     __publicField(this, "options", {});
     __publicField(this, "read", false);
+    /** A function has read the key through the room, not through its draft. */
+    __publicField(this, "peeked", false);
     /** A function depends on the entry being there, whatever its value. */
     __publicField(this, "foundTaken", false);
     __publicField(this, "draft");
@@ -769,7 +1024,8 @@ var KeyDraft = class {
     if (this.written !== "set") this.written = this.entry && this.written !== "deleted" ? "changed" : "set";
     this.value = new Assigned(value, this.place.key);
   }
-  delete() {
+  delete(dependOnAll = false) {
+    this.read || (this.read = dependOnAll);
     this.written = "deleted";
     this.value = void 0;
   }
@@ -799,15 +1055,16 @@ var KeyDraft = class {
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  encode(ifs, then) {
+  encode(ifs, then, peeks) {
     const { entry, draft, options, fence, written, changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { tests: [], writes: [], dependsOnRevision: this.read || !!draft?.dependsOnAll };
+    const patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked || !!draft?.dependsOnAll };
     draft?.addTo(patch, "", patch.dependsOnRevision);
     if (!written && !changedInPlace) {
       if (this.read || draft) ifs.push({ ...this.place, ...unchanged });
-      else if (this.foundTaken) ifs.push({ ...this.place, exists: true });
+      else if (this.foundTaken && !this.peeked) ifs.push({ ...this.place, exists: true });
+      else if (this.peeked) (this.foundTaken ? ifs : peeks).push({ ...this.place, ...unchanged });
       return;
     }
     if (this.foundTaken) ifs.push({ ...this.place, exists: true });
@@ -827,6 +1084,7 @@ var KeyDraft = class {
     }
   }
 };
+var maxConditions = 128;
 var _Transaction = class _Transaction {
   constructor(base) {
     this.base = base;
@@ -834,25 +1092,56 @@ var _Transaction = class _Transaction {
     /** The keys that were used by the last function. */
     __publicField(this, "touched", /* @__PURE__ */ new Set());
     __publicField(this, "others", []);
+    /** The values that the touched keys had before the last function. */
+    __publicField(this, "before", /* @__PURE__ */ new Map());
+    /** The greatest key that this transaction creates, by store. */
+    __publicField(this, "created", /* @__PURE__ */ new Map());
+    /**
+     * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
+     * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
+     */
+    __publicField(this, "reorders", false);
   }
   key(at, fence) {
     const id = placeId(at);
+    if (!this.touched.has(id)) this.before.set(id, this.valueBefore(at));
     this.touched.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.base.entry(at), this.base.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
+  /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
+  valueBefore(at) {
+    const id = placeId(at);
+    if (this.touched.has(id)) return this.before.get(id);
+    const key = this.keys.get(id);
+    return key ? key.result() : this.base.entry(at)?.value;
+  }
+  /** Returns `valueBefore`, and makes the transaction depend on it. */
+  peek(at) {
+    this.key(at).peeked = true;
+    return freeze(this.valueBefore(at));
+  }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
   run(call) {
     this.touched.clear();
+    this.before.clear();
     _Transaction.running = true;
     try {
       const result = call(this);
       for (const id of this.touched) this.keys.get(id).settle();
+      this.noteCreated();
       return result;
     } finally {
       _Transaction.running = false;
     }
+  }
+  noteCreated() {
+    const { created } = this;
+    const made = [...this.touched].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
+    const keys = made.filter((k) => k.exists);
+    this.reorders || (this.reorders = keys.some((k) => k.entry || k.place.key < (created.get(k.place.store) ?? "")));
+    for (const { place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
   add(op) {
@@ -877,7 +1166,9 @@ var _Transaction = class _Transaction {
   encode() {
     const ifs = [];
     const then = [];
-    for (const k of this.keys.values()) k.encode(ifs, then);
+    const peeks = [];
+    for (const k of this.keys.values()) k.encode(ifs, then, peeks);
+    ifs.push(...peeks.slice(0, Math.max(0, maxConditions - ifs.length)));
     then.push(...this.others);
     return ifs.length ? { if: ifs, then } : { then };
   }
@@ -926,9 +1217,9 @@ var Answer = class _Answer extends Promise {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
-  then(ok, failed) {
+  then(ok, failed2) {
     this.awaited = true;
-    return super.then(ok, failed);
+    return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
@@ -943,6 +1234,7 @@ var Answer = class _Answer extends Promise {
 // src/writer.ts
 var maxOperations = 100;
 var maxBytes = 1 << 20;
+var maxSplits = 10;
 var Writer = class {
   constructor(base, link) {
     this.base = base;
@@ -957,6 +1249,9 @@ var Writer = class {
     /** So many calls are sent one by one, because one of them was refused. */
     __publicField(this, "alone", 0);
     __publicField(this, "attempts", 0);
+    __publicField(this, "splits", 0);
+    /** The transaction in which a function of the app runs at this moment. */
+    __publicField(this, "running");
     __publicField(this, "pause");
     __publicField(this, "idlers", []);
     /** Why no more writes are accepted. */
@@ -966,6 +1261,10 @@ var Writer = class {
   /** Reports whether a transaction has been sent and has no answer yet. */
   get underWay() {
     return this.busy;
+  }
+  /** Reports whether any write has no answer yet. */
+  get pending() {
+    return this.busy || this.waiting.length > 0;
   }
   get sent() {
     return this.flights.flatMap((f) => f.calls);
@@ -988,6 +1287,7 @@ var Writer = class {
           reject
         };
         if (deadline < 2 ** 31) call.timer = setTimeout(() => this.expire(), deadline);
+        if (!this.pending) this.splits = 0;
         this.waiting.push(call);
         if (optimistic) this.show(call);
         if (!call.settled) this.flush();
@@ -995,10 +1295,18 @@ var Writer = class {
       (e) => this.link.report(e)
     );
   }
+  run(tx, call) {
+    this.running = tx;
+    try {
+      return tx.run(call.run);
+    } finally {
+      this.running = void 0;
+    }
+  }
   /** Shows one more call. Only the keys that it uses can have changed. */
   show(call) {
     try {
-      this.shown.run(call.run);
+      this.run(this.shown, call);
     } catch (e) {
       this.fail([call], e);
       return this.refresh();
@@ -1020,9 +1328,13 @@ var Writer = class {
       const tx = new Transaction(base);
       const results = [];
       try {
-        while (results.length < calls.length && tx.size < enough) results.push(tx.run(calls[results.length].run));
+        const splits = enough < Infinity && this.splits < maxSplits;
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.reorders))
+          results.push(this.run(tx, calls[results.length]));
         calls.length = results.length;
-        return { tx, results };
+        if (!splits || !tx.reorders || calls.length < 2) return { tx, results };
+        this.splits++;
+        calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
         if (!this.sent.includes(bad)) this.fail([bad], e);
@@ -1056,7 +1368,7 @@ var Writer = class {
     for (; ; ) {
       flight = { calls, ...this.runAll(calls, maxOperations, base) };
       body = flight.tx.encode();
-      if (calls.length < 2 || JSON.stringify(body).length <= maxBytes) break;
+      if (calls.length < 2 || flight.tx.size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
       calls = calls.slice(0, calls.length >> 1);
     }
     this.busy = true;
@@ -1087,7 +1399,7 @@ var Writer = class {
     for (const { calls, error } of flights.reverse()) {
       if (error && overtaken) this.fail(calls, error);
       else if (error) this.refused(calls, error);
-      overtaken || (overtaken = !error || error.retry === "unknown");
+      overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
     this.busy = false;
     this.link.answered();
@@ -1107,7 +1419,7 @@ var Writer = class {
         this.pause = void 0;
         this.flush();
       }, wait + more);
-    } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended") {
+    } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
       this.alone = open.length;
     } else {
@@ -1151,7 +1463,8 @@ var Writer = class {
     this.ended = e;
     clearTimeout(this.pause);
     this.pause = void 0;
-    this.fail([...this.sent, ...this.waiting], e);
+    this.fail(this.sent, e.code === "session_ended" ? e : mayBeApplied(e));
+    this.fail(this.waiting, e);
     this.refresh();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
@@ -1167,31 +1480,27 @@ var Writer = class {
 };
 
 // src/core.ts
-var presenceTopic = "~presence";
 var Core = class {
   constructor(options, absent) {
     this.absent = absent;
     __publicField(this, "connection");
     __publicField(this, "writer");
+    __publicField(this, "lease");
     __publicField(this, "replica", new Replica());
     __publicField(this, "self");
     /** The fences of the locks that are held, by place. */
     __publicField(this, "fences", /* @__PURE__ */ new Map());
-    __publicField(this, "presence", /* @__PURE__ */ new Map());
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
     __publicField(this, "versions", /* @__PURE__ */ new Map());
     /** The node that serves this client. */
     __publicField(this, "node", "");
-    __publicField(this, "graceMs", 15e3);
-    /** The room is closed, or the grace has passed without a connection. Others may have what this peer had. */
-    __publicField(this, "away", false);
-    __publicField(this, "graceTimer");
-    /** How far the servers' clock is ahead of this one. */
-    __publicField(this, "ahead", 0);
+    __publicField(this, "features", []);
+    /** Counts the changes of the peers, like `versions`. */
+    __publicField(this, "peersVersion", 0);
     __publicField(this, "listeners", /* @__PURE__ */ new Map());
     /** What the unanswered writes show. */
     __publicField(this, "shown", /* @__PURE__ */ new Map());
-    /** Places that have changed in this update, with the value that was published before. */
+    /** Places that have changed in this update, with the value and the entry that were published before. */
     __publicField(this, "dirty", /* @__PURE__ */ new Map());
     __publicField(this, "updating", 0);
     /** Frames that wait for the answer of the transaction under way. */
@@ -1205,7 +1514,10 @@ var Core = class {
     this.writer = new Writer(this, {
       send: async (body) => {
         try {
-          return await this.connection.request(body);
+          const sentAt = now();
+          const ok = await this.connection.request(body);
+          this.lease.confirm(sentAt);
+          return ok;
         } finally {
           if (!this.complete) {
             await new Promise((done) => {
@@ -1226,6 +1538,11 @@ var Core = class {
       })
     });
     this.connection = new Connection(options, this);
+    this.lease = new Lease(
+      this.connection,
+      () => this.emit("lease"),
+      () => this.replica.peers.get(this.self)?.state === "detached"
+    );
   }
   // The state
   entry(at) {
@@ -1235,6 +1552,11 @@ var Core = class {
   value(place) {
     return this.shown.has(place) ? this.shown.get(place) : this.replica.entries.get(place)?.value;
   }
+  /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
+  isOther(peer) {
+    const self = this.replica.peers.get(this.self);
+    return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
+  }
   show(place) {
     this.touch(place);
     const written = this.writer.overlay(place);
@@ -1243,7 +1565,12 @@ var Core = class {
   }
   /** Notes the published value of a place, before it changes. */
   touch(place) {
-    if (!this.dirty.has(place)) this.dirty.set(place, this.value(place));
+    if (!this.dirty.has(place)) this.dirty.set(place, [this.value(place), this.replica.entries.get(place)]);
+    this.outdate(place);
+  }
+  outdate(place) {
+    const store2 = storeOf(place);
+    this.versions.set(store2, (this.versions.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
@@ -1256,35 +1583,38 @@ var Core = class {
   }
   publish() {
     const changed = [];
-    for (const [place, old] of this.dirty) {
-      const now = this.value(place);
-      const value = reuse(old, now);
-      if (value !== now) {
+    const rewritten = /* @__PURE__ */ new Set();
+    for (const [place, [old, entry]] of this.dirty) {
+      const fresh = this.value(place);
+      const value = reuse(old, fresh);
+      if (value !== fresh) {
         if (this.shown.has(place)) this.shown.set(place, value);
         else this.replica.entries.get(place).value = value;
       }
       freeze(value);
       if (value !== old) changed.push(place);
+      else if (entry?.rev !== this.replica.entries.get(place)?.rev) rewritten.add(storeOf(place));
+      this.outdate(place);
     }
     const touched = [...this.dirty.keys()];
     this.dirty.clear();
-    const stores = new Set(changed.map((p) => p.slice(0, p.indexOf("\0"))));
-    for (const s of stores) this.versions.set(s, (this.versions.get(s) ?? 0) + 1);
+    const stores = new Set(changed.map(storeOf));
     for (const p of changed) this.emit(`key ${p}`);
     for (const p of touched) this.emit(`entry ${p}`);
     for (const s of stores) this.emit(`store ${s}`);
+    for (const s of rewritten) if (!stores.has(s)) this.emit(`metadata ${s}`);
   }
   // Listeners
-  on(topic, f) {
-    const set = getOrMake(this.listeners, topic, () => /* @__PURE__ */ new Set());
+  on(topic2, f) {
+    const set = getOrMake(this.listeners, topic2, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.listeners.get(topic) === set) this.listeners.delete(topic);
+      if (!set.size && this.listeners.get(topic2) === set) this.listeners.delete(topic2);
     };
   }
-  emit(topic, ...args) {
-    for (const f of [...this.listeners.get(topic) ?? []]) {
+  emit(topic2, ...args) {
+    for (const f of [...this.listeners.get(topic2) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -1302,7 +1632,6 @@ var Core = class {
     return Promise.race([what, disconnected]).then(stop);
   }
   report(e) {
-    if (e?.details?.topic === presenceTopic) return;
     if (this.listeners.has("error")) this.emit("error", e);
     else console.error(e);
   }
@@ -1314,13 +1643,12 @@ var Core = class {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
-    this.ahead = Date.parse(ok.now) - Date.now();
-    this.graceMs = ok.grace_ms ?? this.graceMs;
+    this.features = ok.features ?? [];
+    this.peersVersion++;
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
       this.report(badRequest(`node ${ok.node} is too old for lasting, grace and linger`));
     if (anew && before2) {
       this.detail.newPeer = true;
-      this.presence.clear();
       this.emit("locks lost");
     }
     if (!ok.stream_resumed) {
@@ -1328,31 +1656,30 @@ var Core = class {
       this.inbox.push({ reset: "reconnected" });
     }
     this.holdAll = this.writer.underWay;
+    this.lease.connected(this.connection.helloSentAt, ok.grace_ms);
+  }
+  tick() {
+    this.lease.tick();
   }
   sessionLost(e) {
     this.detail.newSession = true;
+    this.lease.end();
     this.writer.drop(e);
     this.complete = false;
     this.inbox = [];
     this.holdAll = false;
   }
   status(status, error) {
-    this.away = status === "closed";
-    clearTimeout(this.graceTimer);
-    if (status === "reconnecting") {
-      this.graceTimer = setTimeout(() => {
-        this.away = true;
-        this.emit("away");
-      }, this.graceMs);
-    }
+    if (status === "closed" || !this.connection.resume?.peer) this.lease.end(status === "closed");
+    else if (status === "reconnecting") this.lease.disconnected();
     if (status === "closed") this.writer.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.emit("status", status, { ...detail, ...error && { error } });
-    if (status === "closed") this.emit("locks lost");
     this.writer.flush();
   }
   frame(frame) {
+    for (const e of frame.events ?? []) if (e.type === "lock") this.emit("lock received", e);
     this.inbox.push(frame);
     if (frame.reset) this.complete = false;
     if (typeof frame.rev === "number" && !frame.more) {
@@ -1390,6 +1717,8 @@ var Core = class {
       this.snapshot = void 0;
       for (const at of [...this.replica.entries.keys(), ...next.entries.keys()]) this.touch(at);
       this.replica = next;
+      this.peersVersion++;
+      this.emit("replaced", frame.rev);
       this.emit("peers");
       this.emit("locks");
       this.emit("snapshot");
@@ -1398,7 +1727,8 @@ var Core = class {
       for (const m of frame.ephemeral) this.message(m);
     }
     let below = false;
-    for (const e of frame.events ?? []) {
+    const events = frame.events ?? [];
+    const entriesBefore = events.map((e) => {
       let before2;
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
@@ -1406,114 +1736,168 @@ var Core = class {
         this.touch(at);
         below || (below = !!this.writer.overlay(at));
       }
+      if (e.type === "peer") this.peersVersion++;
       this.replica.apply(e);
+      return before2;
+    });
+    for (const [i, e] of events.entries()) {
       if (e.type === "message") this.message(e);
-      if (e.type === "peer") {
-        if (e.state === "left" && this.presence.delete(e.peer.peer)) this.emit("presence");
-        this.emit("peers", e.state);
-      }
+      if (e.type === "peer") this.emit("peers", e.state);
       if (e.type === "lock") this.emit("locks", e);
-      this.emit("event", e, before2);
+      this.emit("event", e, entriesBefore[i]);
     }
     return below;
   }
   message(m) {
     const peer = m.from.peer && this.replica.peers.get(m.from.peer);
-    if (m.topic === presenceTopic) {
-      if (!peer) return;
-      this.presence.set(m.from.peer, reuse(this.presence.get(m.from.peer), m.data));
-      return this.emit("presence");
-    }
     this.emit(`message ${m.topic}`, m.data, {
       ...m.from,
       ...peer && { name: peer.name, data: peer.data }
     });
   }
 };
+var storeOf = (place) => place.slice(0, place.indexOf("\0"));
 
 // src/lock.ts
-var longest = 24 * 60 * 60 * 1e3;
+var notInRoom = "this peer is not in the room any more";
+var unconfirmed = "the connection was lost for too long";
+var gone = "the servers no longer have this grant of the lock";
+var longest2 = 24 * 60 * 60 * 1e3;
 var Locks = class {
   constructor(core) {
     this.core = core;
     __publicField(this, "turns", /* @__PURE__ */ new Map());
     __publicField(this, "held", /* @__PURE__ */ new Map());
-    core.on("locks lost", () => this.loseAll("this peer is not in the room any more"));
-    core.on("locks", (e) => {
-      const held = e && e.state !== "acquired" && e.state !== "queue" && this.held.get(placeId(e));
-      if (held && held.fence === e.fence) held.lose(`the lock was ${e.state}`);
+    core.on("locks lost", () => this.loseAll(notInRoom));
+    core.on("lease", () => {
+      const { status } = core.connection;
+      if (core.lease.over) this.loseAll(status === "closed" || core.writer.ended ? notInRoom : unconfirmed);
     });
-    const releaseStray = (place) => {
-      const stray = !this.turns.has(place) && core.replica.locks.get(place)?.holders.find((h) => h.owner === core.self);
-      if (stray) this.keepTurn(place, this.release(place, stray.fence));
-    };
-    core.on("locks", (e) => e && releaseStray(placeId(e)));
-    core.on("complete", () => [...core.replica.locks.keys()].forEach(releaseStray));
-    core.on("away", () => this.loseAll("the connection was lost for too long"));
+    core.on("lock received", (e) => {
+      const held = this.held.get(placeId(e));
+      if (e.state !== "acquired" && e.state !== "queue" && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
+    });
+    core.on("replaced", (rev) => {
+      for (const [place, held] of this.held) {
+        if (held.visible && held.fence <= rev && !this.shows(place, held.fence)) held.lose(gone);
+      }
+      for (const place of core.replica.locks.keys()) this.releaseStray(place);
+    });
+    core.on("locks", (e) => e && this.releaseStray(placeId(e)));
+  }
+  shows(place, fence) {
+    return !!this.core.replica.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
   loseAll(why) {
     for (const h of this.held.values()) h.lose(why);
   }
-  keepTurn(place, turn) {
+  /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
+  releaseStray(place) {
+    const { replica, self } = this.core;
+    const stray = !this.turns.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    if (stray) void this.keepTurn(place, this.release(place, stray.fence));
+  }
+  async keepTurn(place, turn) {
     this.turns.set(place, turn);
-    void turn.then(() => this.turns.get(place) === turn && this.turns.delete(place));
+    await turn;
+    if (this.turns.get(place) === turn) this.turns.delete(place);
   }
   release(place, fence) {
     const [store2, key] = place.split("\0");
     return this.core.writer.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
   }
-  async use(at, work, { wait = longest, signal }) {
+  async use(at, work, { wait = longest2, signal }) {
     const place = placeId(at);
-    const begun = Date.now();
+    const begun = now();
     const before2 = this.turns.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    this.keepTurn(
+    const turnOver = this.keepTurn(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
     const stop = new AbortController();
     const abort = () => stop.abort();
-    const abortIn = (ms) => wait < longest ? setTimeout(abort, ms) : void 0;
+    const abortIn = (ms) => wait < longest2 ? setTimeout(abort, ms) : void 0;
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
-    let fence;
+    const aborted = new Promise((done) => stop.signal.addEventListener("abort", () => done()));
+    const { writer } = this.core;
+    let grant;
     try {
-      if (before2 && !signal?.aborted) {
-        const late = new Promise((_, reject) => stop.signal.addEventListener("abort", () => reject(timeout)));
-        await Promise.race([before2, late]);
-      }
+      if (before2 && !signal?.aborted) await Promise.race([before2, aborted]);
       clearTimeout(timer);
-      if (this.core.writer.underWay)
-        await this.core.writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0);
-      if (signal?.aborted) throw timeout;
-      const left = Math.max(0, wait - Date.now() + begun);
-      timer = abortIn(left + 2e3);
-      const ok = await this.core.connection.request(
-        { do: "acquire", ...at, wait_ms: Math.min(longest, left) },
-        { ofPeer: true, stop: { signal: stop.signal, error: timeout } }
-      );
-      fence = ok.fence;
+      if (writer.pending && !signal?.aborted) {
+        await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
+      }
+      const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
+      timer = abortIn(left() + 2e3);
+      while (!grant) {
+        if (signal?.aborted || stop.signal.aborted) throw timeout;
+        grant = await this.acquire(at, left(), stop.signal);
+      }
     } catch (e) {
       release();
+      void turnOver.then(() => this.releaseStray(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
+    return this.hold(at, grant, stop, work, release);
+  }
+  /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
+  async acquire(at, wait_ms, signal) {
+    const { connection, lease } = this.core;
+    const options = { ofPeer: true, stop: { signal, error: timeout } };
+    let sentAt = now();
+    let visible = true;
+    let unsure = false;
+    const waiting = () => unsure = true;
+    const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
+    unsure || (unsure = !this.shows(placeId(at), fence));
+    while (unsure || !lease.covers(sentAt)) {
+      if (signal.aborted) throw timeout;
+      sentAt = now();
+      try {
+        if (!(await connection.request({ do: "validate", ...at, fence }, options)).valid) return void 0;
+      } catch (e) {
+        if (e.code !== "forbidden") throw e;
+        visible = false;
+      }
+      unsure = false;
+    }
+    lease.confirm(sentAt);
+    return { fence, visible };
+  }
+  /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
+  async hold(at, grant, stop, work, endTurn) {
+    const { core } = this;
+    const { fence } = grant;
+    const place = placeId(at);
+    let released;
+    const release = () => {
+      this.held.delete(place);
+      core.lease.drop(place);
+      return released ?? (released = this.release(place, fence));
+    };
     const lose = (why) => {
+      if (released) return;
       const reason = new ConclaveError("stale_fence", why);
       if (!("reason" in stop.signal)) Object.assign(stop.signal, { reason });
       stop.abort(reason);
+      void release();
     };
-    this.held.set(place, { fence, lose });
-    this.core.fences.set(place, fence);
+    this.held.set(place, { ...grant, lose });
+    core.fences.set(place, fence);
+    core.lease.hold(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
+    if (core.lease.over) lose(unconfirmed);
     try {
+      if (stop.signal.aborted) throw stop.signal.reason;
       return await work({ fence, signal: stop.signal });
     } finally {
-      this.held.delete(place);
-      this.core.fences.delete(place);
-      await this.core.whileConnected(this.release(place, fence).then(release));
+      core.fences.delete(place);
+      await core.whileConnected(release().then(endTurn));
     }
   }
 };
@@ -1550,18 +1934,9 @@ function recall(room, self) {
     if (found2) free2.splice(free2.indexOf(found2), 1);
     return found2;
   };
-  if (free2.some((s) => s.user !== free2[0].user)) return (token) => take(userOf(token));
+  if (free2.some((s) => s.user !== free2[0].user)) return (token) => take(tokenUser(token));
   const found = take();
   return () => found;
-}
-function userOf(token = "") {
-  try {
-    const bytes = atob(token.split(".")[1].replace(/-/g, "+").replace(/_/g, "/"));
-    const claims = JSON.parse(new TextDecoder().decode(Uint8Array.from(bytes, (c) => c.charCodeAt(0))));
-    return claims.user_id ?? claims.sub;
-  } catch {
-    return void 0;
-  }
 }
 
 // src/page.ts
@@ -1592,6 +1967,7 @@ function watchPage(room, core, self) {
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
+  addEventListener("offline", connection.offline, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -1599,6 +1975,89 @@ function watchPage(room, core, self) {
     save();
   };
 }
+
+// src/presence.ts
+var topic = "~presence";
+var interval = 50;
+var Presence = class {
+  constructor(core) {
+    this.core = core;
+    __publicField(this, "values", /* @__PURE__ */ new Map());
+    __publicField(this, "list");
+    __publicField(this, "own");
+    __publicField(this, "timer");
+    __publicField(this, "sentAt", -Infinity);
+    /** Who needs the own value: everybody, or only these peers. */
+    __publicField(this, "audience", []);
+    /** The servers have refused the last value. The app is told once, since cursors move all the time. */
+    __publicField(this, "forbidden", false);
+    core.on(`message ${topic}`, (data, { peer }) => {
+      if (!peer || !core.replica.peers.has(peer)) return;
+      this.values.set(peer, reuse(this.values.get(peer), data));
+      this.changed();
+    });
+    core.on("peers", () => {
+      for (const peer of this.values.keys()) if (!core.replica.peers.has(peer)) this.values.delete(peer);
+      const { list } = this;
+      const shown = this.shown();
+      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.changed();
+    });
+    core.on("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
+    core.on("snapshot", () => this.retry());
+    core.on("event", (e) => {
+      if (e.type !== "peer") return;
+      if (e.peer.peer === core.self) this.retry();
+      else if (/^(joined|attached)$/.test(e.state) && !core.features.includes("presence")) {
+        if (core.replica.peers.size <= 100) this.send([e.peer.peer]);
+      }
+    });
+  }
+  /** The values of the others, by peer. It is the same map until something changes. */
+  get others() {
+    return this.list ?? (this.list = this.shown());
+  }
+  shown() {
+    return new Map([...this.values].filter(([peer]) => this.core.isOther(this.core.replica.peers.get(peer))));
+  }
+  changed() {
+    this.list = void 0;
+    this.core.emit("presence");
+  }
+  set(value) {
+    const own = copy(value, "presence");
+    if (equal(own, this.own)) return;
+    this.own = own;
+    this.send("all");
+  }
+  retry() {
+    if (this.forbidden) this.send("all");
+  }
+  send(to, pause = this.sentAt + interval - now()) {
+    if (this.own === void 0 || this.core.connection.status !== "connected") return;
+    this.audience = to === "all" || this.audience === "all" ? "all" : [...this.audience, ...to];
+    this.timer ?? (this.timer = setTimeout(() => this.transmit(), Math.max(0, pause)));
+  }
+  transmit() {
+    const { audience, core } = this;
+    this.stop();
+    this.sentAt = now();
+    const to = audience === "all" ? void 0 : { peers: audience };
+    core.connection.request({ do: "send", topic, data: this.own, to, ephemeral: true }, { once: true }).then(
+      () => this.forbidden = false,
+      (e) => {
+        if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
+        if (core.connection.status !== "connected") return;
+        if (e.code !== "forbidden" || !this.forbidden) core.report(e);
+        this.forbidden || (this.forbidden = e.code === "forbidden");
+      }
+    );
+  }
+  stop() {
+    clearTimeout(this.timer);
+    this.timer = void 0;
+    this.audience = [];
+  }
+};
 
 // src/claim.ts
 var free = { mine: false, holder: void 0 };
@@ -1614,27 +2073,28 @@ var Claim = class {
     __publicField(this, "getState", () => {
       const holder = this.holderOf(this.core.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.core.self;
-      const now = mine && this.core.away ? free : { mine, holder };
-      if (!equal(now, this.last)) this.last = now;
+      const now2 = mine && this.core.lease.over ? free : { mine, holder };
+      if (!equal(now2, this.last)) this.last = now2;
       return this.last;
     });
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
      * no error. `value` is stored under the key. Default: the token's user, or `true`.
      */
-    __publicField(this, "take", (value) => this.attempt(() => {
+    __publicField(this, "take", (value) => this.attempt(async () => {
       const isEvent = typeof value?.preventDefault === "function";
       const own = value === void 0 || isEvent ? void 0 : copy(value, this.at.key);
-      return this.write((key) => {
+      const taken = await this.write((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.isBoundTo(self.peer);
         const holder = this.holderOf(key.entry);
-        if (key.exists && !mine && !this.isSamePerson(holder)) return { mine, holder };
+        if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
         else if (!mine) key.set(key.exists ? key.result() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       });
+      return taken.mine && (this.core.lease.over || taken.holder?.peer !== this.core.self) ? this.getState() : taken;
     }));
     /** Gives the claim back. Does nothing if this client does not have it. */
     __publicField(this, "release", () => this.write((key) => {
@@ -1650,12 +2110,19 @@ var Claim = class {
         told = this.last;
         listener(told);
       };
-      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "away"].map((topic) => this.core.on(topic, tell));
+      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic2) => this.core.on(topic2, tell));
       queueMicrotask(tell);
       return () => {
         for (const stop of stops.splice(0)) stop();
       };
     });
+    const name = `claim ${placeId(at)}`;
+    const follow = () => {
+      if (core.self && core.entry(at)?.bound_to === core.self) core.lease.hold(name, { body: { do: "locks", ...at } });
+      else core.lease.drop(name);
+    };
+    core.on(`entry ${placeId(at)}`, follow);
+    queueMicrotask(follow);
   }
   get mine() {
     return this.getState().mine;
@@ -1671,7 +2138,7 @@ var Claim = class {
     if (this.recovered || !this.self) return;
     this.recovered = true;
     const { mine, holder } = this;
-    if (mine || holder?.state !== "detached" || !this.isSamePerson(holder)) return;
+    if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
     void this.write((key) => key.isBoundTo(holder.peer, this.core.self) && key.set(key.result(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
@@ -1688,14 +2155,10 @@ var Claim = class {
     const peer = entry.bound_to;
     return this.core.replica.peers.get(peer) ?? (author.peer === peer ? author : { peer });
   }
-  /** A token's user says who somebody is. Without tokens, `ref` does. */
-  isSamePerson(other) {
-    const { user, ref } = this.self ?? {};
-    return user ? user === other?.user : !!ref && ref === other?.ref;
-  }
 };
 
 // src/store.ts
+var DELETE = Symbol.for("conclave.delete");
 var Store = class {
   /** @internal */
   constructor(core, locks, storeName, defaults) {
@@ -1714,17 +2177,26 @@ var Store = class {
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
-    const value = this.core.value(placeId(this.at(key)));
+    const { running } = this.core.writer;
+    const value = running ? running.peek(this.at(key)) : this.core.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /** Returns the whole store as an object, with the defaults. It is the same object until something changes. */
   getState() {
+    const { running } = this.core.writer;
     const version = this.core.versions.get(this.storeName) ?? 0;
-    if (this.state?.version !== version) {
-      const value = { ...this.defaults };
-      for (const { key, value: v } of this.entries("")) value[key] = v;
-      this.state = { version, value };
+    if (!running && this.state?.version === version) return this.state.value;
+    const state = { ...this.defaults };
+    const items = this.list("");
+    if (running) {
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.lazily(state, key, key);
+      return state;
     }
+    for (const { key, value } of items) put(state, key, value);
+    const old = this.state?.value;
+    const [keys, before2] = [Object.keys(state), Object.keys(old ?? {})];
+    const same = old && keys.length === before2.length && keys.every((k, i) => k === before2[i] && state[k] === old[k]);
+    this.state = { version, value: same ? old : state };
     return this.state.value;
   }
   /** `JSON.stringify` writes the state, for example when an app keeps this object in Redux. */
@@ -1733,41 +2205,68 @@ var Store = class {
   }
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
+    if (this.core.writer.running) {
+      return this.list(prefix).map((item2) => this.lazily(item2, "value", item2.key));
+    }
     const version = this.core.versions.get(this.storeName) ?? 0;
     const old = this.lists.get(prefix);
     if (old?.version === version) return old.items;
-    const start = placeId({ store: this.storeName, key: prefix });
-    const { core } = this;
-    const { entries } = core.replica;
-    const created = (place) => entries.get(place)?.created_rev ?? Number.MAX_VALUE;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
-    const items = [.../* @__PURE__ */ new Set([...entries.keys(), ...core.shown.keys()])].filter((place) => place.startsWith(start) && core.value(place) !== void 0).sort((a, b) => created(a) - created(b)).map((place) => {
-      const key = place.slice(this.storeName.length + 1);
-      const value = core.value(place);
-      const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const i = before2.get(key);
-      return i && i.value === value && i.at === at ? i : { key, value, by, at };
+    const items = this.list(prefix).map((item2) => {
+      const i = before2.get(item2.key);
+      return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
     this.lists.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
+  }
+  /** Lists entries. A function of `change` or `transact` gets them as they are before its own call. */
+  list(prefix) {
+    const { core, storeName: store2 } = this;
+    const { entries, byAge } = core.replica;
+    const { running } = core.writer;
+    const start = placeId({ store: store2, key: prefix });
+    return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.shown.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
+      const key = place.slice(store2.length + 1);
+      const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
+      return { key, value: running ? running.valueBefore({ store: store2, key }) : core.value(place), by, at };
+    }).filter((item2) => item2.value !== void 0);
+  }
+  /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
+  lazily(holder, field, key) {
+    const { writer } = this.core;
+    const tx = writer.running;
+    const at = { store: this.storeName, key };
+    const value = tx.valueBefore(at);
+    const get = () => {
+      if (writer.running === tx) tx.peek(at);
+      return value === void 0 ? this.defaults?.[key] : freeze(value);
+    };
+    return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
   }
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
     return this.listen(`key ${place}`, () => listener(this.get(key)));
   }
-  /** Calls the listener soon, and after every change of the store. */
+  /**
+   * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
+   * count as well.
+   */
   subscribeAll(listener) {
-    return this.listen(`store ${this.storeName}`, listener);
+    const stops = [
+      this.listen(`store ${this.storeName}`, listener),
+      this.core.on(`metadata ${this.storeName}`, () => this.lists.size && listener())
+    ];
+    return () => stops.forEach((stop) => stop());
   }
-  listen(topic, listener) {
+  listen(topic2, listener) {
     let first = true;
     const call = () => {
       first = false;
       listener();
     };
-    const stop = this.core.on(topic, call);
+    const stop = this.core.on(topic2, call);
     queueMicrotask(() => first && call());
     return () => {
       first = false;
@@ -1790,6 +2289,7 @@ var Store = class {
   /**
    * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
    * lost: if somebody else has changed what the function has read, it runs again. So it must not have other effects.
+   * To delete the key, return `DELETE`.
    */
   change(key, change, options) {
     return this.write(
@@ -1798,6 +2298,7 @@ var Store = class {
         const before2 = tx.result();
         const old = tx.get();
         const returned = refusePromise(change(old));
+        if (returned === DELETE) return tx.delete(true);
         if (returned === void 0 || returned === old) return;
         if (!equal(before2, tx.result()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
@@ -1899,12 +2400,8 @@ var Room = class extends Store {
     super(core, new Locks(core), "default", defaults);
     this.name = name;
     __publicField(this, "stores", /* @__PURE__ */ new Map());
-    __publicField(this, "peersList");
-    __publicField(this, "othersList");
-    __publicField(this, "ownPresence");
-    __publicField(this, "presenceTimer");
-    __publicField(this, "presenceSentAt", 0);
-    __publicField(this, "presenceMap");
+    __publicField(this, "people");
+    __publicField(this, "presences");
     __publicField(this, "stopPage");
     /** What `hello` says of this peer. */
     __publicField(this, "own");
@@ -1914,12 +2411,7 @@ var Room = class extends Store {
     __publicField(this, "ready");
     this.own = self;
     this.wanted = copy({ name: options.name, ref, data });
-    core.on("peers", (state) => {
-      this.peersList = this.othersList = void 0;
-      if (state === "joined" && this.ownPresence !== void 0 && core.replica.peers.size <= 100) this.sendPresence();
-    });
-    core.on("presence", () => this.presenceMap = void 0);
-    core.on("status", (s) => s === "connected" && this.ownPresence !== void 0 && this.sendPresence());
+    this.presences = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
       core.on("complete", () => resolve(this));
       core.on("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
@@ -1946,7 +2438,7 @@ var Room = class extends Store {
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Date.now() + this.core.ahead;
+    return Math.round(now() + this.core.connection.ahead);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
@@ -1966,11 +2458,19 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.peersList ?? (this.peersList = [...this.core.replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev));
+    return this.listPeers().peers;
   }
-  /** Everybody else in the room. */
+  /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    return this.othersList ?? (this.othersList = this.peers.filter((p) => p.peer !== this.core.self));
+    return this.listPeers().others;
+  }
+  listPeers() {
+    const { peersVersion: version, replica } = this.core;
+    if (this.people?.version !== version) {
+      const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
+      this.people = { version, peers, others: peers.filter((p) => this.core.isOther(p)) };
+    }
+    return this.people;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -1990,7 +2490,8 @@ var Room = class extends Store {
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    return [...this.core.replica.entries.values()];
+    const { entries, byAge } = this.core.replica;
+    return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
   onEvent(listener) {
@@ -2018,8 +2519,8 @@ var Room = class extends Store {
     return this.attempt(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await this.ask({ do: "auth", token: token.trim() });
-      const { options } = this.core.connection;
-      if (typeof options.token === "string") options.token = token;
+      const { tokens: tokens2 } = this.core.connection;
+      if (typeof tokens2.source === "string") tokens2.source = token;
       return role;
     });
   }
@@ -2035,38 +2536,25 @@ var Room = class extends Store {
     }
   }
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
-  send(topic, data, { to, echo, ephemeral, ...options } = {}) {
+  send(topic2, data, { to, echo, ephemeral, ...options } = {}) {
     return this.attempt(async () => {
-      checkOptions({ topic, to, echo });
-      const op = { do: "send", topic, data: copy(data, "data"), to, echo };
+      checkOptions({ topic: topic2, to, echo });
+      const op = { do: "send", topic: topic2, data: copy(data, "data"), to, echo };
       if (ephemeral) this.core.connection.cast({ ...op, ephemeral });
       else await this.core.writer.call((tx) => tx.add(op), options);
     });
   }
   /** Calls the listener for each message with this topic. */
-  onMessage(topic, listener) {
-    return this.core.on(`message ${topic}`, listener);
+  onMessage(topic2, listener) {
+    return this.core.on(`message ${topic2}`, listener);
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    const own = copy(value, "presence");
-    if (equal(own, this.ownPresence)) return;
-    this.ownPresence = own;
-    this.sendPresence();
-  }
-  sendPresence() {
-    this.presenceTimer ?? (this.presenceTimer = setTimeout(
-      () => {
-        this.presenceTimer = void 0;
-        this.presenceSentAt = Date.now();
-        this.core.connection.cast({ do: "send", topic: presenceTopic, data: this.ownPresence, ephemeral: true });
-      },
-      Math.max(0, this.presenceSentAt + 50 - Date.now())
-    ));
+    this.presences.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    return this.presenceMap ?? (this.presenceMap = new Map(this.core.presence));
+    return this.presences.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
@@ -2082,7 +2570,7 @@ var Room = class extends Store {
   async leave() {
     this.core.writer.ended = roomLeft;
     await this.core.whileConnected(this.core.writer.idle());
-    clearTimeout(this.presenceTimer);
+    this.core.lease.end(true);
     this.stopPage();
     await this.core.connection.leave();
   }
@@ -2118,8 +2606,10 @@ async function joinRoom(name, options) {
 var openRoom = (name, options) => new Room(name, options);
 export {
   ConclaveError,
+  DELETE,
   exactNumber,
   joinRoom,
   openRoom,
-  parse as parseJSON
+  parse as parseJSON,
+  tokenUser
 };

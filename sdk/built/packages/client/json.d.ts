@@ -18,7 +18,10 @@ export declare function copy<T>(value: T, at?: string, depth?: number): T;
 export declare function freeze<T>(value: T): T;
 /** The kind of a value, as JSON has it. */
 export declare const kind: (v: unknown) => "string" | "number" | "bigint" | "boolean" | "symbol" | "undefined" | "object" | "function" | "null" | "array";
-/** Returns `next`, but with every part of `old` that is equal. So an equal value keeps its reference. */
+/**
+ * Returns `next`, but with every part of `old` that is equal, also in the order of its fields. So an equal value keeps
+ * its reference.
+ */
 export declare function reuse<T>(old: unknown, next: T): T;
 export declare const equal: (a: unknown, b: unknown) => boolean;
 /** Reports whether the member holds a number that was rounded; without a member, whether the value has one anywhere. */
@@ -28,5 +31,7 @@ export declare function isInexact(o: unknown, member?: string): boolean;
  * Otherwise it returns `undefined`. The object must be one of a room, such as an entry, or of `parseJSON`.
  */
 export declare const exactNumber: (holder: object, member: string) => string | undefined;
+/** Returns a shallow copy without one field. Its rounded numbers keep their digits. */
+export declare function without(o: Obj, field: string): Obj;
 /** Parses an object in JSON, such as an answer over HTTP, and notes the numbers that it has to round. */
 export declare function parse(text: string): Obj;

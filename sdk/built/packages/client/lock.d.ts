@@ -19,8 +19,15 @@ export declare class Locks {
     private readonly turns;
     private readonly held;
     constructor(core: Core);
+    private shows;
     private loseAll;
+    /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
+    private releaseStray;
     private keepTurn;
     private release;
     use<T>(at: Place, work: (lock: HeldLock) => T | Promise<T>, { wait, signal }: LockOptions): Promise<T>;
+    /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
+    private acquire;
+    /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
+    private hold;
 }

@@ -1,3 +1,5 @@
+import type { Schemas } from './protocol.js';
+import type { WireEvent } from './wire.js';
 /** Who has written something. */
 export interface By {
     kind: 'peer' | 'server' | 'system';
@@ -79,14 +81,21 @@ export type RoomEvent = {
     session: string;
     reason?: string;
 });
+/** Reports whether two peers are one person. A token's user says who somebody is. Without tokens, `ref` does. */
+export declare const isSamePerson: (a: Partial<Peer> | undefined, b: Partial<Peer> | undefined) => boolean;
 /** The room as the servers have it at one revision. */
 export declare class Replica {
     session: string | null;
     readonly entries: Map<string, Entry<unknown>>;
     readonly peers: Map<string, Peer<unknown>>;
     readonly locks: Map<string, Lock>;
+    /**
+     * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
+     * the name decides, for everybody. Places without an entry come last, and keep their order.
+     */
+    readonly byAge: (a: string, b: string) => number;
     /** Adds a page of a snapshot. */
-    add(page: Wire): void;
-    apply(e: Wire): void;
+    add(page: Schemas['Snapshot']): void;
+    apply(e: WireEvent): void;
     private applyLock;
 }

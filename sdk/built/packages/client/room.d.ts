@@ -1,8 +1,9 @@
-import type { Status, Token, WebSocketClass } from './connection.js';
+import type { Status, WebSocketClass } from './connection.js';
 import { type Sender, type StatusDetail } from './core.js';
 import { ConclaveError } from './errors.js';
 import type { Entry, Peer, RoomEvent } from './replica.js';
 import { Store } from './store.js';
+import type { Token } from './token.js';
 import type { CallOptions } from './writer.js';
 /** The keys of a state whose types do not allow `undefined`. */
 type Required<S> = {
@@ -68,12 +69,8 @@ export interface SendOptions extends CallOptions {
 export declare class Room<S extends object = Record<string, any>> extends Store<S> {
     readonly name: string;
     private readonly stores;
-    private peersList?;
-    private othersList?;
-    private ownPresence?;
-    private presenceTimer?;
-    private presenceSentAt;
-    private presenceMap?;
+    private people?;
+    private readonly presences;
     private readonly stopPage;
     /** What `hello` says of this peer. */
     private readonly own;
@@ -101,8 +98,9 @@ export declare class Room<S extends object = Record<string, any>> extends Store<
     store<T extends object = Record<string, any>>(name: string): Store<T>;
     /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
     get peers(): readonly Peer[];
-    /** Everybody else in the room. */
+    /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
     get others(): readonly Peer[];
+    private listPeers;
     /** This peer; `undefined` for an observer. */
     get self(): Peer | undefined;
     /** Calls the listener when somebody joins, leaves or changes. */
@@ -137,7 +135,6 @@ export declare class Room<S extends object = Record<string, any>> extends Store<
     onMessage<T = any>(topic: string, listener: (data: T, from: Sender) => void): () => void;
     /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
     setPresence(value: unknown): void;
-    private sendPresence;
     /** The presence of the others, by peer. It is the same map until something changes. */
     get presence(): ReadonlyMap<string, unknown>;
     /** Calls the listener when somebody's presence changes. */

@@ -6,8 +6,10 @@ import { type SetOptions } from './transaction.js';
 import type { CallOptions } from './writer.js';
 /** The keys of a state that have a name, without patterns like `hand/${string}`. */
 type Key<S> = keyof S & string;
+/** Return this from the function of `change` to delete the key. Returning `undefined` changes nothing. */
+export declare const DELETE: unique symbol;
 /** What the function of `change` gets: a draft that it may change, or a value like a number that it replaces. */
-export type Changer<V> = (value: V) => V | void;
+export type Changer<V> = (value: V) => V | typeof DELETE | void;
 /** What the function of `transact` can do besides changing its draft. */
 export interface Tx<S> {
     /** Writes a value that is bound to a peer, or has a time to live. */
@@ -46,9 +48,16 @@ export declare class Store<S extends object> {
     toJSON(): Readonly<S>;
     /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
     entries<P extends string>(prefix: P): Items<S, P>;
+    /** Lists entries. A function of `change` or `transact` gets them as they are before its own call. */
+    private list;
+    /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
+    private lazily;
     /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
     subscribe<K extends Key<S>>(key: K, listener: (value: S[K]) => void): () => void;
-    /** Calls the listener soon, and after every change of the store. */
+    /**
+     * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
+     * count as well.
+     */
     subscribeAll(listener: () => void): () => void;
     private listen;
     /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
@@ -58,6 +67,7 @@ export declare class Store<S extends object> {
     /**
      * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
      * lost: if somebody else has changed what the function has read, it runs again. So it must not have other effects.
+     * To delete the key, return `DELETE`.
      */
     change<K extends Key<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void>;
     private write;

@@ -28,6 +28,8 @@ export declare class KeyDraft {
     private written?;
     private options;
     private read;
+    /** A function has read the key through the room, not through its draft. */
+    peeked: boolean;
     /** A function depends on the entry being there, whatever its value. */
     private foundTaken;
     private draft?;
@@ -42,7 +44,7 @@ export declare class KeyDraft {
     set(value: unknown, options: SetOptions & CallOptions): void;
     /** Writes another value. An entry that exists keeps its time to live and its binding. */
     assign(value: unknown, dependOnAll?: boolean): void;
-    delete(): void;
+    delete(dependOnAll?: boolean): void;
     /** The function is over: see `Assigned`. */
     settle(): void;
     get exists(): boolean;
@@ -53,8 +55,9 @@ export declare class KeyDraft {
     /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
     result(): unknown;
     /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-    encode(ifs: Obj[], then: Obj[]): void;
+    encode(ifs: Obj[], then: Obj[], peeks: Obj[]): void;
 }
+export declare const maxConditions = 128;
 /** What a transaction needs to know of the room. */
 export interface Base {
     entry(at: Place): Entry | undefined;
@@ -70,10 +73,24 @@ export declare class Transaction {
     /** The keys that were used by the last function. */
     readonly touched: Set<string>;
     private readonly others;
+    /** The values that the touched keys had before the last function. */
+    private readonly before;
+    /** The greatest key that this transaction creates, by store. */
+    private readonly created;
+    /**
+     * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
+     * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
+     */
+    reorders: boolean;
     constructor(base: Base);
     key(at: Place, fence?: number): KeyDraft;
+    /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
+    valueBefore(at: Place): unknown;
+    /** Returns `valueBefore`, and makes the transaction depend on it. */
+    peek(at: Place): unknown;
     /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
     run<T>(call: (tx: Transaction) => T): T;
+    private noteCreated;
     /** Adds an operation that is not about an entry: a message, or the release of a lock. */
     add(op: Obj): void;
     /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */

@@ -36,6 +36,9 @@ export declare class Writer {
     /** So many calls are sent one by one, because one of them was refused. */
     private alone;
     private attempts;
+    private splits;
+    /** The transaction in which a function of the app runs at this moment. */
+    running?: Transaction;
     private pause?;
     private idlers;
     /** Why no more writes are accepted. */
@@ -43,10 +46,13 @@ export declare class Writer {
     constructor(base: Base, link: Link);
     /** Reports whether a transaction has been sent and has no answer yet. */
     get underWay(): boolean;
+    /** Reports whether any write has no answer yet. */
+    get pending(): boolean;
     private get sent();
     /** Returns the key with the unanswered writes, if one of them concerns it. */
     overlay(place: string): import("./transaction.js").KeyDraft | undefined;
     call<T>(run: (tx: Transaction) => T, { deadline, optimistic }?: CallOptions): Answer<T>;
+    private run;
     /** Shows one more call. Only the keys that it uses can have changed. */
     private show;
     /** Runs the unanswered writes again, because the state below them has changed. */
