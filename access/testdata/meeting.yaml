@@ -1,4 +1,10 @@
 # A meeting. The host may do everything. Guests read, chat, and raise their own hand.
 roles:
   host: {all: true}
-  guest: {join: true, peers: true, read: true, write: hand/$user, send: chat, receive: chat}
+  guest:
+    join: true
+    peers: true
+    read: true
+    write: hand/$user
+    send: [chat, ~presence]
+    receive: [chat, ~presence]

@@ -7,3 +7,5 @@ roles:
     read: true
     claim: seat/*
     create: {key: talk/*, value: $user}
+    send: ~presence
+    receive: ~presence

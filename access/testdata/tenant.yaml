@@ -1,5 +1,12 @@
 # A tenant of a SaaS product, set for the rooms acme:*
 roles:
   owner: {all: true}
-  member: {join: true, peers: true, read: true, write: [{store: docs}, cursor/$user], lock: {store: docs}}
+  member:
+    join: true
+    peers: true
+    read: true
+    write: [{store: docs}, cursor/$user]
+    lock: {store: docs}
+    send: ~presence
+    receive: ~presence
   viewer: {observe: true, read: {store: docs}}
