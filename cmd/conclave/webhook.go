@@ -103,6 +103,9 @@ settings. FILE is YAML; - reads it from standard input:
 			if err != nil {
 				return err
 			}
+			if !cmd.Flags().Changed("rooms") { // cli.WarnOfDoubts looks at the flag
+				cli.WarnOfRoomList(cmd.ErrOrStderr(), settings.Rooms)
+			}
 			return conn.Print(cmd.OutOrStdout(), hook, func(w io.Writer) { printWebhook(w, hook) })
 		}),
 	}

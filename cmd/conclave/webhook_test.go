@@ -49,6 +49,12 @@ func TestWebhook_a_copy_of_a_cluster_calls_nobody_until_it_is_told_to(t *testing
 	if _, errs, _ := c.conclave(c.urls(0), "webhook", "set", filepath.Join(dir, "results.eu.yaml")); !strings.Contains(errs, "--name") {
 		t.Errorf("a file of another name: %s", errs)
 	}
+	saveFile(t, filepath.Join(dir, "list.yaml"), "url: "+url+"\nkey: results\nrooms: lobby, stage")
+	_, errs, _ := c.conclave(c.urls(0), "webhook", "set", filepath.Join(dir, "list.yaml"))
+	if !strings.Contains(errs, `"lobby, stage" is the name of one room`) {
+		t.Errorf("a list of rooms: got %q, want a warning", errs)
+	}
+	run("webhook delete list", "")
 	run("webhook test results", "200 OK")
 	run("webhook pause results", "paused")
 	run("put class-a votes 1", "")
