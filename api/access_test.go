@@ -102,6 +102,7 @@ var routeRules = map[string]struct {
 	"PUT /v1/policy":                       {path: "/v1/policy?rooms=x", body: `{"roles":{"host":{"all":true}}}`, who: operators},
 	"DELETE /v1/policy":                    {path: "/v1/policy?rooms=x", who: operators},
 	"POST /v1/policy/test":                 {body: `{"room":"r","action":"join"}`, who: operators},
+	"POST /v1/policy/unrevoke":             {body: `{"user":"nobody"}`, who: operators},
 	"POST /v1/policy/revoke":               {body: `{"user":"nobody"}`, who: operators},
 	"GET /v1/cluster":                      {who: operators},
 	"GET /v1/policy/default":               {who: operators},

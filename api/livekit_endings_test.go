@@ -115,4 +115,8 @@ func TestLiveKit_TheWebhooksOfARevokedKeyAreRefused(t *testing.T) {
 		}
 	}
 	c.ada.must(nil, "put", `"key":"k","value":1`)
+	c.do("POST", "/v1/policy/unrevoke", `{"key":"APIcall"}`, c.keys.operator()...).want(200)
+	if c.send("participant_left", `"ROOM_DELETED"`); c.hasSession() {
+		t.Error("after unrevoke, the webhook has no effect")
+	}
 }

@@ -1108,7 +1108,7 @@ paths:
       operationId: revokeTokens
       tags: [policy]
       summary: Refuse the tokens of a user, or those that a key has signed
-      description: Tokens that were issued later count. Those without `iat`, such as LiveKit's, do not. Connections that came with revoked tokens are closed.
+      description: Tokens with a later `iat` are accepted, except the LiveKit tokens of a revoked user. LiveKit webhooks that a revoked key has signed are refused. Connections that were made with revoked tokens are closed.
       requestBody:
         required: true
         content:
@@ -1125,6 +1125,38 @@ paths:
         "413": {$ref: "#/components/responses/LimitExceeded"}
         "504": {$ref: "#/components/responses/UnknownOutcome"}
         "200": {$ref: "#/components/responses/Done"}
+
+  /v1/policy/unrevoke:
+    post:
+      operationId: unrevokeTokens
+      tags: [policy]
+      summary: End the revocation of a user or a key
+      description: All tokens that have not expired are accepted again, including those from before the revocation. Needs the feature `unrevoke`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                user: {type: string}
+                key: {type: string, description: The id of the key.}
+              additionalProperties: false
+      responses:
+        <<: *operators
+        "413": {$ref: "#/components/responses/LimitExceeded"}
+        "504": {$ref: "#/components/responses/UnknownOutcome"}
+        "200":
+          description: No revocation is in force any more.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  rev: {$ref: "#/components/schemas/Rev"}
+                  lifted: {type: boolean, description: False if no revocation was in force.}
+                required: [rev, lifted]
 
   /v1/webhooks:
     get:

@@ -244,6 +244,7 @@ var requests = map[string]struct {
 	"putPolicy":          {"PUT", "/v1/policy?rooms=r*", `{"roles":{"guest":{"join":true}}}`, []string{"If-None-Match", "*"}, 200},
 	"deletePolicy":       {"DELETE", "/v1/policy?rooms=acme:*", "", nil, 200},
 	"testPolicy":         {"POST", "/v1/policy/test", `{"role":"guest","room":"acme:1","action":"join"}`, nil, 200},
+	"unrevokeTokens":     {"POST", "/v1/policy/unrevoke", `{"user":"ada"}`, nil, 200},
 	"revokeTokens":       {"POST", "/v1/policy/revoke", `{"user":"ada"}`, nil, 200},
 	"send":               {"POST", "/v1/rooms/r/messages", `{"topic":"chat","data":1,"to":{"roles":["host"]},"echo":true}`, nil, 200},
 	"listWebhooks":       {"GET", "/v1/webhooks", "", nil, 200},

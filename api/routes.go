@@ -150,6 +150,7 @@ func (s *Server) operatorRoutes(e *gin.Engine) {
 	g.POST("/v1/policy/check", s.handle(s.checkPolicy))
 	g.POST("/v1/policy/test", s.handle(s.testPolicy))
 	g.POST("/v1/policy/revoke", s.handle(s.revoke))
+	g.POST("/v1/policy/unrevoke", s.handle(s.unrevoke))
 	s.webhookRoutes(g)
 	s.read(g, "/v1/cluster", s.getCluster)
 	s.read(g, "/v1/cluster/top", s.getTop)

@@ -175,6 +175,7 @@ func TestHTTP_SpeaksTheSamplesOfPolicies(t *testing.T) {
 	x.ask("POST", "/v1/policy/revoke", `{"user":"ada","for_ms":60000}`).want(200)
 	x.s.bar(sampleRoom, "bob")
 	x.ask("DELETE", "/v1/rooms/"+sampleRoom+"/barred/bob", "").want(200)
+	x.ask("POST", "/v1/policy/unrevoke", `{"user":"ada"}`).want(200)
 	compareSamples(t, "http_policy.json", x.list)
 }
 

@@ -237,6 +237,10 @@ func policyCommands(t *testing.T, n *testNode, keys string) {
 		{"", "get --rooms closed", cli.ExitRefused, "not_found: "},
 		{"y\n", "set " + empty + " --rooms closed", cli.ExitDone, "no role has a right"},
 		{"roles: {}", "set - --rooms lobby,stage --yes", cli.ExitDone, "one room, not a list"},
+		{"", "revoke --user ada", cli.ExitDone, "revoked  ada"},
+		{"", "unrevoke --user ada --json", cli.ExitDone, `"lifted":true`},
+		{"", "unrevoke --user ada", cli.ExitDone, "was not revoked"},
+		{"", "unrevoke", cli.ExitUsage, "either --user or --key"},
 		{"", "revoke", cli.ExitUsage, "either --user or --key"},
 		{"", "revoke --user mallory --for 1h", cli.ExitDone, "revoked  mallory"},
 	} {

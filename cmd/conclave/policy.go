@@ -30,6 +30,7 @@ func newPolicy() *cobra.Command {
 	conn.Flags(cmd)
 	cmd.AddCommand(
 		newPolicyGet(&conn), newPolicySet(&conn), newPolicyDelete(&conn), newPolicyTest(&conn), newPolicyRevoke(&conn),
+		newPolicyUnrevoke(&conn),
 	)
 	return cmd
 }

@@ -48,3 +48,35 @@ run conclave policy unrevoke.`,
 		"how long they are refused; only vendors' tokens can be valid for longer than 24 hours")
 	return cmd
 }
+
+// newPolicyUnrevoke makes `policy unrevoke`.
+func newPolicyUnrevoke(conn *cli.Connection) *cobra.Command {
+	var user, key string
+	cmd := &cobra.Command{
+		Use:   "unrevoke --user USER | --key ID",
+		Short: "End the revocation of a user or a key",
+		Long: `End the revocation of a user or a key. All of its tokens that have not expired are
+accepted again, including those from before the revocation.`,
+		Args: cobra.NoArgs,
+		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
+			unrevoke, name := h.UnrevokeUser, user
+			if (user == "") == (key == "") {
+				return cli.Usagef("want either --user or --key")
+			} else if key != "" {
+				unrevoke, name = h.UnrevokeKey, key
+			}
+			lifted, err := unrevoke(cmd.Context(), name)
+			if err != nil {
+				return err
+			}
+			if !lifted {
+				cli.PrintLine(cmd.ErrOrStderr(), "warning: %q was not revoked, so nothing has changed", name)
+			}
+			answer := map[string]any{"unrevoked": name, "lifted": lifted}
+			return conn.Print(cmd.OutOrStdout(), answer, func(w io.Writer) { cli.Row(w, "unrevoked", name) })
+		}),
+	}
+	cmd.Flags().StringVar(&user, "user", "", "the `user` whose tokens are accepted again")
+	cmd.Flags().StringVar(&key, "key", "", "the `id` of the key whose tokens and webhooks are accepted again")
+	return cmd
+}
