@@ -252,6 +252,7 @@ func TestSnapshot_HasEverything(t *testing.T) {
 	a := s.Publish().Session("a")
 	l := a.Lock(DefaultStore, "k").Record()
 	fill(reflect.ValueOf(&l.Queue[0]).Elem(), 3)
+	l.Queue[0].Place = 1 // it stays the first in line
 	fill(reflect.ValueOf(&l.Holders[0]).Elem(), 3)
 	e, p := new(Entry), new(Peer)
 	fill(reflect.ValueOf(e).Elem(), 5)
