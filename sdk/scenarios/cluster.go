@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -36,19 +35,25 @@ type cluster struct {
 	secret      string        // signs tokens
 	http, peers []string      // the addresses of the nodes
 	nodes       [nodeCount]*process
+
+	releasePorts []func()
 }
 
 func startCluster(ctx context.Context, binary, dir string, timeout time.Duration) (*cluster, error) {
-	addresses, err := freeAddresses(2 * nodeCount)
-	if err != nil {
-		return nil, err
+	c := &cluster{binary: binary, dir: dir, timeout: timeout, secret: rand.Text() + rand.Text()}
+	var addresses []string
+	for range 2 * nodeCount {
+		address, release, err := reservePort()
+		if err != nil {
+			c.stop()
+			return nil, err
+		}
+		addresses, c.releasePorts = append(addresses, address), append(c.releasePorts, release)
 	}
-	c := &cluster{
-		binary: binary, dir: dir, timeout: timeout, secret: rand.Text() + rand.Text(),
-		http: addresses[:nodeCount], peers: addresses[nodeCount:],
-	}
+	c.http, c.peers = addresses[:nodeCount], addresses[nodeCount:]
 	keys := "keys: [{id: test, secret_env: SCENARIOS_SECRET, roles: [host, guest, operator]}]"
-	if err = os.WriteFile(filepath.Join(dir, "keys.yaml"), []byte(keys), 0o600); err == nil {
+	err := os.WriteFile(filepath.Join(dir, "keys.yaml"), []byte(keys), 0o600)
+	if err == nil {
 		err = c.startAll(ctx)
 	}
 	if err == nil {
@@ -62,18 +67,6 @@ func startCluster(ctx context.Context, binary, dir string, timeout time.Duration
 		return nil, fmt.Errorf("start a cluster: %w", err)
 	}
 	return c, nil
-}
-
-func freeAddresses(n int) (addresses []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close()
-		addresses = append(addresses, l.Addr().String())
-	}
-	return addresses, nil
 }
 
 // startAll starts the nodes that do not run, and waits until all are ready. It keeps starting a node that exits,
@@ -138,6 +131,9 @@ func (c *cluster) stop() {
 		if node != nil {
 			node.kill()
 		}
+	}
+	for _, release := range c.releasePorts {
+		release()
 	}
 }
 
