@@ -1,84 +1,15 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { AccessToken, RoomServiceClient } from 'livekit-server-sdk'
+import { RoomServiceClient } from 'livekit-server-sdk'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasBrowser, serveReadme, startBrowser } from '../../test/browser.js'
-import { Cluster, freePorts, sleep } from '../../test/cluster.js'
+import { Cluster, sleep } from '../../test/cluster.js'
 import { Receiver } from '../../test/receiver.js'
+import { key, LiveKit, program, secret, sign } from './server.js'
 
-/** The program of LiveKit's server. `make livekit` builds it. */
-const program = process.env.LIVEKIT_SERVER
-if (!program) console.warn('LIVEKIT_SERVER names no program, so the test with a real call is skipped: make livekit')
-
-const key = 'APIconclave'
-const secret = 'a secret of at least thirty-two bytes'
 const room = 'Team Standup'
-
-function sign(name: string): Promise<string> {
-  const token = new AccessToken(key, secret, { identity: name.toLowerCase(), name, ttl: 600 })
-  token.addGrant({ roomJoin: true, room })
-  return token.toJwt()
-}
-
-/** A real LiveKit server on this machine. */
-class LiveKit {
-  private process?: ChildProcess
-  private readonly dir = mkdtempSync(join(tmpdir(), 'livekit-'))
-
-  private constructor(readonly port: number) {}
-
-  /** `told` are the URLs for its webhooks. */
-  static async start(told: string[]): Promise<LiveKit> {
-    const [port, tcp, udp, stun] = await freePorts(4)
-    const l = new LiveKit(port!)
-    const config = {
-      port,
-      bind_addresses: ['127.0.0.1'],
-      keys: { [key]: secret },
-      rtc: {
-        node_ip: '127.0.0.1',
-        tcp_port: tcp,
-        udp_port: udp,
-        enable_loopback_candidate: true,
-        stun_servers: [`127.0.0.1:${stun}`], // nobody is there: the addresses are known
-      },
-      room: { departure_timeout: 3 },
-      webhook: { api_key: key, urls: told },
-    }
-    writeFileSync(join(l.dir, 'config.yaml'), JSON.stringify(config))
-    await l.run()
-    return l
-  }
-
-  async run() {
-    const log = openSync(join(this.dir, 'log'), 'a')
-    this.process = spawn(program!, ['--config', join(this.dir, 'config.yaml')], { stdio: ['ignore', log, log] })
-    closeSync(log)
-    const isUp = () =>
-      fetch(`http://127.0.0.1:${this.port}`).then(
-        r => r.ok,
-        () => false,
-      )
-    while (!(await isUp())) {
-      if (this.process.exitCode !== null) throw new Error(`LiveKit's server has ended: see ${this.dir}/log`)
-      await sleep(50)
-    }
-  }
-
-  async kill() {
-    const ended = new Promise(done => this.process!.on('exit', done))
-    this.process!.kill('SIGKILL')
-    await ended
-  }
-
-  async stop() {
-    await this.kill()
-    rmSync(this.dir, { recursive: true })
-  }
-}
 
 describe.skipIf(!hasBrowser || !program)('in a call of two people', () => {
   const dir = mkdtempSync(join(tmpdir(), 'call-'))
@@ -112,7 +43,7 @@ describe.skipIf(!hasBrowser || !program)('in a call of two people', () => {
   /** Opens the app of the README as a person. */
   async function enter(name: string): Promise<Page> {
     const page = await (await browser.newContext()).newPage()
-    const body = { serverUrl: `ws://127.0.0.1:${livekit.port}`, token: await sign(name) }
+    const body = { serverUrl: `ws://127.0.0.1:${livekit.port}`, token: await sign(name, room) }
     await page.route('**/token', route => route.fulfill({ json: body }))
     await page.goto(app.page)
     return page
@@ -169,7 +100,7 @@ describe.skipIf(!hasBrowser || !program)('in a call of two people', () => {
     expect(errors).toEqual([])
 
     // Bob is removed from the call. His token is still valid.
-    const headers = { authorization: `Bearer ${await sign('Bob')}` }
+    const headers = { authorization: `Bearer ${await sign('Bob', room)}` }
     const address = `${cluster.servers[0]}/v1/rooms/${encodeURIComponent(room)}`
     const write = async () =>
       (await fetch(`${address}/stores/default/keys/note`, { method: 'PUT', headers, body: '1' })).status
