@@ -154,7 +154,9 @@ func (e *liveKitEvent) command(v *fsm.View) *fsm.Command {
 	if event == nil || event.Kind == fsm.CallActive && (session == nil || !session.BarredByCall(event.User)) {
 		return nil
 	}
-	cmd := &fsm.Command{Kind: fsm.CommandCall, Room: e.Room.Name, Caller: fsm.Caller{Kind: fsm.CallerSystem}, Call: event}
+	cmd := &fsm.Command{
+		Kind: fsm.CommandCall, Room: e.Room.Name, Caller: fsm.Caller{Kind: fsm.CallerSystem}, Call: event,
+	}
 	switch tooNew := v.TooNew(cmd) != nil; {
 	case tooNew && e.Event == "room_finished": // until an upgrade is finished, a deletion is an ordinary end
 		event.Kind = fsm.CallFinished

@@ -97,7 +97,9 @@ func TestG12_Regression_ForbiddenWritesDoNotCount(t *testing.T) {
 // Programs written for the release 41fff5e close rooms with a policy that has no rights.
 func TestRegression_AnEmptyPolicyClosesItsRooms(t *testing.T) {
 	s, keys := newGuarded(t)
-	for _, policy := range []string{`{"roles":{}}`, `{"roles":{"host":{},"guest":{}}}`, `{"roles":{},"limits":{"rooms":1}}`} {
+	for _, policy := range []string{
+		`{"roles":{}}`, `{"roles":{"host":{},"guest":{}}}`, `{"roles":{},"limits":{"rooms":1}}`,
+	} {
 		s.setPolicy(keys, policy)
 		s.do("PUT", keys0, "1", keys.as("ada", "host")...).refused(wire.Forbidden)
 		check := checkPolicyText(policy)

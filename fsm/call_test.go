@@ -138,16 +138,19 @@ func TestCall_ItsDeletionEndsTheSessionUnlessTheNextCallHasBegun(t *testing.T) {
 		before, after func(w *world, ada Caller) // the deletion
 		ends          bool
 	}{
-		"somebody is attached":        {ends: true},
-		"somebody left later":         {after: leave, ends: true},
-		"a backend wrote before":      {before: func(w *world, ada Caller) { leave(w, ada); writeAgenda(w, ada) }, ends: true},
+		"somebody is attached": {ends: true},
+		"somebody left later":  {after: leave, ends: true},
+		"a backend wrote before": {
+			before: func(w *world, ada Caller) { leave(w, ada); writeAgenda(w, ada) }, ends: true,
+		},
 		"a backend has written since": {before: leave, after: writeAgenda},
 		"somebody has joined since":   {after: func(w *world, _ Caller) { w.joinedAs("a", "bob", "guest") }},
 		"somebody is in the next call": {after: func(w *world, _ Caller) {
 			w.must(callCommand(CallEvent{Kind: CallJoined, At: w.wall(), User: "ada", Connection: w.wall()}))
 		}},
 		"the room lasts": {before: func(w *world, _ Caller) {
-			w.must(Command{Kind: CommandOpen, Room: "a", Open: &Open{Limits: standardLimits, Lasting: true, AlsoLive: true}})
+			lasting := &Open{Limits: standardLimits, Lasting: true, AlsoLive: true}
+			w.must(Command{Kind: CommandOpen, Room: "a", Open: lasting})
 		}},
 	} {
 		w, ada := inCall(t)

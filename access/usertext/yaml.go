@@ -149,7 +149,7 @@ func explain(source string, err error) error {
 	if at, ok := errors.AsType[yaml.Error](err); ok && at.GetToken() != nil {
 		e.Line, e.Detail = at.GetToken().Position.Line, at.GetMessage()
 	} else {
-		e.Detail = err.Error() // for a yaml.Error, this renders the source, at a cost that is quadratic in a line's length
+		e.Detail = err.Error() // for a yaml.Error, this renders the source in quadratic time
 	}
 	lines := strings.Split(source, "\n")
 	for _, number := range []int{e.Line, e.Line - 1, e.Line + 1} {

@@ -151,7 +151,8 @@ func lacksValue(tokens token.Tokens, i int) bool {
 	if t.Type == token.MappingValueType {
 		start = tokens[i-1].Position.Column
 	}
-	isOwnList := t.Type == token.MappingValueType && next.Type == token.SequenceEntryType && next.Position.Column == start
+	isOwnList := t.Type == token.MappingValueType && next.Type == token.SequenceEntryType &&
+		next.Position.Column == start
 	return next.Position.Line > t.Position.Line && next.Position.Column <= start && !isOwnList
 }
 

@@ -36,7 +36,7 @@ func TestParseYAML_refuses_expensive_texts_cheaply(t *testing.T) {
 		"stray brackets":       {strings.Repeat("]", 1000) + strings.Repeat("[", 1000), "too deep"},
 		"a long name":          {strings.Repeat(long, 30) + ": " + items, "longer than 1024 bytes"},
 		"a long explicit name": {"? " + strings.Repeat(long, 30) + "\n: " + items, "longer than 1024 bytes"},
-		"many long names":      {strings.Repeat("{"+long+": ", 25) + items + strings.Repeat("}", 25), "long field names"},
+		"many long names":      {strings.Repeat("{"+long+": ", 25) + items + strings.Repeat("}", 25), "long field"},
 		"many fields":          {numbered("k%[1]d: 1\n", 10_000), "more than 1024 fields"},
 		"many fields in {}":    {"{" + numbered("k%[1]d: 1, ", 10_000) + "}", "more than 1024 fields"},
 		"many empty items":     {strings.Repeat("-\n", 30_000), "have no value"},

@@ -20,9 +20,9 @@ import (
 	"conclave/internal/errno"
 )
 
-// checkEffects looks for settings that would not do what they say. A node of a new cluster refuses them. A node that has
-// data, or that joins an existing cluster, starts and warns: the cluster may have run with these settings for a long
-// time, and neither an upgrade nor a replaced disk must stop a node.
+// checkEffects looks for settings that would not do what they say. A node of a new cluster refuses them. A node that
+// has data, or that joins an existing cluster, starts and warns: the cluster may have run with these settings for a
+// long time, and neither an upgrade nor a replaced disk must stop a node.
 func (o *serveOptions) checkEffects(ctx context.Context, flags *pflag.FlagSet, logger *slog.Logger) error {
 	onlyJoins := len(o.join) > 0 && (o.replica || o.bootstrapExpect == 0 && o.restore == "")
 	findsCluster := sync.OnceValue(func() bool { return o.findsCluster(ctx) })
@@ -41,7 +41,8 @@ func (o *serveOptions) checkEffects(ctx context.Context, flags *pflag.FlagSet, l
 		case hasNode(o.data):
 			logger.Warn("a setting is wrong; this node starts only because it has data", "error", check.err)
 		case check.harmless && onlyJoins || findsCluster():
-			logger.Warn("a setting is wrong; this node starts only because it joins an existing cluster", "error", check.err)
+			logger.Warn("a setting is wrong; this node starts only because it joins an existing cluster",
+				"error", check.err)
 		default:
 			return check.err
 		}

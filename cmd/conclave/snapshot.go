@@ -57,8 +57,9 @@ wait for a webhook.`,
 				return err
 			}
 			if info.Format > fsm.FormatVersion {
-				cli.PrintLine(cmd.ErrOrStderr(), "warning: the backup has format %d, and this binary knows formats up to %d. "+
-					"Its checksum is verified, but you need a newer binary to inspect or restore it", info.Format, fsm.FormatVersion)
+				cli.PrintLine(cmd.ErrOrStderr(), "warning: the backup has format %d, and this binary knows "+
+					"formats up to %d. Its checksum is verified, but you need a newer binary to inspect or restore it",
+					info.Format, fsm.FormatVersion)
 			}
 			return printBackup(conn, cmd.OutOrStdout(), args[0], info)
 		}),

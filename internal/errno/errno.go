@@ -1,6 +1,6 @@
 // Package errno compares errors with POSIX error numbers on all platforms. On Windows, constants such as
-// syscall.ECONNREFUSED exist and compile, but the system reports other numbers, so errors.Is never finds them. Code that
-// is built for every platform must use Is instead. The package has no goroutines.
+// syscall.ECONNREFUSED exist and compile, but the system reports other numbers, so errors.Is never finds them. Code
+// that is built for every platform must use Is instead. The package has no goroutines.
 package errno
 
 import (

@@ -16,7 +16,8 @@ func TestStatic_ServesAndListsNothingHidden(t *testing.T) {
 		"app.js": "public", ".env": "secret", ".data/dev.secret": "secret", "node_modules/.pnpm/lib/lib.js": "public",
 	} {
 		path := filepath.Join(dir, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+		err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
