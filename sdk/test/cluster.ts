@@ -77,6 +77,13 @@ export class Cluster {
     this.nodes[i]!.process?.kill('SIGKILL')
   }
 
+  /** Kills a node, and waits until its ports and its data directory are free. */
+  async crash(i: number) {
+    const { process } = this.nodes[i]!
+    if (!process || process.exitCode !== null || process.signalCode) return
+    await new Promise(done => process.on('exit', done).kill('SIGKILL'))
+  }
+
   /** Freezes a node, or lets it go on. Its connections stay open. */
   pause(i: number, paused = true) {
     this.nodes[i]!.process?.kill(paused ? 'SIGSTOP' : 'SIGCONT')
@@ -90,16 +97,7 @@ export class Cluster {
   }
 
   async stop() {
-    await Promise.all(
-      this.nodes.map(
-        n =>
-          new Promise<void>(done => {
-            if (!n.process || n.process.exitCode !== null || n.process.signalCode) return done()
-            n.process.on('exit', () => done())
-            n.process.kill('SIGKILL')
-          }),
-      ),
-    )
+    await Promise.all(this.nodes.map((_, i) => this.crash(i)))
     rmSync(this.dir, { recursive: true, force: true })
   }
 }

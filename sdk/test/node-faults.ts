@@ -14,7 +14,7 @@ export async function failNodes(cluster: Cluster, random: Random, spared: number
     const victims = !kills && random.chance(0.3) ? others : [random.pick(others)]
     const ms = 300 + random.below(1500)
     faults.push(`${kills ? 'kill' : 'freeze'} ${victims.map(i => `n${i + 1}`)} for ${ms} ms`)
-    for (const i of victims) kills ? cluster.kill(i) : cluster.pause(i)
+    await Promise.all(victims.map(i => (kills ? cluster.crash(i) : cluster.pause(i))))
     await sleep(ms)
     for (const i of victims) kills ? cluster.revive(i) : cluster.pause(i, false)
     await cluster.ready()

@@ -1,7 +1,8 @@
 import { now } from './clock.js'
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js'
+import { Emitter } from './emitter.js'
 import { badRequest, type ConclaveError, roomLeft } from './errors.js'
-import { freeze, getOrMake, reuse } from './json.js'
+import { freeze, reuse } from './json.js'
 import { Lease } from './lease.js'
 import type { RequestOf, Schemas } from './protocol.js'
 import { type By, type Entry, isSamePerson, type Peer, Replica } from './replica.js'
@@ -27,10 +28,8 @@ export interface StatusDetail {
   newSession?: boolean
 }
 
-type Listener = (...args: any[]) => void
-
 /** The parts of a room together: the copy of the servers' state, the queue of writes, and the connection. */
-export class Core implements Base, Handler {
+export class Core extends Emitter implements Base, Handler {
   readonly connection: Connection
   readonly writer: Writer
   readonly lease: Lease
@@ -46,7 +45,6 @@ export class Core implements Base, Handler {
   /** Counts the changes of the peers, like `versions`. */
   peersVersion = 0
 
-  private readonly listeners = new Map<string, Set<Listener>>()
   /** What the unanswered writes show. */
   readonly shown = new Map<string, unknown>()
   /** Places that have changed in this update, with the value and the entry that were published before. */
@@ -66,6 +64,7 @@ export class Core implements Base, Handler {
     options: ConnectionOptions,
     readonly absent: (at: Place) => unknown,
   ) {
+    super()
     this.writer = new Writer(this, {
       send: async body => {
         try {
@@ -170,29 +169,6 @@ export class Core implements Base, Handler {
     for (const p of touched) this.emit(`entry ${p}`) // its holder may have changed, with the same value
     for (const s of stores) this.emit(`store ${s}`)
     for (const s of rewritten) if (!stores.has(s)) this.emit(`metadata ${s}`)
-  }
-
-  // Listeners
-
-  on(topic: string, f: Listener): () => void {
-    const set = getOrMake(this.listeners, topic, () => new Set())
-    set.add(f)
-    return () => {
-      set.delete(f)
-      if (!set.size && this.listeners.get(topic) === set) this.listeners.delete(topic)
-    }
-  }
-
-  emit(topic: string, ...args: unknown[]) {
-    for (const f of [...(this.listeners.get(topic) ?? [])]) {
-      try {
-        f(...args)
-      } catch (e) {
-        setTimeout(() => {
-          throw e
-        }) // a fault of the app, which must not stop the others
-      }
-    }
   }
 
   /** Waits for something that only comes with a connection. */

@@ -4,7 +4,7 @@ import type { Random } from '../../../test/random.js'
 import { joinRoom, type Room } from '../../src/index.js'
 import { type Ledger, outcomeOf } from './ledger.js'
 
-export const grace = 2_000
+const grace = 2_000
 
 export interface Run {
   room: string
@@ -132,12 +132,14 @@ export class Actor {
       async ({ signal, fence }) => {
         const url = `${run.steadyServer}/v1/rooms/${run.room}/locks/default/fragile?break=true`
         proxy.compacted = compacted
-        await this.outage(0, false, () => fetch(url, { method: 'DELETE' }).then(r => r.text()))
+        let broken = false
+        await this.outage(0, false, async () => (broken = (await fetch(url, { method: 'DELETE' })).ok))
+        if (!broken) return
         const isGone = () => room.rev > fence && !room.lockOf('fragile')?.holders.some(h => h.fence === fence)
         const seen = new Promise<void>(done => {
           const stop = room.onLocks(() => isGone() && done(stop()))
         })
-        // The break itself can fail, so the wait has an end.
+        // Another outage may keep this client away, so the wait has an end.
         const saw = await Promise.race([seen.then(() => true), sleep(1_500)])
         if (saw) run.ledger.count('broken lock')
         if (saw && !signal.aborted) run.ledger.note('the holder of a broken lock is told', `${name}, fence ${fence}`)

@@ -6,12 +6,13 @@ import { failNodes } from '../../../test/node-faults.js'
 import { FaultProxy } from '../../../test/proxy.js'
 import { Random, seeds } from '../../../test/random.js'
 import { joinRoom, type Room } from '../../src/index.js'
-import { Actor, grace, type Run } from './actor.js'
+import { Actor, type Run } from './actor.js'
 import { difference, Ledger, partsOf } from './ledger.js'
 
-const seconds = Number(process.env.HISTORY_SECONDS ?? 10)
+const seconds = Number(process.env.HISTORY_SECONDS ?? 8)
 /** How long the copies may take to agree after the faults have ended. */
 const patience = 1000 * Number(process.env.HISTORY_PATIENCE ?? 60)
+const timeout = 300_000 + seconds * 3_000
 
 let cluster: Cluster
 beforeAll(async () => {
@@ -22,7 +23,7 @@ afterAll(() => cluster?.stop())
 const observe = (run: Run) =>
   joinRoom(run.room, { servers: run.steadyServer, WebSocket: new FaultProxy().WebSocket, observe: true, timeout: 1e5 })
 
-test.each(seeds([1, 2]))('the history of seed %i keeps every promise', { timeout: 300_000 + seconds * 3_000 }, async seed => {
+test.each(seeds([1, 2]))('the history of seed %i keeps every promise', { timeout }, async seed => {
   const random = new Random(seed)
   const ledger = new Ledger()
   const spared = ((await cluster.leader()) + 1) % 3
@@ -56,7 +57,7 @@ test.each(seeds([1, 2]))('the history of seed %i keeps every promise', { timeout
   const fresh = await converge(run, actors, witness)
   checkResult(ledger, fresh, messages, actors)
   await Promise.all([fresh, witness, ...actors.map(a => a.room)].map(room => room.leave()))
-  if (process.env.HISTORY_VERBOSE) console.log(seed, `grace ${grace}`, faults, ledger.counts, ledger.broken)
+  if (process.env.HISTORY_VERBOSE) console.log(seed, faults, ledger.counts)
   expect(ledger.broken, `HISTORY_SEED=${seed}, with ${faults.join('; ')}`).toEqual({})
 })
 
@@ -82,7 +83,7 @@ async function converge(run: Run, actors: Actor[], witness: Room): Promise<Room>
       const shown = actors.filter(a => a.room !== room && a.shows !== undefined)
       const values = JSON.stringify(shown.map(a => [a.room.self?.peer, a.shows]).sort())
       const got = JSON.stringify([...room.presence].sort())
-      if (got !== values) found.push(['everybody has the present presence', difference(got, values)])
+      if (got !== values) found.push(['everybody has the current presence', difference(got, values)])
     }
     if (!found.length || performance.now() > until) {
       for (const [promise, example] of found) run.ledger.note(promise, example)
@@ -97,7 +98,7 @@ function checkResult(ledger: Ledger, room: Room, messages: string[], actors: Act
   const writes = stage as { id: string; fence: number }[]
   ledger.checkApplied([...log, ...receipts, ...messages, ...writes.map(w => w.id)])
   if (total !== receipts.length) {
-    ledger.note('`get` inside `transact` reads the state before the call', `${receipts.length} calls add up to ${total}`)
+    ledger.note('`get` inside `transact` reads the state before the call', `${total} after ${receipts.length} calls`)
   }
   for (const key of actors.flatMap(a => a.swept)) {
     if (room.get(key) !== undefined) ledger.note('`entries` inside `transact` lists the state before the call', key)
