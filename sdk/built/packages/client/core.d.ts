@@ -1,4 +1,5 @@
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js';
+import { Emitter } from './emitter.js';
 import { type ConclaveError } from './errors.js';
 import { Lease } from './lease.js';
 import { type By, type Entry, type Peer, Replica } from './replica.js';
@@ -21,9 +22,8 @@ export interface StatusDetail {
     /** The session has ended while this client was away. The room begins anew. */
     newSession?: boolean;
 }
-type Listener = (...args: any[]) => void;
 /** The parts of a room together: the copy of the servers' state, the queue of writes, and the connection. */
-export declare class Core implements Base, Handler {
+export declare class Core extends Emitter implements Base, Handler {
     readonly absent: (at: Place) => unknown;
     readonly connection: Connection;
     readonly writer: Writer;
@@ -39,7 +39,6 @@ export declare class Core implements Base, Handler {
     features: string[];
     /** Counts the changes of the peers, like `versions`. */
     peersVersion: number;
-    private readonly listeners;
     /** What the unanswered writes show. */
     readonly shown: Map<string, unknown>;
     /** Places that have changed in this update, with the value and the entry that were published before. */
@@ -66,8 +65,6 @@ export declare class Core implements Base, Handler {
     /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
     private update;
     private publish;
-    on(topic: string, f: Listener): () => void;
-    emit(topic: string, ...args: unknown[]): void;
     /** Waits for something that only comes with a connection. */
     whileConnected(what: Promise<unknown>): Promise<unknown>;
     report(e: ConclaveError): void;
@@ -84,4 +81,3 @@ export declare class Core implements Base, Handler {
     private apply;
     private message;
 }
-export {};

@@ -651,6 +651,32 @@ var closeCodes = {
 };
 var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 
+// src/emitter.ts
+var Emitter = class {
+  constructor() {
+    __publicField(this, "listeners", /* @__PURE__ */ new Map());
+  }
+  on(topic2, f) {
+    const set = getOrMake(this.listeners, topic2, () => /* @__PURE__ */ new Set());
+    set.add(f);
+    return () => {
+      set.delete(f);
+      if (!set.size && this.listeners.get(topic2) === set) this.listeners.delete(topic2);
+    };
+  }
+  emit(topic2, ...args) {
+    for (const f of [...this.listeners.get(topic2) ?? []]) {
+      try {
+        f(...args);
+      } catch (e) {
+        setTimeout(() => {
+          throw e;
+        });
+      }
+    }
+  }
+};
+
 // src/lease.ts
 var Lease = class {
   constructor(connection, changed, isDetached) {
@@ -1480,8 +1506,9 @@ var Writer = class {
 };
 
 // src/core.ts
-var Core = class {
+var Core = class extends Emitter {
   constructor(options, absent) {
+    super();
     this.absent = absent;
     __publicField(this, "connection");
     __publicField(this, "writer");
@@ -1497,7 +1524,6 @@ var Core = class {
     __publicField(this, "features", []);
     /** Counts the changes of the peers, like `versions`. */
     __publicField(this, "peersVersion", 0);
-    __publicField(this, "listeners", /* @__PURE__ */ new Map());
     /** What the unanswered writes show. */
     __publicField(this, "shown", /* @__PURE__ */ new Map());
     /** Places that have changed in this update, with the value and the entry that were published before. */
@@ -1603,26 +1629,6 @@ var Core = class {
     for (const p of touched) this.emit(`entry ${p}`);
     for (const s of stores) this.emit(`store ${s}`);
     for (const s of rewritten) if (!stores.has(s)) this.emit(`metadata ${s}`);
-  }
-  // Listeners
-  on(topic2, f) {
-    const set = getOrMake(this.listeners, topic2, () => /* @__PURE__ */ new Set());
-    set.add(f);
-    return () => {
-      set.delete(f);
-      if (!set.size && this.listeners.get(topic2) === set) this.listeners.delete(topic2);
-    };
-  }
-  emit(topic2, ...args) {
-    for (const f of [...this.listeners.get(topic2) ?? []]) {
-      try {
-        f(...args);
-      } catch (e) {
-        setTimeout(() => {
-          throw e;
-        });
-      }
-    }
   }
   /** Waits for something that only comes with a connection. */
   whileConnected(what) {

@@ -6,6 +6,8 @@ export interface By {
     peer?: string;
     ref?: string;
     user?: string;
+    /** The author's role at that time. Servers of earlier releases do not tell it. */
+    role?: string;
 }
 /** A key with its value. */
 export interface Entry<V = unknown> {
