@@ -5,12 +5,14 @@ import { patient, stage, until } from './people.js'
 
 const { enter } = stage()
 
-test.each<WriteFault[]>([
+const sequences: WriteFault[][] = [
   ['lose response', 'unavailable'],
   ['lose response', 'rate_limited', 'unavailable'],
   ['unknown_outcome'],
   ['unavailable', 'rate_limited'],
-])('a change and a message are applied once after: %s, %s', async (...faults) => {
+]
+
+test.for(sequences.map(s => [s] as const))('a change and a message are applied once after %j', async ([faults]) => {
   const [[ada, proxy], [bob]] = [await enter(), await enter()]
   const heard: string[] = []
   bob.onMessage('chat', text => heard.push(text))
