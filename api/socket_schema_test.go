@@ -165,8 +165,8 @@ var smallestRequests = map[string][]string{
 	"merge": {`"set":{}`}, "replace": {`"data":{}`}, "txn": {`"then":[]`}, "send": {`"topic":"t","data":1`},
 	"watch": {`"watch":[{}]`}, "unwatch": {`"watch":1`}, "cancel": {`"request":1`}, "acquire": {`"key":"k"`},
 	"renew": {`"key":"k","fence":1`}, "release": {`"key":"k","fence":1`}, "validate": {`"key":"k","fence":1`},
-	"locks": {``, `"key":"k"`}, "set_self": {`"name":"n"`}, "remove_peer": {`"peer":"p9","bar":true`}, "auth": {`"token":"t"`},
-	"list": {``}, "peers": {``}, "leave": {``}, "ping": {``},
+	"locks": {``, `"key":"k"`}, "set_self": {`"name":"n"`}, "remove_peer": {`"peer":"p9","bar":true`},
+	"auth": {`"token":"t"`}, "list": {``}, "peers": {``}, "leave": {``}, "ping": {``},
 }
 
 // When the server refuses an unknown field, it lists the fields that the verb has. They must be those of the schema.

@@ -1,3 +1,5 @@
+import { tokenUser } from '@conclave/client'
+
 /** Decodes the claims of a JSON Web Token. The servers verify the signature; this only tells tokens apart. */
 function decode(token: string): Record<string, unknown> | undefined {
   try {
@@ -9,10 +11,7 @@ function decode(token: string): Record<string, unknown> | undefined {
 }
 
 /** Reports whether two tokens name the same user. For tokens that cannot be decoded, the servers decide. */
-export function sameUser(a: string, b: string): boolean {
-  const [first, second] = [a, b].map(decode)
-  return (first?.user_id ?? first?.sub) === (second?.user_id ?? second?.sub)
-}
+export const sameUser = (a: string, b: string) => tokenUser(a) === tokenUser(b)
 
 /** Reports whether two tokens differ only in their lifetime and id, as after a routine refresh. */
 export function sameGrants(a: string, b: string): boolean {

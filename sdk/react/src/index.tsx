@@ -8,6 +8,7 @@ import { createPeerHooks } from './peer-hooks.js'
 import { createProvider } from './provider.js'
 import { createStateHooks } from './state-hooks.js'
 
+export { DELETE } from '@conclave/client'
 export type { LockState } from './lock-hooks.js'
 export type { RoomProviderProps } from './provider.js'
 export type { SetValue } from './state-hooks.js'

@@ -1,4 +1,4 @@
-import { type ConclaveError, openRoom, type Room, type RoomOptions } from '@conclave/client'
+import { ConclaveError, openRoom, type Room, type RoomOptions } from '@conclave/client'
 import { sameGrants, sameUser } from './claims.js'
 import { awaitsToken, type RoomRequest, sameJSON, samePlace } from './request.js'
 
@@ -26,6 +26,7 @@ export class ManagedRoom {
   onChange: () => void = () => undefined
 
   private started = false
+  private probed = false
   private joinsWithoutToken = false
   /** The newest token of the app, and the newest that the servers were given. */
   private token?: string
@@ -49,12 +50,16 @@ export class ManagedRoom {
         void this.sync()
         this.onChange()
       },
-      error => {
-        if (this.left) return
-        this.refusal = error
-        this.onChange()
-      },
+      error => this.refuse(error),
     )
+    // The room sees only a token function, and retries if its result is no token. A prop would stay the same.
+    this.room.onStatus((_, { error }) => {
+      const isNoToken = error?.code === 'unauthenticated' && /^(missing|malformed)$/.test(String(error.details.reason))
+      const { token } = this.request.options
+      if (!isNoToken || !token || typeof token === 'function' || this.ready) return
+      this.refuse(new ConclaveError('unauthenticated', 'token: this is not a JSON Web Token', 'never', error.details))
+      void this.room.leave()
+    })
   }
 
   /** Reports whether this is the room that a request asks for, joined as the user that it asks for. */
@@ -74,7 +79,7 @@ export class ManagedRoom {
     const { token } = request.options
     const recheck = this.started && !Object.is(request.tokenKey, this.request.tokenKey)
     this.request = request
-    if (!this.started && this.waitsForToken) this.probeServers()
+    if (this.waitsForToken && !this.probed) this.probeServers()
     this.started = true
     if (typeof token === 'function') {
       if (recheck) void this.checkToken()
@@ -102,6 +107,12 @@ export class ManagedRoom {
     this.onChange()
   }
 
+  private refuse(error: unknown) {
+    if (this.left) return
+    this.refusal ??= error
+    this.onChange()
+  }
+
   /** A peer can switch to another token of its user. An observer has to connect again to change its rights. */
   private accepts(token: string): boolean {
     return !this.token || (this.request.options.observe ? sameGrants : sameUser)(this.token, token)
@@ -113,10 +124,13 @@ export class ManagedRoom {
     const { token } = this.request.options
     const checks = this.tokenChecks
     const next = typeof token === 'function' ? await token() : token || undefined
+    // The app may have logged out while its function was running.
+    if (typeof token === 'function' && typeof this.request.options.token !== 'function') return this.nextToken()
     // The room itself rejects a result that is no token.
     if (next && typeof next === 'string') {
-      this.presented = next
-      if (checks === this.tokenChecks) this.token = next
+      // A repeated join gets the peer of the first attempt, whose token may have had other rights.
+      this.presented = this.presented && !sameGrants(this.presented, next) ? 'uncertain' : next
+      if (checks === this.tokenChecks || !this.token) this.token = next
       else if (!this.accepts(next)) this.leave() // the app has logged in as somebody else in the meantime
     }
     return next!
@@ -133,6 +147,7 @@ export class ManagedRoom {
 
   /** `token={undefined}` also comes from apps whose servers check no tokens. They must not wait for one. */
   private probeServers() {
+    this.probed = true
     const { servers, WebSocket } = this.request.options
     const probe = (this.probe = openRoom(this.request.room, { servers, WebSocket, observe: true }))
     const finish = (error?: ConclaveError) => {

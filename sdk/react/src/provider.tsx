@@ -5,6 +5,7 @@ import {
   useContext,
   useEffect,
   useInsertionEffect,
+  useLayoutEffect,
   useReducer,
   useState,
   useSyncExternalStore,
@@ -49,7 +50,13 @@ export function createProvider<S extends object>() {
     // The room is looked up by the props of this render, so children never get the room of earlier props.
     let managed = slot.find(request)
     if (!managed && optional && !onServer && (prerendering || slot.used)) managed = slot.prepare(request)
+    // If the room is left while a concurrent render is in progress, this makes React render again before it commits.
+    const find = () => slot.find(request)
+    useSyncExternalStore(subscribeToNothing, find, find)
+    // Unlike other effects, insertion effects stay mounted inside a hidden Activity.
+    useInsertionEffect(() => slot.enterTree(), [slot])
     useInsertionEffect(() => slot.retain(managed), [slot, managed])
+    useCommitEffect(() => slot.cancelLeave(managed), [slot, managed])
     useEffect(() => slot.acquire(request))
     useEffect(() => () => slot.release(), [slot])
 
@@ -73,6 +80,9 @@ export function createProvider<S extends object>() {
 }
 
 const subscribeToNothing = () => () => undefined
+
+/** React 18 warns about layout effects on the server. */
+const useCommitEffect = typeof document === 'undefined' ? useEffect : useLayoutEffect
 
 /** True on the server, and in the render that hydrates the server's HTML. */
 function usePrerendering(): boolean {

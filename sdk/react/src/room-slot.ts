@@ -42,8 +42,19 @@ export class RoomSlot {
   private stopWatching?: () => void
   /** The provider has had a room, so with `optional` its children are mounted. */
   used = false
+  /** True from the provider's first commit until it is unmounted, also while it is hidden. */
+  private inTree = false
 
-  constructor(private readonly rerender: () => void) {}
+  constructor(private readonly forceUpdate: () => void) {}
+
+  /** Returns the cleanup function of an effect. */
+  enterTree(): () => void {
+    this.inTree = true
+    return () => void (this.inTree = false)
+  }
+
+  // A room outlives its provider. By then, a test environment may have removed the window that React needs.
+  private readonly rerender = () => void (this.inTree && this.forceUpdate())
 
   /** Returns the room for a request, if this provider has it. A render may call this. */
   find(request: RoomRequest): ManagedRoom | undefined {
@@ -60,9 +71,14 @@ export class RoomSlot {
 
   /** Keeps a prepared room while a committed render uses it: inside a hidden `Activity`, no `acquire` follows. */
   retain(managed: ManagedRoom | undefined): (() => void) | undefined {
-    if (!managed || managed !== this.prepared) return undefined
+    if (!managed || owners.has(managed)) return undefined
     keep(managed)
-    return () => void (managed === this.prepared && leaveAfter(leaveDelay, managed))
+    return () => void (owners.has(managed) || leaveAfter(leaveDelay, managed))
+  }
+
+  /** Called when a render becomes visible. Its effects, and so `acquire`, may run only after the room's time is up. */
+  cancelLeave(managed: ManagedRoom | undefined) {
+    if (managed) keep(managed)
   }
 
   /** Makes sure that the requested room is open. It is called after each commit. */

@@ -5,19 +5,16 @@ import { type ReactNode, StrictMode } from 'react'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Cluster, sleep } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
-import { createRoomHooks } from '../src/index.js'
+import { createRoomHooks, DELETE } from '../src/index.js'
 import { until } from './support.js'
 
-const { RoomProvider, useEditLock, useRoom, useSelect } = createRoomHooks()
+const { RoomProvider, useEditLock, useRoom, useSelect, useValue } = createRoomHooks()
 
 let cluster: Cluster
 beforeAll(async () => {
   cluster = await Cluster.start()
 })
-afterAll(async () => {
-  await sleep(1_100) // a provider leaves its room a second after it was unmounted, and needs the page for that
-  await cluster?.stop()
-})
+afterAll(() => cluster?.stop())
 afterEach(cleanup)
 
 let room: Room
@@ -107,6 +104,18 @@ test('text that is typed while another holds the lock is rejected', async () => 
     type('too late')
     await until(() => edit.rejected === 'too late' && input().value === '' && input().readOnly)
   })
+})
+
+test('an updater that returns DELETE deletes the key', async () => {
+  function Pin() {
+    const [pin, setPin] = useValue('pin')
+    return <input type="checkbox" checked={!!pin} onChange={() => setPin((p: string) => (p === 'a' ? DELETE : 'a'))} />
+  }
+  const { bob } = await start('toggle', <Pin />)
+  fireEvent.click(screen.getByRole('checkbox'))
+  await until(() => bob.get('pin') === 'a')
+  fireEvent.click(screen.getByRole('checkbox'))
+  await until(() => !bob.allEntries().length)
 })
 
 class Counter {

@@ -9,16 +9,13 @@ import { Network } from '../../test/flaky.js'
 import { createRoomHooks, type RoomProviderProps } from '../src/index.js'
 import { Boundary, clusterWithTokens, read, sign, until } from './support.js'
 
-const { RoomProvider, useClaim, useRoom, useSelf, useStatus, useValue } = createRoomHooks()
+const { RoomProvider, useClaim, useOthers, useRoom, useSelf, useStatus, useValue } = createRoomHooks()
 
 let cluster: Cluster
 beforeAll(async () => {
   cluster = await clusterWithTokens()
 })
-afterAll(async () => {
-  await sleep(1_100) // a provider leaves its room a second after it was unmounted, and needs the page for that
-  await cluster?.stop()
-})
+afterAll(() => cluster?.stop())
 
 let network: Network
 let room: Room
@@ -138,6 +135,19 @@ test('a token function is called again when tokenKey changes, and not when it is
   await until(() => page() === 'bob guest')
 })
 
+test('a token that arrives after a logout is not used', async () => {
+  let respond: ((token: string) => void) | undefined
+  const { rerender } = render(app({ room: 'logout', token: () => new Promise(resolve => (respond = resolve)) }))
+  await until(() => respond)
+  rerender(app({ room: 'logout', token: undefined }))
+  const late = sign('ada')
+  respond!(late)
+  await until(() => sent('hello').length)
+  rerender(app({ room: 'logout', token: sign('bob') }))
+  await until(() => page() === 'bob guest')
+  expect(sent('hello').map(hello => hello.token)).not.toContain(late)
+})
+
 test('name and data follow their props, also when they change during an outage', async () => {
   const token = sign('ada')
   const as = (name: string, data?: object) => app({ room: 'self', token, name, data })
@@ -174,9 +184,9 @@ test.each([false, true])('the provider waits while the token is loading (optiona
   await until(() => page() === 'ada guest' && room.allEntries().length === 1)
 })
 
-test('without a token prop, the refusal reaches the error boundary', async () => {
+test.each([{}, { token: 'no token' }])('with the props %j, the refusal reaches the error boundary', async props => {
   errors.mockImplementation(() => undefined)
-  render(app({ room: 'anonymous' }))
+  render(app({ room: 'anonymous', ...props }))
   await until(() => page()?.startsWith('failed'))
   errors.mockClear()
 })
@@ -200,6 +210,21 @@ test.each([
   rerender(at('/lobby', 'bob'))
   await until(() => page() !== 'loading')
   expect(page()).toBe('bob stands')
+})
+
+test('after a tab was closed and opened again, useOthers does not show the person to herself', async () => {
+  const closedTab = new Network()
+  render(app({ room: 'reopened', token: sign('ada'), WebSocket: closedTab.WebSocket }))
+  await until(() => page() === 'ada guest')
+  closedTab.down = true
+  closedTab.cut()
+  function Others() {
+    room = useRoom()
+    return `, others: ${useOthers().length}`
+  }
+  render(app({ room: 'reopened', token: sign('ada') }, <Others />))
+  await until(() => page()?.includes('others') && room.peers.some(peer => peer.state === 'detached'))
+  expect(page()).toContain('others: 0')
 })
 
 test('the HTML of optional children is hydrated, and they keep their room', async () => {

@@ -29,15 +29,15 @@ export function sign(sub: string, role = 'guest', room = '*'): string {
   return `${text}.${createHmac('sha256', secret).update(text).digest('base64url')}`
 }
 
-/** Reads a path below a room, as a backend. */
-export async function read(cluster: Cluster, room: string, path: string): Promise<any> {
+/** Requests a room or a path below it, as a backend. */
+export async function read(cluster: Cluster, room: string, path: string, method = 'GET'): Promise<any> {
   const headers = { Authorization: `Bearer ${sign('backend', 'server')}` }
-  const response = await fetch(`${cluster.servers[0]}/v1/rooms/${room}/${path}`, { headers })
+  const response = await fetch(`${cluster.servers[0]}/v1/rooms/${room}${path && `/${path}`}`, { method, headers })
   if (!response.ok) throw new Error(`${room}/${path}: ${await response.text()}`)
   return response.json()
 }
 
-const timeout = Number(process.env.UNTIL_MS ?? 60_000)
+export const timeout = Number(process.env.UNTIL_MS ?? 60_000)
 
 /** Waits for a condition, in steps that React sees. */
 export async function until(condition: () => unknown) {

@@ -7,6 +7,7 @@ import type { Peer } from '../client/index.js';
 import { type RoomProviderProps } from '../react/index.js';
 import type { Participant } from 'livekit-client';
 import type { TokenProps } from './source.js';
+export { DELETE } from '../client/index.js';
 export type ConclaveRoomProps<S extends object> = TokenProps & Omit<RoomProviderProps<S>, 'room' | 'token' | 'name' | 'peerRef' | 'observe'>;
 /** Makes the hooks for one kind of room. Call it once, and export what it returns. */
 export declare function createLiveKitHooks<S extends object = Record<string, any>>(): {

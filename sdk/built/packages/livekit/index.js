@@ -168,6 +168,7 @@ function fitsSource(held, source) {
 }
 
 // src/index.tsx
+import { DELETE } from "../client/index.js";
 import { Fragment, jsx } from "react/jsx-runtime";
 import { createElement } from "react";
 function createLiveKitHooks() {
@@ -216,5 +217,6 @@ function createLiveKitHooks() {
   return { ConclaveRoom, useLiveKit, ...hooks };
 }
 export {
+  DELETE,
   createLiveKitHooks
 };

@@ -1,3 +1,4 @@
+export { DELETE } from '../client/index.js';
 export type { LockState } from './lock-hooks.js';
 export type { RoomProviderProps } from './provider.js';
 export type { SetValue } from './state-hooks.js';

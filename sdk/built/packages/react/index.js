@@ -315,21 +315,23 @@ function createPeerHooks(useRoom) {
 }
 
 // src/provider.tsx
-import { ConclaveError, openRoom as openRoom2 } from "../client/index.js";
+import { ConclaveError as ConclaveError2, openRoom as openRoom2 } from "../client/index.js";
 import {
   createContext,
   useContext,
   useEffect as useEffect4,
   useInsertionEffect,
+  useLayoutEffect,
   useReducer,
   useState as useState2,
   useSyncExternalStore as useSyncExternalStore4
 } from "react";
 
 // src/managed-room.ts
-import { openRoom } from "../client/index.js";
+import { ConclaveError, openRoom } from "../client/index.js";
 
 // src/claims.ts
+import { tokenUser } from "../client/index.js";
 function decode(token) {
   try {
     const bytes = atob(token.split(".")[1].replace(/-/g, "+").replace(/_/g, "/"));
@@ -338,10 +340,7 @@ function decode(token) {
     return void 0;
   }
 }
-function sameUser(a, b) {
-  const [first, second] = [a, b].map(decode);
-  return (first?.user_id ?? first?.sub) === (second?.user_id ?? second?.sub);
-}
+var sameUser = (a, b) => tokenUser(a) === tokenUser(b);
 function sameGrants(a, b) {
   const [first, second] = [a, b].map((token) => {
     const claims = decode(token);
@@ -384,6 +383,7 @@ var ManagedRoom = class {
     /** Called when one of the fields above changes. */
     __publicField(this, "onChange", () => void 0);
     __publicField(this, "started", false);
+    __publicField(this, "probed", false);
     __publicField(this, "joinsWithoutToken", false);
     /** The newest token of the app, and the newest that the servers were given. */
     __publicField(this, "token");
@@ -405,12 +405,15 @@ var ManagedRoom = class {
         void this.sync();
         this.onChange();
       },
-      (error) => {
-        if (this.left) return;
-        this.refusal = error;
-        this.onChange();
-      }
+      (error) => this.refuse(error)
     );
+    this.room.onStatus((_, { error }) => {
+      const isNoToken = error?.code === "unauthenticated" && /^(missing|malformed)$/.test(String(error.details.reason));
+      const { token } = this.request.options;
+      if (!isNoToken || !token || typeof token === "function" || this.ready) return;
+      this.refuse(new ConclaveError("unauthenticated", "token: this is not a JSON Web Token", "never", error.details));
+      void this.room.leave();
+    });
   }
   /** Reports whether this is the room that a request asks for, joined as the user that it asks for. */
   serves(request) {
@@ -427,7 +430,7 @@ var ManagedRoom = class {
     const { token } = request.options;
     const recheck = this.started && !Object.is(request.tokenKey, this.request.tokenKey);
     this.request = request;
-    if (!this.started && this.waitsForToken) this.probeServers();
+    if (this.waitsForToken && !this.probed) this.probeServers();
     this.started = true;
     if (typeof token === "function") {
       if (recheck) void this.checkToken();
@@ -452,6 +455,11 @@ var ManagedRoom = class {
     void this.room.leave();
     this.onChange();
   }
+  refuse(error) {
+    if (this.left) return;
+    this.refusal ?? (this.refusal = error);
+    this.onChange();
+  }
   /** A peer can switch to another token of its user. An observer has to connect again to change its rights. */
   accepts(token) {
     return !this.token || (this.request.options.observe ? sameGrants : sameUser)(this.token, token);
@@ -462,9 +470,10 @@ var ManagedRoom = class {
     const { token } = this.request.options;
     const checks = this.tokenChecks;
     const next = typeof token === "function" ? await token() : token || void 0;
+    if (typeof token === "function" && typeof this.request.options.token !== "function") return this.nextToken();
     if (next && typeof next === "string") {
-      this.presented = next;
-      if (checks === this.tokenChecks) this.token = next;
+      this.presented = this.presented && !sameGrants(this.presented, next) ? "uncertain" : next;
+      if (checks === this.tokenChecks || !this.token) this.token = next;
       else if (!this.accepts(next)) this.leave();
     }
     return next;
@@ -479,6 +488,7 @@ var ManagedRoom = class {
   }
   /** `token={undefined}` also comes from apps whose servers check no tokens. They must not wait for one. */
   probeServers() {
+    this.probed = true;
     const { servers, WebSocket } = this.request.options;
     const probe = this.probe = openRoom(this.request.room, { servers, WebSocket, observe: true });
     const finish = (error) => {
@@ -581,14 +591,23 @@ function canTakeOver(managed, request) {
   return open && samePerson && managed.serves(request) && sameSettings(managed.request, request);
 }
 var RoomSlot = class {
-  constructor(rerender) {
-    this.rerender = rerender;
+  constructor(forceUpdate) {
+    this.forceUpdate = forceUpdate;
     __publicField(this, "current");
     /** A room that a render has created, and that has not connected yet. */
     __publicField(this, "prepared");
     __publicField(this, "stopWatching");
     /** The provider has had a room, so with `optional` its children are mounted. */
     __publicField(this, "used", false);
+    /** True from the provider's first commit until it is unmounted, also while it is hidden. */
+    __publicField(this, "inTree", false);
+    // A room outlives its provider. By then, a test environment may have removed the window that React needs.
+    __publicField(this, "rerender", () => void (this.inTree && this.forceUpdate()));
+  }
+  /** Returns the cleanup function of an effect. */
+  enterTree() {
+    this.inTree = true;
+    return () => void (this.inTree = false);
   }
   /** Returns the room for a request, if this provider has it. A render may call this. */
   find(request) {
@@ -603,9 +622,13 @@ var RoomSlot = class {
   }
   /** Keeps a prepared room while a committed render uses it: inside a hidden `Activity`, no `acquire` follows. */
   retain(managed) {
-    if (!managed || managed !== this.prepared) return void 0;
+    if (!managed || owners.has(managed)) return void 0;
     keep(managed);
-    return () => void (managed === this.prepared && leaveAfter(leaveDelay, managed));
+    return () => void (owners.has(managed) || leaveAfter(leaveDelay, managed));
+  }
+  /** Called when a render becomes visible. Its effects, and so `acquire`, may run only after the room's time is up. */
+  cancelLeave(managed) {
+    if (managed) keep(managed);
   }
   /** Makes sure that the requested room is open. It is called after each commit. */
   acquire(request) {
@@ -662,7 +685,11 @@ function createProvider() {
     const onServer = prerendering && typeof document === "undefined";
     let managed = slot.find(request);
     if (!managed && optional && !onServer && (prerendering || slot.used)) managed = slot.prepare(request);
+    const find = () => slot.find(request);
+    useSyncExternalStore4(subscribeToNothing, find, find);
+    useInsertionEffect(() => slot.enterTree(), [slot]);
     useInsertionEffect(() => slot.retain(managed), [slot, managed]);
+    useCommitEffect(() => slot.cancelLeave(managed), [slot, managed]);
     useEffect4(() => slot.acquire(request));
     useEffect4(() => () => slot.release(), [slot]);
     let shown = managed && !managed.unverified && (optional || managed.ready) ? managed.room : void 0;
@@ -675,12 +702,13 @@ function createProvider() {
   }
   function useRoom() {
     const room = useContext(Context);
-    if (!room) throw new ConclaveError("bad_request", "this component is not inside of a RoomProvider");
+    if (!room) throw new ConclaveError2("bad_request", "this component is not inside of a RoomProvider");
     return room;
   }
   return { RoomProvider, useRoom };
 }
 var subscribeToNothing = () => () => void 0;
+var useCommitEffect = typeof document === "undefined" ? useEffect4 : useLayoutEffect;
 function usePrerendering() {
   return useSyncExternalStore4(
     subscribeToNothing,
@@ -802,6 +830,7 @@ function createStateHooks(useRoom) {
 }
 
 // src/index.tsx
+import { DELETE } from "../client/index.js";
 function createRoomHooks() {
   const { RoomProvider, useRoom } = createProvider();
   return {
@@ -813,5 +842,6 @@ function createRoomHooks() {
   };
 }
 export {
+  DELETE,
   createRoomHooks
 };

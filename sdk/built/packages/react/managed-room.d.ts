@@ -20,6 +20,7 @@ export declare class ManagedRoom {
     /** Called when one of the fields above changes. */
     onChange: () => void;
     private started;
+    private probed;
     private joinsWithoutToken;
     /** The newest token of the app, and the newest that the servers were given. */
     private token?;
@@ -41,6 +42,7 @@ export declare class ManagedRoom {
     /** Applies the props of a provider that takes this room over. Its token function may be for another user. */
     takeOver(request: RoomRequest): void;
     leave(): void;
+    private refuse;
     /** A peer can switch to another token of its user. An observer has to connect again to change its rights. */
     private accepts;
     /** The servers may ask for a token after hours, when the first one has expired. */
