@@ -1,18 +1,12 @@
 package api
 
 import (
-	"context"
-	"errors"
 	"net"
 	"net/http"
-	"net/netip"
 
 	"github.com/gin-gonic/gin"
 
-	"conclave/access"
-	"conclave/access/token"
 	"conclave/client/wire"
-	"conclave/fsm"
 )
 
 // adminConns is how many connections the port for operators accepts.
@@ -35,14 +29,14 @@ func (s *Server) AdminHandler() http.Handler {
 func (s *Server) AdminListener(l net.Listener) net.Listener {
 	addr, ok := l.Addr().(*net.TCPAddr)
 	s.adminAddr.Store(addr)
-	return &listener{l, s, s.newPlaces(operatorConns, "admin", adminConns, 100), !ok || !addr.IP.IsLoopback()}
+	return s.listen(l, s.newPlaces(operatorConns, "admin", adminConns, 100), !ok || !addr.IP.IsLoopback())
 }
 
 // authenticateOperator checks the token of a request, unless it needs none.
 func (s *Server) authenticateOperator(c *gin.Context) {
 	switch {
 	case s.monitors(c):
-	case s.auth == nil && c.GetBool(onAdminPort) && fromOtherOrigin(c.Request):
+	case !s.checksTokens() && c.GetBool(onAdminPort) && fromOtherOrigin(c.Request):
 		// There are no tokens that could tell an operator's page from the app's.
 		c.Abort()
 		s.fail(c, wire.Errorf(wire.Forbidden, "--cors-origin opens rooms to other pages, but not the routes for "+
@@ -92,13 +86,11 @@ func fromOtherOrigin(r *http.Request) bool {
 // explainAdminToken adds to the refusal of a missing token why this request needs one, although others to the same
 // address do not.
 func explainAdminToken(c *gin.Context, err error) error {
-	missing, ok := errors.AsType[*token.Error](err)
-	if !ok || missing.Reason != token.Missing || !c.GetBool(onAdminPort) || !overLoopback(c.Request) {
+	if wireError(err).Details["reason"] != "missing" || !c.GetBool(onAdminPort) || !overLoopback(c.Request) {
 		return err
 	}
-	return &token.Error{
-		Reason: token.Missing, Message: "this request needs a token, because " + whyNotLocal(c.Request),
-	}
+	return wire.Errorf(wire.Unauthenticated, "this request needs a token, because %s", whyNotLocal(c.Request)).
+		With("reason", "missing")
 }
 
 // mayOperate returns an error if the caller may not manage the cluster.
@@ -106,8 +98,8 @@ func (s *Server) mayOperate(c *gin.Context) error {
 	if onThisMachine(c) || s.monitors(c) {
 		return nil
 	}
-	ctx, id := c.Request.Context(), s.identity(c.Request)
-	if err := isOperator(id); err != nil || id == anybody {
+	ctx, who := c.Request.Context(), s.senderOf(c.Request)
+	if err := who.checkOperator(); err != nil || !who.hasToken() {
 		return err
 	}
 	// A node that has just started does not know the revocations yet.
@@ -116,7 +108,7 @@ func (s *Server) mayOperate(c *gin.Context) error {
 			return err
 		}
 	}
-	return s.notRevoked(ctx, id)
+	return s.notRevoked(ctx, who)
 }
 
 // worksWithoutLeader has the routes with which an operator finds out why a node has no leader.
@@ -124,34 +116,4 @@ var worksWithoutLeader = map[string]bool{
 	"/metrics": true, "/v1/cluster": true, "/v1/cluster/top": true, routeCharts: true, "/v1/log-level": true,
 	"/debug/pprof/:name": true, "/v1/cluster/members/:id/debug": true, "/v1/policy/default": true,
 	"/v1/policy/check": true,
-}
-
-// isOperator returns an error for callers that are no operators.
-func isOperator(id *token.Identity) error {
-	if id != anybody && (id == nil || id.Who.Role != access.Operator) {
-		return wire.Errorf(wire.Forbidden, "only operators may do this").With("action", access.Operator)
-	}
-	return nil
-}
-
-// notRevoked returns an error if a token was revoked. It is for requests that the state machine does not decide. This
-// node may not know yet that a revocation was lifted, so it refuses only after a linearizable read.
-func (s *Server) notRevoked(ctx context.Context, id *token.Identity) error {
-	if revokedIn(s.node.View(), id) == nil {
-		return nil
-	}
-	v, err := s.node.Read(ctx)
-	if err != nil {
-		return err
-	}
-	return revokedIn(v, id)
-}
-
-// revokedIn returns an error if a token is revoked as of a view.
-func revokedIn(v *fsm.View, id *token.Identity) error {
-	by := callerWith(id, netip.Addr{})
-	if _, no := v.Rights("", &by); no != nil {
-		return no
-	}
-	return nil
 }

@@ -19,7 +19,7 @@ func (in *input) auditNote() string { return in.c.Request.Header.Get(headerAudit
 
 // mayAudit refuses the users of apps if they ask for a line: they could fill the log.
 func (s *Server) mayAudit(in *input) error {
-	if in.auditNote() != "" && !isBackend(s.identity(in.request())) {
+	if in.auditNote() != "" && !s.senderOf(in.request()).isBackend() {
 		return wire.Errorf(wire.Forbidden, "only servers and operators may send %s", headerAudit).
 			With("action", "audit")
 	}
@@ -57,8 +57,8 @@ func (s *Server) audit(request, action string, by *fsm.Caller, rev uint64, what 
 // auditHTTP writes a line about a request over HTTP.
 func (s *Server) auditHTTP(in *input, action string, by *fsm.Caller, rev uint64, what ...any) {
 	if by.User == "" && onThisMachine(in.c) {
-		if id := s.shownIdentity(in.c); id != nil {
-			named := callerWith(id, in.remote.addr)
+		if shown := s.shownSender(in.c); shown != nil {
+			named := shown.outsideRooms(in.remote.addr)
 			named.Peer, by = by.Peer, &named
 		}
 	}
@@ -124,8 +124,8 @@ func otherAct(in *input, c *fsm.Command) (action string, what []any) {
 
 // operatorOf returns the caller of a request for operators.
 func (s *Server) operatorOf(c *gin.Context, in *input) fsm.Caller {
-	if id := s.identity(c.Request); id != nil && !onThisMachine(c) {
-		return callerWith(id, in.remote.addr)
+	if who := s.senderOf(c.Request); who.hasToken() {
+		return who.outsideRooms(in.remote.addr)
 	}
 	return fsm.Caller{Address: in.remote.addr.String()}
 }

@@ -138,3 +138,5 @@ func BenchmarkDecode_verbs(b *testing.B) {
 		})
 	}
 }
+
+func (*resting) origin() (string, netip.Addr) { return "", netip.Addr{} }

@@ -104,10 +104,10 @@ func (s *Server) getCharts(c *gin.Context, in *input) error {
 	case <-c.Request.Context().Done():
 		return wire.Errorf(wire.Unavailable, "the other nodes have not answered in time")
 	}
-	if g.nodes == nil || s.meter.clock()-g.at >= gatherEvery {
+	if g.nodes == nil || s.cfg.clock()-g.at >= gatherEvery {
 		// Others get this answer too, so it must not end with this request. The node bounds the wait.
 		g.nodes, g.missing = s.gatherCharts(context.WithoutCancel(c.Request.Context()))
-		g.at = s.meter.clock()
+		g.at = s.cfg.clock()
 	}
 	out := wire.Charts{Nodes: g.nodes, Missing: g.missing}
 	<-g.turn

@@ -85,6 +85,16 @@ func (p *places) free(addr netip.Addr) {
 	p.of(addr).used[p.what]--
 }
 
+// count returns how many places are taken, and how many of those by idle connections.
+func (p *places) count() (taken, idle int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, conns := range p.idle {
+		idle += len(conns)
+	}
+	return p.taken, idle
+}
+
 // setIdle notes whether a connection may be closed for another one. Callers hold mu.
 func (p *places) setIdle(c *clientConn, idle bool) {
 	conns := p.idle[c.addr]
@@ -102,10 +112,18 @@ func (p *places) setIdle(c *clientConn, idle bool) {
 
 // Listener returns a listener for the clients of this server. It closes the connections for which there is no place,
 // and ends those whose client reads nothing for Pace.Stall while the server writes.
-func (s *Server) Listener(l net.Listener) net.Listener { return &listener{l, s, s.conns, true} }
+func (s *Server) Listener(l net.Listener) net.Listener { return s.listen(l, s.conns, true) }
+
+// listen returns a listener whose connections take places. If secure is set, they use TLS if the server does.
+func (s *Server) listen(l net.Listener, p *places, secure bool) net.Listener {
+	return &listener{l, s, p, secure}
+}
 
 // ConnState is the hook of that name in the http.Server that serves a Listener.
-func (s *Server) ConnState(conn net.Conn, state http.ConnState) {
+func (s *Server) ConnState(conn net.Conn, state http.ConnState) { noteState(conn, state) }
+
+// noteState notes whether a connection is idle, so that it can be closed for another one.
+func noteState(conn net.Conn, state http.ConnState) {
 	if c := clientConnOf(conn); c != nil {
 		c.places.mu.Lock()
 		defer c.places.mu.Unlock()
@@ -137,7 +155,7 @@ func (l *listener) Accept() (net.Conn, error) {
 		if l.places.take(addr) == "" {
 			limitUnsent(conn)
 			c := &clientConn{
-				Conn: conn, addr: addr, places: l.places, stall: l.server.hub.pace.Stall,
+				Conn: conn, addr: addr, places: l.places, stall: l.server.cfg.Pace.Stall,
 				free: sync.OnceFunc(func() { l.places.free(addr) }),
 			}
 			if l.secure {

@@ -68,7 +68,7 @@ func TestRegression_ConnectionsOfOneAddressLeaveRoomForOthers(t *testing.T) {
 	if s.get("127.0.0.4", stream) != nil {
 		t.Error("there are more connections than the node may have")
 	}
-	if got := s.conns.count(); got != 8 {
+	if got := s.conns.placesTaken(); got != 8 {
 		t.Errorf("%d connections are counted", got)
 	}
 }
@@ -78,12 +78,7 @@ func TestListener_ClosesIdleConnectionsForNewOnes(t *testing.T) {
 	s := newTestServer(t, Config{MaxConnections: 8})
 	isIdle := func(n int) func() bool {
 		return func() bool {
-			s.conns.mu.Lock()
-			defer s.conns.mu.Unlock()
-			idle := 0
-			for _, conns := range s.conns.idle {
-				idle += len(conns)
-			}
+			_, idle := s.conns.count()
 			return idle == n
 		}
 	}
@@ -142,7 +137,7 @@ func TestRegression_AClientThatReadsNoAnswerIsCutOff(t *testing.T) {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Fatal("the server keeps the connection")
 	}
-	waitFor(t, "the place is free", func() bool { return s.conns.count() == 0 })
+	waitFor(t, "the place is free", func() bool { return s.conns.placesTaken() == 0 })
 }
 
 // An answer may take longer than Pace.Stall in all, but not beyond a deadline, and not once its client reads no more.
@@ -202,9 +197,8 @@ func TestClientConn_EachWriteHasTheWholeTime(t *testing.T) {
 	}
 }
 
-// count returns how many places are taken.
-func (p *places) count() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.taken
+// placesTaken returns how many places are taken.
+func (p *places) placesTaken() int {
+	taken, _ := p.count()
+	return taken
 }

@@ -81,11 +81,11 @@ func TestConsoleURL(t *testing.T) {
 		{"10.0.0.1:7600", true, "https://10.0.0.1:7600/console/"},
 		{"[::]:7600", false, "http://n1.internal:7600/console/"},
 	} {
-		var admin *net.TCPAddr
+		var bound *net.TCPAddr
 		if c.admin != "" {
-			admin, _ = net.ResolveTCPAddr("tcp", c.admin)
+			bound, _ = net.ResolveTCPAddr("tcp", c.admin)
 		}
-		if got := consoleURL("n1.internal:7400", admin, c.tls); got != c.want {
+		if got := consoleURL("n1.internal:7400", bound, c.tls); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

@@ -134,7 +134,7 @@ func TestRoom_full(t *testing.T) {
 		c.ws.Close()
 	}
 	waitUpTo(t, time.Minute, "the sockets to go", func() bool {
-		return s.hub.places.count() == 0
+		return s.hub.places.placesTaken() == 0
 	})
 	clients, host, last, extra = nil, nil, nil, nil
 	var after uint64
@@ -235,8 +235,4 @@ func TestSocket_AQuietPeerIsLeftAlone(t *testing.T) {
 	}
 }
 
-func (k *socket) isWriting() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.writing
-}
+func (k *socket) isWriting() bool { return k.state().writing }

@@ -75,7 +75,7 @@ type ephemeralSender struct {
 // mayBeOutdated reports whether the caller lacks the right to send a message in a view that may be behind, as just
 // after its role was raised. Only one such refusal at a time is checked, so that a forbidden cursor stays cheap.
 func (k *socket) mayBeOutdated(v *fsm.View, session *fsm.Session, m *fsm.Message) bool {
-	if k.server.auth == nil {
+	if !k.server.checksTokens() {
 		return false
 	}
 	_, no := v.Ephemeral(session, m, k.caller)

@@ -218,3 +218,21 @@ func (s *stream) sendPresence(v *fsm.View, session *fsm.Session, match *matcher)
 	s.earlyPresence = early
 	return nil
 }
+
+// usage returns how many bytes the values take, and how many records of sessions and callers there are.
+func (p *presence) usage() (bytes, records int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.bytes, len(p.sessions) + len(p.byCaller)
+}
+
+// drop forgets the value of a peer, as a restart does. It reports whether the session had any values.
+func (p *presence) drop(session, peer string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.sessions[session]
+	if s != nil {
+		p.forget(s, peer)
+	}
+	return s != nil
+}

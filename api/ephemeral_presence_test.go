@@ -86,15 +86,7 @@ func TestPresence_ANodeThatHasMissedAValueAsksTheOthers(t *testing.T) {
 	ada := servers[0].join("r", "")
 	ada.shows("here")
 	p := servers[1].hub.presence
-	waitFor(t, "the value to be relayed", func() bool {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		s := p.sessions[ada.hello.Session]
-		if s != nil {
-			p.forget(s, ada.hello.Peer) // as after a restart
-		}
-		return s != nil
-	})
+	waitFor(t, "the value to be relayed", func() bool { return p.drop(ada.hello.Session, ada.hello.Peer) })
 	late := servers[1].join("r", watchesAll)
 	late.snapshot(1)
 	got := late.next().Ephemeral
@@ -126,9 +118,7 @@ func TestPresence_MemoryIsBoundedAndFreed(t *testing.T) {
 	p := s.hub.presence
 	used := func() (bytes, records int) {
 		p.sweep()
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		return p.bytes, len(p.sessions) + len(p.byCaller)
+		return p.usage()
 	}
 	var peers []*wsClient
 	for i := range 80 {

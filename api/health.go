@@ -67,9 +67,9 @@ func (s *Server) getReady(c *gin.Context, _ *input) error {
 
 // mayHearReasons reports whether the caller is an operator. Probes send no token.
 func (s *Server) mayHearReasons(c *gin.Context) bool {
-	if s.auth == nil || onThisMachine(c) || s.monitors(c) {
+	if !s.checksTokens() || onThisMachine(c) || s.monitors(c) {
 		return true
 	}
-	id, err := s.auth.Verify(c.Request.Context(), bearer(c.Request))
-	return err == nil && isOperator(id) == nil && revokedIn(s.node.View(), id) == nil
+	who, err := s.identify(c.Request.Context(), credentials{token: bearer(c.Request.Header)})
+	return err == nil && who.checkOperator() == nil && !s.seemsRevoked(who)
 }

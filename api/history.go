@@ -153,7 +153,7 @@ func (in *input) optionalName(parameter string, bad func(string) string) string 
 // onlyBackends refuses the users of apps, if restricted is true.
 func (s *Server) onlyBackends(in *input, restricted bool) func(*sight) error {
 	return func(*sight) error {
-		if restricted && !isBackend(s.identity(in.request())) {
+		if restricted && !s.senderOf(in.request()).isBackend() {
 			return wire.Errorf(wire.Forbidden, "only servers and operators may see this").With("action", "inspect")
 		}
 		return nil

@@ -28,7 +28,8 @@ type Pace struct {
 	Leaderless time.Duration
 }
 
-func (p Pace) withDefaults() Pace {
+// paceWithDefaults returns a pace in which nothing is zero.
+func paceWithDefaults(p Pace) Pace {
 	p.Ping = positive(p.Ping, 20*time.Second)
 	p.Greeting = positive(p.Greeting, 10*time.Second)
 	p.Stall = positive(p.Stall, 15*time.Second)
@@ -90,12 +91,13 @@ type hub struct {
 
 // watcher is a socket or an event stream. Its methods must not block.
 type watcher interface {
-	wake(list []roomChange)             // its room has changed; nil: in an unknown way
-	offer(b *cluster.Burst, m *metrics) // its room has ephemeral messages
-	tick(t tickInfo)                    // comes about ten times per Pace.Ping
-	drain()                             // the node closes: end after what is queued
-	kill()                              // end now
-	watchedRoom() string                // its room
+	wake(list []roomChange)                 // its room has changed; nil: in an unknown way
+	offer(b *cluster.Burst, m *metrics)     // its room has ephemeral messages
+	tick(t tickInfo)                        // comes about ten times per Pace.Ping
+	drain()                                 // the node closes: end after what is queued
+	kill()                                  // end now
+	watchedRoom() string                    // its room
+	origin() (user string, from netip.Addr) // for the list of the heaviest callers
 }
 
 // roomChange is how a publication changed a room.
@@ -141,7 +143,7 @@ const (
 func newHub(s *Server) *hub {
 	h := &hub{
 		exposed: s.cfg.Exposed,
-		node:    s.node, metrics: s.metrics, tracer: s.cfg.Tracer, pace: s.cfg.Pace.withDefaults(),
+		node:    s.node, metrics: s.metrics, tracer: s.cfg.Tracer, pace: s.cfg.Pace,
 		places: s.newPlaces(openSockets, "socket", s.cfg.MaxSockets, s.cfg.AddressShare),
 		waits:  s.newPlaces(lockWaits, "wait", s.cfg.MaxSockets, s.cfg.AddressShare),
 		seed:   maphash.MakeSeed(), empty: make(chan struct{}),
@@ -161,6 +163,35 @@ func newHub(s *Server) *hub {
 
 func (h *hub) shard(room string) *shard {
 	return &h.shards[maphash.String(h.seed, room)%hubShards]
+}
+
+// watchers returns all watchers.
+func (h *hub) watchers() (all []watcher) {
+	for i := range h.shards {
+		h.shards[i].each(func(w watcher) { all = append(all, w) })
+	}
+	return all
+}
+
+// anyIn reports whether f is true of a watcher of a room.
+func (h *hub) anyIn(room string, f func(watcher) bool) bool {
+	s := h.shard(room)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for w := range s.rooms[room] {
+		if f(w) {
+			return true
+		}
+	}
+	return false
+}
+
+// refuseNew makes the hub accept no more watchers, and returns those that it has.
+func (h *hub) refuseNew() []watcher {
+	h.mu.Lock()
+	h.leaving = true
+	h.mu.Unlock()
+	return h.watchers()
 }
 
 // observe receives each publication, on the goroutine that applies the log.

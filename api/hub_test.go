@@ -179,3 +179,5 @@ func (w *woken) drain()                         {}
 func (w *woken) kill()                          {}
 func (w *woken) watchedRoom() string            { return w.room }
 func (w *woken) offer(*cluster.Burst, *metrics) {}
+
+func (*woken) origin() (string, netip.Addr) { return "", netip.Addr{} }

@@ -32,7 +32,7 @@ type input struct {
 }
 
 func (s *Server) newInput(c *gin.Context) *input {
-	in := &input{c: c, remote: remote{s, s.clientAddress(c.Request)}, fault: &fault{}}
+	in := &input{c: c, remote: s.remoteOf(c.Request), fault: &fault{}}
 	var err error
 	if in.query, err = url.ParseQuery(c.Request.URL.RawQuery); err != nil {
 		in.refuse("query", "%v", err)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"conclave/access/token"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -19,8 +18,8 @@ const (
 // Never is the Silence of a profile whose lasting sessions end only when somebody ends them.
 const Never time.Duration = -1
 
-// silence returns the idle timeout of the profile's lasting sessions in ms, 0 for none.
-func (p Profile) silence() int64 {
+// silenceOf returns the idle timeout of the profile's lasting sessions in ms, 0 for none.
+func silenceOf(p Profile) int64 {
 	if p.Silence == Never {
 		return 0
 	}
@@ -58,9 +57,9 @@ func (o *object) lifetime() lifetime {
 }
 
 // setLifetime changes the settings that a session has from its profile.
-func (s *Server) setLifetime(open *fsm.Open, l lifetime, id *token.Identity) *wire.Error {
+func (s *Server) setLifetime(open *fsm.Open, l lifetime, who *principal) *wire.Error {
 	if l.lasting {
-		open.Lasting, open.AlsoLive, open.Linger, open.Idle = true, true, 0, s.profiles[open.Profile].silence()
+		open.Lasting, open.AlsoLive, open.Linger, open.Idle = true, true, 0, silenceOf(s.profiles[open.Profile])
 	}
 	if l.grace != nil {
 		open.Grace = *l.grace
@@ -69,7 +68,7 @@ func (s *Server) setLifetime(open *fsm.Open, l lifetime, id *token.Identity) *wi
 		open.Linger = *l.linger
 	}
 	if l.silence != nil {
-		if !isBackend(id) {
+		if !who.isBackend() {
 			return wire.Errorf(wire.Forbidden, "only a profile or a server chooses silence_ms").With("action", "silence")
 		}
 		open.Idle, open.NewIdle = *l.silence, true

@@ -141,6 +141,13 @@ func (in *input) readBody() ([]byte, error) {
 // read the answer, which closing at once could discard.
 const unreadTime = time.Second
 
+// sharesWanted returns how much of the budget an address has or waits for, as a multiple of its share.
+func (b *budget) sharesWanted(addr netip.Addr) float64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return float64(b.of(addr).used[b.what]) / float64(b.each)
+}
+
 // endUnread ends the connection after a request whose body was not read. net/http would wait for the body, without a
 // limit: before it answers, unless the connection is to close, and after that.
 func (s *Server) endUnread(c *gin.Context) {

@@ -168,7 +168,7 @@ func (s *Server) newSession(profile string, idle int64) (_ *fsm.Open, ok bool) {
 	}
 	p, ok := s.profiles[profile]
 	if p.Lasting {
-		p.Linger, idle = 0, p.silence()
+		p.Linger, idle = 0, silenceOf(p)
 	}
 	return &fsm.Open{
 		Profile: profile,

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"net/http"
 	"net/netip"
 	"time"
 
@@ -17,6 +18,9 @@ type remote struct {
 	server *Server
 	addr   netip.Addr
 }
+
+// remoteOf returns the client of a request.
+func (s *Server) remoteOf(r *http.Request) remote { return remote{s, s.clientAddress(r)} }
 
 // The default of Config.BytesOutPerS, and for how many seconds' worth may be read at once. So a thousand people behind
 // one address can load a room of the standard profile at the same time.

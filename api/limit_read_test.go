@@ -88,10 +88,7 @@ func TestG12_UnreadAnswersHoldAShare(t *testing.T) {
 		conn.Write(append([]byte{0x81, 0x80 | byte(len(hello)), 0, 0, 0, 0}, hello...)) // masked with zeros
 	}
 	waitFor(t, "answers that wait for a place", func() bool {
-		s.answers.mu.Lock()
-		defer s.answers.mu.Unlock()
-		of := s.answers.of(netip.MustParseAddr("10.0.0.1"))
-		return of.used[answerMemory] > 2*s.answers.each
+		return s.answers.sharesWanted(netip.MustParseAddr("10.0.0.1")) > 2
 	})
 	s.do("GET", store, "", "X-Forwarded-For", "10.0.0.2").want(http.StatusOK)
 	if grown := heap() - before; grown > 24<<20 {
@@ -181,10 +178,7 @@ func TestRegression_AnswersAboutALockHoldAShare(t *testing.T) {
 				test.ask(conn, from)
 			}
 			waitFor(t, "answers that wait for a place", func() bool {
-				s.answers.mu.Lock()
-				defer s.answers.mu.Unlock()
-				of := s.answers.of(netip.MustParseAddr(from))
-				return of.used[answerMemory] > 2*s.answers.each
+				return s.answers.sharesWanted(netip.MustParseAddr(from)) > 2
 			})
 			if grown := heap() - before; grown > 24<<20 {
 				t.Errorf("the server holds %d MiB", grown>>20)
@@ -208,9 +202,7 @@ func TestRegression_TimesOfLeasesWaitForAPlace(t *testing.T) {
 	asked := s.store.leasesAsked.Load()
 	one, all := c.send("locks", `"key":"l"`), c.send("locks", "")
 	waitFor(t, "the answer to wait for a place", func() bool {
-		s.answers.mu.Lock()
-		defer s.answers.mu.Unlock()
-		return s.answers.of(from).used[answerMemory] > s.answers.each
+		return s.answers.sharesWanted(from) > 1
 	})
 	if n := s.store.leasesAsked.Load() - asked; n > 0 {
 		t.Errorf("the times of %d leases are in memory", n)

@@ -47,6 +47,20 @@ func (m *meter) trackPending(room string, t *fsm.Txn, sign int) {
 	})
 }
 
+// pendingValues returns to how many values the submitted transactions may add.
+func (m *meter) pendingValues() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.pendingBytes)
+}
+
+// pending returns how many bytes the submitted transactions may add to a value.
+func (m *meter) pending(room, store, key string) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.pendingBytes[valueKey{room, store, key}]
+}
+
 // charge charges a command to its caller's buckets before it is submitted, and notes the work on its ticket.
 func (s *Server) charge(c *fsm.Command, a arrival, t *ticket) *wire.Error {
 	by := &c.Caller
@@ -59,9 +73,7 @@ func (s *Server) charge(c *fsm.Command, a arrival, t *ticket) *wire.Error {
 	}
 	v := s.node.View()
 	t.work = v.Session(c.Room).Cost(c.Txn, func(store, key string) int {
-		s.meter.mu.Lock()
-		defer s.meter.mu.Unlock()
-		return s.meter.pendingBytes[valueKey{c.Room, store, key}]
+		return s.meter.pending(c.Room, store, key)
 	}) + v.PolicyCost(c) + t.logWork
 	var draws [maxDraws]draw
 	list := appendWrites(draws[:0], by, c.Room, a.session, a.quota, s.tokenQuota, false)

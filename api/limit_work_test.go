@@ -74,9 +74,7 @@ func TestG12_WorkIsChargedOnValuesThatAreComing(t *testing.T) {
 	if touched := applied * 40 * len(wide); touched > 2*peerWork.burst {
 		t.Errorf("%d were applied, which touch %d bytes; at once there may be %d", applied, touched, peerWork.burst)
 	}
-	s.meter.mu.Lock()
-	defer s.meter.mu.Unlock()
-	if n := len(s.meter.pendingBytes); n != 0 {
+	if n := s.meter.pendingValues(); n != 0 {
 		t.Errorf("%d values are still said to be coming", n)
 	}
 }

@@ -4,19 +4,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/http"
-	"strings"
 
 	"github.com/gin-gonic/gin"
 
-	"conclave/access/token"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
-
-// liveKitVerifier is an Authenticator that also checks LiveKit's webhooks, as *token.Verifier does.
-type liveKitVerifier interface {
-	VerifyLiveKit(token string, body func() ([]byte, error)) (*token.CallServer, error)
-}
 
 // liveKitEvent is what we read of a webhook of LiveKit. It is the JSON form of a protobuf message, in which numbers of
 // 64 bits are strings. Other members hold secrets, so no log or error may repeat a body.
@@ -109,16 +102,11 @@ func (e *liveKitEvent) callEvent() *fsm.CallEvent {
 
 // postLiveKit answers POST /v1/livekit/webhook. It answers with success also if the event changes nothing.
 func (s *Server) postLiveKit(c *gin.Context, in *input) error {
-	verifier, ok := s.auth.(liveKitVerifier)
-	if !ok {
-		return badRequest("path", `needs --auth jwt, and LiveKit's key with "format: livekit" in the keys file`)
-	}
 	var body []byte
-	from, err := verifier.VerifyLiveKit(strings.TrimPrefix(c.GetHeader("Authorization"), "Bearer "),
-		func() ([]byte, error) {
-			body = in.bytes()
-			return body, in.done()
-		})
+	from, err := s.identifyLiveKit(c.Request.Header, func() ([]byte, error) {
+		body = in.bytes()
+		return body, in.done()
+	})
 	if err != nil {
 		return err
 	}
@@ -169,19 +157,8 @@ func (e *liveKitEvent) command(v *fsm.View) *fsm.Command {
 	return cmd
 }
 
-// issuedOf returns the fsm.Token.Issued of a caller.
-func issuedOf(id *token.Identity) int64 {
-	switch {
-	case id.IssuedAt.IsZero():
-		return 0
-	case id.Renewable():
-		return fsm.RenewedAt(id.IssuedAt.Unix())
-	}
-	return max(id.IssuedAt.Unix(), 0)
-}
-
 // auditCall writes a line if an event has removed a user or ended a session.
-func (s *Server) auditCall(in *input, from *token.CallServer, cmd *fsm.Command, r *fsm.Result) {
+func (s *Server) auditCall(in *input, from *callServer, cmd *fsm.Command, r *fsm.Result) {
 	what := []any{"key_id", from.Key, "room", cmd.Room}
 	switch {
 	case !r.Changed || r.Repeated:

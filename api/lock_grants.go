@@ -4,6 +4,8 @@ import (
 	"container/list"
 	"sync"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"conclave/fsm"
 	"conclave/lock"
 )
@@ -153,6 +155,13 @@ func (w *wait) forget() {
 	}
 	g.endAnnouncement(l, w)
 	g.dropUnused(w.at, l)
+}
+
+// gauge returns the metric of size.
+func (g *grants) gauge() prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "conclave_lock_waits", Help: "Acquires of this node's clients that are submitted or wait for a lock.",
+	}, func() float64 { return float64(g.size()) })
 }
 
 // size is how many waits there are.

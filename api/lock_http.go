@@ -141,11 +141,11 @@ func (s *Server) awaitGrant(
 	}
 }
 
-var (
-	// errRequestEnded is the error of a request whose client is gone. Nobody reads it.
-	errRequestEnded = wire.Errorf(wire.UnknownOutcome, "the client ended the request")
-	errDraining     = wire.Errorf(wire.Unavailable, "this node is draining; use another one")
-)
+// errRequestEnded is the error of a request whose client is gone. Nobody reads it.
+var errRequestEnded = wire.Errorf(wire.UnknownOutcome, "the client ended the request")
+
+// errDraining refuses a request that would wait on a node which is closing.
+var errDraining = wire.Errorf(wire.Unavailable, "this node is draining; use another one")
 
 const (
 	// waitGrace is how long a request stays open after wait_ms, so that the leader can end the wait.

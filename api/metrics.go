@@ -40,7 +40,7 @@ type metrics struct {
 // requestBuckets are the upper bounds of the histograms of requests, in seconds.
 var requestBuckets = []float64{.0005, .001, .002, .005, .01, .02, .05, .1, .25, .5, 1, 5}
 
-func newMetrics(node Node, waits *grants, certificates map[string]func() time.Time) *metrics {
+func newMetrics(certificates map[string]func() time.Time) *metrics {
 	registry := prometheus.NewRegistry()
 	auto := promauto.With(registry)
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
@@ -51,17 +51,13 @@ func newMetrics(node Node, waits *grants, certificates map[string]func() time.Ti
 	}
 	dropped := counter("conclave_ephemeral_dropped_total",
 		"Ephemeral messages that a slow watcher did not get: a newer one replaced them, or the queue was full.", "reason")
-	auto.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "conclave_lock_waits", Help: "Acquires of this node's clients that are submitted or wait for a lock.",
-	}, func() float64 { return float64(waits.size()) })
 	for port, expires := range certificates {
 		auto.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "conclave_certificate_expires_timestamp_seconds", ConstLabels: prometheus.Labels{"port": port},
 			Help: "When the certificate of a port ends, in Unix time.",
 		}, func() float64 { return float64(expires().Unix()) })
 	}
-	registry.MustRegister(statusCollector{node: node}, lastingCollector{node},
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m := &metrics{
 		registry: registry,
 		requests: counter("conclave_http_requests_total",
@@ -137,12 +133,8 @@ func (s *Server) countRequest(c *gin.Context) {
 }
 
 // answered notes how long a request over a socket took.
-func (m *metrics) answered(r *request) {
-	do := "other"
-	if r.known {
-		do = r.do
-	}
-	m.verbs.WithLabelValues(do).Observe(time.Since(r.at).Seconds())
+func (m *metrics) answered(verb string, since time.Time) {
+	m.verbs.WithLabelValues(verb).Observe(time.Since(since).Seconds())
 }
 
 // knownMethod bounds the values of a label: clients may send any word as a method.

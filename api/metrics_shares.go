@@ -6,15 +6,18 @@ var descShare = newDesc("conclave_caller_share_ratio",
 	"How much of its share of a limit the caller with the most holds; at 1 it is refused more.", "limit")
 
 // shareCollector tells how near a single caller is to its share of the cluster. That is reached long before the limit.
-type shareCollector struct{ server *Server }
+type shareCollector struct {
+	node   Node
+	tokens bool // the server checks them
+}
 
 func (shareCollector) Describe(ch chan<- *prometheus.Desc) { ch <- descShare }
 
 func (c shareCollector) Collect(ch chan<- prometheus.Metric) {
-	rooms, bytes, peers := c.server.node.View().FullestShares()
+	rooms, bytes, peers := c.node.View().FullestShares()
 	ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, bytes, "bytes")
 	ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, peers, "peers")
-	if c.server.auth != nil { // callers without a token have no share of the rooms
+	if c.tokens { // callers without a token have no share of the rooms
 		ch <- prometheus.MustNewConstMetric(descShare, prometheus.GaugeValue, rooms, "rooms")
 	}
 }

@@ -2,7 +2,6 @@ package api
 
 import (
 	"net/http"
-	"slices"
 
 	"github.com/gin-gonic/gin"
 )
@@ -10,10 +9,7 @@ import (
 // IsMonitor reports whether a request has one of the MonitorSecrets. They are settings and not a role, because an app's
 // key could sign a role.
 func (cfg *Config) IsMonitor(r *http.Request) bool {
-	shown := bearer(r)
-	return shown != "" && slices.ContainsFunc(cfg.MonitorSecrets, func(secret string) bool {
-		return sameSecret(secret, shown)
-	})
+	return bearer(r.Header).isOneOf(cfg.MonitorSecrets)
 }
 
 // monitors reports whether a request has a secret for monitoring, and asks for what that opens. These routes only read.
@@ -21,7 +17,7 @@ func (cfg *Config) IsMonitor(r *http.Request) bool {
 func (s *Server) monitors(c *gin.Context) bool {
 	switch c.FullPath() {
 	case "/metrics", "/readyz", "/v1/cluster", routeCharts, routeCaller:
-		return s.cfg.IsMonitor(c.Request)
+		return bearer(c.Request.Header).isOneOf(s.cfg.MonitorSecrets)
 	}
 	return false
 }

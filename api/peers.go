@@ -95,7 +95,7 @@ func (s *Server) postPeer(c *gin.Context, in *input) error {
 	}
 	o.done()
 	cmd.Join = join
-	if id := s.identity(c.Request); id != nil && id.Hidden && in.fault.err == nil {
+	if s.senderOf(c.Request).isHidden() && in.fault.err == nil {
 		return fsm.Forbidden(access.Join, "", "")
 	}
 	r, err := s.do(in, cmd, "")
@@ -130,7 +130,7 @@ func (s *Server) mayActFor(r *http.Request, room, peer string) (fsm.Caller, erro
 	if err := s.allowed(r.Context(), room, &by, anything); err != nil {
 		return by, err
 	}
-	if by.Kind == fsm.CallerPeer && by.Peer != peer || by.Kind != fsm.CallerPeer && !isBackend(s.identity(r)) {
+	if by.Kind == fsm.CallerPeer && by.Peer != peer || by.Kind != fsm.CallerPeer && !s.senderOf(r).isBackend() {
 		err = wire.Errorf(wire.Forbidden, "only peer %s itself, or a server, may do this", peer).
 			With("action", "act").With("peer", peer)
 	}

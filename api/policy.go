@@ -198,7 +198,7 @@ func (s *Server) testPolicy(c *gin.Context, in *input) error {
 	if value != nil && !stores {
 		o.refuse("value", "only create, change and claim take a value")
 	}
-	text, shown := o.str("token")
+	subject, shown := tokenIn(o)
 	peer, asPeer := o.str("as_peer")
 	if asPeer && (shown || o.has("role") || o.has("user") || o.has("peer") || o.has("vars")) {
 		o.refuse("as_peer", "says who it is; leave token, role, user, peer and vars out")
@@ -218,12 +218,8 @@ func (s *Server) testPolicy(c *gin.Context, in *input) error {
 		}
 		by = callerAs(sess.Peer(peer), in.remote.addr)
 	}
-	if shown && s.auth != nil {
-		id, err := s.auth.Verify(c.Request.Context(), text)
-		if err == nil {
-			by, err = callerIn(room, id, in.remote.addr)
-		}
-		if err != nil {
+	if shown && s.checksTokens() {
+		if _, by, err = s.holderOf(c.Request.Context(), subject, room, in.remote.addr); err != nil {
 			return answer(c, http.StatusOK, v.Rev(), marshal(wire.PolicyTest{Reason: wireError(err).Message}))
 		}
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"conclave/access/token"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -25,24 +24,24 @@ func (s *Server) listRooms(c *gin.Context, in *input) error {
 	if err := in.done(); err != nil {
 		return err
 	}
-	id := s.identity(c.Request)
-	if id != anybody && (id == nil || !id.Lists) {
+	who := s.senderOf(c.Request)
+	if !who.mayList() {
 		return wire.Errorf(wire.Forbidden, "the token does not allow to list rooms").With("action", "list")
 	}
 	v, err := s.view(c.Request.Context(), q)
 	if err == nil {
-		err = s.notRevoked(c.Request.Context(), id)
+		err = s.notRevoked(c.Request.Context(), who)
 	}
 	if err != nil {
 		return err
 	}
-	visible := &visibleRooms{view: v, patterns: patternsOf(id)}
+	visible := &visibleRooms{view: v, patterns: who.patterns()}
 	var list wire.Rooms
 	if search == nil {
 		list = s.pageRooms(visible, p, order, ranked)
 	} else {
-		if id != anybody && !id.Covers("*") { // only the pattern of all rooms covers this
-			search.visible = id.Covers
+		if !who.covers("*") {
+			search.visible = who.covers
 		}
 		if search.filters() {
 			held, _ := v.Totals()
@@ -92,13 +91,6 @@ type visibleRooms struct {
 	view     *fsm.View
 	patterns []string // sorted, and no room matches two of them
 	scanned  int      // how many rooms scan has looked at
-}
-
-func patternsOf(id *token.Identity) []string {
-	if id == anybody {
-		return []string{"*"}
-	}
-	return id.Patterns()
 }
 
 // scan is like fsm.View.Rooms.

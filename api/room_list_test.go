@@ -47,7 +47,7 @@ func TestListRooms_LooksOnlyAtTheTenantsRooms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	visible := &visibleRooms{view: s.store.View(), patterns: patternsOf(id)}
+	visible := &visibleRooms{view: s.store.View(), patterns: id.Patterns()}
 	if visible.scan("", "", func(*fsm.Session) bool { return true }); visible.scanned != 7 {
 		t.Errorf("it has looked at %d rooms", visible.scanned)
 	}

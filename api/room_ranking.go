@@ -63,9 +63,9 @@ func (s *Server) ranked(v *fsm.View, order string, f nameFilter) []string {
 		all.latest[order] = r
 	}
 	r.forget.Reset(rankingKept)
-	if r.rooms == nil || s.meter.clock()-r.made >= rankEvery && (r.rev < v.Rev() || r.fades) {
+	if r.rooms == nil || s.cfg.clock()-r.made >= rankEvery && (r.rev < v.Rev() || r.fades) {
 		rooms, someFigure := s.sortRooms(v, order)
-		r.rooms, r.rev, r.made, r.fades = rooms, v.Rev(), s.meter.clock(), someFigure && order == "writes"
+		r.rooms, r.rev, r.made, r.fades = rooms, v.Rev(), s.cfg.clock(), someFigure && order == "writes"
 		r.found = map[nameFilter][]string{{}: rooms}
 	}
 	return r.search(f)

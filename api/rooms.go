@@ -7,7 +7,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"conclave/access/token"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -118,11 +117,7 @@ func (s *Server) withOpen(in *input, cmd *fsm.Command) *fsm.Command {
 
 // openFor returns the settings of the session that a request may open. asked is the profile that it names, if any.
 func (s *Server) openFor(in *input, asked string, idle int64) *fsm.Open {
-	who := s.principal(in.request())
-	profile, err := profileFor(who.id, asked)
-	if _, known := s.profiles[who.profile]; profile == "" && known {
-		profile = who.profile
-	}
+	profile, err := s.profileFor(s.senderOf(in.request()), asked)
 	if err != nil && in.fault.err == nil {
 		in.fault.err = err
 	}
@@ -135,17 +130,21 @@ func (s *Server) openFor(in *input, asked string, idle int64) *fsm.Open {
 
 // profileFor returns the profile of the session that a caller may open. Users of an app cannot choose it: it is that of
 // their token.
-func profileFor(id *token.Identity, asked string) (string, *wire.Error) {
-	switch {
+func (s *Server) profileFor(who *principal, asked string) (profile string, _ *wire.Error) {
+	switch id := who.id; {
 	case isBackend(id):
-		return cmp.Or(asked, id.Profile), nil
+		profile = cmp.Or(asked, id.Profile)
 	case id == nil: // a peer, whose session is there
-		return "", nil
 	case asked != "" && asked != id.Profile:
 		return "", wire.Errorf(wire.Forbidden, "only the token or a server chooses the profile of a session").
 			With("action", "profile")
+	default:
+		profile = id.Profile
 	}
-	return id.Profile, nil
+	if _, known := s.profiles[who.profile]; profile == "" && known {
+		profile = who.profile
+	}
+	return profile, nil
 }
 
 // do checks the request, determines its caller and applies its command. The checks are in the protocol's
@@ -211,7 +210,7 @@ func (s *Server) putRoom(c *gin.Context, in *input) error {
 	case ok && !open.Lasting:
 		open.Idle = ms
 	}
-	if bad := s.setLifetime(open, life, s.identity(c.Request)); bad != nil && in.fault.err == nil {
+	if bad := s.setLifetime(open, life, s.senderOf(c.Request)); bad != nil && in.fault.err == nil {
 		in.fault.err = bad
 	}
 	cmd.Open = open

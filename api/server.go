@@ -216,6 +216,10 @@ func New(cfg Config, node Node) *Server {
 	cfg.RequestBytes = cmp.Or(cfg.RequestBytes, 128<<20)
 	cfg.BytesOutPerS = cmp.Or(cfg.BytesOutPerS, defaultBytesOut)
 	cfg.Backlog = cmp.Or(cfg.Backlog, 1<<20)
+	cfg.Pace = paceWithDefaults(cfg.Pace)
+	if cfg.clock == nil {
+		cfg.clock = monotonicClock()
+	}
 	if cfg.wall == nil {
 		cfg.wall = wallNow
 	}
@@ -247,9 +251,10 @@ func New(cfg Config, node Node) *Server {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	s.metrics = newMetrics(node, s.grants, cfg.Certificates)
+	s.metrics = newMetrics(cfg.Certificates)
 	s.metrics.registry.MustRegister(cfg.Metrics...)
-	s.metrics.registry.MustRegister(buildInfo(cfg.Version), shareCollector{s}, webhookCollector{node})
+	s.metrics.registry.MustRegister(buildInfo(cfg.Version), shareCollector{node, s.checksTokens()}, webhookCollector{node},
+		statusCollector{node}, lastingCollector{node}, s.grants.gauge())
 	s.conns = s.newPlaces(httpConns, "http", cfg.MaxConnections, cfg.AddressShare)
 	s.meter = newMeter(cfg.clock, s.metrics.refused)
 	s.throttle = newThrottle(accounts, cfg.AddressShare)
@@ -297,13 +302,7 @@ func (s *Server) Drain(over time.Duration) {
 	s.draining.Store(true)
 	half := time.Now().Add(over / 2)
 	time.Sleep(time.Until(half))
-	s.hub.mu.Lock()
-	s.hub.leaving = true // otherwise those that are sent away could come back
-	s.hub.mu.Unlock()
-	var all []watcher
-	for i := range s.hub.shards {
-		s.hub.shards[i].each(func(w watcher) { all = append(all, w) })
-	}
+	all := s.hub.refuseNew() // otherwise those that are sent away could come back
 	for i, w := range all {
 		w.drain()
 		time.Sleep(time.Until(half.Add(over / 2 * time.Duration(i) / time.Duration(len(all)))))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -13,7 +14,6 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/gorilla/websocket"
 
-	"conclave/access/token"
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/fsm"
@@ -47,8 +47,8 @@ type socket struct {
 	hub    *hub
 	ws     *websocket.Conn
 	room   string
-	token  string // of the upgrade request
-	local  bool   // it needs none: see onThisMachine
+	token  sealedToken // of the upgrade request
+	local  bool        // it needs none: see onThisMachine
 
 	remote remote
 	lane   Lane
@@ -59,8 +59,8 @@ type socket struct {
 
 	// Owned by the reader. Hello sets them before other goroutines can see the socket's peer.
 	helloDone       bool
-	identity        *token.Identity // of the token; nil after a peer has resumed without one
-	caller          fsm.Caller      // its peer is set with mu, before joined
+	who             *principal // of the hello
+	caller          fsm.Caller // its peer is set with mu, before joined
 	session         string
 	client          string
 	quota           quota  // of the session, if this is a peer
@@ -137,9 +137,9 @@ func (s *Server) serveSocket(c *gin.Context) {
 		return // the upgrader has sent the error
 	}
 	k := &socket{
-		server: s, hub: s.hub, ws: ws, room: room, token: bearer(c.Request), local: onThisMachine(c),
-		remote: remote{s, s.clientAddress(c.Request)},
-		lane:   s.node.NewLane(), since: time.Now(), known: s.auth == nil,
+		server: s, hub: s.hub, ws: ws, room: room, token: bearer(c.Request.Header), local: onThisMachine(c),
+		remote: s.remoteOf(c.Request),
+		lane:   s.node.NewLane(), since: time.Now(), known: !s.checksTokens(),
 	}
 	k.changed.L = &k.mu
 	k.out = outbox{conn: ws.NetConn(), stopped: k.isClosing, onProgress: k.noteActivity}
@@ -378,5 +378,33 @@ func (k *socket) tick(t tickInfo) {
 	}
 	if silent >= 3*pace.Ping {
 		k.kill()
+	}
+}
+
+// origin implements watcher. The user is "" before the hello.
+func (k *socket) origin() (user string, from netip.Addr) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.joined {
+		user = k.caller.User
+	}
+	return user, k.remote.addr
+}
+
+// socketState is what a socket has in progress. Tests check its bounds.
+type socketState struct {
+	peer                    string
+	writing, closed         bool
+	openRequests, openBytes int
+	queued, underWay        int
+	completed               uint64
+}
+
+func (k *socket) state() socketState {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return socketState{
+		peer: k.caller.Peer, writing: k.writing, closed: k.closed, openRequests: k.openRequests, openBytes: k.openBytes,
+		queued: len(k.queue), underWay: len(k.underWay), completed: k.completed,
 	}
 }

@@ -81,7 +81,7 @@ func (k *socket) push(it item) {
 
 // sendOK, sendError and send add one frame to the outbox, which the writer flushes. Call them on its goroutine.
 func (k *socket) sendOK(r *request, body func([]byte) []byte) error {
-	k.server.metrics.answered(r)
+	k.server.metrics.answered(r.label(), r.at)
 	done, bad := k.remote.reserve(k.hub.ctx, r.answer)
 	if bad != nil {
 		return errSlow
@@ -94,7 +94,7 @@ func (k *socket) sendOK(r *request, body func([]byte) []byte) error {
 }
 
 func (k *socket) sendError(r *request, e *wire.Error) error {
-	k.server.metrics.answered(r)
+	k.server.metrics.answered(r.label(), r.at)
 	k.server.metrics.errors.WithLabelValues(string(e.Code)).Inc()
 	return k.send(0, func(b []byte) []byte {
 		b = strconv.AppendUint(append(b, `{"id":`...), r.id, 10)

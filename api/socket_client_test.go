@@ -369,17 +369,11 @@ var small = &websocket.Dialer{NetDialContext: func(ctx context.Context, network,
 }}
 
 // find is the socket of a peer.
-func (h *hub) find(peer string) (found *socket) {
-	for i := range h.shards {
-		h.shards[i].each(func(w watcher) {
-			if k, ok := w.(*socket); ok {
-				k.mu.Lock()
-				defer k.mu.Unlock()
-				if k.caller.Peer == peer {
-					found = k
-				}
-			}
-		})
+func (h *hub) find(peer string) *socket {
+	for _, w := range h.watchers() {
+		if k, ok := w.(*socket); ok && k.state().peer == peer {
+			return k
+		}
 	}
-	return found
+	return nil
 }

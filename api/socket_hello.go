@@ -17,7 +17,7 @@ const maxClient = 128
 type hello struct {
 	ignored []string
 	client  string
-	token   string // browsers cannot set headers of a WebSocket
+	token   sealedToken // browsers cannot set headers of a WebSocket
 	observe bool
 	profile string // of the session, if the hello starts it
 	life    lifetime
@@ -44,7 +44,7 @@ func parseHello(r *request) (*hello, *wire.Error) {
 		o.refuse("v", "is missing")
 	}
 	h := &hello{client: o.bounded("client", maxClient), observe: o.flag("observe")}
-	h.token, _ = o.str("token")
+	h.token, _ = tokenIn(o)
 	h.profile, _ = o.str("profile")
 	if !h.observe { // an observer starts no session
 		h.life = o.lifetime()
@@ -99,7 +99,7 @@ func (k *socket) answerHello(r *request) {
 		return
 	}
 	// A client may repeat a refused hello, but each one may cost a log entry.
-	bucket, wait := k.helloBucket.take(k.server.meter.clock(), helloQuota, 0)
+	bucket, wait := k.helloBucket.take(k.server.cfg.clock(), helloQuota, 0)
 	if wait > 0 {
 		k.refuseHello(r, k.server.meter.refuse(countHello, helloQuota, wait))
 		return
@@ -129,25 +129,12 @@ func (k *socket) answerHello(r *request) {
 // authenticate determines who sends a hello. Without a valid token for this room, only a peer can go on, with its
 // resume key.
 func (k *socket) authenticate(h *hello) error {
-	k.identity = anybody
+	shown := credentials{token: h.token.or(k.token), local: k.local, room: k.room}
+	if from := h.resume; from != nil {
+		shown.session, shown.peer, shown.key = from.session, from.peer, from.key
+	}
 	var err error
-	if k.server.auth != nil && !k.local {
-		k.identity, err = k.server.auth.Verify(k.hub.ctx, cmp.Or(h.token, k.token))
-	}
-	if err == nil {
-		k.caller, err = callerIn(k.room, k.identity, k.server.shareOf(k.remote.addr))
-	}
-	// A token that is of no use is ignored beside a peer's key.
-	if h.resume != nil && h.resume.peer != "" && (err != nil || revokedIn(k.server.node.View(), k.identity) != nil) {
-		p, no := k.server.checkPeerKey(k.hub.ctx, k.room, h.resume.session, h.resume.peer, h.resume.key)
-		if no != nil && wireError(no).Code == wire.Unavailable {
-			return no
-		}
-		if no == nil && p.Token != nil {
-			k.identity, k.caller, err = nil, callerAs(p, k.remote.addr), nil
-			k.caller.Kind, k.caller.Peer = fsm.CallerServer, "" // until it is attached
-		}
-	}
+	k.who, k.caller, err = k.server.identifyHello(k.hub.ctx, shown, k.remote.addr)
 	if err != nil {
 		return err
 	}
@@ -211,7 +198,7 @@ func (k *socket) catchUp(rev uint64) error {
 // replaced by a new one in the same session; a resume never starts a session.
 func (k *socket) joinOrAttach(r *request, h *hello) (*fsm.Result, error) {
 	node := k.server.node
-	profile, bad := profileFor(k.identity, h.profile)
+	profile, bad := k.server.profileFor(k.who, h.profile)
 	if bad != nil {
 		return nil, bad
 	}
@@ -219,17 +206,17 @@ func (k *socket) joinOrAttach(r *request, h *hello) (*fsm.Result, error) {
 	if !ok {
 		return nil, badRequest("profile", "there is no profile %q", profile)
 	}
-	if k.identity == nil { // a peer that comes back without a token repeats its first hello
+	if k.who.isPeer() { // a peer that comes back without a token repeats its first hello
 		h.life.silence = nil
 	}
-	if bad := k.server.setLifetime(open, h.life, k.identity); bad != nil {
+	if bad := k.server.setLifetime(open, h.life, k.who); bad != nil {
 		return nil, bad
 	}
 	open.Chosen = h.life != lifetime{}
 	if h.resume != nil && !h.life.lasting {
 		open = nil // the session is there, and stays as it is
 	}
-	if k.identity != nil && k.identity.Hidden {
+	if k.who.isHidden() {
 		return nil, fsm.Forbidden(access.Join, "", "")
 	}
 	if err := k.mayEnter(h); err != nil {
@@ -249,10 +236,10 @@ func (k *socket) joinOrAttach(r *request, h *hello) (*fsm.Result, error) {
 				Open: open,
 				Attach: &fsm.Attach{
 					Peer: h.resume.peer, Key: fsm.HashKey(h.resume.key), Node: node.ID(), Incarnation: node.Incarnation(),
-					Client: h.client, Tokens: k.identity == nil,
+					Client: h.client, Tokens: k.who.isPeer(),
 				},
 			})
-			if err == nil || wireError(err).Code != wire.NotFound || k.identity == nil {
+			if err == nil || wireError(err).Code != wire.NotFound || k.who.isPeer() {
 				h.key = h.resume.key
 				return res, err
 			}
@@ -279,7 +266,7 @@ func (k *socket) mayEnter(h *hello) error {
 	by := k.caller
 	switch {
 	case h.resume == nil:
-	case k.identity == nil:
+	case k.who.isPeer():
 		by.Kind, by.Peer = fsm.CallerPeer, h.resume.peer
 	case by.Token != nil:
 		as := *by.Token
@@ -305,7 +292,7 @@ func (k *socket) submitAndWait(c *fsm.Command) (res *fsm.Result, err error) {
 	})
 	<-done // package cluster answers every command within a deadline
 	if err != nil && wireError(err).Code == wire.UnknownOutcome {
-		k.hub.detachUnclaimed(c, settleTime)
+		k.server.detachUnclaimed(c, settleTime)
 	}
 	return res, err
 }
@@ -334,7 +321,7 @@ func (k *socket) noteGreeted() {
 // it closes. entered is the result of the join or attach, nil for an observer.
 func (k *socket) startStream(r *request, h *hello, entered *fsm.Result) {
 	k.helloDone = true
-	k.token = "" // not needed after hello
+	k.token = sealedToken{} // not needed after hello
 	if entered != nil {
 		k.mu.Lock()
 		k.caller.Kind, k.caller.Peer, k.caller.Gen = fsm.CallerPeer, entered.Peer, entered.Gen

@@ -120,10 +120,7 @@ func TestRegression_ARequestThatIsSentTwiceOnAConnection(t *testing.T) {
 	if f := c.answer(acquire); f.Error == nil || f.Error.Code != wire.BadRequest {
 		t.Errorf("another request under a used id: %s", f.raw)
 	}
-	k := s.hub.find(c.hello.Peer)
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if len(k.underWay) != 0 {
-		t.Errorf("%d requests are still under way", len(k.underWay))
+	if n := s.hub.find(c.hello.Peer).state().underWay; n != 0 {
+		t.Errorf("%d requests are still under way", n)
 	}
 }

@@ -15,10 +15,12 @@ import (
 	"conclave/client/wire"
 )
 
-// The bounds of what one socket may have in progress.
+// window is how many requests of a socket may be without an answer. The server reads no more until one is answered.
+const window = 256
+
+// The other bounds of what one socket may have in progress.
 const (
-	window      = 256     // requests without an answer; the server reads no more until one is answered
-	windowBytes = 4 << 20 // of these requests and of their expected answers; a single request may be larger
+	windowBytes = 4 << 20 // of the requests in the window and of their expected answers; a single request may be larger
 	maxWaits    = 1024    // acquires that wait for a lock
 )
 
@@ -87,9 +89,9 @@ func (k *socket) readMessage(r io.Reader) ([]byte, error) {
 	buf := takeBuffer(0)
 	b := *buf
 	defer func() { giveBuffer(buf, b) }()
-	limit := greetingBytes
+	most := greetingBytes
 	if k.helloDone {
-		limit = maxBodyBytes
+		most = maxBodyBytes
 	}
 	for {
 		if len(b) == cap(b) {
@@ -99,7 +101,7 @@ func (k *socket) readMessage(r io.Reader) ([]byte, error) {
 		n, err := r.Read(b[len(b):cap(b)])
 		b = b[:len(b)+n]
 		switch {
-		case len(b) > limit:
+		case len(b) > most:
 			return nil, errTooLarge
 		case err == io.EOF && k.reserved > 0 && !k.isClosing():
 			return bytes.Clone(b), k.ws.SetReadDeadline(time.Time{})

@@ -74,10 +74,7 @@ func TestRegression_TwoTabsThatOnlyWatch(t *testing.T) {
 	waitFor(t, "the first tab to have its answer", func() bool {
 		first.send("ping", "") // reads on, so that the client answers the server's ping
 		first.next()
-		k := s.hub.find(first.hello.Peer)
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		return k.completed == 2 // its hello, and what notes that it has the answer
+		return s.hub.find(first.hello.Peer).state().completed == 2 // its hello, and what notes that it has the answer
 	})
 	_, f := s.namedWeb("r", 1)
 	wantOtherRequest(t, f)

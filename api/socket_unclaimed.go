@@ -13,18 +13,18 @@ const settleTime = 15 * time.Second
 // detachUnclaimed cleans up after a join or an attach whose outcome is unknown. If it was applied and no
 // socket serves the peer, the peer would stay attached to this node for ever. So after settleTime the peer
 // is detached unless a socket serves it.
-func (h *hub) detachUnclaimed(c *fsm.Command, after time.Duration) {
+func (s *Server) detachUnclaimed(c *fsm.Command, after time.Duration) {
 	time.AfterFunc(after, func() {
-		if h.ctx.Err() != nil {
+		if s.hub.ctx.Err() != nil {
 			return // this node is closing: the cluster detaches its peers
 		}
-		v, err := h.node.Read(h.ctx)
+		v, err := s.node.Read(s.hub.ctx)
 		if err != nil {
-			h.detachUnclaimed(c, after)
+			s.detachUnclaimed(c, after)
 			return
 		}
-		if p := findPeer(v.Session(c.Room), c); p != nil && h.servedHere(p) && !h.hasSocketOf(c.Room, p) {
-			h.cleanUp(h.node.NewLane(), &fsm.Command{
+		if p := findPeer(v.Session(c.Room), c); p != nil && s.servedHere(p) && !s.hasSocketOf(c.Room, p) {
+			s.hub.cleanUp(s.node.NewLane(), &fsm.Command{
 				Kind: fsm.CommandDetach, Room: c.Room, Target: p.ID,
 				Caller: fsm.Caller{Kind: fsm.CallerPeer, Peer: p.ID, Gen: p.Gen},
 			})
@@ -51,21 +51,16 @@ func findPeer(session *fsm.Session, c *fsm.Command) (found *fsm.Peer) {
 }
 
 // servedHere reports whether, according to the log, the peer is attached to this node.
-func (h *hub) servedHere(p *fsm.Peer) bool {
-	return p.Attached && p.Node == h.node.ID() && p.Incarnation == h.node.Incarnation()
+func (s *Server) servedHere(p *fsm.Peer) bool {
+	return p.Attached && p.Node == s.node.ID() && p.Incarnation == s.node.Incarnation()
 }
 
 // hasSocketOf reports whether a socket of this node serves the peer's present attachment.
-func (h *hub) hasSocketOf(room string, p *fsm.Peer) bool {
-	s := h.shard(room)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for w := range s.rooms[room] {
-		if k, ok := w.(*socket); ok && k.serves(p) {
-			return true
-		}
-	}
-	return false
+func (s *Server) hasSocketOf(room string, p *fsm.Peer) bool {
+	return s.hub.anyIn(room, func(w watcher) bool {
+		k, ok := w.(*socket)
+		return ok && k.serves(p)
+	})
 }
 
 func (k *socket) serves(p *fsm.Peer) bool {

@@ -20,13 +20,13 @@ func TestHub_DetachesAPeerThatNobodyServes(t *testing.T) {
 	}
 	state := func(peer string) bool { return s.session("unclaimed").Peer(peer).Attached }
 
-	s.hub.detachUnclaimed(join, 1)
+	s.detachUnclaimed(join, 1)
 	waitFor(t, "the detach", func() bool { return !state(r.Peer) })
 
 	mine := s.session("unclaimed").Peer(served.hello.Peer)
-	s.hub.detachUnclaimed(&fsm.Command{Room: "unclaimed", Attach: &fsm.Attach{Peer: mine.ID}}, 1)
-	s.hub.detachUnclaimed(&fsm.Command{Room: "unclaimed", Join: &fsm.Join{Key: mine.Key}}, 1)
-	s.hub.detachUnclaimed(&fsm.Command{Room: "elsewhere", Join: &fsm.Join{Key: mine.Key}}, 1)
+	s.detachUnclaimed(&fsm.Command{Room: "unclaimed", Attach: &fsm.Attach{Peer: mine.ID}}, 1)
+	s.detachUnclaimed(&fsm.Command{Room: "unclaimed", Join: &fsm.Join{Key: mine.Key}}, 1)
+	s.detachUnclaimed(&fsm.Command{Room: "elsewhere", Join: &fsm.Join{Key: mine.Key}}, 1)
 	for range 20 {
 		served.must(nil, "put", `"key":"k","value":1`)
 	}

@@ -28,6 +28,14 @@ type request struct {
 	known  bool      // there is such a verb
 }
 
+// label is the verb as metrics show it. Clients may send any word.
+func (r *request) label() string {
+	if r.known {
+		return r.do
+	}
+	return "other"
+}
+
 // verbs has the handler of each verb except hello. Handlers run on the reader's goroutine in the order in
 // which the requests were sent. Each reads the members of its request, refuses what is wrong, and makes
 // sure that the request is answered exactly once.
@@ -290,7 +298,7 @@ func (k *socket) auth(r *request) {
 	if !k.requirePeer(r) {
 		return
 	}
-	text, ok := r.o.str("token")
+	shown, ok := tokenIn(r.o)
 	if !ok {
 		r.o.refuse("token", "is missing")
 	}
@@ -298,16 +306,12 @@ func (k *socket) auth(r *request) {
 		k.refuse(r, bad)
 		return
 	}
-	if k.server.auth == nil {
+	if !k.server.checksTokens() {
 		k.answerRole(r)
 		return
 	}
-	id, err := k.server.auth.Verify(k.hub.ctx, text)
-	var by fsm.Caller
-	if err == nil {
-		by, err = callerIn(k.room, id, k.remote.addr)
-	}
-	if err == nil && (by.User != k.caller.User || id.Hidden) {
+	who, by, err := k.server.holderOf(k.hub.ctx, shown, k.room, k.remote.addr)
+	if err == nil && (by.User != k.caller.User || who.isHidden()) {
 		err = wire.Errorf(wire.Forbidden, "the token is not for a peer of this user").With("action", "auth")
 	}
 	if err != nil {

@@ -324,3 +324,6 @@ func (e *eventStream) kill() {
 	e.drain()
 	_ = e.ctl.SetWriteDeadline(time.Now()) // fails only if the connection is closed
 }
+
+// origin implements watcher.
+func (e *eventStream) origin() (user string, from netip.Addr) { return e.user, e.from }

@@ -309,6 +309,6 @@ func TestG12_StuckEventStreamIsCut(t *testing.T) {
 	value := `"` + strings.Repeat("v", 60<<10) + `"`
 	waitFor(t, "the cut", func() bool {
 		s.put("stuck", "k", value)
-		return s.hub.places.count() == 0
+		return s.hub.places.placesTaken() == 0
 	})
 }

@@ -21,7 +21,7 @@ type sharedStatus struct {
 // status returns the status of the cluster. If it may be stale, it is the last one as long as that is recent, showed no
 // trouble, and has the leader and the members that this node knows.
 func (s *Server) status(ctx context.Context, stale bool) cluster.Status {
-	if last := s.lastStatus.Load(); stale && last != nil && s.meter.clock()-last.at < statusShared {
+	if last := s.lastStatus.Load(); stale && last != nil && s.cfg.clock()-last.at < statusShared {
 		if own := s.node.OwnStatus(); own.Leader == last.Leader && own.ConfigIndex == last.ConfigIndex {
 			return last.Status
 		}
@@ -34,7 +34,7 @@ func (s *Server) status(ctx context.Context, stale bool) cluster.Status {
 	if st.Leader == "" || slices.ContainsFunc(st.Members, troubled) {
 		s.lastStatus.Store(nil)
 	} else {
-		s.lastStatus.Store(&sharedStatus{st, s.meter.clock()})
+		s.lastStatus.Store(&sharedStatus{st, s.cfg.clock()})
 	}
 	return st
 }

@@ -85,7 +85,7 @@ func (s *Server) stream(room string, out sink, in *inbox, to remote, by fsm.Call
 		node: s.node, metrics: s.metrics, room: room, backlog: s.cfg.Backlog, out: out, inbox: in, remote: to,
 		match: new(matcher), presence: s.hub.presence,
 	}
-	if s.auth != nil {
+	if s.checksTokens() {
 		st.rights = &watcherRights{by: by}
 	}
 	return st

@@ -289,12 +289,11 @@ func TestG12_FloodWithoutReadingIsBounded(t *testing.T) {
 	}
 	k := s.hub.find(c.hello.Peer)
 	for done := false; !done && k != nil; {
-		k.mu.Lock()
-		if k.openRequests > window || k.openBytes > windowBytes+maxBodyBytes || len(k.queue) > 2*window {
-			t.Errorf("%d requests of %d bytes are open, %d queued", k.openRequests, k.openBytes, len(k.queue))
+		now := k.state()
+		if now.openRequests > window || now.openBytes > windowBytes+maxBodyBytes || now.queued > 2*window {
+			t.Errorf("%d requests of %d bytes are open, %d queued", now.openRequests, now.openBytes, now.queued)
 		}
-		done = k.closed
-		k.mu.Unlock()
+		done = now.closed
 		select {
 		case <-written:
 			done = true

@@ -24,7 +24,7 @@ type loadExchange interface {
 // getTop answers GET /v1/cluster/top with the heaviest rooms, users and addresses of all nodes. It needs no leader.
 func (s *Server) getTop(c *gin.Context, in *input) error {
 	figure := cmp.Or(in.choice("sort", "writes", "bytes", "sockets"), "writes")
-	limit, _ := in.number("limit", 1, maxTop)
+	most, _ := in.number("limit", 1, maxTop)
 	if err := s.requireOperator(c, in); err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (s *Server) getTop(c *gin.Context, in *input) error {
 		}
 	}
 	slices.Sort(missing)
-	n := int(cmp.Or(limit, defaultTop))
+	n := int(cmp.Or(most, defaultTop))
 	return answer(c, http.StatusOK, s.node.View().Rev(), marshal(wire.Top{
 		Rooms: sum[0].heaviest(figure, n), Users: sum[1].heaviest(figure, n), Addresses: sum[2].heaviest(figure, n),
 		Missing: missing,
@@ -50,33 +50,15 @@ func (s *Server) getTop(c *gin.Context, in *input) error {
 
 // ownLoad returns the heaviest of this node, with the sockets and event streams that are open now.
 func (s *Server) ownLoad() tallies {
-	var open []watcher
-	for i := range s.hub.shards {
-		s.hub.shards[i].each(func(w watcher) { open = append(open, w) })
-	}
-	sum := s.load.lastMinute(s.meter.clock())
-	for _, w := range open {
-		switch w := w.(type) {
-		case *socket:
-			sum.add(w.room, w.user(), w.remote.addr.String(), wire.Load{Sockets: 1})
-		case *eventStream:
-			sum.add(w.room, w.user, w.from.String(), wire.Load{Sockets: 1})
-		}
+	sum := s.load.lastMinute(s.cfg.clock())
+	for _, w := range s.hub.watchers() {
+		user, from := w.origin()
+		sum.add(w.watchedRoom(), user, from.String(), wire.Load{Sockets: 1})
 	}
 	for _, names := range sum {
 		names.trim("writes", "bytes", "sockets")
 	}
 	return sum
-}
-
-// user returns the user of the socket's token, "" before its hello.
-func (k *socket) user() string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if !k.joined {
-		return ""
-	}
-	return k.caller.User
 }
 
 // wrote counts a write or a message of the client, whether a limit then refuses it or not.

@@ -49,6 +49,8 @@ func (s *Server) webhookMessage(name string, n *fsm.Notice) webhook.Message {
 	return m
 }
 
+var errBodyTooLarge = errors.New("the body is too large")
+
 // boundedBody takes so many bytes. The receiver fetches a larger state from getResult.
 type boundedBody struct {
 	bytes bytes.Buffer
@@ -57,7 +59,7 @@ type boundedBody struct {
 
 func (b *boundedBody) Write(more []byte) (int, error) {
 	if b.bytes.Len()+len(more) > b.most {
-		return 0, errTooLarge
+		return 0, errBodyTooLarge
 	}
 	return b.bytes.Write(more)
 }
