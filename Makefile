@@ -80,7 +80,7 @@ race-rest: bin/conclave
 plain-test: bin/conclave
 	$(GO_TEST) -p 1 -skip hostile_clients $(PROGRAMS)
 	$(GO_TEST) -p 1 -run '$(PLAIN)|TestSim_Folders' \
-	  ./api ./api/webhook ./client ./cluster ./cluster/disk ./cluster/sim ./fsm
+	  ./api/... ./client ./cluster ./cluster/disk ./cluster/sim ./fsm
 	$(if $(RACE),CGO_ENABLED=1 $(GO_TEST) -race -run '$(RACED)' ./cmd/conclave)
 
 bin/conclave:

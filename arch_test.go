@@ -50,12 +50,18 @@ var allowed = map[string][]string{
 	"conclave/client/wire":       {},
 	"conclave/client":            {"conclave/client/wire"},
 	"conclave/api/webhook":       {"conclave/fsm"},
-	"conclave/api": {
-		"conclave/api/webhook",
-		"conclave/fsm/jsontext",
-		"conclave/sdk/built", "conclave/console", "conclave/access/policytext", "conclave/access/usertext",
-		"conclave/cluster", "conclave/fsm", "conclave/lock", "conclave/client/wire", "conclave/access", "conclave/access/token",
-	},
+	// The parts of api. Only service may verify a token, so that no handler can trust one that was refused.
+	"conclave/api":                   partsOfAPI("rooms", "admin", "socket", "web", "watch", "service", "limit", "metrics", "protocol"),
+	"conclave/api/internal/rooms":    append(partsOfAPI("web", "watch", "service", "limit", "metrics", "protocol"), "conclave/sdk/built"),
+	"conclave/api/internal/socket":   partsOfAPI("web", "watch", "service", "limit", "metrics", "protocol"),
+	"conclave/api/internal/web":      partsOfAPI("service", "limit", "metrics", "protocol"),
+	"conclave/api/internal/watch":    partsOfAPI("service", "limit", "metrics", "protocol"),
+	"conclave/api/internal/service":  append(partsOfAPI("limit", "metrics", "protocol"), "conclave/access/token"),
+	"conclave/api/internal/limit":    partsOfAPI("metrics", "protocol"),
+	"conclave/api/internal/metrics":  partsOfAPI("protocol"),
+	"conclave/api/internal/protocol": append(partsOfAPI(), "conclave/access/token"), // only for the type of its errors
+	"conclave/api/internal/admin": append(partsOfAPI("web", "watch", "service", "limit", "metrics", "protocol"),
+		"conclave/console", "conclave/access/policytext"),
 	"conclave/cmd/conclave": {
 		"conclave/api", "conclave/cluster", "conclave/cluster/cert", "conclave/cluster/disk", "conclave/cluster/tcp",
 		"conclave/fsm", "conclave/lock", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/token",
@@ -85,6 +91,27 @@ var allowed = map[string][]string{
 	"conclave/sdk/scenarios":            {"conclave/fsm/jsontext"},
 	"conclave/sdk/scenarios/drivers/go": {"conclave/client"},
 }
+
+// partsOfAPI returns some packages in api/internal, and what all of them may import.
+func partsOfAPI(names ...string) []string {
+	paths := []string{
+		"conclave/api/webhook", "conclave/cluster", "conclave/fsm", "conclave/fsm/jsontext", "conclave/lock",
+		"conclave/client/wire", "conclave/access", "conclave/access/usertext",
+	}
+	for _, name := range names {
+		paths = append(paths, "conclave/api/internal/"+name)
+	}
+	return paths
+}
+
+// ginUsers may know gin. So no rule about rights or rates can depend on it.
+var ginUsers = []string{
+	"conclave/api", "conclave/api/internal/web", "conclave/api/internal/rooms", "conclave/api/internal/admin",
+	"conclave/api/internal/socket",
+}
+
+// maxFilesInAPI bounds the source files of each package under api.
+const maxFilesInAPI = 20
 
 // testSupport are packages that exist for tests of other packages, and so may
 // import testing: the simulated cluster fails the test that it serves.
@@ -156,6 +183,8 @@ func checkImports(p pkg) (complaints []string) {
 			say("imports %s: it may import the standard library only", path)
 		case p.ImportPath == "conclave/client" && !slices.Contains(clientDeps, path):
 			say("imports %s: programs that embed the client would inherit it", path)
+		case path == "github.com/gin-gonic/gin" && !slices.Contains(ginUsers, p.ImportPath):
+			say("imports %s: what HTTP and WebSocket share must not depend on a request of gin", path)
 		case strings.HasPrefix(path, "github.com/hashicorp/raft") && !slices.Contains(raftUsers, p.ImportPath):
 			say("imports %s: package cluster is the only one that knows raft, so that it can be replaced or run in a simulation", path)
 		}
@@ -165,10 +194,34 @@ func checkImports(p pkg) (complaints []string) {
 			say("has a name that says nothing: name a package after what it provides")
 		}
 	}
+	if strings.HasPrefix(p.ImportPath, "conclave/api") && len(p.GoFiles) > maxFilesInAPI {
+		say("has %d source files: split it before its files all depend on each other", len(p.GoFiles))
+	}
 	if p.Doc == "" {
 		say("has no package comment: say what it guarantees, what it must never do, who calls it")
 	}
 	return complaints
+}
+
+// A token is in a header or in a field of a request. Whoever could read it there could act on one that was refused.
+func TestArch_only_service_reads_tokens(t *testing.T) {
+	reads := regexp.MustCompile(`"Authorization"|\.(Str|Raw|Bounded)\("token"`)
+	for _, p := range list(t) {
+		if !strings.HasPrefix(p.ImportPath, "conclave/api") {
+			continue
+		}
+		found := false
+		for _, name := range p.GoFiles {
+			text, err := os.ReadFile(filepath.Join(p.Dir, name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			found = found || reads.Match(text)
+		}
+		if found != (p.ImportPath == "conclave/api/internal/service") {
+			t.Errorf("%s reads a token: %v. Only service does, and makes a Principal of it", p.ImportPath, found)
+		}
+	}
 }
 
 func TestArch_the_binary_holds_no_test_code(t *testing.T) {
@@ -280,6 +333,9 @@ func TestArch_rules_can_fail(t *testing.T) {
 		"standard library only":           {ImportPath: "conclave/lock", Doc: "d", Imports: []string{"github.com/tidwall/btree"}},
 		"would inherit it":                {ImportPath: "conclave/client", Doc: "d", Imports: []string{"github.com/gin-gonic/gin"}},
 		"only one that knows raft":        {ImportPath: "conclave/api", Doc: "d", Imports: []string{"github.com/hashicorp/raft"}},
+		"a request of gin":                {ImportPath: "conclave/api/internal/service", Doc: "d", Imports: []string{"github.com/gin-gonic/gin"}},
+		"imports conclave/access/token":   {ImportPath: "conclave/api/internal/rooms", Doc: "d", Imports: []string{"conclave/access/token"}},
+		"has 21 source files":             {ImportPath: "conclave/api", Doc: "d", GoFiles: make([]string, 21)},
 		"no package comment":              {ImportPath: "conclave/fsm"},
 		"not in the table":                {ImportPath: "conclave/new", Doc: "d"},
 		"a name that says nothing":        {ImportPath: "conclave/api", Name: "util", Doc: "d"},

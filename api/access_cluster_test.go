@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -106,7 +107,7 @@ func TestG13_ARightIsTakenAwayUnderLoad(t *testing.T) {
 	if refused == 0 || written.Load() < 300 {
 		t.Errorf("%d guests were refused after %d writes", refused, written.Load())
 	}
-	other.node.View().Session("r").Entries(defaultStore, "", "", func(e *fsm.Entry) bool {
+	other.node.View().Session("r").Entries(protocol.DefaultStore, "", "", func(e *fsm.Entry) bool {
 		if e.Rev > rev {
 			t.Errorf("%s was written at %d, after the policy of %d", e.Key, e.Rev, rev)
 		}

@@ -12,6 +12,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"conclave/access/token"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/socket"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -132,7 +134,7 @@ var routeRules = map[string]struct {
 // furnish makes the room r as the requests need it, past the api, and returns a peer of it.
 func (s *testServer) furnish() (peer string) {
 	s.t.Helper()
-	open, _ := s.newSession("", 300_000)
+	open, _ := s.svc.NewSession("", 300_000)
 	do := func(c *fsm.Command) *fsm.Result {
 		c.Room, c.Open = "r", open
 		r, err := s.store.Do(s.t.Context(), c)
@@ -142,12 +144,12 @@ func (s *testServer) furnish() (peer string) {
 		return r
 	}
 	// The lock may be held already.
-	do(&fsm.Command{Kind: fsm.CommandTxn, Txn: singleOp(fsm.Operation{Kind: fsm.OpPut, Store: defaultStore, Key: "k", Value: []byte("1")})})
+	do(&fsm.Command{Kind: fsm.CommandTxn, Txn: protocol.SingleOp(fsm.Operation{Kind: fsm.OpPut, Store: protocol.DefaultStore, Key: "k", Value: []byte("1")})})
 	do(&fsm.Command{Kind: fsm.CommandAcquire, Caller: fsm.Caller{Owner: "o"}, Acquire: &fsm.Acquire{
-		Store: defaultStore, Key: "held", Lock: fsm.LockRequest{TTL: 3_600_000},
+		Store: protocol.DefaultStore, Key: "held", Lock: fsm.LockRequest{TTL: 3_600_000},
 	}})
-	return do(&fsm.Command{Kind: fsm.CommandJoin, Caller: fsm.Caller{User: randomName("u"), Token: &fsm.Token{Role: "guest"}}, Join: &fsm.Join{
-		Key: fsm.HashKey(randomName("k")), TTL: 3_600_000,
+	return do(&fsm.Command{Kind: fsm.CommandJoin, Caller: fsm.Caller{User: protocol.RandomName("u"), Token: &fsm.Token{Role: "guest"}}, Join: &fsm.Join{
+		Key: fsm.HashKey(protocol.RandomName("k")), TTL: 3_600_000,
 	}}).Peer
 }
 
@@ -271,7 +273,7 @@ var peersOnly = []string{"guest", "host", "server"}
 func TestG13_EachVerb(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
-	for do := range verbs {
+	for do := range socket.Verbs {
 		if _, ok := verbRules[do]; !ok {
 			t.Errorf("%s is not in the table", do)
 		}

@@ -6,19 +6,17 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"conclave/client/wire"
+	"conclave/api/internal/limit"
+	"conclave/api/internal/web"
 )
 
 // adminConns is how many connections the port for operators accepts.
 const adminConns = 100
 
-// onAdminPort marks requests on the port for operators.
-const onAdminPort = "admin"
-
 // AdminHandler serves the routes for operators, and those of rooms. With Config.Admin, Handler has only the latter.
 // Callers on this machine need no token.
 func (s *Server) AdminHandler() http.Handler {
-	g := s.engine(func(c *gin.Context) { c.Set(onAdminPort, true) })
+	g := s.engine(func(c *gin.Context) { c.Set(web.OnAdminPort, true) })
 	s.clientRoutes(g)
 	s.operatorRoutes(g)
 	return g
@@ -28,92 +26,7 @@ func (s *Server) AdminHandler() http.Handler {
 // the clients have taken all others. It uses TLS like Listener, unless only this machine can connect.
 func (s *Server) AdminListener(l net.Listener) net.Listener {
 	addr, ok := l.Addr().(*net.TCPAddr)
-	s.adminAddr.Store(addr)
-	return s.listen(l, s.newPlaces(operatorConns, "admin", adminConns, 100), !ok || !addr.IP.IsLoopback())
-}
-
-// authenticateOperator checks the token of a request, unless it needs none.
-func (s *Server) authenticateOperator(c *gin.Context) {
-	switch {
-	case s.monitors(c):
-	case !s.checksTokens() && c.GetBool(onAdminPort) && fromOtherOrigin(c.Request):
-		// There are no tokens that could tell an operator's page from the app's.
-		c.Abort()
-		s.fail(c, wire.Errorf(wire.Forbidden, "--cors-origin opens rooms to other pages, but not the routes for "+
-			"operators at --admin").With("action", "origin"))
-	default:
-		s.authenticate(c)
-	}
-}
-
-// onThisMachine reports whether a request came to the port for operators from this machine. It needs no token.
-func onThisMachine(c *gin.Context) bool {
-	return c.GetBool(onAdminPort) && overLoopback(c.Request) && whyNotLocal(c.Request) == ""
-}
-
-// proxyHeaders show that a request has passed through a reverse proxy.
-var proxyHeaders = []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Via"}
-
-// whyNotLocal says why a request over loopback may be somebody else's than this machine's operator, or "". A browser
-// sends requests on behalf of any page, also through an SSH tunnel, and a proxy on behalf of anybody.
-func whyNotLocal(r *http.Request) string {
-	for _, name := range proxyHeaders {
-		if _, ok := r.Header[name]; ok {
-			return "it came through a proxy (" + name + ")"
-		}
-	}
-	if r.Host != "" && !isLoopbackName(hostname(r.Host)) {
-		return "its Host is not localhost or a loopback address"
-	}
-	if origin := r.Header.Get("Origin"); origin != "" && !isOwnOrigin(origin, r) {
-		return "it came from a page of another origin"
-	}
-	return ""
-}
-
-// isOwnOrigin reports whether an origin is that of the pages which the request's port serves.
-func isOwnOrigin(origin string, r *http.Request) bool {
-	return origin == "http://"+r.Host || origin == "https://"+r.Host
-}
-
-// fromOtherOrigin reports whether a page of another origin has sent a request. A proxy may have replaced Host; then
-// only the browser's Sec-Fetch-Site tells.
-func fromOtherOrigin(r *http.Request) bool {
-	origin := r.Header.Get("Origin")
-	return origin != "" && !isOwnOrigin(origin, r) && r.Header.Get("Sec-Fetch-Site") != "same-origin"
-}
-
-// explainAdminToken adds to the refusal of a missing token why this request needs one, although others to the same
-// address do not.
-func explainAdminToken(c *gin.Context, err error) error {
-	if wireError(err).Details["reason"] != "missing" || !c.GetBool(onAdminPort) || !overLoopback(c.Request) {
-		return err
-	}
-	return wire.Errorf(wire.Unauthenticated, "this request needs a token, because %s", whyNotLocal(c.Request)).
-		With("reason", "missing")
-}
-
-// mayOperate returns an error if the caller may not manage the cluster.
-func (s *Server) mayOperate(c *gin.Context) error {
-	if onThisMachine(c) || s.monitors(c) {
-		return nil
-	}
-	ctx, who := c.Request.Context(), s.senderOf(c.Request)
-	if err := who.checkOperator(); err != nil || !who.hasToken() {
-		return err
-	}
-	// A node that has just started does not know the revocations yet.
-	if _, behind := s.node.Stale(); behind != nil && !worksWithoutLeader[c.FullPath()] {
-		if _, err := s.node.Read(ctx); err != nil {
-			return err
-		}
-	}
-	return s.notRevoked(ctx, who)
-}
-
-// worksWithoutLeader has the routes with which an operator finds out why a node has no leader.
-var worksWithoutLeader = map[string]bool{
-	"/metrics": true, "/v1/cluster": true, "/v1/cluster/top": true, routeCharts: true, "/v1/log-level": true,
-	"/debug/pprof/:name": true, "/v1/cluster/members/:id/debug": true, "/v1/policy/default": true,
-	"/v1/policy/check": true,
+	s.admin.AdminAddr.Store(addr)
+	return s.limits.Listen(l, s.limits.NewPlaces(limit.OperatorConns, "admin", adminConns, 100), !ok ||
+		!addr.IP.IsLoopback())
 }

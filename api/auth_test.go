@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"io"
+	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -14,6 +15,9 @@ import (
 	"github.com/gorilla/websocket"
 
 	"conclave/access/token"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -152,7 +156,7 @@ func TestG13_ATokenCountsForJoining(t *testing.T) {
 // Without a valid token, hello says nothing about a room, and the socket is closed soon.
 func TestG13_StrangersLearnNothing(t *testing.T) {
 	keys := newKeyFile(t)
-	s := newSocketServer(t, Config{Auth: keys.Verifier, Pace: Pace{Greeting: 2 * time.Second}})
+	s := newSocketServer(t, Config{Auth: keys.Verifier, Pace: protocol.Pace{Greeting: 2 * time.Second}})
 	c := s.join("r", keys.hello("ada", "guest"))
 	for room, resume := range map[string]string{
 		"r":    fmt.Sprintf(`"resume":{"session":%q,"peer":%q,"key":"wrong"}`, c.hello.Session, c.hello.Peer),
@@ -294,18 +298,18 @@ func TestG13_ASlowObserverLosesItsRightsAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got frames
-	st := s.stream("r", &got, new(inbox), remote{server: s.Server}, callerWith(id, netip.Addr{}))
-	defer st.watch(nil)
+	st := s.hub.NewStream("r", &got, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), service.CallerWith(id, netip.Addr{}))
+	defer st.Watch(nil)
 	fs, bad := parseFilters(t, `[{}]`)
 	if bad != nil {
 		t.Fatal(bad)
 	}
-	if err := st.add(fs, 1, func(*fsm.View, *fsm.Session) error { return nil }); err != nil {
+	if err := st.Add(fs, 1, func(*fsm.View, *fsm.Session) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	s.do("PATCH", "/v1/rooms/r/peers/"+ada.hello.Peer, `{"role":"out"}`, keys.as("eve", "host")...).want(200)
 	host.must(nil, "put", `"key":"k","value":"secret"`)
-	if _, _, err := st.follow(); err != nil {
+	if _, _, err := st.Follow(); err != nil {
 		t.Fatal(err)
 	}
 	if all := strings.Join(got, "\n"); !strings.Contains(all, "open") || !strings.Contains(all, `{"reset":"policy"}`) ||

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"conclave/api/internal/admin"
 	"conclave/fsm"
 )
 
@@ -26,12 +27,12 @@ func TestBackup_isWholeOrBreaksOff(t *testing.T) {
 // TestBackup_severalAtATime: each keeps a copy of the state, so there are few.
 func TestBackup_severalAtATime(t *testing.T) {
 	s := newTestServer(t, Config{})
-	for range maxBackups {
-		s.backups <- struct{}{}
+	for range admin.MaxBackups {
+		s.admin.Backups <- struct{}{}
 	}
 	if got := s.do("GET", "/v1/cluster/snapshot", "").want(http.StatusServiceUnavailable); got.header.Get("Retry-After") == "" {
 		t.Errorf("got %s", got.body)
 	}
-	<-s.backups
+	<-s.admin.Backups
 	s.do("GET", "/v1/cluster/snapshot", "").want(200)
 }

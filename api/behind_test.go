@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/cluster/sim"
@@ -18,7 +19,7 @@ import (
 
 // serverOf serves a node of a simulated cluster.
 func serverOf(t *testing.T, cfg Config, n *cluster.Node) *testServer {
-	s := &testServer{Server: New(cfg, NodeOf(n)), t: t}
+	s := &testServer{Server: New(withTLS(cfg), service.NodeOf(n)), t: t}
 	s.http = startHTTP(s.Server)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

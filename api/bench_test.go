@@ -3,11 +3,16 @@ package api
 import (
 	"fmt"
 	"net"
+	"net/http"
 	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
+	"conclave/api/internal/metrics"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/socket"
+	"conclave/api/internal/watch"
 	"conclave/cluster"
 	"conclave/fsm"
 )
@@ -15,7 +20,8 @@ import (
 // nowhere is a connection that takes everything.
 type nowhere struct{ net.Conn }
 
-func (nowhere) Write(p []byte) (int, error)      { return len(p), nil }
+func (nowhere) Write(p []byte) (int, error) { return len(p), nil }
+
 func (nowhere) SetWriteDeadline(time.Time) error { return nil }
 
 // BenchmarkStream_FanOut sends one transaction of four puts to all watchers of a room,
@@ -23,14 +29,14 @@ func (nowhere) SetWriteDeadline(time.Time) error { return nil }
 // its encoding, different ones see one of the four keys each. One iteration is one
 // transaction.
 func BenchmarkStream_FanOut(b *testing.B) {
-	everything := func(int) filter { return filter{types: typesAll} }
-	one := func(i int) filter {
-		return filter{types: typesOfKeys, keys: []string{fmt.Sprintf("key-%d*", i%4)}}
+	everything := func(int) protocol.Filter { return protocol.Filter{Types: protocol.TypesAll} }
+	one := func(i int) protocol.Filter {
+		return protocol.Filter{Types: protocol.TypesOfKeys, Keys: []string{fmt.Sprintf("key-%d*", i%4)}}
 	}
 	for _, c := range []struct {
 		name     string
 		watchers int
-		filter   func(i int) filter
+		filter   func(i int) protocol.Filter
 	}{
 		{"watchers=1/filters=equal", 1, everything},
 		{"watchers=1000/filters=equal", 1000, everything},
@@ -38,12 +44,12 @@ func BenchmarkStream_FanOut(b *testing.B) {
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			s := newSocketServer(b, Config{})
-			streams, outs := make([]*stream, c.watchers), make([]*outbox, c.watchers)
+			streams, outs := make([]*watch.Stream, c.watchers), make([]*socket.Outbox, c.watchers)
 			for i := range streams {
-				outs[i] = &outbox{conn: nowhere{}, stopped: func() bool { return false }, onProgress: func() {}}
-				streams[i] = s.stream("room", outs[i], new(inbox), remote{server: s.Server}, fsm.Caller{})
-				streams[i].watch(filters{c.filter(i)})
-				defer streams[i].watch(nil)
+				outs[i] = &socket.Outbox{Conn: nowhere{}, Stopped: func() bool { return false }, OnProgress: func() {}}
+				streams[i] = s.hub.NewStream("room", outs[i], new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+				streams[i].Watch(protocol.Filters{c.filter(i)})
+				defer streams[i].Watch(nil)
 			}
 			entry := &fsm.Entry{Value: []byte(`"` + strings.Repeat("x", 254) + `"`), Version: 3, Rev: 1042, CreatedRev: 1007, By: ada, At: at}
 			b.ReportAllocs()
@@ -53,14 +59,14 @@ func BenchmarkStream_FanOut(b *testing.B) {
 					put := *entry
 					put.Key = fmt.Sprintf("key-%d", i)
 					frame.Events = append(frame.Events, &fsm.Event{
-						Type: fsm.EventPut, Rev: 1042, At: at, By: ada, Store: defaultStore, Key: put.Key, Entry: &put,
+						Type: fsm.EventPut, Rev: 1042, At: at, By: ada, Store: protocol.DefaultStore, Key: put.Key, Entry: &put,
 					})
 				}
 				for i, st := range streams {
-					if err := st.send(frame); err != nil {
+					if err := st.Send(frame); err != nil {
 						b.Fatal(err)
 					}
-					if err := outs[i].flush(); err != nil {
+					if err := outs[i].Flush(); err != nil {
 						b.Fatal(err)
 					}
 				}
@@ -72,12 +78,17 @@ func BenchmarkStream_FanOut(b *testing.B) {
 // resting is a watcher that does nothing.
 type resting struct{ room string }
 
-func (w *resting) wake([]roomChange)              {}
-func (w *resting) tick(tickInfo)                  {}
-func (w *resting) drain()                         {}
-func (w *resting) kill()                          {}
-func (w *resting) watchedRoom() string            { return w.room }
-func (w *resting) offer(*cluster.Burst, *metrics) {}
+func (w *resting) Wake([]watch.RoomChange) {}
+
+func (w *resting) Tick(watch.TickInfo) {}
+
+func (w *resting) Drain() {}
+
+func (w *resting) Kill() {}
+
+func (w *resting) WatchedRoom() string { return w.room }
+
+func (w *resting) Offer(*cluster.Burst, *metrics.Set) {}
 
 // BenchmarkHub_Wake finds and wakes the watchers of a room that has changed, of a hub
 // with 10,000 watchers in all. One iteration is one change.
@@ -88,55 +99,17 @@ func BenchmarkHub_Wake(b *testing.B) {
 			rooms := 10_000 / each
 			for i := range 10_000 {
 				w := &resting{room: fmt.Sprint("room-", i%rooms)}
-				s.hub.add(w, netip.Addr{})
-				defer s.hub.remove(w, netip.Addr{})
+				s.hub.Add(w, netip.Addr{})
+				defer s.hub.Remove(w, netip.Addr{})
 			}
-			list := []roomChange{{Room: "room-0"}}
-			shard := s.hub.shard("room-0")
+			list := []watch.RoomChange{{Room: "room-0"}}
+			shard := s.hub.Shard("room-0")
 			b.ReportAllocs()
 			for b.Loop() {
-				shard.wake(list, false)
+				shard.Wake(list, false)
 			}
 		})
 	}
 }
 
-// BenchmarkDecode_verbs reads a request of a socket down to the state machine's
-// operation: what happens to each before it is handed to the log.
-func BenchmarkDecode_verbs(b *testing.B) {
-	value := `{"question":"` + strings.Repeat("x", 200) + `","options":[1,2,3]}`
-	by := fsm.Caller{Kind: fsm.CallerPeer, Peer: "p1", Gen: 1}
-	for _, c := range []struct{ verb, members string }{
-		{"get", `"key":"poll/7"`},
-		{"put", `"key":"poll/7","value":` + value},
-		{"put-if", `"key":"poll/7","value":` + value + `,"if":{"rev":1042},"fence":977`},
-		{"add", `"key":"votes","by":1`},
-		{"append", `"key":"hands","values":["p1"],"unique":true`},
-		{"txn", `"if":[{"key":"host","rev":1004}],"then":[{"do":"put","key":"poll/7","value":` + value + `},{"do":"put","key":"host","value":"p1"}]`},
-	} {
-		do, _, _ := strings.Cut(c.verb, "-")
-		frame := []byte(`{"id":12,"do":"` + do + `",` + c.members + `}`)
-		b.Run(c.verb, func(b *testing.B) {
-			b.SetBytes(int64(len(frame)))
-			b.ReportAllocs()
-			for b.Loop() {
-				o, err := parseObject(frame, "message")
-				if err != nil {
-					b.Fatal(err)
-				}
-				o.counter("id", 1)
-				do, _ := o.str("do")
-				if do == "txn" {
-					o.transaction(by)
-				} else {
-					o.operation(do, by)
-				}
-				if err := o.done(); err != nil {
-					b.Fatal(err)
-				}
-			}
-		})
-	}
-}
-
-func (*resting) origin() (string, netip.Addr) { return "", netip.Addr{} }
+func (*resting) Origin() (string, netip.Addr) { return "", netip.Addr{} }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/service"
 	"conclave/cluster/sim"
 )
 
@@ -16,7 +17,7 @@ func httpServers(t *testing.T) (*sim.Cluster, []*testServer) {
 	c := sim.NewCluster(t, 3)
 	var servers []*testServer
 	for i := range 3 {
-		s := &testServer{Server: New(Config{Version: "test"}, NodeOf(c.Node(i))), t: t}
+		s := &testServer{Server: New(withTLS(Config{Version: "test"}), service.NodeOf(c.Node(i))), t: t}
 		s.http = startHTTP(s.Server)
 		t.Cleanup(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)

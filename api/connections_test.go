@@ -4,16 +4,16 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/netip"
 	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -68,7 +68,7 @@ func TestRegression_ConnectionsOfOneAddressLeaveRoomForOthers(t *testing.T) {
 	if s.get("127.0.0.4", stream) != nil {
 		t.Error("there are more connections than the node may have")
 	}
-	if got := s.conns.placesTaken(); got != 8 {
+	if got := placesTaken(s.limits.Conns); got != 8 {
 		t.Errorf("%d connections are counted", got)
 	}
 }
@@ -78,7 +78,7 @@ func TestListener_ClosesIdleConnectionsForNewOnes(t *testing.T) {
 	s := newTestServer(t, Config{MaxConnections: 8})
 	isIdle := func(n int) func() bool {
 		return func() bool {
-			_, idle := s.conns.count()
+			_, idle := s.limits.Conns.Count()
 			return idle == n
 		}
 	}
@@ -123,7 +123,7 @@ func TestRegression_SocketsOfOneAddressLeaveRoomForOthers(t *testing.T) {
 
 // A client that sent requests and read no answer used to keep its connection and a goroutine for ever.
 func TestRegression_AClientThatReadsNoAnswerIsCutOff(t *testing.T) {
-	s := newTestServer(t, Config{Pace: Pace{Stall: 200 * time.Millisecond}})
+	s := newTestServer(t, Config{Pace: protocol.Pace{Stall: 200 * time.Millisecond}})
 	conn, err := dialTCP(s.http, "")
 	if err != nil {
 		t.Fatal(err)
@@ -137,68 +137,11 @@ func TestRegression_AClientThatReadsNoAnswerIsCutOff(t *testing.T) {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Fatal("the server keeps the connection")
 	}
-	waitFor(t, "the place is free", func() bool { return s.conns.placesTaken() == 0 })
-}
-
-// An answer may take longer than Pace.Stall in all, but not beyond a deadline, and not once its client reads no more.
-func TestClientConn_AWriteGoesOnWhileItIsRead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		server, client := net.Pipe()
-		defer client.Close()
-		conn := &clientConn{Conn: server, stall: 15 * time.Second}
-		write := func(reads int) (int, error) {
-			go func() {
-				for range reads {
-					time.Sleep(10 * time.Second)
-					_, _ = client.Read(make([]byte, 10))
-				}
-			}()
-			return conn.Write(make([]byte, 100))
-		}
-		if n, err := write(10); n != 100 || err != nil {
-			t.Errorf("a slow reader: %d bytes, %v", n, err)
-		}
-		begun := time.Now()
-		if n, err := write(3); n != 30 || !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(begun) > time.Minute {
-			t.Errorf("a reader that stops: %d bytes in %v, %v", n, time.Since(begun), err)
-		}
-		if err := conn.SetDeadline(time.Now().Add(25 * time.Second)); err != nil {
-			t.Fatal(err)
-		}
-		if n, err := write(2); n != 20 || !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("a deadline: %d bytes, %v", n, err)
-		}
-	})
-}
-
-// A write ends soon after its client has read nothing for the whole time, whenever the write before it was. The first
-// bytes of a write often fit into the kernel's buffer.
-func TestClientConn_EachWriteHasTheWholeTime(t *testing.T) {
-	const stall = 16 * time.Second
-	for _, pause := range []time.Duration{0, time.Second / 2, time.Second, 2 * time.Second, time.Minute} {
-		synctest.Test(t, func(t *testing.T) {
-			server, client := net.Pipe()
-			defer client.Close()
-			conn := &clientConn{Conn: server, stall: stall}
-			go func() { _, _ = io.ReadFull(client, make([]byte, 2)) }()
-			if _, err := conn.Write([]byte{1}); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(pause)
-			if pause == 0 { // net/http does so after each answer
-				_ = conn.SetWriteDeadline(time.Time{})
-			}
-			begun := time.Now()
-			_, err := conn.Write([]byte{2, 3})
-			if took := time.Since(begun); !errors.Is(err, os.ErrDeadlineExceeded) || took < stall || took > stall*9/8 {
-				t.Errorf("after a pause of %v, a write that is not read to its end took %v: %v", pause, took, err)
-			}
-		})
-	}
+	waitFor(t, "the place is free", func() bool { return placesTaken(s.limits.Conns) == 0 })
 }
 
 // placesTaken returns how many places are taken.
-func (p *places) placesTaken() int {
-	taken, _ := p.count()
+func placesTaken(p *limit.Places) int {
+	taken, _ := p.Count()
 	return taken
 }

@@ -12,6 +12,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"conclave/access/token"
+	"conclave/api/internal/admin"
+	"conclave/api/internal/metrics"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/rooms"
 	"conclave/client/wire"
 )
 
@@ -139,16 +143,16 @@ func TestRooms_PagesByPosition(t *testing.T) {
 	put("c", "4444")
 	s.do("DELETE", "/v1/rooms/a:two", "", as("*")...).want(200)
 	want("sort=bytes&offset=0", "4: b:none b:one a:One") // the old order, without what has ended
-	clock.Add(int64(rankEvery))
+	clock.Add(int64(rooms.RankEvery))
 	want("sort=bytes&offset=0", "4: c b:none b:one a:One")
 	want("sort=bytes&contains=c", "1: c")
 
 	for range 2 { // the other rooms have been silent since before the last point of the charts
-		s.chart.add(s.metrics.read(wallStart))
+		s.metrics.Chart.Add(s.metrics.Read(wallStart))
 	}
 	put("b:one", "1")
 	want("sort=writes&offset=0&limit=1", "4: b:one")
-	clock.Add(int64(rankEvery))
+	clock.Add(int64(rooms.RankEvery))
 	wall.Add(70_000)
 	want("sort=writes&offset=0&limit=1", "4: a:One") // without a new revision
 }
@@ -157,9 +161,9 @@ func TestRanking_IsNotMadeAgainWhileNothingHappens(t *testing.T) {
 	var clock atomic.Int64
 	s := newTestServer(t, Config{clock: func() time.Duration { return time.Duration(clock.Load()) }})
 	s.open("r")
-	first := s.ranked(s.store.View(), "bytes", nameFilter{contains: "r"})
-	clock.Add(int64(10 * rankEvery))
-	if again := s.ranked(s.store.View(), "bytes", nameFilter{contains: "r"}); &again[0] != &first[0] {
+	first := s.rooms.Ranked(s.store.View(), "bytes", rooms.NameFilter{Contains: "r"})
+	clock.Add(int64(10 * rooms.RankEvery))
+	if again := s.rooms.Ranked(s.store.View(), "bytes", rooms.NameFilter{Contains: "r"}); &again[0] != &first[0] {
 		t.Error("the rooms were sorted or searched again")
 	}
 }
@@ -168,39 +172,39 @@ func TestCharts_APointForEachMinute(t *testing.T) {
 	s := newTestServer(t, Config{wall: wallStart.UnixMilli})
 	s.open("r")
 	s.do("GET", "/v1/rooms/r", "").want(200)
-	if p := s.chart.upTo(s.metrics.read(wallStart))[0]; p.WriteP99Ms != 0 {
+	if p := s.metrics.Chart.UpTo(s.metrics.Read(wallStart))[0]; p.WriteP99Ms != 0 {
 		t.Errorf("without writes: %+v", p)
 	}
 	c := s.sockets().join("r", "")
 	c.must(nil, "put", `"key":"k","value":1`)
 	s.do("PUT", keys0, "2").want(200)
-	var r reading
+	var r metrics.Reading
 	waitFor(t, "both writes to be counted", func() bool {
-		r = s.metrics.read(wallStart.Add(time.Second))
-		return r.writes[len(requestBuckets)] == 2
+		r = s.metrics.Read(wallStart.Add(time.Second))
+		return r.Writes[len(metrics.RequestBuckets)] == 2
 	})
-	if p := s.chart.upTo(r)[0]; p.WritesPerS < 2 || p.WriteP50Ms <= 0 || p.Sockets != 1 {
+	if p := s.metrics.Chart.UpTo(r)[0]; p.WritesPerS < 2 || p.WriteP50Ms <= 0 || p.Sockets != 1 {
 		t.Errorf("after two writes in a second: %+v", p)
 	}
 
-	var log chartLog
-	at := func(d time.Duration) reading { // 2 writes a second; 9 of 10 take up to 0.5 ms, the others 2 to 5 ms
-		r := reading{at: wallStart.Add(d), commands: 2 * d.Seconds(), writes: make([]uint64, len(requestBuckets)+1)}
-		for i := range r.writes {
-			if r.writes[i] = uint64(r.commands); i < 3 {
-				r.writes[i] = uint64(r.commands) * 9 / 10
+	var log metrics.ChartLog
+	at := func(d time.Duration) metrics.Reading { // 2 writes a second; 9 of 10 take up to 0.5 ms, the others 2 to 5 ms
+		r := metrics.Reading{At: wallStart.Add(d), Commands: 2 * d.Seconds(), Writes: make([]uint64, len(metrics.RequestBuckets)+1)}
+		for i := range r.Writes {
+			if r.Writes[i] = uint64(r.Commands); i < 3 {
+				r.Writes[i] = uint64(r.Commands) * 9 / 10
 			}
 		}
 		return r
 	}
 	for i := range 100 {
-		log.add(at(time.Duration(i) * time.Minute))
+		log.Add(at(time.Duration(i) * time.Minute))
 	}
-	points := log.upTo(at(99*time.Minute + 5*time.Second))
+	points := log.UpTo(at(99*time.Minute + 5*time.Second))
 	first := wire.Point{
-		At: formatTime(wallStart.Add(40 * time.Minute).UnixMilli()), WritesPerS: 2, WriteP50Ms: 0.28, WriteP99Ms: 4.7,
+		At: protocol.FormatTime(wallStart.Add(40 * time.Minute).UnixMilli()), WritesPerS: 2, WriteP50Ms: 0.28, WriteP99Ms: 4.7,
 	}
-	if len(points) != pointsKept+1 || points[0] != first || points[pointsKept].WritesPerS != 2 {
+	if len(points) != metrics.PointsKept+1 || points[0] != first || points[metrics.PointsKept].WritesPerS != 2 {
 		t.Errorf("got %d points, from %+v to %+v", len(points), points[0], points[len(points)-1])
 	}
 }
@@ -209,44 +213,12 @@ func TestCharts_APointForEachMinute(t *testing.T) {
 func TestLoadReport_IsReadByBothVersions(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
-	var load tallies
-	if err := json.Unmarshal(s.loadReport(), &load); err != nil || load[0]["r"] == nil {
+	var load metrics.Tallies
+	if err := json.Unmarshal(s.admin.LoadReport(), &load); err != nil || load[0]["r"] == nil {
 		t.Errorf("as tallies: %v, %v", load, err)
 	}
-	if chartIn(s.loadReport()) == nil || chartIn(marshal(load)) != nil || chartIn(nil) != nil {
+	if admin.ChartIn(s.admin.LoadReport()) == nil || admin.ChartIn(protocol.Marshal(load)) != nil || admin.ChartIn(nil) != nil {
 		t.Error("only a report of this version has a chart")
-	}
-}
-
-func TestCheckPolicy_NamesTheLineOfTheText(t *testing.T) {
-	for text, want := range map[string]string{
-		"roles:\n  a.b:\n    join: true\n    raed: true\n":                  "4 roles.a.b.raed: no such action",
-		"roles:\n  guest:\n    write:\n      - a\n      - {key: b, x: 1}\n": "5 roles.guest.write[1].x: no such member",
-		"# a comment\nroles:\n  guest: {read: yes}\n":                       `3 "yes" would be the name of a key`,
-		"roles:\n  guest: {join: true}\n  guest: {read: true}\n":            "3 ",
-		"roles:\n  a: &x {raed: true}\n":                                    "2 roles.a.raed",
-		`{"roles": {"guest": {"join": 1}}}`:                                 `1 "1" is a number`,
-		"":                                                                  "0 policy: want an object",
-	} {
-		got := checkPolicyText(text)
-		if p := got.Problem; p == nil || !strings.HasPrefix(fmt.Sprint(p.Line, " ", p.Text), want) || got.Policy != nil {
-			t.Errorf("%q: got %+v, want %s", text, p, want)
-		}
-	}
-	got := checkPolicyText("roles:\n  a: &same\n    write:\n      - x\n      - {store: s}\n  b: *same\n")
-	var lines []string
-	for _, r := range got.Rules {
-		lines = append(lines, fmt.Sprintf("%d %s %v %s", r.Line, r.Path, r.Actions, r.Allows))
-	}
-	want := []string{
-		`4 roles.a.write[0] [create change delete] "x"`, `5 roles.a.write[1] [create change delete] {"store":"s"}`,
-		`6 roles.b.write[0] [create change delete] "x"`, `6 roles.b.write[1] [create change delete] {"store":"s"}`,
-	}
-	if diff := cmp.Diff(want, lines); diff != "" {
-		t.Errorf("%s%+v", diff, got.Problem)
-	}
-	if again := checkPolicyText(got.YAML); string(again.Policy) != string(got.Policy) {
-		t.Errorf("the YAML %q is another policy: %s", got.YAML, again.Policy)
 	}
 }
 
@@ -285,7 +257,7 @@ func TestCluster_AStaleStatusIsSharedWhileAllIsWell(t *testing.T) {
 	want("at first", stale, true)
 	want("again", stale, false)
 	want("without the parameter", "", true)
-	clock.Add(int64(statusShared))
+	clock.Add(int64(admin.StatusShared))
 	want("later", stale, true)
 	if err := s.store.Demote(t.Context(), "n3", 0); err != nil {
 		t.Fatal(err)

@@ -4,7 +4,6 @@ import (
 	"compress/gzip"
 	"io"
 	"log/slog"
-	"net"
 	"net/http/httptest"
 	"regexp"
 	"slices"
@@ -66,28 +65,6 @@ func TestConsole_IsOnThePortForOperators(t *testing.T) {
 	}
 	if got := answerAs[wire.Caller](t, admin.do("GET", "/v1/caller", "")).May; len(got) != 3 {
 		t.Errorf("at the port for operators, a caller may %v", got)
-	}
-}
-
-func TestConsoleURL(t *testing.T) {
-	for _, c := range []struct {
-		admin string
-		tls   bool
-		want  string
-	}{
-		{"", false, "http://n1.internal:7400/console/"},
-		{"", true, "https://n1.internal:7400/console/"},
-		{"127.0.0.1:7600", true, "http://127.0.0.1:7600/console/"},
-		{"10.0.0.1:7600", true, "https://10.0.0.1:7600/console/"},
-		{"[::]:7600", false, "http://n1.internal:7600/console/"},
-	} {
-		var bound *net.TCPAddr
-		if c.admin != "" {
-			bound, _ = net.ResolveTCPAddr("tcp", c.admin)
-		}
-		if got := consoleURL("n1.internal:7400", bound, c.tls); got != c.want {
-			t.Errorf("%+v: got %s", c, got)
-		}
 	}
 }
 

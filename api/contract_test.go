@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"conclave/api/internal/protocol"
 )
 
 // contract is openapi.yaml as the tests hold the server to it: an object has the
@@ -258,7 +260,7 @@ func (c *contract) check(r *http.Request, body string, status int, header http.H
 			say("no %s", name)
 		}
 		for _, v := range values {
-			if err := c.fits(string(marshal(v)), slices.Concat(place, []string{"headers", name, "schema"})...); err != nil {
+			if err := c.fits(string(protocol.Marshal(v)), slices.Concat(place, []string{"headers", name, "schema"})...); err != nil {
 				say("%s: %v", name, err)
 			}
 		}
@@ -343,7 +345,7 @@ func (c *contract) literal(v string, p parameter) string {
 	if c.fits(v, slices.Clone(p.place)...) == nil {
 		return v
 	}
-	return string(marshal(v))
+	return string(protocol.Marshal(v))
 }
 
 func (c *contract) checkBody(o *operation, r *http.Request, body string, say func(string, ...any)) {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"net/http"
 	"runtime"
 	"strings"
 	"sync"
@@ -11,6 +12,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/socket"
+	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -42,7 +46,7 @@ func (s *socketServer) fillRoom(room string, n int) []*wsClient {
 				c := &wsClient{t: s.t, ws: ws}
 				clients[i] = c
 				if err := ws.WriteMessage(websocket.TextMessage, fmt.Appendf(nil,
-					`{"id":1,"do":"hello","v":1,"client":%q,"ref":"u%d","data":%s}`, randomName("c"), i, crowdData)); err != nil {
+					`{"id":1,"do":"hello","v":1,"client":%q,"ref":"u%d","data":%s}`, protocol.RandomName("c"), i, crowdData)); err != nil {
 					s.t.Errorf("hello of peer %d: %v", i, err)
 					return
 				}
@@ -94,7 +98,7 @@ func TestRoom_full(t *testing.T) {
 	pages := 0
 	for more := true; more; pages++ {
 		f := last.next()
-		if more = f.More; f.Snapshot == nil || len(f.raw) > pageBytes {
+		if more = f.More; f.Snapshot == nil || len(f.raw) > watch.PageBytes {
 			t.Fatalf("a page of %d bytes: %.200s", len(f.raw), f.raw)
 		}
 		for _, p := range f.Snapshot.Peers {
@@ -134,7 +138,7 @@ func TestRoom_full(t *testing.T) {
 		c.ws.Close()
 	}
 	waitUpTo(t, time.Minute, "the sockets to go", func() bool {
-		return s.hub.places.placesTaken() == 0
+		return placesTaken(s.hub.Places) == 0
 	})
 	clients, host, last, extra = nil, nil, nil, nil
 	var after uint64
@@ -174,7 +178,7 @@ func (c *wsClient) joinedUntil(ref string) map[string]bool {
 // kept is a sink that keeps the last frame as it came.
 type kept struct{ payload []byte }
 
-func (k *kept) frame(_ uint64, payload []byte) error {
+func (k *kept) Frame(_ uint64, payload []byte) error {
 	k.payload = payload
 	return nil
 }
@@ -183,18 +187,18 @@ func TestStream_AJoinIsEncodedOnceForAllWhoWatch(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.join("once", "")
 	sinks := make([]kept, 3)
-	streams := make([]*stream, len(sinks))
+	streams := make([]*watch.Stream, len(sinks))
 	for i := range sinks {
-		streams[i] = s.stream("once", &sinks[i], new(inbox), remote{server: s.Server}, fsm.Caller{})
-		defer streams[i].watch(nil)
-		err := streams[i].add(filters{{types: typePeer}}, 1, func(*fsm.View, *fsm.Session) error { return nil })
+		streams[i] = s.hub.NewStream("once", &sinks[i], new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+		defer streams[i].Watch(nil)
+		err := streams[i].Add(protocol.Filters{{Types: protocol.TypePeer}}, 1, func(*fsm.View, *fsm.Session) error { return nil })
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
 	s.join("once", `"ref":"next"`)
 	for _, st := range streams {
-		if _, _, err := st.follow(); err != nil {
+		if _, _, err := st.Follow(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -210,12 +214,12 @@ func TestStream_AJoinIsEncodedOnceForAllWhoWatch(t *testing.T) {
 func TestSocket_AQuietPeerIsLeftAlone(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	quiet := s.join("quiet", "")
-	k := s.hub.find(quiet.hello.Peer)
-	waitFor(t, "its writer to rest", func() bool { return !k.isWriting() })
+	k := find(s.hub, quiet.hello.Peer)
+	waitFor(t, "its writer to rest", func() bool { return !isWriting(k) })
 	others := make([]*wsClient, 20)
 	for i := range others {
-		k.wake([]roomChange{{Room: "quiet", Moved: []string{"another"}}, {Room: "quiet"}})
-		if k.isWriting() {
+		k.Wake([]watch.RoomChange{{Room: "quiet", Moved: []string{"another"}}, {Room: "quiet"}})
+		if isWriting(k) {
 			t.Fatal("it was woken for another's sake")
 		}
 		others[i] = s.join("quiet", "")
@@ -235,4 +239,4 @@ func TestSocket_AQuietPeerIsLeftAlone(t *testing.T) {
 	}
 }
 
-func (k *socket) isWriting() bool { return k.state().writing }
+func isWriting(k *socket.Socket) bool { return k.State().Writing }

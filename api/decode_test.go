@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/protocol"
 	"conclave/fsm"
 )
 
@@ -67,12 +68,12 @@ func TestObject_transaction(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o, refused := parseObject([]byte(tc.in), "body")
+			o, refused := protocol.ParseObject([]byte(tc.in), "body")
 			if refused != nil {
 				t.Fatal(refused)
 			}
-			got := o.transaction(tc.by)
-			if err := o.done(); err != nil {
+			got := o.Transaction(tc.by)
+			if err := o.Done(); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(&tc.want, got); diff != "" {
@@ -176,10 +177,10 @@ func TestObject_namesTheFieldThatIsWrong(t *testing.T) {
 		"too many fences":             {`{"then":[` + deletes + `,` + fences + `]}`, "then"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o, refused := parseObject([]byte(tc.in), "body")
+			o, refused := protocol.ParseObject([]byte(tc.in), "body")
 			if refused == nil {
-				o.transaction(aServer)
-				refused = o.done()
+				o.Transaction(aServer)
+				refused = o.Done()
 			}
 			if refused == nil {
 				t.Fatal("it was accepted")
@@ -194,38 +195,15 @@ func TestObject_namesTheFieldThatIsWrong(t *testing.T) {
 	}
 }
 
-// An error must not garble the name of a member that has a percent sign.
-func TestRegression_APercentSignInAMemberName(t *testing.T) {
-	o, _ := parseObject([]byte(`{"100%d":1}`), "body")
-	o.store()
-	const want = "100%d: unknown member; supported here: store"
-	if got := o.done(); got == nil || got.Message != want {
-		t.Errorf("got %v, want %q", got, want)
-	}
-}
-
-func TestCheckSize(t *testing.T) {
-	value := []byte(`"` + strings.Repeat("x", 1<<20) + `"`)
-	put := fsm.Operation{Kind: fsm.OpPut, Store: "default", Key: "k", Value: value}
-	small := &fsm.Command{Txn: &fsm.Txn{Then: []fsm.Operation{put}}}
-	if err := checkSize(small); err != nil {
-		t.Error(err)
-	}
-	large := &fsm.Command{Txn: &fsm.Txn{Then: []fsm.Operation{put, put}}}
-	if err := checkSize(large); err == nil || err.Code != "limit_exceeded" || err.Details["limit"] != "command_bytes" {
-		t.Errorf("got %v, want limit_exceeded of command_bytes", err)
-	}
-}
-
-// Whatever checkSize lets through encodes within the bound that replicas check.
+// Whatever CheckSize lets through encodes within the bound that replicas check.
 func TestCheckSize_isNotBelowTheEncoding(t *testing.T) {
 	cmd := &fsm.Command{Kind: fsm.CommandTxn, Room: strings.Repeat("r", 256), Session: "s1", Caller: fsm.Caller{User: strings.Repeat("u", 256), Owner: strings.Repeat("o", 256)}, Txn: &fsm.Txn{}}
-	for i := range maxOperations {
+	for i := range protocol.MaxOperations {
 		key := fmt.Sprintf("%0256d", i)
-		cmd.Txn.If = append(cmd.Txn.If, fsm.Condition{Store: "default", Key: key, If: fsm.If{Rev: ptr(uint64(maxNumber - 1)), Version: ptr(uint64(maxNumber - 1)), Exists: true}, Fence: maxNumber - 1})
+		cmd.Txn.If = append(cmd.Txn.If, fsm.Condition{Store: "default", Key: key, If: fsm.If{Rev: ptr(uint64(protocol.MaxNumber - 1)), Version: ptr(uint64(protocol.MaxNumber - 1)), Exists: true}, Fence: protocol.MaxNumber - 1})
 		cmd.Txn.Then = append(cmd.Txn.Then, fsm.Operation{
-			Kind: fsm.OpPut, Store: "default", Key: key, Value: []byte(strings.Repeat("1", 15_200)), Fence: maxNumber - 1, TTL: maxEntryTTL,
-			If: &fsm.If{Rev: ptr(uint64(maxNumber - 1)), Version: ptr(uint64(maxNumber - 1)), Exists: true},
+			Kind: fsm.OpPut, Store: "default", Key: key, Value: []byte(strings.Repeat("1", 15_200)), Fence: protocol.MaxNumber - 1, TTL: protocol.MaxEntryTTL,
+			If: &fsm.If{Rev: ptr(uint64(protocol.MaxNumber - 1)), Version: ptr(uint64(protocol.MaxNumber - 1)), Exists: true},
 		})
 	}
 	edit := fsm.Operation{Kind: fsm.OpMerge, Store: strings.Repeat("s", 64)}
@@ -233,10 +211,10 @@ func TestCheckSize_isNotBelowTheEncoding(t *testing.T) {
 		key := fmt.Sprintf("%d", i)
 		edit.Set = append(edit.Set, fsm.KeyValue{Key: key, Value: []byte("1")})
 		edit.Delete = append(edit.Delete, key)
-		edit.Fences = append(edit.Fences, fsm.KeyFence{Key: key, Fence: maxNumber - 1})
+		edit.Fences = append(edit.Fences, fsm.KeyFence{Key: key, Fence: protocol.MaxNumber - 1})
 	}
 	cmd.Txn.Then[0] = edit
-	if err := checkSize(cmd); err != nil {
+	if err := protocol.CheckSize(cmd); err != nil {
 		t.Fatal(err) // it should just fit
 	}
 	data, err := fsm.EncodeLogEntry(&fsm.LogEntry{V: fsm.FormatVersion, Batches: []fsm.Batch{{Node: "n", Incarnation: 1, Seq: 1, Commands: []fsm.Command{*cmd}}}})
@@ -269,12 +247,12 @@ func FuzzTransaction(f *testing.F) {
 		if asPeer {
 			by = aPeer
 		}
-		o, err := parseObject(data, "body")
+		o, err := protocol.ParseObject(data, "body")
 		if err != nil {
 			return
 		}
-		cmd := &fsm.Command{Kind: fsm.CommandTxn, Room: "r", Caller: by, Txn: o.transaction(by)}
-		if o.done() != nil || checkSize(cmd) != nil {
+		cmd := &fsm.Command{Kind: fsm.CommandTxn, Room: "r", Caller: by, Txn: o.Transaction(by)}
+		if o.Done() != nil || protocol.CheckSize(cmd) != nil {
 			return
 		}
 		if no := cmd.Check(); no != nil {

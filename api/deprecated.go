@@ -1,6 +1,8 @@
 package api
 
-import "conclave/cluster"
+import (
+	"conclave/cluster"
+)
 
 // Features returns nil, as it always has.
 //

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -54,12 +55,12 @@ func TestEdits_ComputeAndAnswerTheValue(t *testing.T) {
 		}
 		var key struct{ Key string }
 		c.decode([]byte("{"+test.members+"}"), &key)
-		if e := s.session("r").Entry(defaultStore, key.Key); string(e.Value) != test.value || e.Version != got.Version || e.Rev != got.Rev {
+		if e := s.session("r").Entry(protocol.DefaultStore, key.Key); string(e.Value) != test.value || e.Version != got.Version || e.Rev != got.Rev {
 			t.Errorf("%s %s: answered %+v, stored %+v", test.do, test.members, got, e)
 		}
 	}
 	t.Run("what changes nothing answers the entry as it is", func(t *testing.T) {
-		before := s.session("r").Entry(defaultStore, "q")
+		before := s.session("r").Entry(protocol.DefaultStore, "q")
 		s.put("r", "other", "1") // the room's revision is not the entry's
 		var got written
 		c.must(&got, "append", `"key":"q","values":["a"],"unique":true`)
@@ -74,7 +75,7 @@ func TestEdits_ComputeAndAnswerTheValue(t *testing.T) {
 		if string(got.Value) != `[]` || got.Version != 0 || got.Rev != 0 {
 			t.Errorf("got %+v", got)
 		}
-		s.wantValue("r", defaultStore, "absent", "")
+		s.wantValue("r", protocol.DefaultStore, "absent", "")
 	})
 	t.Run("what is of another type stays as it is", func(t *testing.T) {
 		for _, test := range [][2]string{
@@ -84,14 +85,14 @@ func TestEdits_ComputeAndAnswerTheValue(t *testing.T) {
 				t.Errorf("%s: %v", test[0], e.Details)
 			}
 		}
-		s.wantValue("r", defaultStore, "o", `{"c":[7],"d":{"e":1},"f":3}`)
+		s.wantValue("r", protocol.DefaultStore, "o", `{"c":[7],"d":{"e":1},"f":3}`)
 	})
 	t.Run("conditions and ends of entries apply", func(t *testing.T) {
 		c.fails(wire.Conflict, "update", `"key":"o","value":{},"if":{"absent":true}`)
 		c.fails(wire.Conflict, "patch", `"key":"o","ops":[{"op":"test","path":"/f","value":4}]`)
 		c.must(nil, "append", `"key":"t","values":[1],"ttl_ms":5000,"bind":true`)
 		c.must(nil, "append", `"key":"t","values":[2]`) // keeps both
-		if e := s.session("r").Entry(defaultStore, "t"); e.ExpiresAt == 0 || e.Bound != c.hello.Peer {
+		if e := s.session("r").Entry(protocol.DefaultStore, "t"); e.ExpiresAt == 0 || e.Bound != c.hello.Peer {
 			t.Errorf("entry %+v", e)
 		}
 		c.must(nil, "acquire", `"key":"n"`)
@@ -158,15 +159,15 @@ func TestG4_WholeStoresNeedTheFencesOfLockedKeys(t *testing.T) {
 		fenced := fmt.Sprintf(`%s,"fences":{"stage":%d}`, test[1], grant.Fence)
 		other.fails(wire.StaleFence, test[0], fenced)
 		c.fails(wire.StaleFence, test[0], fmt.Sprintf(`%s,"fences":{"stage":%d}`, test[1], grant.Fence+1))
-		s.wantValue("r", defaultStore, "stage", "1")
-		s.wantValue("r", defaultStore, "a", "")
+		s.wantValue("r", protocol.DefaultStore, "stage", "1")
+		s.wantValue("r", protocol.DefaultStore, "a", "")
 	}
 	c.must(nil, "merge", fmt.Sprintf(`"set":{"stage":2,"a":1},"fences":{"stage":%d}`, grant.Fence))
-	s.wantValue("r", defaultStore, "stage", "2")
+	s.wantValue("r", protocol.DefaultStore, "stage", "2")
 	c.must(nil, "replace", fmt.Sprintf(`"data":{"stage":3},"fences":{"stage":%d}`, grant.Fence))
-	s.wantValue("r", defaultStore, "stage", "3")
+	s.wantValue("r", protocol.DefaultStore, "stage", "3")
 	c.must(nil, "delete", fmt.Sprintf(`"prefix":"","fences":{"stage":%d}`, grant.Fence))
-	s.wantValue("r", defaultStore, "stage", "")
+	s.wantValue("r", protocol.DefaultStore, "stage", "")
 }
 
 func TestEdits_InTransactions(t *testing.T) {
@@ -178,13 +179,13 @@ func TestEdits_InTransactions(t *testing.T) {
 	if len(got.Results) != 7 || string(got.Results[1].Value) != "5" || *got.Results[1].Version != 2 || !*got.Results[5].Existed || got.Results[3].Version != nil {
 		t.Errorf("got %+v", got)
 	}
-	s.wantValue("r", defaultStore, "m", `{"k":1}`)
-	s.wantValue("r", defaultStore, "a", "")
+	s.wantValue("r", protocol.DefaultStore, "m", `{"k":1}`)
+	s.wantValue("r", protocol.DefaultStore, "a", "")
 	e := c.fails(wire.WrongType, "txn", `"then":[{"do":"add","key":"n","by":1},{"do":"add","key":"l","by":1}]`)
 	if e.Details["index"] != 1.0 || e.Details["type"] != "array" {
 		t.Errorf("got %v", e.Details)
 	}
-	s.wantValue("r", defaultStore, "n", "5")
+	s.wantValue("r", protocol.DefaultStore, "n", "5")
 }
 
 // Updates are computed where they are applied, so racing ones lose nothing.
@@ -206,10 +207,10 @@ func TestG2_RacingUpdatesLoseNothing(t *testing.T) {
 		})
 	}
 	all.Wait()
-	s.wantValue("r", defaultStore, "count", fmt.Sprint(clients*each))
+	s.wantValue("r", protocol.DefaultStore, "count", fmt.Sprint(clients*each))
 	var list, set []int
 	for key, into := range map[string]*[]int{"list": &list, "set": &set} {
-		if err := json.Unmarshal(s.session("r").Entry(defaultStore, key).Value, into); err != nil {
+		if err := json.Unmarshal(s.session("r").Entry(protocol.DefaultStore, key).Value, into); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/lock"
@@ -40,13 +41,15 @@ var samples = map[string]struct {
 	got  func() []byte
 	into func() any // the shape in client/wire
 }{
-	"entry":       {func() []byte { return appendEntry(nil, fullEntry) }, func() any { return new(wire.Entry) }},
-	"entry_plain": {func() []byte { return appendEntry(nil, plainEntry) }, func() any { return new(wire.Entry) }},
-	"peer":        {func() []byte { return appendPeer(nil, fullPeer) }, func() any { return new(wire.Peer) }},
-	"peer_gone":   {func() []byte { return appendPeer(nil, gonePeer) }, func() any { return new(wire.Peer) }},
-	"lock":        {func() []byte { return appendLock(nil, new(fsm.Session), "default", "stage", aLock, leftForTest) }, func() any { return new(wire.Lock) }},
+	"entry":       {func() []byte { return protocol.AppendEntry(nil, fullEntry) }, func() any { return new(wire.Entry) }},
+	"entry_plain": {func() []byte { return protocol.AppendEntry(nil, plainEntry) }, func() any { return new(wire.Entry) }},
+	"peer":        {func() []byte { return protocol.AppendPeer(nil, fullPeer) }, func() any { return new(wire.Peer) }},
+	"peer_gone":   {func() []byte { return protocol.AppendPeer(nil, gonePeer) }, func() any { return new(wire.Peer) }},
+	"lock": {func() []byte {
+		return protocol.AppendLock(nil, new(fsm.Session), "default", "stage", aLock, leftForTest)
+	}, func() any { return new(wire.Lock) }},
 	"lock_queue": {func() []byte {
-		return appendLock(nil, new(fsm.Session), "s", "k", &lock.Lock{Shared: true, Permits: 3}, nil)
+		return protocol.AppendLock(nil, new(fsm.Session), "s", "k", &lock.Lock{Shared: true, Permits: 3}, nil)
 	}, func() any { return new(wire.Lock) }},
 	"event_put": event(&fsm.Event{Type: fsm.EventPut, Rev: 1042, At: at, By: ada, Store: "default", Key: "poll/1", Entry: fullEntry}),
 	"event_delete": event(&fsm.Event{
@@ -59,7 +62,7 @@ var samples = map[string]struct {
 	"event_message":       event(&fsm.Event{Type: fsm.EventMessage, Rev: 1048, At: at, By: ada, Topic: "chat", Data: []byte(`"hi"`)}),
 	"event_session":       event(&fsm.Event{Type: fsm.EventSession, Rev: 1049, At: at, State: "ended", Session: "srs", Reason: "ended"}),
 	"frame": {func() []byte {
-		return encodeFrame(&fsm.Frame{Rev: 1044, Events: []*fsm.Event{
+		return protocol.EncodeFrame(&fsm.Frame{Rev: 1044, Events: []*fsm.Event{
 			{Type: fsm.EventPut, Rev: 1044, At: at, Store: "default", Key: plainEntry.Key, Entry: plainEntry},
 			{Type: fsm.EventDelete, Rev: 1044, At: at, Store: "default", Key: "b", Reason: "deleted"},
 		}})
@@ -71,16 +74,16 @@ var samples = map[string]struct {
 	}},
 	"txn": {func() []byte {
 		txn := &fsm.Txn{Then: []fsm.Operation{{Kind: fsm.OpPut}, {Kind: fsm.OpDelete}, {Kind: fsm.OpAcquire}, {Kind: fsm.OpRelease}, {Kind: fsm.OpGet}, {Kind: fsm.OpGet}}}
-		return appendTxnResult(nil, txn, &fsm.Result{Applied: true, Rev: 1060, Ops: []fsm.OpResult{{Version: 4, Rev: 1060}, {Existed: true}, {Fence: 1060}, {}, {Entry: plainEntry}, {}}})
+		return protocol.AppendTxnResult(nil, txn, &fsm.Result{Applied: true, Rev: 1060, Ops: []fsm.OpResult{{Version: 4, Rev: 1060}, {Existed: true}, {Fence: 1060}, {}, {Entry: plainEntry}, {}}})
 	}, func() any { return new(wire.TxnResult) }},
 	"txn_computed": {func() []byte {
 		txn := &fsm.Txn{Then: []fsm.Operation{{Kind: fsm.OpUpdate}, {Kind: fsm.OpRemove}, {Kind: fsm.OpAdd}, {Kind: fsm.OpMerge}, {Kind: fsm.OpReplace}, {Kind: fsm.OpDeletePrefix}}}
-		return appendTxnResult(nil, txn, &fsm.Result{Applied: true, Rev: 1061, Ops: []fsm.OpResult{
+		return protocol.AppendTxnResult(nil, txn, &fsm.Result{Applied: true, Rev: 1061, Ops: []fsm.OpResult{
 			{Value: []byte(`{"a":[1.50,"<"]}`), Version: 5, Rev: 1061}, {Value: []byte(`[]`)}, {Value: []byte(`-3`), Version: 1, Rev: 1061}, {}, {}, {Existed: true},
 		}})
 	}, func() any { return new(wire.TxnResult) }},
 	"error": {func() []byte {
-		return marshal(refusal(&fsm.Refusal{Code: fsm.CodeConflict, Message: "the entry is another", Details: fsm.Details{
+		return protocol.Marshal(protocol.Refusal(&fsm.Refusal{Code: fsm.CodeConflict, Message: "the entry is another", Details: fsm.Details{
 			Store: "default", Key: "poll", Exists: ptr(true), Version: 3, Rev: 1042, Value: []byte(`{"q":"<"}`), Index: ptr(1),
 		}}))
 	}, func() any { return new(wire.Error) }},
@@ -93,7 +96,7 @@ func event(e *fsm.Event) struct {
 	return struct {
 		got  func() []byte
 		into func() any
-	}{func() []byte { return encodedEvent(&fsm.Frame{Events: []*fsm.Event{e}}, e) }, func() any { return new(wire.Event) }}
+	}{func() []byte { return protocol.EncodedEvent(&fsm.Frame{Events: []*fsm.Event{e}}, e) }, func() any { return new(wire.Event) }}
 }
 
 // The samples are the contract: clients in other languages are tested against
@@ -116,7 +119,7 @@ func TestSamples(t *testing.T) {
 			if diff := cmp.Diff(strings.TrimSuffix(string(want), "\n"), string(got)); diff != "" {
 				t.Error(diff)
 			}
-			if _, err := compactJSON(got, "sample"); err != nil {
+			if _, err := protocol.CompactJSON(got, "sample"); err != nil {
 				t.Error(err)
 			}
 			// client/wire knows every member, and gives the same back.
@@ -126,7 +129,7 @@ func TestSamples(t *testing.T) {
 			if err := dec.Decode(shape); err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(generic(t, got), generic(t, marshal(shape))); diff != "" {
+			if diff := cmp.Diff(generic(t, got), generic(t, protocol.Marshal(shape))); diff != "" {
 				t.Errorf("client/wire says otherwise (-sent +understood):\n%s", diff)
 			}
 		})
@@ -148,25 +151,10 @@ func generic(t *testing.T, data []byte) (v any) {
 	return v
 }
 
-func FuzzAppendString(f *testing.F) {
-	for _, seed := range []string{"", "a", `"\`, "\x00\x1f\x7f", "ß😀", "\xff\xfea", "\u2028<>&"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, s string) {
-		var got string
-		if err := json.Unmarshal(appendString(nil, s), &got); err != nil {
-			t.Fatalf("%q: %v", s, err)
-		}
-		if want := strings.ToValidUTF8(s, "\ufffd"); got != want && strings.ReplaceAll(got, "\ufffd", "") != strings.ReplaceAll(want, "\ufffd", "") {
-			t.Errorf("%q became %q", s, got)
-		}
-	})
-}
-
 func BenchmarkEncodeFrame(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
-		encodeFrame(&fsm.Frame{Events: []*fsm.Event{
+		protocol.EncodeFrame(&fsm.Frame{Events: []*fsm.Event{
 			{Type: fsm.EventPut, Rev: 1042, At: at, By: ada, Store: "default", Key: "poll/1", Entry: fullEntry},
 		}})
 	}

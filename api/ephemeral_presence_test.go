@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/watch"
 	"conclave/fsm"
 )
 
@@ -85,8 +86,8 @@ func TestPresence_ANodeThatHasMissedAValueAsksTheOthers(t *testing.T) {
 	_, servers := socketServers(t)
 	ada := servers[0].join("r", "")
 	ada.shows("here")
-	p := servers[1].hub.presence
-	waitFor(t, "the value to be relayed", func() bool { return p.drop(ada.hello.Session, ada.hello.Peer) })
+	p := servers[1].hub.Presence
+	waitFor(t, "the value to be relayed", func() bool { return p.Drop(ada.hello.Session, ada.hello.Peer) })
 	late := servers[1].join("r", watchesAll)
 	late.snapshot(1)
 	got := late.next().Ephemeral
@@ -104,7 +105,7 @@ func TestPresence_WaitsForTheJoinOfItsSender(t *testing.T) {
 	witness.snapshot(1)
 	rev := s.store.View().Rev() + 1
 	by := fsm.By{Kind: fsm.CallerPeer, Peer: fmt.Sprintf("p%d", rev)} // who joins next
-	s.store.receive(presenceMessage("r", witness.hello.Session, rev, by, []byte(`"early"`), nil))
+	s.store.receive(watch.PresenceMessage("r", witness.hello.Session, rev, by, []byte(`"early"`), nil))
 	s.wantPresence(witness)
 	observer := s.join("r", watchesAll+`,"observe":true`)
 	observer.snapshot(1)
@@ -115,17 +116,17 @@ func TestPresence_WaitsForTheJoinOfItsSender(t *testing.T) {
 
 func TestPresence_MemoryIsBoundedAndFreed(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "large"})
-	p := s.hub.presence
+	p := s.hub.Presence
 	used := func() (bytes, records int) {
-		p.sweep()
-		return p.usage()
+		p.Sweep()
+		return p.Usage()
 	}
 	var peers []*wsClient
 	for i := range 80 {
 		peers = append(peers, s.join("r", ""))
 		peers[i].shows(strings.Repeat("x", 60<<10))
 	}
-	if n, _ := used(); n > maxPresenceSessionBytes || n < maxPresenceSessionBytes/2 {
+	if n, _ := used(); n > watch.MaxPresenceSessionBytes || n < watch.MaxPresenceSessionBytes/2 {
 		t.Errorf("the values take %d bytes", n)
 	}
 	for _, c := range peers {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/fsm"
@@ -52,7 +53,7 @@ func (s *socketServer) post(room, body string, headers ...string) reply {
 // counted is the sum of a counter.
 func (s *socketServer) counted(name string) (sum float64) {
 	s.t.Helper()
-	families, err := s.metrics.registry.Gather()
+	families, err := s.metrics.Registry.Gather()
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -339,7 +340,7 @@ func TestG12_SlowWatcherGetsTheLatestEphemeral(t *testing.T) {
 
 // However many ephemeral messages come, a watcher learns where the log is.
 func TestEphemeral_PutsNoBookmarkOff(t *testing.T) {
-	s := newSocketServer(t, Config{Pace: Pace{Ping: 300 * time.Millisecond}})
+	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: 300 * time.Millisecond}})
 	c := s.join("r", `"watch":[{"types":["message"]}]`)
 	c.snapshot(1)
 	browser := s.events("r", "?type=message", "")

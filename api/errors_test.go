@@ -8,12 +8,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/fsm"
 )
 
-func unavailable(reason string) error    { return &cluster.UnavailableError{Reason: reason} }
+func unavailable(reason string) error { return &cluster.UnavailableError{Reason: reason} }
+
 func unknownOutcome(reason string) error { return &cluster.UnknownError{Reason: reason} }
 
 func TestWireError(t *testing.T) {
@@ -43,29 +45,16 @@ func TestWireError(t *testing.T) {
 		"an unknown code":   {&fsm.Refusal{Code: "odd"}, "internal", "unknown", `null`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := wireError(tc.err)
+			got := protocol.WireError(tc.err)
 			if got.Code != tc.code || got.Retry != tc.retry {
 				t.Errorf("got %s, %s; want %s, %s", got.Code, got.Retry, tc.code, tc.retry)
 			}
 			if got.Message == "" || got.Message == "secret" {
 				t.Errorf("got the message %q", got.Message)
 			}
-			if diff := cmp.Diff(tc.details, string(marshal(got.Details))); diff != "" {
+			if diff := cmp.Diff(tc.details, string(protocol.Marshal(got.Details))); diff != "" {
 				t.Error(diff)
 			}
 		})
-	}
-}
-
-// Every code that the state machine can answer is in the protocol's table.
-func TestRefusal_knowsEveryCode(t *testing.T) {
-	for _, code := range []fsm.Code{
-		fsm.CodeBadRequest, fsm.CodeForbidden, fsm.CodeNotFound, fsm.CodeNoSession, fsm.CodeConflict, fsm.CodeLocked,
-		fsm.CodeStaleFence, fsm.CodeNotHolder, fsm.CodeLockTimeout, fsm.CodeWrongType, fsm.CodeLimitExceeded,
-		fsm.CodeSessionEnded, fsm.CodeUnavailable, fsm.CodeUnknownOutcome, fsm.CodeInternal,
-	} {
-		if got := refusal(&fsm.Refusal{Code: code}); string(got.Code) != string(code) {
-			t.Errorf("%s became %s", code, got.Code)
-		}
 	}
 }

@@ -2,26 +2,27 @@ package api
 
 import (
 	"fmt"
-	"slices"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/socket"
+	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
 
 // parseFilters reads the items of a watch.
-func parseFilters(t testing.TB, items string) (filters, *wire.Error) {
+func parseFilters(t testing.TB, items string) (protocol.Filters, *wire.Error) {
 	t.Helper()
-	o, err := parseObject([]byte(`{"watch":`+items+`}`), "message")
+	o, err := protocol.ParseObject([]byte(`{"watch":`+items+`}`), "message")
 	if err != nil {
 		t.Fatal(err)
 	}
-	fs := o.filters(1)
-	return fs, o.done()
+	fs := o.Filters(1)
+	return fs, o.Done()
 }
 
 func TestFilters_Passes(t *testing.T) {
@@ -59,10 +60,10 @@ func TestFilters_Passes(t *testing.T) {
 			t.Errorf("%s: %v", test.items, err)
 			continue
 		}
-		m := fs.matcher()
+		m := fs.Matcher()
 		for name, e := range events {
 			want := strings.Contains(","+test.want+",", ","+name+",")
-			if got := m.passes(e); got != want {
+			if got := m.Passes(e); got != want {
 				t.Errorf("%s: %s passes: %v, want %v", test.items, name, got, want)
 			}
 		}
@@ -70,8 +71,8 @@ func TestFilters_Passes(t *testing.T) {
 }
 
 func TestFilters_Refused(t *testing.T) {
-	many := `[` + strings.Repeat(`{},`, maxFilters) + `{}]`
-	patterns := `[{"keys":["a` + strings.Repeat(`","a`, maxPatterns/2) + `"]},{"keys":["a` + strings.Repeat(`","a`, maxPatterns/2) + `"]}]`
+	many := `[` + strings.Repeat(`{},`, protocol.MaxFilters) + `{}]`
+	patterns := `[{"keys":["a` + strings.Repeat(`","a`, protocol.MaxPatterns/2) + `"]},{"keys":["a` + strings.Repeat(`","a`, protocol.MaxPatterns/2) + `"]}]`
 	for _, items := range []string{
 		`{}`, `[1]`, `[{"keys":"a"}]`, `[{"keys":[1]}]`, `[{"keys":[""]}]`, `[{"keys":["a*b"]}]`, `[{"keys":["**"]}]`, `[{"keys":[".."]}]`,
 		`[{"keys":["` + strings.Repeat("k", 257) + `"]}]`, `[{"store":""}]`, `[{"types":["rain"]}]`, `[{"types":[{}]}]`,
@@ -82,110 +83,57 @@ func TestFilters_Refused(t *testing.T) {
 			t.Errorf("%.80s: got %v, want bad_request", items, err)
 		}
 	}
-	alone := `[{"keys":["a` + strings.Repeat(`","a`, maxPatterns) + `"]}]`
+	alone := `[{"keys":["a` + strings.Repeat(`","a`, protocol.MaxPatterns) + `"]}]`
 	for items, limit := range map[string]string{many: "filters", alone: "filter_patterns"} {
 		if _, err := parseFilters(t, items); err == nil || err.Code != wire.LimitExceeded || err.Details["limit"] != limit {
 			t.Errorf("%.80s: got %v, want limit_exceeded of %s", items, err, limit)
 		}
 	}
-	long := `[{"keys":["` + strings.Repeat(strings.Repeat("k", 255)+`","`, maxPatternBytes/255) + strings.Repeat("k", 255) + `"]}]`
+	long := `[{"keys":["` + strings.Repeat(strings.Repeat("k", 255)+`","`, protocol.MaxPatternBytes/255) + strings.Repeat("k", 255) + `"]}]`
 	for items, limit := range map[string]string{patterns: "filter_patterns", long: "filter_bytes"} {
 		fs, err := parseFilters(t, items)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := fs.fits(); err == nil || err.Code != wire.LimitExceeded || err.Details["limit"] != limit {
+		if err := fs.Fits(); err == nil || err.Code != wire.LimitExceeded || err.Details["limit"] != limit {
 			t.Errorf("%.80s: got %v, want limit_exceeded of %s", items, err, limit)
 		}
 	}
 }
 
-// A set of filters lets through what any of them alone lets through, and a
-// snapshot has an entry exactly when a put of it passes.
-func TestFilters_AddUp(t *testing.T) {
-	name := rapid.SampledFrom([]string{"a", "ab", "b", "ba"})
-	pattern := rapid.SampledFrom([]string{"a", "a*", "b*", "*", "ba"})
-	one := rapid.Custom(func(t *rapid.T) filter {
-		f := filter{types: typeSet(rapid.IntRange(0, int(typesAll)).Draw(t, "types"))}
-		f.keys = rapid.SliceOfN(pattern, 0, 2).Draw(t, "keys")
-		if len(f.keys) == 0 {
-			f.keys = nil
-		}
-		if rapid.Bool().Draw(t, "in a store") {
-			f.store = name.Draw(t, "store")
-		}
-		f.complete()
-		return f
-	})
-	rapid.Check(t, func(t *rapid.T) {
-		fs := filters(rapid.SliceOfN(one, 0, 4).Draw(t, "filters"))
-		e := &fsm.Event{
-			Type:  rapid.SampledFrom([]fsm.EventType{fsm.EventPut, fsm.EventDelete, fsm.EventLock, fsm.EventPeer}).Draw(t, "type"),
-			Store: name.Draw(t, "store"), Key: name.Draw(t, "key"),
-		}
-		want := false
-		for _, f := range fs {
-			want = want || filters{f}.matcher().passes(e)
-		}
-		m := fs.matcher()
-		if got := m.passes(e); got != want {
-			t.Fatalf("%+v: passes %v, want %v", e, got, want)
-		}
-		if e.Type == fsm.EventPut && matchesAny(m.patterns(typePut, e.Store), e.Key) != want {
-			t.Fatalf("snapshot and stream differ about %+v", e)
-		}
-	})
-}
-
-// Sorted patterns match what the patterns match one by one.
-func TestSortPatterns_MatchTheSame(t *testing.T) {
-	name := rapid.StringOfN(rapid.SampledFrom([]rune("ab!+")), 0, 4, -1)
-	pattern := rapid.Custom(func(t *rapid.T) string {
-		return name.Draw(t, "name") + rapid.SampledFrom([]string{"", "*"}).Draw(t, "wildcard")
-	})
-	rapid.Check(t, func(t *rapid.T) {
-		patterns := rapid.SliceOfN(pattern, 0, 8).Draw(t, "patterns")
-		key := name.Draw(t, "key")
-		want := slices.ContainsFunc(patterns, func(p string) bool { return matches(p, key) })
-		if got := matchesAny(sortPatterns(patterns), key); got != want {
-			t.Fatalf("%q: got %v, want %v; sorted %q", key, got, want, sortPatterns(patterns))
-		}
-	})
-}
-
 func BenchmarkFilters_ManyPatterns(b *testing.B) {
-	m, e := manyFilters(maxFilters).matcher(), &fsm.Event{Type: fsm.EventPut, Store: defaultStore, Key: "other"}
+	m, e := manyFilters(protocol.MaxFilters).Matcher(), &fsm.Event{Type: fsm.EventPut, Store: protocol.DefaultStore, Key: "other"}
 	for b.Loop() {
-		m.passes(e)
+		m.Passes(e)
 	}
 }
 
-// manyFilters returns n filters with maxPatterns patterns together. No key in the tests matches them.
-func manyFilters(n int) filters {
-	fs := make(filters, n)
-	for i := range maxPatterns {
+// manyFilters returns n filters with MaxPatterns patterns together. No key in the tests matches them.
+func manyFilters(n int) protocol.Filters {
+	fs := make(protocol.Filters, n)
+	for i := range protocol.MaxPatterns {
 		f := &fs[i%n]
-		f.keys = append(f.keys, fmt.Sprint("!", i, "*"))
+		f.Keys = append(f.Keys, fmt.Sprint("!", i, "*"))
 	}
 	for i := range fs {
-		fs[i].complete()
+		fs[i].Complete()
 	}
 	return fs
 }
 
 // Every event of a room is matched for each watcher. So one client with many filters must not cost more than others.
 func TestG12_Regression_ManyFiltersCostLikeOne(t *testing.T) {
-	e := &fsm.Event{Type: fsm.EventPut, Store: defaultStore, Key: "other"}
-	took := func(fs filters) time.Duration {
-		m := fs.matcher()
+	e := &fsm.Event{Type: fsm.EventPut, Store: protocol.DefaultStore, Key: "other"}
+	took := func(fs protocol.Filters) time.Duration {
+		m := fs.Matcher()
 		return fastest(func() {
 			for range 1000 {
-				m.passes(e)
+				m.Passes(e)
 			}
 		})
 	}
-	if one, many := took(manyFilters(1)), took(manyFilters(maxFilters)); many > 8*one {
-		t.Errorf("1000 events take %v with one filter, %v with %d", one, many, maxFilters)
+	if one, many := took(manyFilters(1)), took(manyFilters(protocol.MaxFilters)); many > 8*one {
+		t.Errorf("1000 events take %v with one filter, %v with %d", one, many, protocol.MaxFilters)
 	}
 }
 
@@ -200,9 +148,9 @@ func TestG12_Regression_AWatchOfFewKeysIsCheap(t *testing.T) {
 		s.do("PUT", "/v1/rooms/"+room, string(body)+`}}}`).want(201)
 		session := s.node.View().Session(room)
 		return fastest(func() {
-			out := &outbox{conn: nowhere{}, stopped: func() bool { return false }, onProgress: func() {}}
-			all := snapshot{session: session, match: manyFilters(maxFilters).matcher(), out: out, remote: remote{server: s.Server}}
-			if err := all.send(); err != nil {
+			out := &socket.Outbox{Conn: nowhere{}, Stopped: func() bool { return false }, OnProgress: func() {}}
+			all := watch.Snapshot{Session: session, Match: manyFilters(protocol.MaxFilters).Matcher(), Out: out, Remote: s.limits.RemoteOf(new(http.Request))}
+			if err := all.Send(); err != nil {
 				t.Fatal(err)
 			}
 		})

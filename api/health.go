@@ -7,13 +7,16 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/api/internal/web"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
 
 // getServer answers GET /v1.
-func (s *Server) getServer(c *gin.Context, in *input) error {
-	if err := in.done(); err != nil {
+func (s *Server) getServer(c *gin.Context, in *web.Input) error {
+	if err := in.Done(); err != nil {
 		return err
 	}
 	v, err := s.viewOfFeatures(c.Request.Context())
@@ -21,7 +24,7 @@ func (s *Server) getServer(c *gin.Context, in *input) error {
 		return wire.Errorf(wire.Unavailable, "this node (version %s) has not yet caught up with a leader, so it does "+
 			"not know the cluster's features", s.cfg.Version).With("node", s.node.ID())
 	}
-	return answer(c, http.StatusOK, v.Rev(), marshal(wire.ServerInfo{
+	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wire.ServerInfo{
 		V: wire.Version, Version: s.cfg.Version, Node: s.node.ID(), Features: v.Features(),
 	}))
 }
@@ -39,19 +42,19 @@ func (s *Server) viewOfFeatures(ctx context.Context) (*fsm.View, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
-	return s.currentRules(ctx)
+	return s.svc.CurrentRules(ctx)
 }
 
 // getLive answers /livez: the process runs.
-func (s *Server) getLive(c *gin.Context, _ *input) error {
+func (s *Server) getLive(c *gin.Context, _ *web.Input) error {
 	c.JSON(http.StatusOK, gin.H{"live": true})
 	return nil
 }
 
 // getReady answers /readyz: whether this node can serve clients, and if not, why. Only operators are told why.
-func (s *Server) getReady(c *gin.Context, _ *input) error {
+func (s *Server) getReady(c *gin.Context, _ *web.Input) error {
 	reasons := s.node.WhyNotReady()
-	if s.draining.Load() || s.isClosing() {
+	if s.draining.Load() || s.svc.IsClosing() {
 		reasons = append(reasons, "draining")
 	}
 	if len(reasons) > 0 {
@@ -67,9 +70,9 @@ func (s *Server) getReady(c *gin.Context, _ *input) error {
 
 // mayHearReasons reports whether the caller is an operator. Probes send no token.
 func (s *Server) mayHearReasons(c *gin.Context) bool {
-	if !s.checksTokens() || onThisMachine(c) || s.monitors(c) {
+	if !s.svc.ChecksTokens() || web.OnThisMachine(c) || s.front.Monitors(c) {
 		return true
 	}
-	who, err := s.identify(c.Request.Context(), credentials{token: bearer(c.Request.Header)})
-	return err == nil && who.checkOperator() == nil && !s.seemsRevoked(who)
+	who, err := s.svc.Identify(c.Request.Context(), service.Credentials{Token: service.Bearer(c.Request.Header)})
+	return err == nil && who.CheckOperator() == nil && !s.svc.SeemsRevoked(who)
 }

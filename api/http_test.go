@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"conclave/access/token"
+	"conclave/api/internal/rooms"
+	"conclave/api/internal/service"
 	"conclave/client/wire"
 )
 
@@ -36,7 +38,7 @@ func newTestServer(t testing.TB, cfg Config) *testServer {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.NewTextHandler(logWriter{t}, nil))
 	}
-	s.Server = New(cfg, s.store)
+	s.Server = New(withTLS(cfg), s.store)
 	s.http = startHTTP(s.Server)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -49,14 +51,19 @@ func newTestServer(t testing.TB, cfg Config) *testServer {
 	return s
 }
 
+// withTLS adds TLS to a configuration if the tests are to run over it.
+func withTLS(cfg Config) Config {
+	if mode := os.Getenv(variableTLS); mode != "" {
+		cfg.TLS, cfg.PlainToo = certificate.ForClients(tls.VersionTLS13), mode == "optional"
+	}
+	return cfg
+}
+
 // startHTTP serves clients as the program does.
 func startHTTP(s *Server) *httptest.Server {
-	if mode := os.Getenv(variableTLS); mode != "" {
-		s.cfg.TLS, s.cfg.PlainToo = certificate.ForClients(tls.VersionTLS13), mode == "optional"
-	}
 	h := httptest.NewUnstartedServer(s.Handler())
 	h.Listener, h.Config.ConnState = s.Listener(h.Listener), s.ConnState
-	h.Config.ConnContext = ConnContext
+	h.Config.ConnContext = rooms.ConnContext
 	h.Start()
 	if s.cfg.TLS != nil {
 		h.URL = "https" + strings.TrimPrefix(h.URL, "http")
@@ -435,7 +442,7 @@ func (o onlyToken) Verify(_ context.Context, text string) (*token.Identity, erro
 	if text != string(o) {
 		return nil, &token.Error{Reason: "unknown", Message: "unknown token"}
 	}
-	return anybody, nil
+	return service.Anybody, nil
 }
 
 // HEAD answers what GET does, without the body: probes ask with it, of metrics too.

@@ -16,6 +16,9 @@ import (
 	"strings"
 	"testing"
 
+	"conclave/api/internal/metrics"
+	"conclave/api/internal/socket"
+	"conclave/api/internal/watch"
 	"conclave/cluster"
 	"conclave/fsm"
 )
@@ -123,9 +126,9 @@ func TestHub_WakesTheRoomThatChanged(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	a, b := &woken{room: "a"}, &woken{room: "b"}
 	for _, w := range []*woken{a, b} {
-		w.wakes = make(chan []roomChange, 100)
-		s.hub.add(w, netip.Addr{})
-		defer s.hub.remove(w, netip.Addr{})
+		w.wakes = make(chan []watch.RoomChange, 100)
+		s.hub.Add(w, netip.Addr{})
+		defer s.hub.Remove(w, netip.Addr{})
 	}
 	s.put("a", "k", "1")
 	<-a.wakes
@@ -134,16 +137,16 @@ func TestHub_WakesTheRoomThatChanged(t *testing.T) {
 	if len(b.wakes) != 0 {
 		t.Error("the other room was woken")
 	}
-	s.hub.observe(&fsm.Published{View: s.store.View(), Restored: true})
+	s.hub.Observe(&fsm.Published{View: s.store.View(), Restored: true})
 	<-b.wakes
 }
 
 // What came while the shard was busy wakes each watcher once, with all of its room's.
 func TestHub_WakesOnceForWhatHasPiledUp(t *testing.T) {
-	a, b := &woken{room: "a", wakes: make(chan []roomChange, 100)}, &woken{room: "b", wakes: make(chan []roomChange, 100)}
-	var sh shard
-	sh.rooms = map[string]map[watcher]struct{}{"a": {a: {}}, "b": {b: {}}}
-	sh.wake([]roomChange{
+	a, b := &woken{room: "a", wakes: make(chan []watch.RoomChange, 100)}, &woken{room: "b", wakes: make(chan []watch.RoomChange, 100)}
+	var sh watch.Shard
+	sh.Rooms = map[string]map[watch.Watcher]struct{}{"a": {a: {}}, "b": {b: {}}}
+	sh.Wake([]watch.RoomChange{
 		{Room: "a", Moved: []string{"p1"}},
 		{Room: "none", Ended: true},
 		{Room: "b", Moved: []string{"p2"}},
@@ -158,11 +161,11 @@ func TestHub_WakesOnceForWhatHasPiledUp(t *testing.T) {
 		t.Errorf("got %v and %v", forA, forB)
 	}
 	for peer, want := range map[string]bool{"p1": true, "p2": false, "p3": true, "p4": true, "p5": false} {
-		if got := mayEndAttachment(forA, peer); got != want {
+		if got := socket.MayEndAttachment(forA, peer); got != want {
 			t.Errorf("%s is concerned: %v", peer, got)
 		}
 	}
-	if !mayEndAttachment([]roomChange{{Room: "a"}, {Room: "a", Ended: true}}, "p5") {
+	if !socket.MayEndAttachment([]watch.RoomChange{{Room: "a"}, {Room: "a", Ended: true}}, "p5") {
 		t.Error("the end of a session concerns everybody")
 	}
 }
@@ -170,14 +173,19 @@ func TestHub_WakesOnceForWhatHasPiledUp(t *testing.T) {
 // woken is a watcher that keeps what it was woken with.
 type woken struct {
 	room  string
-	wakes chan []roomChange
+	wakes chan []watch.RoomChange
 }
 
-func (w *woken) wake(list []roomChange)         { w.wakes <- slices.Clone(list) }
-func (w *woken) tick(tickInfo)                  {}
-func (w *woken) drain()                         {}
-func (w *woken) kill()                          {}
-func (w *woken) watchedRoom() string            { return w.room }
-func (w *woken) offer(*cluster.Burst, *metrics) {}
+func (w *woken) Wake(list []watch.RoomChange) { w.wakes <- slices.Clone(list) }
 
-func (*woken) origin() (string, netip.Addr) { return "", netip.Addr{} }
+func (w *woken) Tick(watch.TickInfo) {}
+
+func (w *woken) Drain() {}
+
+func (w *woken) Kill() {}
+
+func (w *woken) WatchedRoom() string { return w.room }
+
+func (w *woken) Offer(*cluster.Burst, *metrics.Set) {}
+
+func (*woken) Origin() (string, netip.Addr) { return "", netip.Addr{} }

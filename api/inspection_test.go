@@ -3,12 +3,10 @@ package api
 import (
 	"encoding/json"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"conclave/access/token"
 	"conclave/client/wire"
@@ -97,24 +95,6 @@ func TestG13_OperatorsSeeWho(t *testing.T) {
 	users := answerAs[wire.Top](t, s.do("GET", "/v1/cluster/top", "", operator...)).Users
 	if len(users) != 1 || users[0].Name != "ada" || users[0].Writes != 2 || users[0].Sockets != 1 {
 		t.Errorf("got %+v, want ada with two writes and a socket", users)
-	}
-}
-
-func TestLoadTable_FindsTheHeaviestInACrowd(t *testing.T) {
-	var table loadTable
-	table.wrote(0, "large", "", netip.Addr{}, 1<<20)
-	for i := range 5 * maxTally {
-		if table.wrote(0, fmt.Sprint(i), "", netip.Addr{}, 10); i%128 == 0 {
-			table.wrote(0, "busy", "", netip.Addr{}, 0)
-		}
-	}
-	rooms := table.lastMinute(59 * time.Second)[0]
-	got := fmt.Sprint(rooms.heaviest("writes", 1), rooms.heaviest("bytes", 1))
-	if want := "[{busy 80 0 0}] [{large 1 1048576 0}]"; got != want || len(rooms) > maxTally {
-		t.Errorf("got %s of %d, want %s", got, len(rooms), want)
-	}
-	if rooms := table.lastMinute(time.Minute)[0]; len(rooms) > 0 {
-		t.Errorf("%d rooms after a minute", len(rooms))
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"conclave/api/internal/protocol"
 )
 
 const keys = "/v1/rooms/r/stores/default/keys/"
@@ -203,11 +205,11 @@ func TestKeys_limits(t *testing.T) {
 	if d["limit"] != "value_bytes" || d["max"] != 65536.0 || d["actual"] != 65537.0 {
 		t.Errorf("got %v", d)
 	}
-	if d := s.do("PUT", keys+"k", value(maxBodyBytes)).refused("limit_exceeded"); d["limit"] != "command_bytes" {
+	if d := s.do("PUT", keys+"k", value(protocol.MaxBodyBytes)).refused("limit_exceeded"); d["limit"] != "command_bytes" {
 		t.Errorf("got %v", d)
 	}
 	t.Run("a body over 2 MiB", func(t *testing.T) {
-		if d := s.do("PUT", keys+"k", value(maxBodyBytes+1)).refused("limit_exceeded"); d["limit"] != "body_bytes" || d["actual"] != float64(maxBodyBytes+1) {
+		if d := s.do("PUT", keys+"k", value(protocol.MaxBodyBytes+1)).refused("limit_exceeded"); d["limit"] != "body_bytes" || d["actual"] != float64(protocol.MaxBodyBytes+1) {
 			t.Errorf("got %v", d)
 		}
 	})
@@ -221,7 +223,7 @@ func TestKeys_limits(t *testing.T) {
 		if err := conn.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
 			t.Fatal(err)
 		}
-		fmt.Fprintf(conn, "PUT %sk HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n", keys, maxBodyBytes+1, value(maxBodyBytes+1))
+		fmt.Fprintf(conn, "PUT %sk HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n", keys, protocol.MaxBodyBytes+1, value(protocol.MaxBodyBytes+1))
 		res, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		if err != nil {
 			t.Fatal(err)
@@ -285,7 +287,7 @@ func TestKeys_ttlBindAndOpen(t *testing.T) {
 	s.do("GET", keys+"b", "").refused("not_found")
 	s.do("GET", keys+"keep", "").want(200)
 	s.do("DELETE", "/v1/rooms/r/peers/"+other, "").want(200)
-	s.store.advance(builtin[standardProfile].Linger - 1)
+	s.store.advance(protocol.Builtin[protocol.StandardProfile].Linger - 1)
 	s.do("GET", keys+"keep", "").want(200) // a page that was reloaded finds it
 	s.store.advance(time.Millisecond)
 	s.do("GET", keys+"keep", "").refused("no_session")

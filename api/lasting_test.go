@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -54,17 +55,17 @@ func TestG13_OnlyHostsChooseHowLongARoomLasts(t *testing.T) {
 	}
 	sockets.join("r", `"lasting":true,`+eve.resume(1)) // the host's page is loaded again, with the option
 	sockets.join("r", `"lasting":true,`+guest)
-	if got := sockets.session("r"); !got.Lasting || got.Idle != defaultSilence {
+	if got := sockets.session("r"); !got.Lasting || got.Idle != protocol.DefaultSilence {
 		t.Errorf("the session does not last: %+v", got)
 	}
 }
 
 func TestProfile_MakesRoomsLast(t *testing.T) {
 	keys := newKeyFile(t)
-	board, _ := BuiltinProfile(standardProfile)
+	board, _ := protocol.BuiltinProfile(protocol.StandardProfile)
 	board.Lasting, board.Silence = true, 48*time.Hour
 	cfg := unhurried()
-	cfg.Auth, cfg.Profile, cfg.Profiles = keys.Verifier, "board", map[string]Profile{"board": board}
+	cfg.Auth, cfg.Profile, cfg.Profiles = keys.Verifier, "board", map[string]protocol.Profile{"board": board}
 	s := newSocketServer(t, cfg)
 	s.join("r", keys.hello("ada", "guest")).must(nil, "leave", "")
 	if s.store.advance(47 * time.Hour); s.session("r") == nil {

@@ -14,6 +14,9 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/socket"
 	"conclave/client/wire"
 )
 
@@ -35,10 +38,10 @@ func heap() int {
 func TestG12_StalledBodiesHoldAShare(t *testing.T) {
 	s := newTestServer(t, proxied())
 	s.open("r")
-	s.requests.wait = 100 * time.Millisecond
+	s.limits.Requests.Wait = 100 * time.Millisecond
 	const key = "/v1/rooms/r/stores/default/keys/k"
 	before := heap()
-	body := bytes.Repeat([]byte(" "), maxBodyBytes-1) // all connections share it: copies would count as the server's
+	body := bytes.Repeat([]byte(" "), protocol.MaxBodyBytes-1) // all connections share it: copies would count as the server's
 	for range 100 {
 		conn, err := dialTCP(s.http, "")
 		if err != nil {
@@ -47,7 +50,7 @@ func TestG12_StalledBodiesHoldAShare(t *testing.T) {
 		defer conn.Close()
 		go func() {
 			fmt.Fprintf(conn, "PUT %s HTTP/1.1\r\nHost: localhost\r\nX-Forwarded-For: 10.0.0.1\r\nContent-Length: %d\r\n\r\n",
-				key, maxBodyBytes)
+				key, protocol.MaxBodyBytes)
 			_, _ = conn.Write(body)
 		}()
 	}
@@ -115,7 +118,7 @@ func TestG12_StalledFramesHoldAShare(t *testing.T) {
 	for range 20 {
 		c.must(nil, "txn", `"then":[`+put+`,`+put+`]`)
 	}
-	if took := time.Since(began); took > bodyTimeout/2 { // the other frames are dropped after bodyTimeout
+	if took := time.Since(began); took > limit.BodyTimeout/2 { // the other frames are dropped after BodyTimeout
 		t.Errorf("the frames took %v", took)
 	}
 }
@@ -124,10 +127,10 @@ func TestG12_StalledFramesHoldAShare(t *testing.T) {
 func TestSocket_largeFramesComeAfterHello(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.dial("r")
-	c.write(`{"id":1,"do":"hello","v":1,"client":"c","more":"` + strings.Repeat("m", greetingBytes) + `"}`)
+	c.write(`{"id":1,"do":"hello","v":1,"client":"c","more":"` + strings.Repeat("m", socket.GreetingBytes) + `"}`)
 	s.wantClose(c, wire.CloseProtocol)
 	c = s.join("r", "")
-	c.must(nil, "put", fmt.Sprintf(`"key":"k","value":%q`, strings.Repeat("v", greetingBytes)))
+	c.must(nil, "put", fmt.Sprintf(`"key":"k","value":%q`, strings.Repeat("v", socket.GreetingBytes)))
 }
 
 // Hundreds of large texts that were parsed at the same time kept the processors from the goroutines that write the log,
@@ -135,21 +138,21 @@ func TestSocket_largeFramesComeAfterHello(t *testing.T) {
 func TestG12_Regression_LargeTextsAreParsedInTurns(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", "")
-	value := `"` + strings.Repeat("x", largeText) + `"`
-	for range cap(s.parsing) {
-		s.parsing <- struct{}{}
+	value := `"` + strings.Repeat("x", limit.LargeText) + `"`
+	for range cap(s.limits.Parsing) {
+		s.limits.Parsing <- struct{}{}
 	}
 	put := c.send("put", `"key":"large","value":`+value)
 	over := make(chan reply, 1)
 	go func() { over <- s.overHTTP().do("PUT", "/v1/rooms/r/stores/default/keys/http", value) }()
 	s.overHTTP().do("PUT", "/v1/rooms/r/stores/default/keys/k", "1").want(201) // small ones do not wait
 	for _, key := range []string{"large", "http"} {
-		if s.session("r").Entry(defaultStore, key) != nil {
+		if s.session("r").Entry(protocol.DefaultStore, key) != nil {
 			t.Errorf("%s did not wait for its turn", key)
 		}
 	}
-	for range cap(s.parsing) {
-		<-s.parsing
+	for range cap(s.limits.Parsing) {
+		<-s.limits.Parsing
 	}
 	(<-over).want(201)
 	if f := c.answerOf(put); f.Error != nil {
@@ -163,7 +166,7 @@ func TestG12_Regression_LargeTextsAreParsedInTurns(t *testing.T) {
 		"/v1/policy?rooms=r":                        value,
 	} {
 		s.overHTTP().do("PUT", path, body)
-		if len(s.parsing) > 0 {
+		if len(s.limits.Parsing) > 0 {
 			t.Fatalf("PUT %s has not ended its turn", path)
 		}
 	}

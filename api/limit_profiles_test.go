@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -24,7 +26,7 @@ func TestProfiles_ServeTheProtocolsNumbers(t *testing.T) {
 		"daily":       {320 << 10, 1_000, 32, 320 << 10, 2_500, 16 << 10, 16 << 10, 1_000, 1_000, 100, 200, 15_000, 0},
 		"large":       {512 << 10, 10_000, 256, 16 << 20, 20_000, 16 << 10, 64 << 10, 10_000, 10_000, 1_000, 2_000, 15_000, 0},
 	}
-	if diff := cmp.Diff(slices.Sorted(maps.Keys(table)), slices.Sorted(maps.Keys(builtin))); diff != "" {
+	if diff := cmp.Diff(slices.Sorted(maps.Keys(table)), slices.Sorted(maps.Keys(protocol.Builtin))); diff != "" {
 		t.Error(diff)
 	}
 	s := newTestServer(t, Config{})
@@ -51,7 +53,7 @@ func TestProfiles_ServeTheProtocolsNumbers(t *testing.T) {
 			t.Errorf("hello in %s, grace %v: %s", name, hello.GraceMs, diff)
 		}
 	}
-	for _, p := range builtin {
+	for _, p := range protocol.Builtin {
 		if err := p.Check(); err != nil {
 			t.Error(err)
 		}
@@ -118,10 +120,10 @@ func Test100ms_LimitsToTheByteOverTheWire(t *testing.T) {
 	for i := range 100 {
 		hundred[fmt.Sprintf("key%02d", i)] = 1
 	}
-	s.do("PUT", "/v1/rooms/r/stores/default", string(marshal(hundred))).want(200)
+	s.do("PUT", "/v1/rooms/r/stores/default", string(protocol.Marshal(hundred))).want(200)
 	over("one", "1", "keys_per_store", 100, 101)
 	hundred["one"] = 1
-	if d := s.do("PUT", "/v1/rooms/r/stores/default", string(marshal(hundred))).refused("limit_exceeded"); d["limit"] != "keys_per_store" || d["actual"] != 101.0 {
+	if d := s.do("PUT", "/v1/rooms/r/stores/default", string(protocol.Marshal(hundred))).refused("limit_exceeded"); d["limit"] != "keys_per_store" || d["actual"] != 101.0 {
 		t.Errorf("replace: %v", d)
 	}
 	s.do("PUT", keys+"key00", "2").want(200) // full, and yet what is there can change
@@ -133,7 +135,7 @@ func Test100ms_LimitsToTheByteOverTheWire(t *testing.T) {
 	for i := range 64 {
 		all[fmt.Sprintf("key%02d", i)] = json.RawMessage(text(1019))
 	}
-	s.do("PUT", "/v1/rooms/r/stores/default", string(marshal(all))).want(200)
+	s.do("PUT", "/v1/rooms/r/stores/default", string(protocol.Marshal(all))).want(200)
 	if got := s.do("GET", "/v1/rooms/r", "").want(200).body; !strings.Contains(got, `"keys":64,"bytes":65536`) {
 		t.Fatalf("got %s", got)
 	}
@@ -181,11 +183,11 @@ func TestDaily_LimitsToTheByteOverTheWire(t *testing.T) {
 // A limit at its hard bound works: the largest value passes over HTTP, over a
 // socket, and with a condition on the one before.
 func TestProfiles_TheLargestValueFitsEverywhere(t *testing.T) {
-	widest := Profile{Grace: 10 * time.Minute, Linger: 24 * time.Hour}
-	for _, l := range limits {
-		widest.Set(l.name, l.most)
+	widest := protocol.Profile{Grace: 10 * time.Minute, Linger: 24 * time.Hour}
+	for _, l := range protocol.Limits {
+		widest.Set(l.Name, l.Most)
 	}
-	s := newTestServer(t, Config{Profile: "widest", Profiles: map[string]Profile{"widest": widest}})
+	s := newTestServer(t, Config{Profile: "widest", Profiles: map[string]protocol.Profile{"widest": widest}})
 	s.open("r")
 	c := s.sockets().join("r", "")
 	value := func(x string) string { return `"` + strings.Repeat(x, widest.Limits.ValueBytes-2) + `"` }
@@ -200,20 +202,20 @@ func TestProfiles_TheLargestValueFitsEverywhere(t *testing.T) {
 }
 
 func TestProfile_Check(t *testing.T) {
-	for _, l := range limits {
-		for _, bad := range []int{0, -1, l.most + 1} {
-			p := builtin[standardProfile]
-			if !p.Set(l.name, bad) {
-				t.Fatalf("no limit is called %s", l.name)
+	for _, l := range protocol.Limits {
+		for _, bad := range []int{0, -1, l.Most + 1} {
+			p := protocol.Builtin[protocol.StandardProfile]
+			if !p.Set(l.Name, bad) {
+				t.Fatalf("no limit is called %s", l.Name)
 			}
-			err := (Config{Profiles: map[string]Profile{"mine": p}}).Check()
-			if want := fmt.Sprintf(`limit profile "mine": %s: want 1 to %d, got %d`, l.name, l.most, bad); err == nil || err.Error() != want {
+			err := (Config{Profiles: map[string]protocol.Profile{"mine": p}}).Check()
+			if want := fmt.Sprintf(`limit profile "mine": %s: want 1 to %d, got %d`, l.Name, l.Most, bad); err == nil || err.Error() != want {
 				t.Errorf("got %v, want %s", err, want)
 			}
 		}
-		for _, good := range []int{1, l.most} {
-			p := builtin[standardProfile]
-			p.Set(l.name, good)
+		for _, good := range []int{1, l.Most} {
+			p := protocol.Builtin[protocol.StandardProfile]
+			p.Set(l.Name, good)
 			if err := p.Check(); err != nil {
 				t.Error(err)
 			}
@@ -221,32 +223,32 @@ func TestProfile_Check(t *testing.T) {
 	}
 	// Every member of the limits is in the table, once.
 	var names map[string]int
-	if err := json.Unmarshal(marshal(wire.Limits{}), &names); err != nil || len(names) != len(limits) {
-		t.Errorf("%d limits, %d on the wire, %v", len(limits), len(names), err)
+	if err := json.Unmarshal(protocol.Marshal(wire.Limits{}), &names); err != nil || len(names) != len(protocol.Limits) {
+		t.Errorf("%d limits, %d on the wire, %v", len(protocol.Limits), len(names), err)
 	}
 	for name := range names {
-		var p Profile
-		if !p.Set(name, 7) || !strings.Contains(string(marshal(p.Limits)), fmt.Sprintf("%q:7", name)) {
+		var p protocol.Profile
+		if !p.Set(name, 7) || !strings.Contains(string(protocol.Marshal(p.Limits)), fmt.Sprintf("%q:7", name)) {
 			t.Errorf("setting %s gives %+v", name, p.Limits)
 		}
 	}
-	for want, change := range map[string]func(*Profile){
-		"grace":  func(p *Profile) { p.Grace = 10*time.Minute + time.Millisecond },
-		"linger": func(p *Profile) { p.Linger = 24*time.Hour + time.Millisecond },
-		"whole":  func(p *Profile) { p.Grace = time.Microsecond },
-		"got -1": func(p *Profile) { p.Linger = -time.Second },
+	for want, change := range map[string]func(*protocol.Profile){
+		"grace":  func(p *protocol.Profile) { p.Grace = 10*time.Minute + time.Millisecond },
+		"linger": func(p *protocol.Profile) { p.Linger = 24*time.Hour + time.Millisecond },
+		"whole":  func(p *protocol.Profile) { p.Grace = time.Microsecond },
+		"got -1": func(p *protocol.Profile) { p.Linger = -time.Second },
 	} {
-		p := builtin[standardProfile]
+		p := protocol.Builtin[protocol.StandardProfile]
 		if change(&p); p.Check() == nil || !strings.Contains(p.Check().Error(), want) {
 			t.Errorf("got %v, want something about %s", p.Check(), want)
 		}
 	}
 	for _, name := range []string{"", "a b", "ä", "..", strings.Repeat("x", 65)} {
-		if err := (Config{Profiles: map[string]Profile{name: builtin[standardProfile]}}).Check(); err == nil {
+		if err := (Config{Profiles: map[string]protocol.Profile{name: protocol.Builtin[protocol.StandardProfile]}}).Check(); err == nil {
 			t.Errorf("a profile may be called %q", name)
 		}
 	}
-	for _, cfg := range []Config{{TokenWritesPerS: -1}, {TokenWritesBurst: maxTokenWrites + 1}} {
+	for _, cfg := range []Config{{TokenWritesPerS: -1}, {TokenWritesBurst: limit.MaxTokenWrites + 1}} {
 		if cfg.Check() == nil {
 			t.Errorf("%+v is let through", cfg)
 		}

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,20 +14,26 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"conclave/access/token"
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
 	"conclave/client/wire"
 )
 
 // testClock is the meter's time in a test: it stands still until moved.
 type testClock struct{ now atomic.Int64 }
 
-func (c *testClock) read() time.Duration     { return time.Duration(c.now.Load()) }
-func (c *testClock) advance(d time.Duration) { c.now.Add(int64(d)) }
-func (c *testClock) of(cfg Config) Config    { cfg.clock = c.read; return cfg }
-func waitOf(e *wire.Error) (ms float64)      { ms, _ = e.Details["retry_after_ms"].(float64); return ms }
+func (c *testClock) read() time.Duration { return time.Duration(c.now.Load()) }
 
-func newTestMeter() (*meter, *testClock) {
+func (c *testClock) advance(d time.Duration) { c.now.Add(int64(d)) }
+
+func (c *testClock) of(cfg Config) Config { cfg.clock = c.read; return cfg }
+
+func waitOf(e *wire.Error) (ms float64) { ms, _ = e.Details["retry_after_ms"].(float64); return ms }
+
+func newTestMeter() (*limit.Meter, *testClock) {
 	c := &testClock{}
-	return newMeter(c.read, testCounter()), c
+	return limit.NewMeter(c.read, testCounter()), c
 }
 
 func testCounter() *prometheus.CounterVec {
@@ -40,72 +45,39 @@ type subjects struct{ *keyFile }
 
 func (s subjects) Verify(ctx context.Context, user string) (*token.Identity, error) {
 	if user == "" {
-		return anybody, nil
+		return service.Anybody, nil
 	}
 	return s.Verifier.Verify(ctx, s.token(token.Claims{User: user, Role: "server", Rooms: []string{"*"}}))
 }
 
-// A level is compared with a bucket that counts its tokens, in exact steps.
-func TestLevel_IsATokenBucket(t *testing.T) {
-	for seed := range uint64(20) {
-		random := rand.New(rand.NewPCG(seed, 0))
-		q := quota{perS: []int{1, 20, 100, 1000}[random.IntN(4)], burst: 1 + random.IntN(300)}
-		every := time.Second / time.Duration(q.perS)
-		var l level
-		now, filled, tokens := time.Duration(0), time.Duration(0), q.burst
-		for step := range 2_000 {
-			if random.IntN(4) == 0 {
-				now += time.Duration(random.Int64N(int64(3 * every)))
-			}
-			for tokens < q.burst && now-filled >= every {
-				filled += every
-				tokens++
-			}
-			if tokens == q.burst {
-				filled = now // what a full bucket is given is lost
-			}
-			next, wait := l.take(now, q, 0)
-			switch {
-			case (wait == 0) != (tokens > 0):
-				t.Fatalf("seed %d, step %d: wait %v with %d tokens", seed, step, wait, tokens)
-			case wait == 0:
-				tokens--
-			case wait != filled+every-now || next != l:
-				t.Fatalf("seed %d, step %d: wait %v, the next token comes after %v", seed, step, wait, filled+every-now)
-			}
-			l = next
-		}
-	}
-}
-
 func TestMeter_TakesFromAllOrNone(t *testing.T) {
 	m, clock := newTestMeter()
-	wide, narrow := quota{perS: 10, burst: 3}, quota{perS: 1, burst: 1}
-	a, b := draw{bucket{kind: countPeer, in: "s1", who: "p1"}, wide, 0}, draw{bucket{kind: countToken, in: "r", who: "u"}, narrow, 0}
-	if e := m.take(0, a, b); e != nil {
+	wide, narrow := limit.Quota{PerS: 10, Burst: 3}, limit.Quota{PerS: 1, Burst: 1}
+	a, b := limit.Draw{From: limit.Bucket{Kind: limit.CountPeer, In: "s1", Who: "p1"}, Quota: wide, Work: 0}, limit.Draw{From: limit.Bucket{Kind: limit.CountToken, In: "r", Who: "u"}, Quota: narrow, Work: 0}
+	if e := m.Take(0, a, b); e != nil {
 		t.Fatal(e)
 	}
 	for range 10 {
-		if e := m.take(0, a, b); e == nil || e.Code != wire.RateLimited || e.Retry != wire.RetrySafe ||
+		if e := m.Take(0, a, b); e == nil || e.Code != wire.RateLimited || e.Retry != wire.RetrySafe ||
 			e.Details["limit"] != "token_writes_per_s" || e.Details["retry_after_ms"] != 1_000 || e.Details["max"] != 1 {
 			t.Fatalf("got %+v", e)
 		}
 	}
 	for range 2 { // what the token was refused has cost the peer nothing
-		if e := m.take(0, a); e != nil {
+		if e := m.Take(0, a); e != nil {
 			t.Fatal(e)
 		}
 	}
-	e := m.take(0, a)
+	e := m.Take(0, a)
 	if e == nil || e.Details["limit"] != "writes_per_s" || e.Details["retry_after_ms"] != 100 {
 		t.Fatalf("got %+v", e)
 	}
 	clock.advance(100*time.Millisecond - 1)
-	if e := m.take(0, a); e == nil || e.Details["retry_after_ms"] != 1 { // rounded up: who waits that long gets in
+	if e := m.Take(0, a); e == nil || e.Details["retry_after_ms"] != 1 { // rounded up: who waits that long gets in
 		t.Fatalf("got %+v", e)
 	}
 	clock.advance(1)
-	if e := m.take(0, a); e != nil {
+	if e := m.Take(0, a); e != nil {
 		t.Error(e)
 	}
 }
@@ -113,21 +85,21 @@ func TestMeter_TakesFromAllOrNone(t *testing.T) {
 // Slack is a loan: a caller that uses it writes no more than others in the long run.
 func TestMeter_SlackIsALoan(t *testing.T) {
 	m, clock := newTestMeter()
-	d := draw{bucket{kind: countPeer, in: "s", who: "p"}, quota{perS: 100, burst: 10}, 0}
-	for range 10 + window {
-		if e := m.take(window, d); e != nil {
+	d := limit.Draw{From: limit.Bucket{Kind: limit.CountPeer, In: "s", Who: "p"}, Quota: limit.Quota{PerS: 100, Burst: 10}, Work: 0}
+	for range 10 + protocol.Window {
+		if e := m.Take(protocol.Window, d); e != nil {
 			t.Fatal(e)
 		}
 	}
-	if e := m.take(window, d); e == nil {
+	if e := m.Take(protocol.Window, d); e == nil {
 		t.Fatal("the loan has no bound")
 	}
-	clock.advance(window * 10 * time.Millisecond)
-	if e := m.take(0, d); e == nil || e.Details["retry_after_ms"] != 10 {
+	clock.advance(protocol.Window * 10 * time.Millisecond)
+	if e := m.Take(0, d); e == nil || e.Details["retry_after_ms"] != 10 {
 		t.Fatalf("got %+v before the loan is paid back", e)
 	}
 	clock.advance(10 * time.Millisecond)
-	if e := m.take(0, d); e != nil {
+	if e := m.Take(0, d); e != nil {
 		t.Error(e)
 	}
 }
@@ -135,30 +107,30 @@ func TestMeter_SlackIsALoan(t *testing.T) {
 // Buckets that are full again are not kept, and their number has a bound.
 func TestG12_BucketsAreBounded(t *testing.T) {
 	m, clock := newTestMeter()
-	m.max = 5_000
-	q := quota{perS: 100, burst: 200}
+	m.Max = 5_000
+	q := limit.Quota{PerS: 100, Burst: 200}
 	for i := range 20_000 {
-		if e := m.take(0, draw{bucket{kind: countPeer, in: "s", who: strconv.Itoa(i)}, q, 0}); e != nil {
+		if e := m.Take(0, limit.Draw{From: limit.Bucket{Kind: limit.CountPeer, In: "s", Who: strconv.Itoa(i)}, Quota: q, Work: 0}); e != nil {
 			t.Fatal(e)
 		}
 		if i%100 == 0 {
 			clock.advance(time.Millisecond)
 		}
-		if n := len(m.levels); n > 4_096 { // each is full again after 10 ms, so at most a thousand are not
+		if n := len(m.Levels); n > 4_096 { // each is full again after 10 ms, so at most a thousand are not
 			t.Fatalf("%d buckets after %d callers", n, i)
 		}
 	}
-	for i := range 3 * m.max { // and now none fills up again
-		if e := m.take(0, draw{bucket{kind: countToken, in: "r", who: strconv.Itoa(i)}, q, 0}); e != nil {
+	for i := range 3 * m.Max { // and now none fills up again
+		if e := m.Take(0, limit.Draw{From: limit.Bucket{Kind: limit.CountToken, In: "r", Who: strconv.Itoa(i)}, Quota: q, Work: 0}); e != nil {
 			t.Fatal(e)
 		}
-		if n := len(m.levels); n > m.max+1 {
+		if n := len(m.Levels); n > m.Max+1 {
 			t.Fatalf("%d buckets", n)
 		}
 	}
-	clock.advance(sweepBuckets)
-	if m.take(0, draw{bucket{kind: countPeer, in: "s", who: "last"}, q, 0}); len(m.levels) != 1 {
-		t.Errorf("%d buckets are left", len(m.levels))
+	clock.advance(limit.SweepBuckets)
+	if m.Take(0, limit.Draw{From: limit.Bucket{Kind: limit.CountPeer, In: "s", Who: "last"}, Quota: q, Work: 0}); len(m.Levels) != 1 {
+		t.Errorf("%d buckets are left", len(m.Levels))
 	}
 }
 
@@ -169,7 +141,7 @@ func TestMeter_ManyCallersAtOnce(t *testing.T) {
 	for range 8 {
 		all.Go(func() {
 			for range 100 {
-				if m.take(0, draw{bucket{kind: countPeer, in: "s", who: "p"}, quota{perS: 20, burst: 40}, 0}) == nil {
+				if m.Take(0, limit.Draw{From: limit.Bucket{Kind: limit.CountPeer, In: "s", Who: "p"}, Quota: limit.Quota{PerS: 20, Burst: 40}, Work: 0}) == nil {
 					admitted.Add(1)
 				}
 			}
@@ -204,7 +176,7 @@ func TestG12_APeerWritesAtTheRateOfItsSession(t *testing.T) {
 			t.Fatalf("put %d: %s", i, f.raw)
 		}
 	}
-	if e := s.session("fast").Entry(defaultStore, "k"); e.Version != 40 || string(e.Value) != "39" {
+	if e := s.session("fast").Entry(protocol.DefaultStore, "k"); e.Version != 40 || string(e.Value) != "39" {
 		t.Errorf("version %d, value %s: something refused was applied", e.Version, e.Value)
 	}
 	rev := s.store.View().Rev()
@@ -269,7 +241,7 @@ func TestG12_ReleaseAndCancelAreNotHeldUp(t *testing.T) {
 	if e := c.fails(wire.RateLimited, "put", `"key":"k","value":1`); waitOf(e) != 150 {
 		t.Errorf("a wait of %v ms, want 150", waitOf(e))
 	}
-	for range window - 2 {
+	for range protocol.Window - 2 {
 		c.fails(wire.NotHolder, "release", fmt.Sprintf(`"key":"pen","fence":%d`, grant.Fence))
 	}
 	c.fails(wire.RateLimited, "release", fmt.Sprintf(`"key":"pen","fence":%d`, grant.Fence))
@@ -301,7 +273,7 @@ func TestG9_RepeatsAreNotRefusedAsTooFast(t *testing.T) {
 			t.Fatalf("the repeated request %d: %s", id, f.raw)
 		}
 	}
-	if e := s.session("again").Entry(defaultStore, "k"); e.Version != 40 {
+	if e := s.session("again").Entry(protocol.DefaultStore, "k"); e.Version != 40 {
 		t.Errorf("version %d: a repeat was applied again", e.Version)
 	}
 	d.fails(wire.RateLimited, "put", `"key":"k","value":"x"`) // a new connection has no new bucket
@@ -315,7 +287,7 @@ func TestG12_HellosOfAConnectionAreCounted(t *testing.T) {
 	first := s.join("hello", "")
 	resume := fmt.Sprintf(`"v":1,"resume":{"session":%q,"peer":%q,"key":"wrong"}`, first.hello.Session, first.hello.Peer)
 	c := s.dial("hello")
-	for range helloQuota.burst {
+	for range limit.HelloQuota.Burst {
 		c.fails(wire.Forbidden, "hello", resume)
 	}
 	if e := c.fails(wire.RateLimited, "hello", resume); waitOf(e) != 1_000 || e.Details["limit"] != "hellos_per_s" {
@@ -330,7 +302,7 @@ func TestG12_APeerOverHTTPIsCounted(t *testing.T) {
 	clock := &testClock{}
 	s := newTestServer(t, clock.of(Config{Profile: "realtimekit"}))
 	joined := s.do("POST", "/v1/rooms/r/peers", `{"ttl_ms":60000}`).want(201)
-	as := []string{headerPeer, joined.text("peer"), headerPeerKey, joined.text("resume_key")}
+	as := []string{protocol.HeaderPeer, joined.text("peer"), protocol.HeaderPeerKey, joined.text("resume_key")}
 	for range 40 {
 		s.do("PUT", keys+"k", "1", as...)
 	}
@@ -421,7 +393,7 @@ func TestG12_AFloodIsRefusedAndNotLogged(t *testing.T) {
 			t.Fatalf("got %s", f.raw)
 		}
 	}
-	if n := string(s.session("flood").Entry(defaultStore, "n").Value); applied != 200 || n != "200" {
+	if n := string(s.session("flood").Entry(protocol.DefaultStore, "n").Value); applied != 200 || n != "200" {
 		t.Errorf("%d were applied, the counter is %s; want the burst of 200", applied, n)
 	}
 }
@@ -439,7 +411,7 @@ func TestG12_EphemeralMessagesHaveABucketOfTheirOwn(t *testing.T) {
 	if e := c.fails(wire.RateLimited, "send", cursor); waitOf(e) != 50 || e.Details["limit"] != "writes_per_s" {
 		t.Errorf("got %+v", e)
 	}
-	as := []string{headerPeer, c.hello.Peer, headerPeerKey, c.hello.ResumeKey}
+	as := []string{protocol.HeaderPeer, c.hello.Peer, protocol.HeaderPeerKey, c.hello.ResumeKey}
 	s.do("POST", "/v1/rooms/r/messages", "{"+cursor+"}", as...).refused("rate_limited")
 	for range 40 {
 		c.must(nil, "send", `"topic":"chat","data":1`)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
 	"conclave/fsm"
 )
 
@@ -88,7 +89,7 @@ func TestG12_UnreadAnswersHoldAShare(t *testing.T) {
 		conn.Write(append([]byte{0x81, 0x80 | byte(len(hello)), 0, 0, 0, 0}, hello...)) // masked with zeros
 	}
 	waitFor(t, "answers that wait for a place", func() bool {
-		return s.answers.sharesWanted(netip.MustParseAddr("10.0.0.1")) > 2
+		return s.limits.Answers.SharesWanted(netip.MustParseAddr("10.0.0.1")) > 2
 	})
 	s.do("GET", store, "", "X-Forwarded-For", "10.0.0.2").want(http.StatusOK)
 	if grown := heap() - before; grown > 24<<20 {
@@ -99,9 +100,11 @@ func TestG12_UnreadAnswersHoldAShare(t *testing.T) {
 // discard is an answer that nobody keeps.
 type discard struct{ header http.Header }
 
-func (d discard) Header() http.Header       { return d.header }
+func (d discard) Header() http.Header { return d.header }
+
 func (discard) Write(b []byte) (int, error) { return len(b), nil }
-func (discard) WriteHeader(int)             {}
+
+func (discard) WriteHeader(int) {}
 
 // Each page of 900 kB was made in memory of its own: 4 MB of garbage. Collecting it took the time of others.
 func TestG12_Regression_LargeAnswersMakeNoGarbage(t *testing.T) {
@@ -128,11 +131,11 @@ func TestRegression_AnswersAboutALockHoldAShare(t *testing.T) {
 	for i := range 400 {
 		r, err := s.store.Do(t.Context(), &fsm.Command{
 			Kind: fsm.CommandAcquire, Room: "r", Caller: fsm.Caller{Owner: fmt.Sprint("o", i)},
-			Acquire: &fsm.Acquire{Store: defaultStore, Key: "l", Lock: fsm.LockRequest{
+			Acquire: &fsm.Acquire{Store: protocol.DefaultStore, Key: "l", Lock: fsm.LockRequest{
 				TTL: 600_000, Shared: true, Data: []byte(`"` + strings.Repeat("d", 1000) + `"`),
 			}},
 		})
-		if err := outcome(r, err); err != nil {
+		if err := protocol.Outcome(r, err); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -178,7 +181,7 @@ func TestRegression_AnswersAboutALockHoldAShare(t *testing.T) {
 				test.ask(conn, from)
 			}
 			waitFor(t, "answers that wait for a place", func() bool {
-				return s.answers.sharesWanted(netip.MustParseAddr(from)) > 2
+				return s.limits.Answers.SharesWanted(netip.MustParseAddr(from)) > 2
 			})
 			if grown := heap() - before; grown > 24<<20 {
 				t.Errorf("the server holds %d MiB", grown>>20)
@@ -196,18 +199,18 @@ func TestRegression_TimesOfLeasesWaitForAPlace(t *testing.T) {
 		s.overHTTP().do("POST", "/v1/rooms/r/locks/default/l", fmt.Sprintf(`{"owner":"o%d","mode":"shared","ttl_ms":60000}`, i)).want(200)
 	}
 	from := netip.MustParseAddr("127.0.0.1")
-	if bad := s.answers.take(t.Context(), from, s.answers.each); bad != nil {
+	if bad := s.limits.Answers.Take(t.Context(), from, s.limits.Answers.Each); bad != nil {
 		t.Fatal(bad)
 	}
 	asked := s.store.leasesAsked.Load()
 	one, all := c.send("locks", `"key":"l"`), c.send("locks", "")
 	waitFor(t, "the answer to wait for a place", func() bool {
-		return s.answers.sharesWanted(from) > 1
+		return s.limits.Answers.SharesWanted(from) > 1
 	})
 	if n := s.store.leasesAsked.Load() - asked; n > 0 {
 		t.Errorf("the times of %d leases are in memory", n)
 	}
-	s.answers.give(from, s.answers.each)
+	s.limits.Answers.Give(from, s.limits.Answers.Each)
 	for _, id := range []uint64{one, all} {
 		if answer := c.answer(id); !strings.Contains(string(answer.OK), `"expires_in_ms":`) {
 			t.Errorf("got %s %v", answer.OK, answer.Error)

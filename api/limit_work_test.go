@@ -9,6 +9,9 @@ import (
 
 	"conclave/access"
 	"conclave/access/token"
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -35,12 +38,12 @@ func TestG12_Regression_CostlyWritesAreCharged(t *testing.T) {
 			applied++
 			continue
 		}
-		if e := f.Error; e.Code != wire.RateLimited || e.Details["limit"] != "work_per_s" || e.Details["max"] != float64(peerWork.perS) || waitOf(e) == 0 {
+		if e := f.Error; e.Code != wire.RateLimited || e.Details["limit"] != "work_per_s" || e.Details["max"] != float64(service.PeerWork.PerS) || waitOf(e) == 0 {
 			t.Fatalf("got %s", f.raw)
 		}
 	}
-	if touched := applied * 40 * len(wide); applied == 0 || touched > 2*peerWork.burst {
-		t.Errorf("%d were applied, which touch %d bytes; at once there may be %d", applied, touched, peerWork.burst)
+	if touched := applied * 40 * len(wide); applied == 0 || touched > 2*service.PeerWork.Burst {
+		t.Errorf("%d were applied, which touch %d bytes; at once there may be %d", applied, touched, service.PeerWork.Burst)
 	}
 	const update = `"key":"wide","value":[1]`
 	e := c.fails(wire.RateLimited, "update", update)
@@ -71,28 +74,11 @@ func TestG12_WorkIsChargedOnValuesThatAreComing(t *testing.T) {
 			applied++
 		}
 	}
-	if touched := applied * 40 * len(wide); touched > 2*peerWork.burst {
-		t.Errorf("%d were applied, which touch %d bytes; at once there may be %d", applied, touched, peerWork.burst)
+	if touched := applied * 40 * len(wide); touched > 2*service.PeerWork.Burst {
+		t.Errorf("%d were applied, which touch %d bytes; at once there may be %d", applied, touched, service.PeerWork.Burst)
 	}
-	if n := s.meter.pendingValues(); n != 0 {
+	if n := s.limits.Meter.PendingValues(); n != 0 {
 		t.Errorf("%d values are still said to be coming", n)
-	}
-}
-
-func TestMeter_NotesAllValuesButThatOfASmallPut(t *testing.T) {
-	for _, test := range []struct {
-		kind        fsm.OpKind
-		bytes, want int
-	}{{fsm.OpPut, untrackedBytes, 0}, {fsm.OpPut, untrackedBytes + 1, untrackedBytes + 1}, {fsm.OpAppend, 3, 3}} {
-		m := &meter{pendingBytes: map[valueKey]int{}}
-		op := fsm.Operation{Kind: test.kind, Store: "s", Key: "k", Value: make([]byte, test.bytes)}
-		m.trackPending("r", singleOp(op), 1)
-		if got := m.pendingBytes[valueKey{"r", "s", "k"}]; got != test.want {
-			t.Errorf("%+v: %d bytes are noted", test, got)
-		}
-		if m.trackPending("r", singleOp(op), -1); len(m.pendingBytes) != 0 {
-			t.Errorf("%+v: the note stays", test)
-		}
 	}
 }
 
@@ -109,13 +95,13 @@ func TestG12_ARoomHasItsShareOfWork(t *testing.T) {
 		for range 3 {
 			if f := c.answerOf(c.send("txn", costly)); f.Error == nil {
 				applied++
-			} else if f.Error.Details["max"] == float64(roomWork.perS) {
+			} else if f.Error.Details["max"] == float64(service.RoomWork.PerS) {
 				refused = f.Error
 			}
 		}
 	}
-	if touched := applied * 40 * len(wide); refused == nil || touched > 2*roomWork.burst {
-		t.Fatalf("%d were applied, which touch %d bytes; at once there may be %d. Refused: %v", applied, touched, roomWork.burst, refused)
+	if touched := applied * 40 * len(wide); refused == nil || touched > 2*service.RoomWork.Burst {
+		t.Fatalf("%d were applied, which touch %d bytes; at once there may be %d. Refused: %v", applied, touched, service.RoomWork.Burst, refused)
 	}
 	if refused.Code != wire.RateLimited || refused.Details["limit"] != "work_per_s" {
 		t.Errorf("got %+v", refused)
@@ -130,12 +116,12 @@ func TestG12_ARoomHasItsShareOfWork(t *testing.T) {
 // never meet the bounds.
 func TestG12_PlainWritesNeverMeetTheBoundsOfWork(t *testing.T) {
 	m, clock := newTestMeter()
-	server := &Server{cfg: Config{AddressShare: 25}}
-	put := &fsm.Txn{Single: true, Then: []fsm.Operation{{Kind: fsm.OpPut, Store: defaultStore, Key: "score", Value: []byte(`{"points":1200}`)}}}
+	svc := service.New(service.Config{AddressShare: 25}, nil, nil)
+	put := &fsm.Txn{Single: true, Then: []fsm.Operation{{Kind: fsm.OpPut, Store: protocol.DefaultStore, Key: "score", Value: []byte(`{"points":1200}`)}}}
 	cost := (*fsm.Session)(nil).Cost(put, nil)
 	for i := range 100_000 {
 		by := fsm.Caller{Kind: fsm.CallerPeer, Peer: fmt.Sprint(i % 100), Address: "192.0.2.1"}
-		if e := m.take(0, server.appendWork(nil, &by, "r", "s", 0, cost)...); e != nil {
+		if e := m.Take(0, svc.AppendWork(nil, &by, "r", "s", 0, cost)...); e != nil {
 			t.Fatalf("write %d: %v", i, e)
 		}
 		clock.advance(time.Second / 10_000)
@@ -145,10 +131,10 @@ func TestG12_PlainWritesNeverMeetTheBoundsOfWork(t *testing.T) {
 // Without a token, requests over HTTP have no bucket of their own. One address could use up the work of all rooms.
 func TestRegression_WorkOfOneAddressLeavesSomeForOthers(t *testing.T) {
 	m, _ := newTestMeter()
-	server := &Server{cfg: Config{AddressShare: 25}}
+	svc := service.New(service.Config{AddressShare: 25}, nil, nil)
 	write := func(address string, room int) *wire.Error {
 		by := fsm.Caller{Kind: fsm.CallerServer, Address: address}
-		return m.take(0, server.appendWork(nil, &by, fmt.Sprint(room), "", 0, 100<<10)...)
+		return m.Take(0, svc.AppendWork(nil, &by, fmt.Sprint(room), "", 0, 100<<10)...)
 	}
 	for room := 0; ; room++ {
 		if e := write("192.0.2.1", room); e != nil {
@@ -168,13 +154,13 @@ func TestRegression_WorkOfOneAddressLeavesSomeForOthers(t *testing.T) {
 func TestRegression_UsersOfTwoKeysShareNoLimit(t *testing.T) {
 	for _, role := range []string{"guest", access.Server} {
 		m, _ := newTestMeter()
-		server := &Server{cfg: Config{AddressShare: 25}}
+		svc := service.New(service.Config{AddressShare: 25}, nil, nil)
 		callerOf := func(key string) fsm.Caller {
-			return callerWith(&token.Identity{Key: key, Who: access.Who{User: "1", Role: role}}, netip.Addr{})
+			return service.CallerWith(&token.Identity{Key: key, Who: access.Who{User: "1", Role: role}}, netip.Addr{})
 		}
 		write := func(key string, room int) *wire.Error {
 			by := callerOf(key)
-			return m.take(0, server.appendWork(nil, &by, fmt.Sprint(key, room), "", 0, 100<<10)...)
+			return m.Take(0, svc.AppendWork(nil, &by, fmt.Sprint(key, room), "", 0, 100<<10)...)
 		}
 		room := 0
 		for ; room < 10_000 && write("acme", room) == nil; room++ {
@@ -195,27 +181,27 @@ func TestRegression_UsersOfTwoKeysShareNoLimit(t *testing.T) {
 func TestMeter_CorrectsWhatWorkCost(t *testing.T) {
 	m, clock := newTestMeter()
 	by := fsm.Caller{Kind: fsm.CallerPeer, Peer: "p"}
-	work := func(before, now int) []draw {
-		return (&Server{}).appendWork(nil, &by, "r", "s", before+plainWork, now+plainWork)
+	work := func(before, now int) []limit.Draw {
+		return new(service.Service).AppendWork(nil, &by, "r", "s", before+service.PlainWork, now+service.PlainWork)
 	}
 	for range 100 {
-		if e := m.take(0, work(0, peerWork.burst)...); e != nil {
+		if e := m.Take(0, work(0, service.PeerWork.Burst)...); e != nil {
 			t.Fatal(e)
 		}
-		m.correct(work(peerWork.burst, 1)...)
+		m.Correct(work(service.PeerWork.Burst, 1)...)
 	}
-	m.correct(work(0, 2*peerWork.burst)...)
-	e := m.take(0, work(0, 1)...)
+	m.Correct(work(0, 2*service.PeerWork.Burst)...)
+	e := m.Take(0, work(0, 1)...)
 	if e == nil || e.Details["limit"] != "work_per_s" {
 		t.Fatalf("got %v", e)
 	}
 	// A burst beyond the bucket takes as long to fill in as the rate says.
-	want := 1000 * peerWork.burst / peerWork.perS
+	want := 1000 * service.PeerWork.Burst / service.PeerWork.PerS
 	if ms := e.Details["retry_after_ms"].(int); ms < want*95/100 || ms > want*105/100 {
 		t.Errorf("a wait of %d ms", ms)
 	}
 	clock.advance(time.Duration(e.Details["retry_after_ms"].(int)) * time.Millisecond)
-	if e := m.take(0, work(0, 1)...); e != nil {
+	if e := m.Take(0, work(0, 1)...); e != nil {
 		t.Error(e)
 	}
 }
@@ -235,7 +221,7 @@ func TestG12_Regression_WhatChangesNothingFillsNoDisk(t *testing.T) {
 			t.Fatalf("got %s", f.raw)
 		}
 	}
-	if applied == 0 || applied<<20 > 4*peerWork.burst {
+	if applied == 0 || applied<<20 > 4*service.PeerWork.Burst {
 		t.Errorf("%d MiB went into the log at once", applied)
 	}
 }
@@ -245,15 +231,15 @@ func TestG12_Regression_NewRoomsHaveNoBudgetOfTheirOwn(t *testing.T) {
 	m, _ := newTestMeter()
 	by, spent := fsm.Caller{}, 0
 	for i := range 1000 {
-		if e := m.take(0, (&Server{}).appendWork(nil, &by, fmt.Sprint("room", i), "", 0, 4<<20)...); e != nil {
+		if e := m.Take(0, new(service.Service).AppendWork(nil, &by, fmt.Sprint("room", i), "", 0, 4<<20)...); e != nil {
 			break
 		}
 		spent += 4 << 20
 	}
-	if spent > 2*nodeWork.burst {
+	if spent > 2*service.NodeWork.Burst {
 		t.Errorf("%d bytes of work were admitted at once", spent)
 	}
-	if e := m.take(0, (&Server{}).appendWork(nil, &by, "another", "", 0, plainWork)...); e != nil {
+	if e := m.Take(0, new(service.Service).AppendWork(nil, &by, "another", "", 0, service.PlainWork)...); e != nil {
 		t.Errorf("a plain write: %v", e)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/lock"
@@ -44,58 +46,58 @@ func grantOf(session string, waiter, fence uint64) *fsm.Published {
 func TestGrants(t *testing.T) {
 	owner := lock.Owner{Name: "o"}
 	t.Run("one that comes after the place in line is known", func(t *testing.T) {
-		g, c := newGrants(), &told{}
-		g.announce("r", "default", "k").queued(owner, "s1", 7, c.end)
-		g.observe(grantOf("s1", 6, 8))
-		g.observe(grantOf("s2", 7, 9))
+		g, c := service.NewGrants(), &told{}
+		g.Announce("r", "default", "k").Queued(owner, "s1", 7, c.end)
+		g.Observe(grantOf("s1", 6, 8))
+		g.Observe(grantOf("s2", 7, 9))
 		c.is(t)
-		g.observe(grantOf("s1", 7, 10))
-		g.observe(grantOf("s1", 7, 10))
+		g.Observe(grantOf("s1", 7, 10))
+		g.Observe(grantOf("s1", 7, 10))
 		c.is(t, 10)
 	})
 	t.Run("one that comes before", func(t *testing.T) {
-		g, c := newGrants(), &told{}
-		w := g.announce("r", "default", "k")
-		g.observe(grantOf("s1", 6, 8))
-		g.observe(grantOf("s1", 7, 10))
-		w.queued(owner, "s1", 7, c.end)
+		g, c := service.NewGrants(), &told{}
+		w := g.Announce("r", "default", "k")
+		g.Observe(grantOf("s1", 6, 8))
+		g.Observe(grantOf("s1", 7, 10))
+		w.Queued(owner, "s1", 7, c.end)
 		c.is(t, 10)
 	})
 	t.Run("of another key", func(t *testing.T) {
-		g, c := newGrants(), &told{}
-		w := g.announce("r", "default", "other")
-		g.observe(grantOf("s1", 7, 10))
-		w.queued(owner, "s1", 7, c.end)
+		g, c := service.NewGrants(), &told{}
+		w := g.Announce("r", "default", "other")
+		g.Observe(grantOf("s1", 7, 10))
+		w.Queued(owner, "s1", 7, c.end)
 		c.is(t)
 	})
 	t.Run("two requests for one place are both told", func(t *testing.T) {
-		g, a, b := newGrants(), &told{}, &told{}
-		g.announce("r", "default", "k").queued(owner, "s1", 7, a.end)
-		g.announce("r", "default", "k").queued(owner, "s1", 7, b.end)
-		g.observe(grantOf("s1", 7, 10))
+		g, a, b := service.NewGrants(), &told{}, &told{}
+		g.Announce("r", "default", "k").Queued(owner, "s1", 7, a.end)
+		g.Announce("r", "default", "k").Queued(owner, "s1", 7, b.end)
+		g.Observe(grantOf("s1", 7, 10))
 		a.is(t, 10)
 		b.is(t, 10)
 	})
 	t.Run("nobody is told after forget", func(t *testing.T) {
-		g, c := newGrants(), &told{}
-		w := g.announce("r", "default", "k")
-		w.queued(owner, "s1", 7, c.end)
-		w.forget()
-		w.forget()
-		g.observe(grantOf("s1", 7, 10))
+		g, c := service.NewGrants(), &told{}
+		w := g.Announce("r", "default", "k")
+		w.Queued(owner, "s1", 7, c.end)
+		w.Forget()
+		w.Forget()
+		g.Observe(grantOf("s1", 7, 10))
 		c.is(t)
 	})
 	t.Run("the table does not grow", func(t *testing.T) {
-		g, c := newGrants(), &told{}
+		g, c := service.NewGrants(), &told{}
 		for i := range uint64(100) {
-			w := g.announce("r", "default", "k")
+			w := g.Announce("r", "default", "k")
 			if i%2 == 0 {
-				w.queued(owner, "s1", i+1, c.end)
-				g.observe(grantOf("s1", i+1, i+2))
+				w.Queued(owner, "s1", i+1, c.end)
+				g.Observe(grantOf("s1", i+1, i+2))
 			}
-			w.forget()
+			w.Forget()
 		}
-		if n := g.size(); n != 0 || len(g.locks) != 0 {
+		if n := g.Size(); n != 0 || len(g.Locks) != 0 {
 			t.Errorf("%d waits are left", n)
 		}
 	})
@@ -108,15 +110,15 @@ func TestGrants_costTheirNumber(t *testing.T) {
 	for name, late := range map[string]bool{"whose place is known": false, "whose place becomes known later": true} {
 		t.Run(name, func(t *testing.T) {
 			each := func(n int) uint64 {
-				g, c, p := newGrants(), &told{grants: make([]fsm.WaitEnd, 0, n)}, &fsm.Published{}
-				waits := make([]*wait, n)
+				g, c, p := service.NewGrants(), &told{grants: make([]fsm.WaitEnd, 0, n)}, &fsm.Published{}
+				waits := make([]*service.Wait, n)
 				for i := range waits {
-					waits[i] = g.announce("r", "default", "k")
+					waits[i] = g.Announce("r", "default", "k")
 					p.WaitEnds = append(p.WaitEnds, grantOf("s1", uint64(i+1), 9).WaitEnds...)
 				}
 				queue := func() {
 					for i, w := range waits {
-						w.queued(lock.Owner{Name: "o"}, "s1", uint64(i+1), c.end)
+						w.Queued(lock.Owner{Name: "o"}, "s1", uint64(i+1), c.end)
 					}
 				}
 				if !late {
@@ -124,13 +126,13 @@ func TestGrants_costTheirNumber(t *testing.T) {
 				}
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				g.observe(p)
+				g.Observe(p)
 				if late {
 					queue()
 				}
 				runtime.ReadMemStats(&after)
-				if len(c.grants) != n || g.size() != 0 {
-					t.Fatalf("%d of %d were told, %d are left", len(c.grants), n, g.size())
+				if len(c.grants) != n || g.Size() != 0 {
+					t.Fatalf("%d of %d were told, %d are left", len(c.grants), n, g.Size())
 				}
 				return (after.TotalAlloc - before.TotalAlloc) / uint64(n)
 			}
@@ -152,13 +154,13 @@ func TestGrants_afterTheStateWasReplaced(t *testing.T) {
 		t.Helper()
 		c.Room = "r"
 		r, err := store.Do(ctx, c)
-		if err := outcome(r, err); err != nil {
+		if err := protocol.Outcome(r, err); err != nil {
 			t.Fatal(err)
 		}
 		return r
 	}
-	s := &Server{cfg: Config{Profile: standardProfile}, profiles: builtin}
-	open, _ := s.newSession("", 60_000)
+	svc := service.New(service.Config{Profile: protocol.StandardProfile, Profiles: protocol.Builtin}, nil, nil)
+	open, _ := svc.NewSession("", 60_000)
 	session := do(&fsm.Command{Kind: fsm.CommandOpen, Open: open}).Session
 	acquire := func(owner string) *fsm.Result {
 		return do(&fsm.Command{Kind: fsm.CommandAcquire, Caller: fsm.Caller{Owner: owner}, Acquire: &fsm.Acquire{
@@ -167,30 +169,30 @@ func TestGrants_afterTheStateWasReplaced(t *testing.T) {
 	}
 	fence := acquire("a").Fence
 	granted, waits, gone := acquire("b").Waiter, acquire("c").Waiter, uint64(1)
-	grant := do(&fsm.Command{Kind: fsm.CommandTxn, Caller: fsm.Caller{Owner: "a"}, Txn: singleOp(fsm.Operation{
+	grant := do(&fsm.Command{Kind: fsm.CommandTxn, Caller: fsm.Caller{Owner: "a"}, Txn: protocol.SingleOp(fsm.Operation{
 		Kind: fsm.OpRelease, Store: "default", Key: "k", Fence: fence,
 	})}).Rev
 	restored := &fsm.Published{View: store.View(), Restored: true}
 
 	for name, early := range map[string]bool{"known waits": false, "waits on their way": true} {
 		t.Run(name, func(t *testing.T) {
-			g := newGrants()
+			g := service.NewGrants()
 			ends := map[string]*told{}
 			var queue []func()
 			for owner, waiter := range map[string]uint64{"b": granted, "c": waits, "d": gone, "later": grant + 1} {
-				c, w := &told{}, g.announce("r", "default", "k")
+				c, w := &told{}, g.Announce("r", "default", "k")
 				ends[owner] = c
-				queue = append(queue, func() { w.queued(lock.Owner{Name: owner}, session, waiter, c.end) })
+				queue = append(queue, func() { w.Queued(lock.Owner{Name: owner}, session, waiter, c.end) })
 			}
 			if early {
-				g.observe(restored)
+				g.Observe(restored)
 			}
 			for _, q := range queue {
 				q()
 			}
 			if !early {
 				delete(ends, "later") // a wait newer than the state cannot be known before it
-				g.observe(restored)
+				g.Observe(restored)
 			}
 			ends["b"].is(t, grant)
 			ends["c"].is(t)
@@ -204,9 +206,9 @@ func TestGrants_afterTheStateWasReplaced(t *testing.T) {
 		})
 	}
 	t.Run("when the session is over", func(t *testing.T) {
-		g, c := newGrants(), &told{}
-		g.announce("r", "default", "k").queued(lock.Owner{Name: "x"}, "sold", 1, c.end)
-		g.observe(restored)
+		g, c := service.NewGrants(), &told{}
+		g.Announce("r", "default", "k").Queued(lock.Owner{Name: "x"}, "sold", 1, c.end)
+		g.Observe(restored)
 		if len(c.grants) != 1 || c.grants[0].Refusal.Code != fsm.CodeSessionEnded {
 			t.Errorf("got %v", c.grants)
 		}
@@ -266,7 +268,7 @@ func TestG6_nobodyIsForgottenInLine(t *testing.T) {
 
 // TestSocket_toldItsPlace: who waits for a lock is told its place in the queue whenever that changes.
 func TestSocket_toldItsPlace(t *testing.T) {
-	s := newSocketServer(t, Config{Pace: Pace{Ping: time.Second}})
+	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: time.Second}})
 	holder := s.join("r", "")
 	var held struct{ Fence uint64 }
 	holder.must(&held, "acquire", `"key":"mic"`)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/lock"
@@ -123,7 +124,7 @@ func TestRegression_ALockDoesNotTellItsOwnersName(t *testing.T) {
 	frames, _, _ := ring.After(ring.Floor(), s.store.View().Rev(), 1<<20)
 	for _, f := range frames {
 		if f.Events[0].Type == fsm.EventLock {
-			events += string(f.Encoded(encodeFrame))
+			events += string(f.Encoded(protocol.EncodeFrame))
 		}
 	}
 	if strings.Contains(events, `"`+peer+`"`) || strings.Contains(events, "secret") || !strings.Contains(events, holder) {
@@ -256,7 +257,7 @@ func TestLocks_waitsEnd(t *testing.T) {
 		r.t = t
 		r.refused("session_ended")
 	})
-	waitFor(t, "an empty table", func() bool { return s.grants.size() == 0 })
+	waitFor(t, "an empty table", func() bool { return s.svc.Grants.Size() == 0 })
 }
 
 // TestRegression_ALockIsNotGrantedToNobody: clients that had gone stayed in the queue, or held the lock for its whole
@@ -304,7 +305,7 @@ func TestRegression_ALockIsNotGrantedToNobody(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newTestServer(t, Config{Pace: Pace{Ping: 100 * time.Millisecond}})
+			s := newTestServer(t, Config{Pace: protocol.Pace{Ping: 100 * time.Millisecond}})
 			s.open("r")
 			fence := s.do("POST", locks+"stage", `{"owner":"a","ttl_ms":60000}`).want(200).number("fence")
 			acquire(s, func() { s.do("DELETE", fmt.Sprintf("%sstage?fence=%d&owner=a", locks, fence), "").want(200) })
@@ -331,7 +332,7 @@ func TestRegression_ARepeatedAcquireOutlivesTheFirst(t *testing.T) {
 			end := func(left int) {
 				cancel()
 				<-first
-				waitFor(t, "the end of the first request", func() bool { return s.grants.size() == left })
+				waitFor(t, "the end of the first request", func() bool { return s.svc.Grants.Size() == left })
 			}
 			requests := 2
 			if late {
@@ -340,7 +341,7 @@ func TestRegression_ARepeatedAcquireOutlivesTheFirst(t *testing.T) {
 				waitFor(t, "the end of its wait", func() bool { return s.queued("stage") == 0 })
 			}
 			second := ask(context.Background())
-			waitFor(t, "the second request", func() bool { return s.queued("stage") == 1 && s.grants.size() == requests })
+			waitFor(t, "the second request", func() bool { return s.queued("stage") == 1 && s.svc.Grants.Size() == requests })
 			if !late {
 				end(1)
 			}
@@ -367,12 +368,12 @@ func TestRegression_WaitsHaveLimits(t *testing.T) {
 	}
 	s.do("POST", locks+"other", `{"ttl_ms":5000}`).want(200) // it does not wait
 	for i := range byte(6) {
-		if err := s.hub.beginWait(netip.AddrFrom4([4]byte{192, 0, 2, i / 2})); err != nil {
+		if err := s.hub.BeginWait(netip.AddrFrom4([4]byte{192, 0, 2, i / 2})); err != nil {
 			t.Fatal(err)
 		}
-		defer s.hub.endWait(netip.AddrFrom4([4]byte{192, 0, 2, i / 2}))
+		defer s.hub.EndWait(netip.AddrFrom4([4]byte{192, 0, 2, i / 2}))
 	}
-	if err := s.hub.beginWait(netip.AddrFrom4([4]byte{192, 0, 2, 9})); wireError(err).Code != wire.Unavailable {
+	if err := s.hub.BeginWait(netip.AddrFrom4([4]byte{192, 0, 2, 9})); protocol.WireError(err).Code != wire.Unavailable {
 		t.Errorf("a full node: %v", err)
 	}
 	cancel()

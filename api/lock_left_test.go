@@ -41,7 +41,7 @@ func TestRegression_AClientThatGoesBeforeTheAnswerKeepsNoLock(t *testing.T) {
 		ctx, leave := context.WithCancel(t.Context())
 		defer leave()
 		s := &testServer{t: t, store: newTestStore(t)}
-		s.Server = New(Config{}, leavingClient{s.store, leave, early, t})
+		s.Server = New(withTLS(Config{}), leavingClient{s.store, leave, early, t})
 		s.http = startHTTP(s.Server)
 		defer s.http.Close()
 		defer s.Close(t.Context())

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -156,9 +157,9 @@ func TestLocks_howAGrantEnded(t *testing.T) {
 	ends := map[string]func(key, fence string){
 		"released": func(_, fence string) { a.must(nil, "release", fence) },
 		"broken": func(key, _ string) {
-			by := fsm.Operation{Kind: fsm.OpRelease, Store: defaultStore, Key: key, Break: true}
-			r, err := s.store.Do(s.t.Context(), &fsm.Command{Kind: fsm.CommandTxn, Room: "ends", Txn: singleOp(by)})
-			if err := outcome(r, err); err != nil {
+			by := fsm.Operation{Kind: fsm.OpRelease, Store: protocol.DefaultStore, Key: key, Break: true}
+			r, err := s.store.Do(s.t.Context(), &fsm.Command{Kind: fsm.CommandTxn, Room: "ends", Txn: protocol.SingleOp(by)})
+			if err := protocol.Outcome(r, err); err != nil {
 				t.Fatal(err)
 			}
 		},
@@ -201,12 +202,12 @@ func TestTxn_locks(t *testing.T) {
 	if fmt.Sprint(refused.Details["index"]) != "1" {
 		t.Errorf("refused %v", refused.Details)
 	}
-	if l := s.session("many").Lock(defaultStore, "other"); l != nil {
+	if l := s.session("many").Lock(protocol.DefaultStore, "other"); l != nil {
 		t.Errorf("a refused transaction left %+v", l)
 	}
 	a.must(&r, "txn", fmt.Sprintf(`"if":[{"key":"left","fence":%d}],"then":[{"do":"put","key":"left","value":2,"fence":%d},`+
 		`{"do":"release","key":"left","fence":%d},{"do":"release","key":"right","fence":%d}]`, r.Rev, r.Rev, r.Rev, r.Rev))
-	if s.session("many").Lock(defaultStore, "left") != nil || s.session("many").Lock(defaultStore, "right") != nil {
+	if s.session("many").Lock(protocol.DefaultStore, "left") != nil || s.session("many").Lock(protocol.DefaultStore, "right") != nil {
 		t.Error("they are still locked")
 	}
 	a.fails(wire.BadRequest, "txn", `"then":[{"do":"acquire","key":"x","wait_ms":5}]`)

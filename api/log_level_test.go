@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"conclave/api/internal/admin"
 )
 
 // The level changes at once. The line of the audit log is there whether the level rises or falls.
@@ -19,7 +21,7 @@ func TestLogLevel_ChangesWhileTheNodeRuns(t *testing.T) {
 	}{{"debug", 1}, {"error", 2}, {"warn", 2}, {"info", 3}} {
 		to := step.to
 		s.do("PUT", "/v1/log-level", `{"level":"`+to+`"}`).want(200)
-		if got := s.do("GET", "/v1/log-level", "").want(200).text("level"); got != to || level.Level() != logLevels[to] {
+		if got := s.do("GET", "/v1/log-level", "").want(200).text("level"); got != to || level.Level() != admin.LogLevels[to] {
 			t.Errorf("got %s, and the logger has %v, want %s", got, level, to)
 		}
 		if n := strings.Count(log.String(), "action=set_log_level"); n != step.lines {

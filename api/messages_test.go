@@ -2,12 +2,15 @@ package api
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -39,9 +42,9 @@ func (s *socketServer) end(room string) {
 func (s *socketServer) message(room string, m *fsm.Message) *fsm.Result {
 	s.t.Helper()
 	r, err := s.store.Do(s.t.Context(), &fsm.Command{
-		Kind: fsm.CommandTxn, Room: room, Txn: singleOp(fsm.Operation{Kind: fsm.OpSend, Message: m}),
+		Kind: fsm.CommandTxn, Room: room, Txn: protocol.SingleOp(fsm.Operation{Kind: fsm.OpSend, Message: m}),
 	})
-	if err = outcome(r, err); err != nil {
+	if err = protocol.Outcome(r, err); err != nil {
 		s.t.Fatalf("send: %v", err)
 	}
 	return r
@@ -53,7 +56,7 @@ func (s *socketServer) setRole(room, peer, role string) {
 	r, err := s.store.Do(s.t.Context(), &fsm.Command{
 		Kind: fsm.CommandSetPeer, Room: room, Target: peer, SetPeer: &fsm.SetPeer{Role: &role},
 	})
-	if err = outcome(r, err); err != nil {
+	if err = protocol.Outcome(r, err); err != nil {
 		s.t.Fatalf("set the role: %v", err)
 	}
 }
@@ -207,7 +210,7 @@ func TestG7_MessagesAreReplayedToWhoResumes(t *testing.T) {
 // frames is a sink that keeps what it gets.
 type frames []string
 
-func (f *frames) frame(_ uint64, payload []byte) error {
+func (f *frames) Frame(_ uint64, payload []byte) error {
 	*f = append(*f, string(payload))
 	return nil
 }
@@ -225,19 +228,19 @@ func TestG8_NoMessageIsLostBetweenJoinAndSnapshot(t *testing.T) {
 	s.put("r", "k", "2")
 
 	var got frames
-	st := s.stream("r", &got, new(inbox), remote{server: s.Server}, fsm.Caller{})
-	st.pinned, st.session, st.self = true, c.hello.Session, c.hello.Peer
+	st := s.hub.NewStream("r", &got, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+	st.Pinned, st.Session, st.Self = true, c.hello.Session, c.hello.Peer
 	fs, bad := parseFilters(t, `[{"topics":["chat"]},{"keys":["k"]}]`)
 	if bad != nil {
 		t.Fatal(bad)
 	}
-	err := st.add(fs, 1, func(v *fsm.View, _ *fsm.Session) error { return st.messages(fs, joined, v) })
+	err := st.Add(fs, 1, func(v *fsm.View, _ *fsm.Session) error { return st.Messages(fs, joined, v) })
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer st.watch(nil)
+	defer st.Watch(nil)
 	s.message("r", &fsm.Message{Topic: "chat", Data: []byte(`"after"`)})
-	if _, _, err := st.follow(); err != nil {
+	if _, _, err := st.Follow(); err != nil {
 		t.Fatal(err)
 	}
 	kinds := make([]string, len(got))
@@ -259,23 +262,23 @@ func TestMessages_EndForAPeerThatIsRemoved(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	keeper, c := s.join("r", ""), s.join("r", "")
 	var got frames
-	st := s.stream("r", &got, new(inbox), remote{server: s.Server}, fsm.Caller{})
-	st.pinned, st.session, st.self = true, c.hello.Session, c.hello.Peer
+	st := s.hub.NewStream("r", &got, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+	st.Pinned, st.Session, st.Self = true, c.hello.Session, c.hello.Peer
 	fs, bad := parseFilters(t, `[{"types":["message","peer"]}]`)
 	if bad != nil {
 		t.Fatal(bad)
 	}
-	if err := st.add(fs, 1, func(*fsm.View, *fsm.Session) error { return nil }); err != nil {
+	if err := st.Add(fs, 1, func(*fsm.View, *fsm.Session) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
-	defer st.watch(nil)
+	defer st.Watch(nil)
 	s.message("r", &fsm.Message{Topic: "chat", Data: []byte(`"while there"`)})
-	if _, _, err := st.follow(); err != nil {
+	if _, _, err := st.Follow(); err != nil {
 		t.Fatal(err)
 	}
 	keeper.must(nil, "remove_peer", fmt.Sprintf(`"peer":%q`, c.hello.Peer))
 	s.message("r", &fsm.Message{Topic: "chat", Data: []byte(`"for those left"`)})
-	if _, _, err := st.follow(); err != nil {
+	if _, _, err := st.Follow(); err != nil {
 		t.Fatal(err)
 	}
 	all := strings.Join(got, "\n")

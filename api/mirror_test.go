@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -27,7 +28,7 @@ type mirror struct {
 // start begins with a snapshot.
 func (m *mirror) start(snap wire.Snapshot, rev uint64) {
 	m.rev, m.entries = rev, map[string]wire.Entry{}
-	for _, e := range snap.Stores[defaultStore] {
+	for _, e := range snap.Stores[protocol.DefaultStore] {
 		if e.Rev > rev {
 			m.t.Errorf("a snapshot at %d has an entry of %d", rev, e.Rev)
 		}
@@ -83,7 +84,7 @@ func (m *mirror) follow(c *wsClient, key, value string) {
 func (m *mirror) same(s *socketServer, room string) {
 	m.t.Helper()
 	want, got := map[string]string{}, map[string]string{}
-	s.session(room).Entries(defaultStore, "", "", func(e *fsm.Entry) bool {
+	s.session(room).Entries(protocol.DefaultStore, "", "", func(e *fsm.Entry) bool {
 		want[e.Key] = fmt.Sprintf("%d %s", e.Version, e.Value)
 		return true
 	})
@@ -113,13 +114,13 @@ func (s *socketServer) writers(room string, seed uint64, seen *atomic.Uint64) (s
 					time.Sleep(time.Millisecond)
 				}
 				op := fsm.Operation{
-					Kind: fsm.OpPut, Store: defaultStore, Key: fmt.Sprintf("k%d", random.IntN(8)), Value: fmt.Appendf(nil, "%d", n),
+					Kind: fsm.OpPut, Store: protocol.DefaultStore, Key: fmt.Sprintf("k%d", random.IntN(8)), Value: fmt.Appendf(nil, "%d", n),
 				}
 				if random.IntN(4) == 0 {
 					op.Kind, op.Value = fsm.OpDelete, nil
 				}
 				if _, err := s.store.Do(context.Background(), &fsm.Command{
-					Kind: fsm.CommandTxn, Room: room, Txn: singleOp(op),
+					Kind: fsm.CommandTxn, Room: room, Txn: protocol.SingleOp(op),
 				}); err != nil {
 					s.t.Error(err)
 				}

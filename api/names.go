@@ -1,69 +1,61 @@
 package api
 
 import (
-	"crypto/rand"
-	"encoding/base32"
-	"strconv"
-	"strings"
-	"unicode"
-	"unicode/utf8"
+	"context"
+	"net"
+
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/rooms"
+	"conclave/api/internal/service"
+	"conclave/api/internal/web"
+	"conclave/cluster"
 )
 
-// All names are checked here, before they are used in state, URLs, logs and terminals.
+// Node is what this package needs of a cluster node. NodeOf makes one. cluster.Node documents the methods.
+type Node = service.Node
 
-// defaultStore is the store of a request that names none.
-const defaultStore = "default"
+// Lane is the queue of one connection's commands; see cluster.Lane.
+type Lane = service.Lane
 
-// The bounds of names (docs/api.md, "Names and values"), in bytes.
-const (
-	maxStoreBytes = 64
-	maxKeyBytes   = 256
-)
+// NodeOf makes the Node of a Server from a cluster node.
+func NodeOf(n *cluster.Node) Node { return service.NodeOf(n) }
 
-// storePunctuation is what stores may have besides letters and digits.
-const storePunctuation = "._~-"
+// Tracer records writes and their steps as spans, for example with OpenTelemetry. Its methods must not block:
+//
+//	Start(header http.Header, name, room string) (span string, end func(status int))
+//	Step(cluster.Step)
+type Tracer = service.Tracer
 
-// badStore and badKey say what is wrong with a name, "" if it is valid. Rooms are named like keys.
-func badStore(s string) string {
-	switch {
-	case s == "" || len(s) > maxStoreBytes:
-		return "must have 1 to " + strconv.Itoa(maxStoreBytes) + " characters"
-	case s == "." || s == "..":
-		return `must not be "." or ".."`
-	}
-	for i := 0; i < len(s); i++ {
-		c := s[i]
-		alphanumeric := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
-		if !alphanumeric && strings.IndexByte(storePunctuation, c) < 0 {
-			return "may only have letters, digits and " + storePunctuation
-		}
-	}
-	return ""
+// Authenticator checks tokens. *token.Verifier is one. Its errors are *token.Error:
+//
+//	Verify(ctx context.Context, text string) (*token.Identity, error)
+type Authenticator = service.Authenticator
+
+// Pace has the intervals and timeouts of sockets and event streams. Zero means the default. Its fields are durations:
+//
+//   - Ping is the longest time between two messages to a watcher; 20 s. A socket that shows no sign of life for three
+//     times as long is closed.
+//   - Greeting is how long a client may take to send hello; 10 s.
+//   - Stall is how long a watcher may read nothing at all while the server writes; 15 s.
+//   - Leaderless is how long sockets stay open while there is no leader; 10 s.
+type Pace = protocol.Pace
+
+// Profile has the settings with which sessions start: their Limits, the Grace of their peers, and how long they Linger
+// after the last peer has left. With Lasting they are persistent, and end after a Silence.
+type Profile = protocol.Profile
+
+// Never is the Silence of a profile whose lasting sessions end only when somebody ends them.
+const Never = protocol.Never
+
+// BuiltinProfile returns the built-in profile of a name.
+func BuiltinProfile(name string) (_ Profile, ok bool) { return protocol.BuiltinProfile(name) }
+
+// ParseOrigin returns an entry of Config.Origins as browsers send it: in lower case, without the default port and the
+// last slash. It refuses what no browser sends.
+func ParseOrigin(text string) (string, error) { return web.ParseOrigin(text) }
+
+// ConnContext is for the http.Server that serves the Handler. With it, a wait for a lock ends when its client closes
+// the connection, even if the client has sent more than the request: then net/http does not notice.
+func ConnContext(ctx context.Context, conn net.Conn) context.Context {
+	return rooms.ConnContext(ctx, conn)
 }
-
-func badKey(s string) string {
-	switch {
-	case s == "" || len(s) > maxKeyBytes:
-		return "must have 1 to " + strconv.Itoa(maxKeyBytes) + " bytes"
-	case s == "." || s == "..":
-		return `must not be "." or ".."`
-	case !utf8.ValidString(s):
-		return "must be UTF-8"
-	case strings.IndexByte(s, '*') >= 0:
-		return `must not have a "*"`
-	case strings.IndexFunc(s, unicode.IsControl) >= 0:
-		return "must not have control characters"
-	}
-	return ""
-}
-
-// randomName makes a prefix with 128 random bits, so nobody can guess the name.
-func randomName(prefix string) string {
-	var b [16]byte
-	rand.Read(b[:]) // never returns an error
-	return prefix + shortName(b[:])
-}
-
-var nameEncoding = base32.NewEncoding("0123456789abcdefghijklmnopqrstuv").WithPadding(base32.NoPadding)
-
-func shortName(b []byte) string { return nameEncoding.EncodeToString(b) }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 	"github.com/goccy/go-yaml"
+
+	"conclave/api/internal/web"
 )
 
 // openapiYAML describes the HTTP interface. It is YAML for its comments and anchors, and served as JSON.
@@ -30,8 +32,8 @@ var openapiJSON = sync.OnceValue(func() []byte {
 })
 
 // getOpenAPI answers GET /openapi.json.
-func (s *Server) getOpenAPI(c *gin.Context, in *input) error {
-	if err := in.done(); err != nil {
+func (s *Server) getOpenAPI(c *gin.Context, in *web.Input) error {
+	if err := in.Done(); err != nil {
 		return err
 	}
 	c.Header("Cache-Control", "no-cache")

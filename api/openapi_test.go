@@ -17,6 +17,8 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"conclave/access/token"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
 	"conclave/client/wire"
 )
 
@@ -38,7 +40,7 @@ func TestOpenAPI_isValid(t *testing.T) {
 	} {
 		doc := decoded(t)
 		spoil(doc)
-		if validDocument(t, marshal(doc)) == nil {
+		if validDocument(t, protocol.Marshal(doc)) == nil {
 			t.Errorf("%s passes", what)
 		}
 	}
@@ -179,7 +181,7 @@ func (tokens) Verify(_ context.Context, text string) (*token.Identity, error) {
 	case "bug":
 		return nil, fmt.Errorf("the key store is broken")
 	}
-	return anybody, nil
+	return service.Anybody, nil
 }
 
 func (t tokens) VerifyLiveKit(text string, body func() ([]byte, error)) (*token.CallServer, error) {

@@ -132,19 +132,6 @@ func TestPages_rooms(t *testing.T) {
 	}
 }
 
-// A page ends after a megabyte, however many items it may have.
-func TestPages_endByBytes(t *testing.T) {
-	g := page{limit: 10}.begin(nil)
-	big := strings.Repeat("x", maxPageBytes)
-	item := func(b []byte) []byte { return appendString(b, big) }
-	if !g.add("a", item) || g.add("b", item) || g.items != 1 {
-		t.Errorf("%d items", g.items)
-	}
-	if got := string(g.end()); !strings.HasSuffix(got, `"],"next":"a"`) {
-		t.Errorf("ends in %s", got[len(got)-20:])
-	}
-}
-
 func TestPages_overSockets(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("pages", "")

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -179,7 +181,7 @@ func TestPeers_longPage(t *testing.T) {
 		s.do("POST", peers, `{"ttl_ms":10000,"data":`+data+`}`).want(201)
 	}
 	r := s.do("GET", peers, "").want(200)
-	if len(r.body) < pageBytes {
+	if len(r.body) < watch.PageBytes {
 		t.Fatalf("%d bytes are no test", len(r.body))
 	}
 	if got := len(r.members()["peers"].([]any)); got != n {
@@ -196,7 +198,7 @@ func (s *testServer) bar(room, user string) {
 	do := func(c *fsm.Command) *fsm.Result {
 		c.Room = room
 		r, err := s.store.Do(s.t.Context(), c)
-		if err := outcome(r, err); err != nil {
+		if err := protocol.Outcome(r, err); err != nil {
 			s.t.Fatal(err)
 		}
 		return r

@@ -14,6 +14,10 @@ import (
 	"time"
 
 	"conclave/access/token"
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/api/internal/web"
 	"conclave/client/wire"
 )
 
@@ -30,8 +34,8 @@ func roomRequests() []roomRequest {
 		{"GET", "/v1/rooms/r/peers/:peer?who=true", "", nil},
 		{"GET", "/v1/rooms/r/locks?who=true", "", nil},
 		{"GET", "/v1/rooms/r/history?all=true", "", nil},
-		{"PUT", keys0, "1", []string{headerAudit, "note"}},
-		{"POST", "/v1/rooms/r/messages", `{"topic":"t","data":1,"ephemeral":true}`, []string{headerAudit, "note"}},
+		{"PUT", keys0, "1", []string{web.HeaderAudit, "note"}},
+		{"POST", "/v1/rooms/r/messages", `{"topic":"t","data":1,"ephemeral":true}`, []string{web.HeaderAudit, "note"}},
 		{"PUT", "/v1/rooms/r", `{"lasting":true,"silence_ms":0}`, nil},
 		{"PUT", "/v1/rooms/r", `{"profile":"large"}`, nil},
 		{"PATCH", "/v1/rooms/r/peers/:peer", `{"name":"x"}`, nil},
@@ -78,7 +82,7 @@ func status(t testing.TB, h *httptest.Server, a roomRequest, headers ...string) 
 func (s *testServer) joinOverHTTP(headers ...string) []string {
 	s.t.Helper()
 	r := s.do("POST", "/v1/rooms/r/peers", `{"ttl_ms":3600000}`, headers...).want(201)
-	return []string{headerPeer, r.text("peer"), headerPeerKey, r.text("resume_key")}
+	return []string{protocol.HeaderPeer, r.text("peer"), protocol.HeaderPeerKey, r.text("resume_key")}
 }
 
 // A valid peer key decides alone: each route answers as it does without the token, whatever the token is. With a wrong
@@ -87,7 +91,7 @@ func TestG13_EachPairOfTokenAndPeer(t *testing.T) {
 	t.Parallel()
 	keys := newKeyFile(t)
 	cfg := unhurried()
-	cfg.Auth, cfg.TokenWritesBurst = keys.Verifier, maxTokenWrites
+	cfg.Auth, cfg.TokenWritesBurst = keys.Verifier, limit.MaxTokenWrites
 	s := newTestServer(t, cfg)
 	tokens := strangers(keys)
 	for _, role := range roles {
@@ -152,7 +156,7 @@ func TestG13_ARevokedTokenIsIgnoredBesideAResumeKey(t *testing.T) {
 
 func TestAdminHandler_TrustsNoPageAndNoProxy(t *testing.T) {
 	const app = "https://app.example"
-	admin := func(auth Authenticator) *httptest.Server {
+	admin := func(auth service.Authenticator) *httptest.Server {
 		s := newTestServer(t, Config{Admin: true, Auth: auth, Origins: []string{app}, Dev: true, Hosts: []string{"n1.internal"}})
 		h := httptest.NewUnstartedServer(s.AdminHandler())
 		h.Listener = s.AdminListener(h.Listener)
@@ -162,8 +166,11 @@ func TestAdminHandler_TrustsNoPageAndNoProxy(t *testing.T) {
 	}
 	h := admin(strict{})
 	asks := []roomRequest{
-		{"GET", "/v1/cluster/snapshot", "", nil}, {"GET", "/v1/webhooks", "", nil}, {"PUT", "/v1/rooms/r", "{}", nil},
-		{"GET", "/v1/rooms/r/history", "", nil}, {"GET", "/v1/caller", "", nil},
+		{"GET", "/v1/cluster/snapshot", "", nil},
+		{"GET", "/v1/webhooks", "", nil},
+		{"PUT", "/v1/rooms/r", "{}", nil},
+		{"GET", "/v1/rooms/r/history", "", nil},
+		{"GET", "/v1/caller", "", nil},
 	}
 	for _, a := range asks {
 		for _, headers := range [][]string{nil, {"Origin", h.URL}, {"Host", "localhost:9", "Origin", "http://localhost:9"}} {
@@ -172,9 +179,15 @@ func TestAdminHandler_TrustsNoPageAndNoProxy(t *testing.T) {
 			}
 		}
 		for _, headers := range [][]string{
-			{"Origin", app}, {"Origin", "http://localhost:5173"}, {"Host", "app.example"}, {"Host", "n1.internal"},
-			{"Host", "app.example", "Origin", app}, {"Forwarded", "for=192.0.2.1"}, {"X-Forwarded-For", "192.0.2.1"},
-			{"X-Forwarded-For", ""}, {"X-Real-IP", "192.0.2.1"},
+			{"Origin", app},
+			{"Origin", "http://localhost:5173"},
+			{"Host", "app.example"},
+			{"Host", "n1.internal"},
+			{"Host", "app.example", "Origin", app},
+			{"Forwarded", "for=192.0.2.1"},
+			{"X-Forwarded-For", "192.0.2.1"},
+			{"X-Forwarded-For", ""},
+			{"X-Real-IP", "192.0.2.1"},
 		} {
 			if got, body := status(t, h, a, headers...); got != http.StatusUnauthorized || !strings.Contains(body, "because it") {
 				t.Errorf("%v with %v: %d %s", a, headers, got, body)

@@ -4,12 +4,14 @@ import (
 	"context"
 	"strings"
 	"testing"
+
+	"conclave/api/internal/admin"
 )
 
 // One profile is recorded at a time, for a limited time. It ends when its client goes.
 func TestProfile_IsBounded(t *testing.T) {
 	s := newTestServer(t, Config{})
-	for _, name := range profileNames {
+	for _, name := range admin.ProfileNames {
 		query := ""
 		if name == "profile" || name == "trace" {
 			query = "?seconds=1"
@@ -18,7 +20,7 @@ func TestProfile_IsBounded(t *testing.T) {
 			t.Errorf("%s has %d bytes", name, len(r.body))
 		}
 	}
-	if text := s.do("GET", "/debug/pprof/goroutine?debug=2", "").want(200).body; !strings.Contains(text, "getProfile") {
+	if text := s.do("GET", "/debug/pprof/goroutine?debug=2", "").want(200).body; !strings.Contains(text, "GetProfile") {
 		t.Errorf("the stack of this request is missing: %.500s", text)
 	}
 	for _, bad := range []string{
@@ -30,9 +32,9 @@ func TestProfile_IsBounded(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	s.later(ctx, "GET", "/debug/pprof/profile?seconds=60", "")
-	waitFor(t, "the node records", func() bool { return len(s.recorder) == 1 })
+	waitFor(t, "the node records", func() bool { return len(s.admin.Recorder) == 1 })
 	s.do("GET", "/debug/pprof/heap", "").refused("unavailable")
 	cancel()
-	waitFor(t, "the recording ends with its client", func() bool { return len(s.recorder) == 0 })
+	waitFor(t, "the recording ends with its client", func() bool { return len(s.admin.Recorder) == 0 })
 	s.do("GET", "/debug/pprof/heap", "").want(200)
 }

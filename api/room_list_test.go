@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"conclave/access/token"
+	"conclave/api/internal/rooms"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -16,7 +17,7 @@ func TestListRooms_LooksOnlyAtTheTenantsRooms(t *testing.T) {
 	for i := range 300 {
 		all = append(all, fmt.Sprint("other-", i))
 	}
-	open, _ := s.newSession("", 300_000)
+	open, _ := s.svc.NewSession("", 300_000)
 	for _, room := range all {
 		if _, err := s.store.Do(t.Context(), &fsm.Command{Kind: fsm.CommandOpen, Room: room, Open: open}); err != nil {
 			t.Fatal(err)
@@ -47,8 +48,8 @@ func TestListRooms_LooksOnlyAtTheTenantsRooms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	visible := &visibleRooms{view: s.store.View(), patterns: id.Patterns()}
-	if visible.scan("", "", func(*fsm.Session) bool { return true }); visible.scanned != 7 {
-		t.Errorf("it has looked at %d rooms", visible.scanned)
+	visible := &rooms.VisibleRooms{View: s.store.View(), Patterns: id.Patterns()}
+	if visible.Scan("", "", func(*fsm.Session) bool { return true }); visible.Scanned != 7 {
+		t.Errorf("it has looked at %d rooms", visible.Scanned)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -242,7 +243,7 @@ func TestStores_pagesAreBoundedInBytes(t *testing.T) {
 	var got []string
 	for after, pages := "", 0; ; pages++ {
 		r := s.do("GET", "/v1/rooms/r/stores/s?after="+after, "").want(200)
-		if len(r.body) > maxPageBytes+len(value)+1024 {
+		if len(r.body) > protocol.MaxPageBytes+len(value)+1024 {
 			t.Fatalf("a page of %d bytes", len(r.body))
 		}
 		var list struct {
@@ -266,9 +267,9 @@ func TestStores_pagesAreBoundedInBytes(t *testing.T) {
 }
 
 func TestProfiles(t *testing.T) {
-	mine := Profile{Limits: builtin["standard"].Limits, Grace: 3 * time.Second, Linger: time.Minute}
+	mine := protocol.Profile{Limits: protocol.Builtin["standard"].Limits, Grace: 3 * time.Second, Linger: time.Minute}
 	mine.Limits.KeysPerStore = 2
-	s := newTestServer(t, Config{Profile: "mine", Profiles: map[string]Profile{"mine": mine}})
+	s := newTestServer(t, Config{Profile: "mine", Profiles: map[string]protocol.Profile{"mine": mine}})
 	r := s.open("r")
 	if r.text("profile") != "mine" || r.number("grace_ms") != 3000 || r.number("linger_ms") != 60000 {
 		t.Errorf("got %s", r.body)
@@ -278,7 +279,7 @@ func TestProfiles(t *testing.T) {
 	if d := s.do("PUT", keys+"c", "1").refused("limit_exceeded"); d["limit"] != "keys_per_store" || d["max"] != 2.0 {
 		t.Errorf("got %v", d)
 	}
-	for name := range builtin {
+	for name := range protocol.Builtin {
 		if got := s.do("PUT", "/v1/rooms/of-"+name, fmt.Sprintf(`{"profile":%q}`, name)).want(201); got.text("profile") != name {
 			t.Errorf("got %s", got.body)
 		}
@@ -292,9 +293,9 @@ func TestConfig_Check(t *testing.T) {
 	if err := (Config{Profile: "huge"}).Check(); err == nil || !strings.Contains(err.Error(), "huge") {
 		t.Errorf("got %v", err)
 	}
-	mine := builtin["standard"]
+	mine := protocol.Builtin["standard"]
 	mine.Limits.LockWaiters = 0
-	if err := (Config{Profiles: map[string]Profile{"mine": mine}}).Check(); err == nil || !strings.Contains(err.Error(), "mine") {
+	if err := (Config{Profiles: map[string]protocol.Profile{"mine": mine}}).Check(); err == nil || !strings.Contains(err.Error(), "mine") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -37,7 +38,7 @@ func TestSocket_SpeaksTheSamplesOfCloses(t *testing.T) {
 		v.hearClose()
 		said[v.samples[0].Close] = v.samples[0].Reason
 	}
-	s := newSocketServer(t, Config{Auth: tokens{}, Pace: Pace{Greeting: 3 * time.Second}})
+	s := newSocketServer(t, Config{Auth: tokens{}, Pace: protocol.Pace{Greeting: 3 * time.Second}})
 	old := s.join(sampleRoom, "")
 	removed := s.join(sampleRoom, "")
 	newer := s.join(sampleRoom, old.resuming())
@@ -62,7 +63,7 @@ func TestSocket_SpeaksTheSamplesOfCloses(t *testing.T) {
 	full.join(sampleRoom, "")
 	hear(full.dial(sampleRoom))
 
-	headless := newSocketServer(t, Config{Pace: Pace{Leaderless: time.Millisecond, Ping: 100 * time.Millisecond}})
+	headless := newSocketServer(t, Config{Pace: protocol.Pace{Leaderless: time.Millisecond, Ping: 100 * time.Millisecond}})
 	alone := headless.join(sampleRoom, "")
 	headless.store.loseLeader(time.Now())
 	waitClose := func(c *wsClient) { // bookmarks may come before

@@ -13,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/socket"
 	"conclave/client/wire"
 )
 
@@ -59,7 +61,7 @@ type (
 	role struct {
 		Role string `json:"role"`
 	}
-	// policies are what getPolicy answers: one policy, or all.
+	// policies are what GetPolicy answers: one policy, or all.
 	policies struct {
 		Rooms    string          `json:"rooms,omitempty"`
 		Rev      uint64          `json:"rev,omitempty"`
@@ -162,7 +164,7 @@ func faithful(t *testing.T, where string, text []byte, shape any) {
 	if err := strictly(text, &sent); err != nil {
 		t.Fatal(err)
 	}
-	if err := strictly(marshal(shape), &understood); err != nil {
+	if err := strictly(protocol.Marshal(shape), &understood); err != nil {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(withoutNoSession(sent), understood); d != "" {
@@ -184,19 +186,19 @@ func withoutNoSession(v any) any {
 // members are the members of an object but id and do, as a text again.
 func members(t *testing.T, text []byte, but ...string) []byte {
 	t.Helper()
-	o, err := parseObject(text, "sample")
+	o, err := protocol.ParseObject(text, "sample")
 	if err != nil {
 		t.Fatal(err)
 	}
 	b := []byte{'{'}
-	for _, m := range o.members {
-		if slices.Contains(but, string(m.name)) {
+	for _, m := range o.Members {
+		if slices.Contains(but, string(m.Name)) {
 			continue
 		}
 		if len(b) > 1 {
 			b = append(b, ',')
 		}
-		b = append(append(appendString(b, string(m.name)), ':'), m.raw...)
+		b = append(append(protocol.AppendString(b, string(m.Name)), ':'), m.Raw...)
 	}
 	return append(b, '}')
 }
@@ -229,12 +231,12 @@ func readConversation(t *testing.T, c *contract, path string, seen found) {
 				ID uint64
 				Do string
 			}
-			o, err := parseObject(s.Frame, "request")
+			o, err := protocol.ParseObject(s.Frame, "request")
 			if err != nil {
 				t.Fatalf("%s: %v", where, err)
 			}
-			r.Do, _ = o.str("do")
-			if id := o.counter("id", 1); id != nil {
+			r.Do, _ = o.Str("do")
+			if id := o.Counter("id", 1); id != nil {
 				r.ID = *id
 			}
 			asked[r.ID], requests[r.ID] = r.Do, string(s.Frame)
@@ -418,7 +420,7 @@ func readAll(t *testing.T, c *contract, dir string) found {
 func wanted(t *testing.T, c *contract) (want []string) {
 	t.Helper()
 	add := func(parts ...any) { want = append(want, strings.TrimSpace(fmt.Sprintln(parts...))) }
-	for do := range verbs {
+	for do := range socket.Verbs {
 		add("asked", do)
 		add("answered", do)
 	}
@@ -426,7 +428,7 @@ func wanted(t *testing.T, c *contract) (want []string) {
 		add("error", code)
 		add("problem", code)
 	}
-	for _, why := range constants(t, "stream.go", func(_, kind string) bool { return kind == "reset" }) {
+	for _, why := range constants(t, "internal/protocol/reads.go", func(_, kind string) bool { return kind == "Reset" }) {
 		add("reset", why)
 	}
 	variants, _ := under(c.doc, "components", "schemas", "Event")["oneOf"].([]any)

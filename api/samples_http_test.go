@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -125,7 +126,7 @@ func TestHTTP_SpeaksTheSamplesOfLocks(t *testing.T) {
 	wait := `{"owner":"late","ttl_ms":60000,"wait_ms":60000}`
 	granted := x.s.later(context.Background(), "POST", at+"pen", wait)
 	waitFor(t, "a waiter", func() bool {
-		l := x.s.store.View().Session(sampleRoom).Lock(defaultStore, "pen")
+		l := x.s.store.View().Session(sampleRoom).Lock(protocol.DefaultStore, "pen")
 		return l.Waiting() == 1
 	})
 	x.ask("GET", room+"/locks", "").want(200)
@@ -206,7 +207,7 @@ func TestHTTP_SpeaksTheSamplesOfErrors(t *testing.T) {
 	wait := `{"owner":"b","ttl_ms":5000,"wait_ms":1000}`
 	answer := x.s.later(context.Background(), "POST", pen, wait)
 	waitFor(t, "a waiter", func() bool {
-		return x.s.store.View().Session(sampleRoom).Lock(defaultStore, "pen").Waiting() == 1
+		return x.s.store.View().Session(sampleRoom).Lock(protocol.DefaultStore, "pen").Waiting() == 1
 	})
 	x.s.store.advance(time.Second)
 	late := <-answer
@@ -304,7 +305,7 @@ func TestHTTP_SpeaksTheSamplesOfEvents(t *testing.T) {
 	s.do("DELETE", room, "").want(200)
 	s.open(sampleRoom)
 	list = append(list, s.read(room+"/events", map[string]string{"Last-Event-ID": last}, 2, nothing)) // a reset and a snapshot
-	quick := newTestServer(t, Config{Pace: Pace{Ping: 200 * time.Millisecond}})
+	quick := newTestServer(t, Config{Pace: protocol.Pace{Ping: 200 * time.Millisecond}})
 	list = append(list, quick.read(room+"/events", nil, 2, nothing)) // a snapshot of nothing and a bookmark
 	compareSamples(t, "sse_events.json", list)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"conclave/access/token"
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -33,7 +34,7 @@ func (s *testStore) burst(key string, n int) {
 	for i := range n {
 		b.Commands = append(b.Commands, fsm.Command{
 			Kind: fsm.CommandTxn, Room: sampleRoom,
-			Txn: singleOp(fsm.Operation{Kind: fsm.OpPut, Store: defaultStore, Key: key, Value: []byte(strconv.Itoa(i))}),
+			Txn: protocol.SingleOp(fsm.Operation{Kind: fsm.OpPut, Store: protocol.DefaultStore, Key: key, Value: []byte(strconv.Itoa(i))}),
 		})
 	}
 	s.apply(&fsm.LogEntry{Batches: []fsm.Batch{b}})
@@ -106,7 +107,7 @@ func TestSocket_SpeaksTheSamplesOfHello(t *testing.T) {
 		compareSamples(t, "ws_hello_session_ended.json", v.samples)
 	})
 	t.Run("refused", func(t *testing.T) {
-		s := newSocketServer(t, Config{Auth: tokens{}, Pace: Pace{Greeting: 3 * time.Second}})
+		s := newSocketServer(t, Config{Auth: tokens{}, Pace: protocol.Pace{Greeting: 3 * time.Second}})
 		c := s.join(sampleRoom, "")
 		v := &conversation{c: s.dial(sampleRoom)}
 		v.next(`"do":"get","key":"k"`)
@@ -296,7 +297,7 @@ func TestSocket_SpeaksTheSamplesOfTransactionsAndPages(t *testing.T) {
 		`{"do":"put","key":"host","value":"p1","bind":true},{"do":"acquire","key":"stage","ttl_ms":15000},` +
 		`{"do":"append","key":"log","values":["opened"],"unique":true},{"do":"get","key":"host"},` +
 		`{"do":"send","topic":"chat","data":"open","echo":true}]`)
-	fence := s.session(sampleRoom).Lock(defaultStore, "stage").Oldest().Fence
+	fence := s.session(sampleRoom).Lock(protocol.DefaultStore, "stage").Oldest().Fence
 	v.next(fmt.Sprintf(`"do":"txn","if":[{"key":"stage","fence":%d},{"key":"host","value":"p2"}],"then":[{"do":"delete","key":"host"}],`+
 		`"else":[{"do":"get","key":"host"},{"do":"get","key":"none"},{"do":"release","key":"stage","fence":%d}]`, fence, fence))
 	v.next(`"do":"list","limit":1`)
@@ -374,7 +375,7 @@ func TestSocket_SpeaksTheSamplesOfAccess(t *testing.T) {
 }
 
 func TestSocket_SpeaksTheSamplesOfBookmarks(t *testing.T) {
-	s := newSocketServer(t, Config{Pace: Pace{Ping: 200 * time.Millisecond}})
+	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: 200 * time.Millisecond}})
 	v := &conversation{c: s.dial(sampleRoom)}
 	v.next(`"do":"hello","v":1,"client":"h1"`)
 	v.hear()

@@ -15,6 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/gorilla/websocket"
+
+	"conclave/api/internal/protocol"
 )
 
 // What a server and its clients say to each other is recorded here, as the samples
@@ -196,7 +198,7 @@ func compareSamples[T any](t *testing.T, name string, samples []T) {
 		if i > 0 {
 			got.WriteString(",\n")
 		}
-		got.Write(marshal(s))
+		got.Write(protocol.Marshal(s))
 	}
 	got.WriteString("\n]\n")
 	compareFile(t, name, got.String())

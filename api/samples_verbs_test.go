@@ -3,6 +3,8 @@ package api
 import (
 	"fmt"
 	"testing"
+
+	"conclave/api/internal/protocol"
 )
 
 // Samples of the frames on the wire. They are the contract, so samples are only added.
@@ -37,7 +39,7 @@ func TestSocket_SpeaksTheSamples(t *testing.T) {
 	notice.hear() // the revision in it is that of when it is sent
 	b.write(`{"id":2,"do":"acquire","key":"pen","wait_ms":60000}`)
 	notice.hear()
-	v.say(`{"id":20,"do":"release","key":"pen","fence":` + fmt.Sprint(s.session("studio").Lock(defaultStore, "pen").Oldest().Fence) + `}`)
+	v.say(`{"id":20,"do":"release","key":"pen","fence":` + fmt.Sprint(s.session("studio").Lock(protocol.DefaultStore, "pen").Oldest().Fence) + `}`)
 	notice.hear()
 	v.say(`{"id":21,"do":"leave"}`)
 	compareSamples(t, "ws_conversation.json", v.samples)

@@ -15,6 +15,9 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/socket"
+	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -30,7 +33,7 @@ type socketServer struct {
 func newSocketServer(t testing.TB, cfg Config) *socketServer {
 	t.Helper()
 	store := newTestStore(t)
-	s := New(cfg, store)
+	s := New(withTLS(cfg), store)
 	h := startHTTP(s)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -51,9 +54,9 @@ func (s *socketServer) overHTTP() *testServer {
 // unhurried is a configuration for tests of something else: its sessions refuse nobody for being too fast, and end with
 // their last peer.
 func unhurried() Config {
-	fast := builtin[standardProfile]
+	fast := protocol.Builtin[protocol.StandardProfile]
 	fast.Limits.WritesPerS, fast.Limits.WritesBurst, fast.Linger = 10_000, 100_000, 0
-	return Config{Profile: "unhurried", Profiles: map[string]Profile{"unhurried": fast}}
+	return Config{Profile: "unhurried", Profiles: map[string]protocol.Profile{"unhurried": fast}}
 }
 
 // wsFrame is any frame that a server sends.
@@ -119,7 +122,7 @@ func (s *socketServer) join(room, members string) *wsClient {
 
 func (c *wsClient) sendHello(members string) {
 	c.t.Helper()
-	f := c.do("hello", `"v":1,"client":"`+randomName("c")+`"`+comma(members))
+	f := c.do("hello", `"v":1,"client":"`+protocol.RandomName("c")+`"`+comma(members))
 	if f.Error != nil {
 		c.t.Fatalf("hello: %v", f.Error)
 	}
@@ -301,12 +304,12 @@ func (s *socketServer) session(room string) *fsm.Session { return s.store.View()
 // put writes past the api, as somebody else.
 func (s *socketServer) put(room, key, value string) *fsm.Result {
 	s.t.Helper()
-	open, _ := s.newSession("", 300_000)
+	open, _ := s.svc.NewSession("", 300_000)
 	r, err := s.store.Do(s.t.Context(), &fsm.Command{
 		Kind: fsm.CommandTxn, Room: room, Open: open,
-		Txn: singleOp(fsm.Operation{Kind: fsm.OpPut, Store: defaultStore, Key: key, Value: []byte(value)}),
+		Txn: protocol.SingleOp(fsm.Operation{Kind: fsm.OpPut, Store: protocol.DefaultStore, Key: key, Value: []byte(value)}),
 	})
-	if err = outcome(r, err); err != nil {
+	if err = protocol.Outcome(r, err); err != nil {
 		s.t.Fatalf("put %s: %v", key, err)
 	}
 	return r
@@ -369,9 +372,9 @@ var small = &websocket.Dialer{NetDialContext: func(ctx context.Context, network,
 }}
 
 // find is the socket of a peer.
-func (h *hub) find(peer string) *socket {
-	for _, w := range h.watchers() {
-		if k, ok := w.(*socket); ok && k.state().peer == peer {
+func find(h *watch.Hub, peer string) *socket.Socket {
+	for _, w := range h.Watchers() {
+		if k, ok := w.(*socket.Socket); ok && k.State().Peer == peer {
 			return k
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/cluster/sim"
 )
@@ -23,7 +24,7 @@ func socketServersWith(t *testing.T, cfg Config) (*sim.Cluster, []*socketServer)
 	c := sim.NewCluster(t, 3)
 	var servers []*socketServer
 	for i := range 3 {
-		s := New(cfg, NodeOf(c.Node(i)))
+		s := New(withTLS(cfg), service.NodeOf(c.Node(i)))
 		h := startHTTP(s)
 		t.Cleanup(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/fsm"
@@ -192,11 +193,11 @@ func TestSocket_Resume(t *testing.T) {
 
 func TestSocket_NodeComesAndGoes(t *testing.T) {
 	t.Run("no hello in time", func(t *testing.T) {
-		s := newSocketServer(t, Config{Pace: Pace{Greeting: 50 * time.Millisecond, Ping: 200 * time.Millisecond}})
+		s := newSocketServer(t, Config{Pace: protocol.Pace{Greeting: 50 * time.Millisecond, Ping: 200 * time.Millisecond}})
 		s.wantClose(s.dial("slow"), wire.CloseProtocol)
 	})
 	t.Run("without a leader for long", func(t *testing.T) {
-		s := newSocketServer(t, Config{Pace: Pace{Leaderless: 50 * time.Millisecond, Ping: 200 * time.Millisecond}})
+		s := newSocketServer(t, Config{Pace: protocol.Pace{Leaderless: 50 * time.Millisecond, Ping: 200 * time.Millisecond}})
 		c := s.join("headless", "")
 		s.store.loseLeader(time.Now())
 		s.wantClose(c, wire.CloseNoQuorum)
@@ -252,7 +253,7 @@ func (s *testStore) loseLeader(at time.Time) {
 }
 
 func TestSocket_Heartbeat(t *testing.T) {
-	s := newSocketServer(t, Config{Pace: Pace{Ping: 100 * time.Millisecond}})
+	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: 100 * time.Millisecond}})
 	t.Run("bookmarks and pings reach an idle client, its pongs keep it", func(t *testing.T) {
 		c := s.join("idle", "")
 		pings := 0
@@ -374,8 +375,8 @@ func TestRegression_AConnectionThatBreaksWithinItsSnapshot(t *testing.T) {
 			t.Fatalf("after %d pages: peer resumed: %t, stream resumed: %t; the snapshot never comes",
 				read, again.hello.PeerResumed, again.hello.StreamResumed)
 		}
-		if snap, rev := again.snapshot(again.id); len(snap.Stores[defaultStore]) != keys || rev == 0 {
-			t.Errorf("after %d pages: a snapshot of %d keys at revision %d, want %d keys", read, len(snap.Stores[defaultStore]), rev, keys)
+		if snap, rev := again.snapshot(again.id); len(snap.Stores[protocol.DefaultStore]) != keys || rev == 0 {
+			t.Errorf("after %d pages: a snapshot of %d keys at revision %d, want %d keys", read, len(snap.Stores[protocol.DefaultStore]), rev, keys)
 		}
 	}
 }

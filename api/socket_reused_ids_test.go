@@ -13,6 +13,9 @@ import (
 	"github.com/gorilla/websocket"
 
 	"conclave/access/token"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/api/internal/socket"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -61,7 +64,7 @@ func TestRegression_TwoTabsWithOneClientName(t *testing.T) {
 		second.ws.Close()
 	}
 	first.must(nil, "ping", "")
-	if e := s.session("r").Entry(defaultStore, "k"); e != nil {
+	if e := s.session("r").Entry(protocol.DefaultStore, "k"); e != nil {
 		t.Errorf("a refused request changed the room: %s", e.Value)
 	}
 }
@@ -74,7 +77,7 @@ func TestRegression_TwoTabsThatOnlyWatch(t *testing.T) {
 	waitFor(t, "the first tab to have its answer", func() bool {
 		first.send("ping", "") // reads on, so that the client answers the server's ping
 		first.next()
-		return s.hub.find(first.hello.Peer).state().completed == 2 // its hello, and what notes that it has the answer
+		return find(s.hub, first.hello.Peer).State().Completed == 2 // its hello, and what notes that it has the answer
 	})
 	_, f := s.namedWeb("r", 1)
 	wantOtherRequest(t, f)
@@ -108,7 +111,7 @@ func (panics) Verify(_ context.Context, text string) (*token.Identity, error) {
 	if text == "planted" {
 		panic("planted")
 	}
-	return anybody, nil
+	return service.Anybody, nil
 }
 
 // A bug in what serves one connection ends that connection, not the node.
@@ -127,12 +130,12 @@ func TestSocket_APanicEndsOnlyItsConnection(t *testing.T) {
 	reader := s.dial("r")
 	reader.write(`{"id":1,"do":"hello","v":1,"token":"planted"}`)
 	wantBroken(reader)
-	for _, plant := range []func(k *socket){
-		func(k *socket) { k.push(item{send: func() error { panic("planted") }}) },
-		func(k *socket) { k.start(func() { panic("planted") }) },
+	for _, plant := range []func(k *socket.Socket){
+		func(k *socket.Socket) { k.Push(socket.Item{Send: func() error { panic("planted") }}) },
+		func(k *socket.Socket) { k.Start(func() { panic("planted") }) },
 	} {
 		c := s.join("r", "")
-		plant(s.hub.find(c.hello.Peer))
+		plant(find(s.hub, c.hello.Peer))
 		wantBroken(c)
 	}
 }
@@ -183,7 +186,7 @@ func TestRegression_AFullShareOfKeysIsTheCallersOwn(t *testing.T) {
 		r, err := s.store.Do(t.Context(), &fsm.Command{
 			Kind: fsm.CommandTxn, Room: "r", Idem: fmt.Sprintf("%0*d", fsm.MaxNameBytes, i),
 			Caller: fsm.Caller{Address: "198.51.100.7"},
-			Txn:    singleOp(fsm.Operation{Kind: fsm.OpPut, Store: defaultStore, Key: "k", Value: []byte("1")}),
+			Txn:    protocol.SingleOp(fsm.Operation{Kind: fsm.OpPut, Store: protocol.DefaultStore, Key: "k", Value: []byte("1")}),
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -197,7 +200,7 @@ func TestRegression_AFullShareOfKeysIsTheCallersOwn(t *testing.T) {
 	put("b", "X-Forwarded-For", "198.51.100.8").want(201)
 	s.do("DELETE", fmt.Sprint("/v1/rooms/r/locks/default/k2?owner=o&fence=", lock.number("fence")), "",
 		append(from, "Idempotency-Key", "release")...).want(200)
-	put("c", "X-Forwarded-For", from[1], headerPeer, peer.text("peer"), headerPeerKey, peer.text("resume_key")).want(201)
+	put("c", "X-Forwarded-For", from[1], protocol.HeaderPeer, peer.text("peer"), protocol.HeaderPeerKey, peer.text("resume_key")).want(201)
 	s.store.advance(10 * time.Minute)
 	put("d", from...).want(201)
 }
@@ -275,7 +278,7 @@ func TestRegression_AReloadedPageThatResumesWithItsFirstId(t *testing.T) {
 	wantOtherRequest(t, reloaded.do("hello", hello)) // 1
 	reloaded.must(nil, "hello", hello)               // 2: the next request has a new id
 	reloaded.must(nil, "add", `"key":"votes","by":1`)
-	if e := s.session("r").Entry(defaultStore, "votes"); string(e.Value) != "2" {
+	if e := s.session("r").Entry(protocol.DefaultStore, "votes"); string(e.Value) != "2" {
 		t.Errorf("two votes are counted as %s", e.Value)
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/socket"
 	"conclave/client/wire"
 )
 
@@ -148,7 +150,7 @@ func mustContract(t *testing.T) *contract {
 
 func TestOpenAPI_describesEveryVerb(t *testing.T) {
 	c := mustContract(t)
-	want := slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(verbs)), "hello")))
+	want := slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(socket.Verbs)), "hello")))
 	if d := cmp.Diff(want, slices.Sorted(maps.Keys(c.requestSchemas()))); d != "" {
 		t.Errorf("SocketRequest (-server +schema):\n%s", d)
 	}
@@ -173,7 +175,7 @@ var smallestRequests = map[string][]string{
 func TestOpenAPI_describesEveryFieldOfARequest(t *testing.T) {
 	c := mustContract(t)
 	client := newSocketServer(t, unhurried()).join("studio", "")
-	for verb := range verbs {
+	for verb := range socket.Verbs {
 		supported, described := map[string]bool{"id": true, "do": true}, map[string]bool{}
 		for _, fields := range smallestRequests[verb] {
 			refusal := client.fails(wire.BadRequest, verb, `"unknown":1`+comma(fields))
@@ -193,14 +195,14 @@ func TestOpenAPI_describesEveryFieldOfARequest(t *testing.T) {
 	}
 
 	// A hello is not refused for unknown fields, so ask its parser.
-	o, err := parseObject([]byte(`{"v":1}`), "hello")
+	o, err := protocol.ParseObject([]byte(`{"v":1}`), "hello")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, bad := parseHello(&request{id: 1, o: o}); bad != nil {
+	if _, bad := socket.ParseHello(&socket.Request{ID: 1, O: o}); bad != nil {
 		t.Fatal(bad)
 	}
-	supported := slices.Compact(slices.Sorted(slices.Values(append(o.asked, "id", "do"))))
+	supported := slices.Compact(slices.Sorted(slices.Values(append(o.Asked, "id", "do"))))
 	if d := cmp.Diff(supported, slices.Sorted(maps.Keys(under(c.named("HelloRequest"), "properties")))); d != "" {
 		t.Errorf("the fields of hello (-server +schema):\n%s", d)
 	}

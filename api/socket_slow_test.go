@@ -4,12 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -30,7 +33,7 @@ type link struct {
 	rev       uint64
 }
 
-func (l *link) frame(rev uint64, payload []byte) error {
+func (l *link) Frame(rev uint64, payload []byte) error {
 	switch head := string(payload[:min(len(payload), 12)]); {
 	case strings.HasPrefix(head, `{"reset"`):
 		l.resets++
@@ -67,18 +70,18 @@ func TestG12_ASlowReaderMakesProgress(t *testing.T) {
 					break
 				}
 				join := &fsm.Command{Kind: fsm.CommandJoin, Room: "slow", Join: &fsm.Join{Key: "secret", Ref: fmt.Sprint(i), Data: fmt.Appendf(nil, "%q", strings.Repeat("d", 15<<10)), TTL: 60_000}}
-				if r, err := s.store.Do(t.Context(), join); outcome(r, err) != nil {
-					t.Fatal(outcome(r, err))
+				if r, err := s.store.Do(t.Context(), join); protocol.Outcome(r, err) != nil {
+					t.Fatal(protocol.Outcome(r, err))
 				}
 			}
 			out := &link{s: s, room: "slow", size: tc.size, load: 0.85}
-			st := s.stream("slow", out, new(inbox), remote{server: s.Server}, fsm.Caller{})
-			defer st.watch(nil)
-			if err := st.add(filters{{types: typesAll}}, 1, nothing); err != nil {
+			st := s.hub.NewStream("slow", out, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+			defer st.Watch(nil)
+			if err := st.Add(protocol.Filters{{Types: protocol.TypesAll}}, 1, nothing); err != nil {
 				t.Fatal(err)
 			}
 			for range 3 { // and stays there
-				if _, _, err := st.follow(); err != nil {
+				if _, _, err := st.Follow(); err != nil {
 					t.Fatalf("after %d resets: %v", out.resets, err)
 				}
 			}
@@ -93,26 +96,26 @@ func TestG12_ASlowReaderMakesProgress(t *testing.T) {
 			s.put("slow", fmt.Sprintf("k%d", i), `"`+strings.Repeat("v", 20<<10)+`"`)
 		}
 		out := &link{s: s, room: "slow", size: 10 << 10, load: 2}
-		st := s.stream("slow", out, new(inbox), remote{server: s.Server}, fsm.Caller{})
-		defer st.watch(nil)
-		if err := st.add(filters{{types: typesAll}}, 1, nothing); err != nil {
+		st := s.hub.NewStream("slow", out, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+		defer st.Watch(nil)
+		if err := st.Add(protocol.Filters{{Types: protocol.TypesAll}}, 1, nothing); err != nil {
 			t.Fatal(err)
 		}
-		_, _, err := st.follow()
-		if !errors.Is(err, errSlow) || out.resets != maxResets || out.snapshots != maxResets+1 {
+		_, _, err := st.Follow()
+		if !errors.Is(err, watch.ErrSlow) || out.resets != watch.MaxResets || out.snapshots != watch.MaxResets+1 {
 			t.Fatalf("%v after %d resets and %d snapshots", err, out.resets, out.snapshots)
 		}
 		out.load = 0.5 // it comes back on a better link
-		again := s.stream("slow", out, new(inbox), remote{server: s.Server}, fsm.Caller{})
-		defer again.watch(nil)
-		again.watch(st.filters)
-		if !again.resume(s.session("slow").ID, out.rev) {
-			if err := again.reset(resetCompacted, 0); err != nil {
+		again := s.hub.NewStream("slow", out, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+		defer again.Watch(nil)
+		again.Watch(st.Filters)
+		if !again.Resume(s.session("slow").ID, out.rev) {
+			if err := again.Reset(protocol.ResetCompacted, 0); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if v, _, err := again.follow(); err != nil || again.cursor != v.Rev() {
-			t.Fatalf("at %d: %v", again.cursor, err)
+		if v, _, err := again.Follow(); err != nil || again.Cursor != v.Rev() {
+			t.Fatalf("at %d: %v", again.Cursor, err)
 		}
 	})
 }
@@ -121,7 +124,7 @@ func TestG12_ASlowReaderMakesProgress(t *testing.T) {
 // is behind it: that it takes what is written is a sign of life.
 func TestG12_WhoTakesASnapshotSlowlyIsAlive(t *testing.T) {
 	const ping = time.Second
-	s := newSocketServer(t, Config{Profile: "large", Pace: Pace{Ping: ping}})
+	s := newSocketServer(t, Config{Profile: "large", Pace: protocol.Pace{Ping: ping}})
 	for i := range 120 {
 		s.put("crawl", fmt.Sprintf("k%d", i), `"`+strings.Repeat("v", 60<<10)+`"`)
 	}
@@ -152,7 +155,7 @@ func TestG12_WhoTakesASnapshotSlowlyIsAlive(t *testing.T) {
 
 func TestG12_SlowWatcherIsResetAndOthersGoOn(t *testing.T) {
 	cfg := unhurried()
-	cfg.Pace = Pace{Stall: 5 * time.Minute}
+	cfg.Pace = protocol.Pace{Stall: 5 * time.Minute}
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(cfg))
 	slow := s.dialWith("slow", nil, small)
@@ -196,7 +199,7 @@ func TestG12_SlowWatcherIsResetAndOthersGoOn(t *testing.T) {
 }
 
 func TestG12_WhoTakesNothingIsDropped(t *testing.T) {
-	s := newSocketServer(t, Config{Pace: Pace{Stall: 200 * time.Millisecond}})
+	s := newSocketServer(t, Config{Pace: protocol.Pace{Stall: 200 * time.Millisecond}})
 	stuck := s.dialWith("stuck", nil, small)
 	stuck.sendHello(`"watch":[{"keys":["*"]}]`)
 	value := `"` + strings.Repeat("v", 60<<10) + `"`
@@ -228,7 +231,7 @@ type overtaken struct {
 	last     string
 }
 
-func (o *overtaken) frame(_ uint64, payload []byte) error {
+func (o *overtaken) Frame(_ uint64, payload []byte) error {
 	o.last = string(payload)
 	switch {
 	case strings.HasPrefix(o.last, `{"reset":"slow"`):
@@ -246,31 +249,31 @@ func TestG12_NoEndlessResets(t *testing.T) {
 	nothing := func(*fsm.View, *fsm.Session) error { return nil }
 	t.Run("a reader who never catches up is given up", func(t *testing.T) {
 		out := &overtaken{s: s, room: "lag", patience: 100}
-		st := s.stream("lag", out, new(inbox), remote{server: s.Server}, fsm.Caller{})
-		defer st.watch(nil)
-		if err := st.add(filters{{types: typesAll}}, 1, nothing); err != nil {
+		st := s.hub.NewStream("lag", out, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+		defer st.Watch(nil)
+		if err := st.Add(protocol.Filters{{Types: protocol.TypesAll}}, 1, nothing); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := st.follow(); !errors.Is(err, errSlow) {
-			t.Errorf("got %v, want %v", err, errSlow)
+		if _, _, err := st.Follow(); !errors.Is(err, watch.ErrSlow) {
+			t.Errorf("got %v, want %v", err, watch.ErrSlow)
 		}
-		if out.resets != maxResets {
-			t.Errorf("%d resets, want %d", out.resets, maxResets)
+		if out.resets != watch.MaxResets {
+			t.Errorf("%d resets, want %d", out.resets, watch.MaxResets)
 		}
 	})
 	t.Run("one who does is not, however often it lags", func(t *testing.T) {
-		out := &overtaken{s: s, room: "lag", patience: maxResets}
-		st := s.stream("lag", out, new(inbox), remote{server: s.Server}, fsm.Caller{})
-		defer st.watch(nil)
-		if err := st.add(filters{{types: typesAll}}, 1, nothing); err != nil {
+		out := &overtaken{s: s, room: "lag", patience: watch.MaxResets}
+		st := s.hub.NewStream("lag", out, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+		defer st.Watch(nil)
+		if err := st.Add(protocol.Filters{{Types: protocol.TypesAll}}, 1, nothing); err != nil {
 			t.Fatal(err)
 		}
 		for range 3 {
-			if v, _, err := st.follow(); err != nil || st.cursor != v.Rev() {
-				t.Fatalf("at %d of %d: %v", st.cursor, v.Rev(), err)
+			if v, _, err := st.Follow(); err != nil || st.Cursor != v.Rev() {
+				t.Fatalf("at %d of %d: %v", st.Cursor, v.Rev(), err)
 			}
-			out.patience = maxResets - 1
-			s.outrun("lag", st.cursor)
+			out.patience = watch.MaxResets - 1
+			s.outrun("lag", st.Cursor)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -231,7 +232,7 @@ func TestSocket_RefusesBadRequests(t *testing.T) {
 	if e := c.fails(wire.BadRequest, "put", `"key":"k","value":2`); e.Details["field"] != "id" {
 		t.Errorf("an old id: %v", e)
 	}
-	if e := s.session("bad").Entry(defaultStore, "k"); string(e.Value) != "1" || e.Version != 1 {
+	if e := s.session("bad").Entry(protocol.DefaultStore, "k"); string(e.Value) != "1" || e.Version != 1 {
 		t.Errorf("entry %+v", e)
 	}
 	big := strings.Repeat("x", 65<<10)
@@ -347,7 +348,7 @@ func TestSocket_Locks(t *testing.T) {
 	}
 	a.fails(wire.NotHolder, "release", fence)
 	s.store.advance(10 * time.Second)
-	if l := s.session("locks").Lock(defaultStore, "pen"); l != nil {
+	if l := s.session("locks").Lock(protocol.DefaultStore, "pen"); l != nil {
 		t.Errorf("the lease has not ended: %+v", l)
 	}
 }

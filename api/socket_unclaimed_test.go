@@ -3,30 +3,31 @@ package api
 import (
 	"testing"
 
+	"conclave/api/internal/protocol"
 	"conclave/fsm"
 )
 
 func TestHub_DetachesAPeerThatNobodyServes(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	served := s.join("unclaimed", "")
-	open, _ := s.newSession("", 0)
+	open, _ := s.svc.NewSession("", 0)
 	join := &fsm.Command{
 		Kind: fsm.CommandJoin, Room: "unclaimed", Open: open, Client: "c", Request: 1,
 		Join: &fsm.Join{Key: fsm.HashKey("k1"), Node: s.store.ID(), Incarnation: s.store.Incarnation()},
 	}
 	r, err := s.store.Do(s.t.Context(), join)
-	if err := outcome(r, err); err != nil {
+	if err := protocol.Outcome(r, err); err != nil {
 		t.Fatal(err)
 	}
 	state := func(peer string) bool { return s.session("unclaimed").Peer(peer).Attached }
 
-	s.detachUnclaimed(join, 1)
+	s.sockets.DetachUnclaimed(join, 1)
 	waitFor(t, "the detach", func() bool { return !state(r.Peer) })
 
 	mine := s.session("unclaimed").Peer(served.hello.Peer)
-	s.detachUnclaimed(&fsm.Command{Room: "unclaimed", Attach: &fsm.Attach{Peer: mine.ID}}, 1)
-	s.detachUnclaimed(&fsm.Command{Room: "unclaimed", Join: &fsm.Join{Key: mine.Key}}, 1)
-	s.detachUnclaimed(&fsm.Command{Room: "elsewhere", Join: &fsm.Join{Key: mine.Key}}, 1)
+	s.sockets.DetachUnclaimed(&fsm.Command{Room: "unclaimed", Attach: &fsm.Attach{Peer: mine.ID}}, 1)
+	s.sockets.DetachUnclaimed(&fsm.Command{Room: "unclaimed", Join: &fsm.Join{Key: mine.Key}}, 1)
+	s.sockets.DetachUnclaimed(&fsm.Command{Room: "elsewhere", Join: &fsm.Join{Key: mine.Key}}, 1)
 	for range 20 {
 		served.must(nil, "put", `"key":"k","value":1`)
 	}

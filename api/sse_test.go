@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -113,7 +114,8 @@ func (r *eventReader) snapshot() wire.Snapshot {
 }
 
 func isSnapshot(e sseEvent) bool { return e.Snapshot != nil && !e.More && e.id == e.Rev && e.For == 0 }
-func isEvents(e sseEvent) bool   { return e.Events != nil && e.id == e.Rev }
+
+func isEvents(e sseEvent) bool { return e.Events != nil && e.id == e.Rev }
 
 func isReset(why string) func(sseEvent) bool {
 	return func(e sseEvent) bool { return e.Reset == why && e.id == 0 }
@@ -126,7 +128,7 @@ func TestG7_EventsResumeByLastEventID(t *testing.T) {
 	if got := r.resp.Header.Get("Content-Type"); got != "text/event-stream" {
 		t.Errorf("content type %q", got)
 	}
-	if snap := r.want("a snapshot", isSnapshot); len(snap.Snapshot.Stores[defaultStore]) != 1 {
+	if snap := r.want("a snapshot", isSnapshot); len(snap.Snapshot.Stores[protocol.DefaultStore]) != 1 {
 		t.Errorf("snapshot %s", snap.raw)
 	}
 	s.put("sse", "c", "0") // filtered out
@@ -157,7 +159,7 @@ func TestG7_EventsThatCannotResumeSayWhy(t *testing.T) {
 	ended := s.session("sse").ID
 	r := s.events("sse", "", fmt.Sprintf("%s.%d", ended, rev))
 	r.want("a reset", isReset("compacted"))
-	if snap := r.snapshot(); len(snap.Stores[defaultStore]) < 2 {
+	if snap := r.snapshot(); len(snap.Stores[protocol.DefaultStore]) < 2 {
 		t.Errorf("snapshot %+v", snap)
 	}
 	last := s.store.View().Rev()
@@ -181,7 +183,7 @@ func TestG7_EventsThatCannotResumeSayWhy(t *testing.T) {
 }
 
 func TestEvents_FormAndEnds(t *testing.T) {
-	s := newSocketServer(t, Config{Pace: Pace{Ping: 100 * time.Millisecond, Leaderless: time.Hour}, MaxSockets: 2, AddressShare: 100})
+	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: 100 * time.Millisecond, Leaderless: time.Hour}, MaxSockets: 2, AddressShare: 100})
 	for query, field := range map[string]string{
 		"?type=weather": "type", "?key=a*b": "key", "?topic=a*b": "topic", "?topic=": "topic", "?store=a/b": "store",
 		"?store=a&store=b": "store", "?colour=red": "colour", "?limit=1": "limit",
@@ -303,12 +305,12 @@ func TestG10_EventsOfAnotherSessionAreRefused(t *testing.T) {
 }
 
 func TestG12_StuckEventStreamIsCut(t *testing.T) {
-	s := newSocketServer(t, Config{Pace: Pace{Stall: 200 * time.Millisecond}})
+	s := newSocketServer(t, Config{Pace: protocol.Pace{Stall: 200 * time.Millisecond}})
 	s.put("stuck", "k", "0")
 	s.events("stuck", "", "").want("a snapshot", isSnapshot)
 	value := `"` + strings.Repeat("v", 60<<10) + `"`
 	waitFor(t, "the cut", func() bool {
 		s.put("stuck", "k", value)
-		return s.hub.places.placesTaken() == 0
+		return placesTaken(s.hub.Places) == 0
 	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"conclave/api/internal/service"
 	"conclave/cluster"
 	"conclave/fsm"
 )
@@ -223,9 +224,12 @@ func (s *testStore) broken() error {
 	return s.fault
 }
 
-func (s *testStore) ID() string                 { return testNode }
-func (s *testStore) Incarnation() uint64        { return 1 }
-func (s *testStore) View() *fsm.View            { return s.machine.View() }
+func (s *testStore) ID() string { return testNode }
+
+func (s *testStore) Incarnation() uint64 { return 1 }
+
+func (s *testStore) View() *fsm.View { return s.machine.View() }
+
 func (s *testStore) Ring(room string) *fsm.Ring { return s.machine.Ring(room) }
 
 func (s *testStore) Observe(f func(*fsm.Published)) (remove func()) {
@@ -283,7 +287,7 @@ func (s *testStore) Do(ctx context.Context, c *fsm.Command) (*fsm.Result, error)
 
 type testLane struct{ s *testStore }
 
-func (s *testStore) NewLane() Lane { return testLane{s} }
+func (s *testStore) NewLane() service.Lane { return testLane{s} }
 
 func (l testLane) SubmitTraced(_ string, c *fsm.Command, done func(*fsm.Result, error)) {
 	l.Submit(c, done)

@@ -13,6 +13,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/socket"
+	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -267,7 +270,7 @@ func TestG11_MinRevWaits(t *testing.T) {
 
 func TestG12_FloodWithoutReadingIsBounded(t *testing.T) {
 	cfg := unhurried()
-	cfg.Pace = Pace{Stall: 500 * time.Millisecond}
+	cfg.Pace = protocol.Pace{Stall: 500 * time.Millisecond}
 	s := newSocketServer(t, cfg)
 	other := s.join("flood", "")
 	c := s.dialWith("flood", nil, small)
@@ -287,13 +290,13 @@ func TestG12_FloodWithoutReadingIsBounded(t *testing.T) {
 	for range 50 {
 		other.must(nil, "put", `"key":"o","value":1`) // meanwhile nobody else notices
 	}
-	k := s.hub.find(c.hello.Peer)
+	k := find(s.hub, c.hello.Peer)
 	for done := false; !done && k != nil; {
-		now := k.state()
-		if now.openRequests > window || now.openBytes > windowBytes+maxBodyBytes || now.queued > 2*window {
-			t.Errorf("%d requests of %d bytes are open, %d queued", now.openRequests, now.openBytes, now.queued)
+		now := k.State()
+		if now.OpenRequests > protocol.Window || now.OpenBytes > socket.WindowBytes+protocol.MaxBodyBytes || now.Queued > 2*protocol.Window {
+			t.Errorf("%d requests of %d bytes are open, %d queued", now.OpenRequests, now.OpenBytes, now.Queued)
 		}
-		done = now.closed
+		done = now.Closed
 		select {
 		case <-written:
 			done = true
@@ -318,7 +321,7 @@ func TestG12_TenThousandRequestsAreAnswered(t *testing.T) {
 			t.Fatalf("got %s, want the answer to %d", f.raw, i)
 		}
 	}
-	if e := s.session("many").Entry(defaultStore, "k"); e.Version != 10_000 || string(e.Value) != "10001" {
+	if e := s.session("many").Entry(protocol.DefaultStore, "k"); e.Version != 10_000 || string(e.Value) != "10001" {
 		t.Errorf("version %d, value %s", e.Version, e.Value)
 	}
 }
@@ -347,7 +350,7 @@ func TestStream_FiltersAddUp(t *testing.T) {
 	}
 	again := c.send("watch", `"watch":[{"keys":["a/3"]}]`)
 	c.answer(again)
-	if snap, _ := c.snapshot(again); len(snap.Stores[defaultStore]) != 1 {
+	if snap, _ := c.snapshot(again); len(snap.Stores[protocol.DefaultStore]) != 1 {
 		t.Errorf("snapshot %+v", snap)
 	}
 }
@@ -372,7 +375,7 @@ func TestStream_SnapshotPages(t *testing.T) {
 		for _, list := range f.Snapshot.Stores {
 			n += len(list)
 		}
-		if len(f.raw) > pageBytes && n > 1 {
+		if len(f.raw) > watch.PageBytes && n > 1 {
 			t.Errorf("a page of %d bytes with %d entries", len(f.raw), n)
 		}
 		entries, peers, locks, more = entries+n, peers+len(f.Snapshot.Peers), locks+len(f.Snapshot.Locks), f.More
@@ -414,7 +417,7 @@ func TestStream_ResumesWithASnapshotWhereAsked(t *testing.T) {
 		t.Errorf("got %s, want what was missed", f.raw)
 	}
 	snap, at := again.snapshot(1)
-	if entries := snap.Stores[defaultStore]; len(entries) != 1 || entries[0].Key != "new" || at <= rev {
+	if entries := snap.Stores[protocol.DefaultStore]; len(entries) != 1 || entries[0].Key != "new" || at <= rev {
 		t.Errorf("snapshot %+v", snap)
 	}
 }

@@ -116,7 +116,7 @@ func TestTLS_stalled_handshakes_end(t *testing.T) {
 				t.Errorf("optional %v: after %q the connection stays open", optional, sent)
 			}
 		}
-		waitFor(t, "all places are free", func() bool { return s.conns.placesTaken() == 0 })
+		waitFor(t, "all places are free", func() bool { return placesTaken(s.limits.Conns) == 0 })
 	}
 }
 

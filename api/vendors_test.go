@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -24,7 +25,7 @@ func Test100ms_ListenersGetInitialValuesAndAllChanges(t *testing.T) {
 	s.put("r", "spotlight", `"track-1"`)
 	c := s.join("r", `"watch":[{"keys":["spotlight","pinnedMessages"]}]`)
 	snap, _ := c.snapshot(1)
-	if got := snap.Stores[defaultStore]; len(got) != 1 || got[0].Key != "spotlight" || string(got[0].Value) != `"track-1"` {
+	if got := snap.Stores[protocol.DefaultStore]; len(got) != 1 || got[0].Key != "spotlight" || string(got[0].Value) != `"track-1"` {
 		t.Fatalf("begins with %+v", got)
 	}
 	s.put("r", "spotlight", `"track-2"`)
@@ -37,7 +38,7 @@ func Test100ms_ListenersGetInitialValuesAndAllChanges(t *testing.T) {
 	// A second listener for the same key has its own initial value.
 	again := c.send("watch", `"watch":[{"keys":["spotlight"],"snapshot":true}]`)
 	c.answer(again)
-	if snap, rev := c.snapshot(again); len(snap.Stores[defaultStore]) != 1 || snap.Stores[defaultStore][0].Rev != set.Rev || rev < set.Rev {
+	if snap, rev := c.snapshot(again); len(snap.Stores[protocol.DefaultStore]) != 1 || snap.Stores[protocol.DefaultStore][0].Rev != set.Rev || rev < set.Rev {
 		t.Errorf("the second listener begins with %+v at %d", snap, rev)
 	}
 }
@@ -343,7 +344,7 @@ func TestUsersAsk_ToResumeOrBeToldOfAGap(t *testing.T) {
 	if f := again.next(); again.hello.StreamResumed || f.Reset != "compacted" {
 		t.Fatalf("hello %+v, then %s", again.hello, f.raw)
 	}
-	if snap, at := again.snapshot(1); len(snap.Stores[defaultStore]) == 0 || at <= rev {
+	if snap, at := again.snapshot(1); len(snap.Stores[protocol.DefaultStore]) == 0 || at <= rev {
 		t.Errorf("begins anew with %+v at %d", snap, at)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -120,16 +121,16 @@ func TestWebhooks_ALargeStateIsFetchedByABackend(t *testing.T) {
 		s.do("DELETE", "/v1/rooms/r", "", backend...).want(200)
 		return <-bodies
 	}
-	if d := delivered(t, result(4)).Data; len(d.Stores[defaultStore]) != 4 || d.StateURL != "" {
-		t.Errorf("240 kB: %d entries, %q", len(d.Stores[defaultStore]), d.StateURL)
+	if d := delivered(t, result(4)).Data; len(d.Stores[protocol.DefaultStore]) != 4 || d.StateURL != "" {
+		t.Errorf("240 kB: %d entries, %q", len(d.Stores[protocol.DefaultStore]), d.StateURL)
 	}
 	d := delivered(t, result(5)).Data
 	if d.Stores != nil || d.Reason != "ended" {
 		t.Fatalf("300 kB: %d stores, the reason %q", len(d.Stores), d.Reason)
 	}
 	waitFor(t, "it is delivered", func() bool { return s.webhook("results", keys.operator()...).Delivered == 2 })
-	if whole := delivered(t, s.do("GET", d.StateURL, "", backend...).want(200).body); len(whole.Data.Stores[defaultStore]) != 5 {
-		t.Errorf("got %d entries", len(whole.Data.Stores[defaultStore]))
+	if whole := delivered(t, s.do("GET", d.StateURL, "", backend...).want(200).body); len(whole.Data.Stores[protocol.DefaultStore]) != 5 {
+		t.Errorf("got %d entries", len(whole.Data.Stores[protocol.DefaultStore]))
 	}
 	s.do("GET", d.StateURL, "", keys.as("ada", "host")...).refused(wire.Forbidden)
 	s.do("GET", strings.Replace(d.StateURL, "/r/", "/other/", 1), "", keys.operator()...).refused(wire.NotFound)
@@ -191,8 +192,8 @@ func TestWebhooks_TenThousandEndsForAReceiverThatHangs(t *testing.T) {
 	s.do("PUT", "/v1/webhooks/hangs", hangs).want(200)
 	s.do("PUT", "/v1/webhooks/works", works).want(200)
 	s.deliver()
-	open, _ := s.newSession("", 1000)
-	put := singleOp(fsm.Operation{Kind: fsm.OpPut, Store: defaultStore, Key: "k", Value: []byte("1")})
+	open, _ := s.svc.NewSession("", 1000)
+	put := protocol.SingleOp(fsm.Operation{Kind: fsm.OpPut, Store: protocol.DefaultStore, Key: "k", Value: []byte("1")})
 	for _, c := range []fsm.Command{{Kind: fsm.CommandTxn, Open: open, Txn: put}, {Kind: fsm.CommandEnd}} {
 		var applied sync.WaitGroup
 		for i := range sessions {
@@ -265,14 +266,14 @@ func TestWebhooks_MaxBodyIsNamedAfter413AndCuresIt(t *testing.T) {
 		s.do("PUT", keys0+key+"?open_ms=60000", `"`+strings.Repeat("v", 60_000)+`"`, backend...).want(201)
 	}
 	s.do("DELETE", "/v1/rooms/r", "", backend...).want(200)
-	named := func() bool { return strings.Contains(fmt.Sprint(s.webhookProblems()), "max_body") }
+	named := func() bool { return strings.Contains(fmt.Sprint(s.admin.WebhookProblems()), "max_body") }
 	waitFor(t, "the status names max_body", named)
 
 	s.do("PUT", "/v1/webhooks/results", strings.Replace(settings, "{", `{"max_body":4095,`, 1), keys.operator()...).refused(wire.BadRequest)
 	s.do("PUT", "/v1/webhooks/results", strings.Replace(settings, "{", `{"max_body":100000,`, 1), keys.operator()...).want(200)
 	address := delivered(t, <-bodies).Data.StateURL
-	if whole := delivered(t, s.do("GET", address, "", backend...).want(200).body); len(whole.Data.Stores[defaultStore]) != 2 {
-		t.Errorf("got %d entries", len(whole.Data.Stores[defaultStore]))
+	if whole := delivered(t, s.do("GET", address, "", backend...).want(200).body); len(whole.Data.Stores[protocol.DefaultStore]) != 2 {
+		t.Errorf("got %d entries", len(whole.Data.Stores[protocol.DefaultStore]))
 	}
 	waitFor(t, "the problem is gone", func() bool { return !named() })
 

@@ -119,7 +119,7 @@ func TestOpenAPI_matchesPackageWire(t *testing.T) {
 			w.walk(reflect.TypeOf(shape.asked()), schema, "id", "do", "consistency", "min_rev")
 		}
 	}
-	// getLock and getPolicy respond with one of two types.
+	// GetLock and GetPolicy respond with one of two types.
 	alternatives := map[string]any{
 		"Lock": wire.Lock{}, "Valid": wire.Valid{}, "Policy": wire.Policy{}, "Policies": wire.Policies{},
 	}

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"conclave/access/token"
+	"conclave/api/internal/admin"
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 )
 
@@ -45,7 +48,7 @@ func TestG13_Regression_NobodyWithoutRightsLearnsOfASession(t *testing.T) {
 	session := s.store.View().Session("r").ID
 	for i, a := range asks {
 		for _, headers := range [][]string{
-			nil, {"Idempotency-Key", fmt.Sprint("i", i)}, {headerSession, session}, {headerPeer, peer, headerPeerKey, "wrong"},
+			nil, {"Idempotency-Key", fmt.Sprint("i", i)}, {protocol.HeaderSession, session}, {protocol.HeaderPeer, peer, protocol.HeaderPeerKey, "wrong"},
 		} {
 			renews := a.method == "PUT" && (strings.HasPrefix(a.path, "/locks") || strings.HasPrefix(a.path, "/peers"))
 			if slices.Contains(headers, "Idempotency-Key") && (a.method == "GET" || renews) {
@@ -88,7 +91,7 @@ func TestG12_Regression_ForbiddenWritesDoNotCount(t *testing.T) {
 	}
 	c.must(nil, "put", `"key":"mine","value":1`)
 	// A flood of those that only the log can refuse is still stopped.
-	for range refundQuota.burst {
+	for range limit.RefundQuota.Burst {
 		c.do("put", `"key":"k","value":1`)
 	}
 	c.fails(wire.RateLimited, "put", `"key":"k","value":1`)
@@ -102,7 +105,7 @@ func TestRegression_AnEmptyPolicyClosesItsRooms(t *testing.T) {
 	} {
 		s.setPolicy(keys, policy)
 		s.do("PUT", keys0, "1", keys.as("ada", "host")...).refused(wire.Forbidden)
-		check := checkPolicyText(policy)
+		check := admin.CheckPolicyText(policy)
 		if check.Problem != nil || len(check.Warnings) != 1 || !strings.Contains(check.Warnings[0].Text, "no role has") {
 			t.Errorf("%s: got %+v, want only a warning", policy, check)
 		}
@@ -128,7 +131,7 @@ func TestEmptyValuesAreRefused(t *testing.T) {
 		{"PUT", keys0, "1", "If-Match", ""},
 		{"PUT", keys0, "1", "If-None-Match", ""},
 		{"PUT", keys0, "1", "Idempotency-Key", ""},
-		{"PUT", keys0, "1", headerSession, ""},
+		{"PUT", keys0, "1", protocol.HeaderSession, ""},
 		{"PUT", keys0 + "?fence=", "1"},
 		{"PUT", keys0 + "?ttl_ms=", "1"},
 		{"PUT", keys0 + "?bind=", "1"},

@@ -1,0 +1,247 @@
+package admin
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"conclave/access"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/api/internal/web"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// The routes for policies, which say what each role may do. They are for operators. The state machine applies the
+// changes, so that each write is judged by the policy before it in the log.
+
+// defaultRevocation is how long revoked tokens are refused. Only LiveKit's can be valid for longer.
+const defaultRevocation = 24 * 3_600_000
+
+// rooms takes the pattern of the rooms that a policy is for.
+func rooms(in *web.Input) (pattern string, ok bool) {
+	pattern, ok = in.Text("rooms")
+	if ok && !protocol.ValidPattern(pattern) {
+		in.Refuse("rooms", "must be a room, or a prefix followed by *")
+	}
+	return pattern, ok
+}
+
+// GetPolicy answers GET /v1/policy with the policy that is set for exactly the pattern ?rooms=, or with all policies.
+func (s *Handlers) GetPolicy(c *gin.Context, in *web.Input) error {
+	rooms, one := rooms(in)
+	v, err := s.operatorView(c, in)
+	if err != nil {
+		return err
+	}
+	if !one {
+		list := wire.Policies{Policies: []wire.Policy{}}
+		size := 0
+		for _, p := range v.Policies() {
+			list.Policies = append(list.Policies, wirePolicy(v, p))
+			size += len(p.Policy.JSON()) + protocol.MaxRoomInfo
+		}
+		return in.AnswerLarge(v.Rev(), size, func(b []byte) []byte { return append(b, protocol.Marshal(list)...) })
+	}
+	p, ok := v.Policy(rooms)
+	if !ok {
+		return wire.Errorf(wire.NotFound, "no policy is set for exactly these rooms")
+	}
+	c.Header("ETag", web.EntityTag(p.Rev))
+	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wirePolicy(v, p)))
+}
+
+func wirePolicy(v *fsm.View, p fsm.PolicyInfo) wire.Policy {
+	out := wire.Policy{Rooms: p.Rooms, Rev: p.Rev, Policy: p.Policy.JSON()}
+	if used, limited := v.PolicyUse(p.Rooms); limited {
+		out.Used = new(wire.Totals(used))
+	}
+	return out
+}
+
+// PutPolicy answers PUT /v1/policy?rooms=: the body is the policy.
+func (s *Handlers) PutPolicy(c *gin.Context, in *web.Input) error {
+	set := setPolicy(in)
+	body := in.Bytes()
+	if in.Fault.Err == nil {
+		policy, err := access.Parse(body)
+		if err != nil {
+			in.Fault.Err = badPolicy(err)
+		} else {
+			set.Text = policy.JSON()
+		}
+	}
+	r, err := s.operate(c, in, &fsm.Command{Kind: fsm.CommandPolicy, Policy: set})
+	if err != nil {
+		return err
+	}
+	c.Header("ETag", web.EntityTag(r.Rev))
+	return web.Answer(c, http.StatusOK, r.Rev,
+		protocol.Marshal(wire.Policy{Rooms: set.Rooms, Rev: r.Rev, Policy: set.Text}))
+}
+
+// badPolicy refuses a policy. The field is the line that is wrong.
+func badPolicy(err error) *wire.Error {
+	e := wire.Errorf(wire.BadRequest, "%v", err)
+	if at, ok := err.(*access.Error); ok {
+		return e.With("field", at.Line)
+	}
+	return e.With("field", "policy")
+}
+
+// DeletePolicy answers DELETE /v1/policy?rooms=: its rooms get the policy of the next shorter pattern, or the default.
+func (s *Handlers) DeletePolicy(c *gin.Context, in *web.Input) error {
+	r, err := s.operate(c, in, &fsm.Command{Kind: fsm.CommandPolicy, Policy: setPolicy(in)})
+	if err != nil {
+		return err
+	}
+	return web.Answer(c, http.StatusOK, r.Rev, protocol.RevBody(r.Rev)(nil))
+}
+
+// setPolicy takes the pattern and the condition of a change: If-Match with the revision of the present policy, or
+// If-None-Match if there must be none.
+func setPolicy(in *web.Input) *fsm.SetPolicy {
+	set := &fsm.SetPolicy{}
+	var ok bool
+	if set.Rooms, ok = rooms(in); !ok {
+		in.Refuse("rooms", `is missing; "*" means all rooms`)
+	}
+	if tag, ok := in.Header("If-Match"); ok {
+		set.IfRev = in.EntityTag("If-Match", tag)
+	}
+	if tag, ok := in.Header("If-None-Match"); ok {
+		if set.IfRev = new(uint64); tag != "*" {
+			in.Refuse("If-None-Match", `must be "*": only if no policy is set for these rooms`)
+		}
+	}
+	return set
+}
+
+// operate applies a command of an operator.
+func (s *Handlers) operate(c *gin.Context, in *web.Input, cmd *fsm.Command) (*fsm.Result, error) {
+	if err := s.requireOperator(c, in); err != nil {
+		return nil, err
+	}
+	cmd.Caller = s.front.OperatorOf(c, in)
+	if err := protocol.CheckSize(cmd); err != nil {
+		return nil, err
+	}
+	r, err := s.node.Do(c.Request.Context(), cmd)
+	if err := protocol.Outcome(r, err); err != nil {
+		return nil, err
+	}
+	switch {
+	case cmd.Revoke != nil && cmd.Revoke.Lift:
+		s.front.AuditHTTP(in, "unrevoke_tokens", &cmd.Caller, r.Rev, "of_user", cmd.Revoke.User, "of_key", cmd.Revoke.Key)
+	case cmd.Revoke != nil:
+		s.front.AuditHTTP(in, "revoke_tokens", &cmd.Caller, r.Rev, "of_user", cmd.Revoke.User, "of_key", cmd.Revoke.Key)
+	case cmd.Webhook != nil:
+		s.front.AuditHTTP(in, webhookAudit[cmd.Webhook.Do], &cmd.Caller, r.Rev, "webhook", cmd.Webhook.Name)
+	case cmd.Limits != nil:
+		s.front.AuditHTTP(in, "set_limits", &cmd.Caller, r.Rev)
+	case cmd.Policy.Text == nil:
+		s.front.AuditHTTP(in, "delete_policy", &cmd.Caller, r.Rev, "rooms", cmd.Policy.Rooms)
+	default:
+		s.front.AuditHTTP(in, "set_policy", &cmd.Caller, r.Rev, "rooms", cmd.Policy.Rooms)
+	}
+	return r, nil
+}
+
+// Revoke answers POST /v1/policy/revoke: the tokens of a user, or those that a key has signed, are refused unless they
+// are newer, and the connections of their peers are closed.
+func (s *Handlers) Revoke(c *gin.Context, in *web.Input) error {
+	o := in.Object()
+	x := revocation(o)
+	x.For = defaultRevocation
+	if ms, ok := o.Number("for_ms", 1, protocol.MaxEntryTTL); ok {
+		x.For = ms
+	}
+	o.Done()
+	r, err := s.operate(c, in, &fsm.Command{Kind: fsm.CommandRevoke, Revoke: x})
+	if err != nil {
+		return err
+	}
+	// Tokens tell their age in whole seconds, so all of this second are revoked. Answer when it is over: a token that
+	// is signed after the answer must count.
+	select {
+	case <-time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))):
+	case <-c.Request.Context().Done():
+	}
+	return web.Answer(c, http.StatusOK, r.Rev, protocol.RevBody(r.Rev)(nil))
+}
+
+// revocation takes the user or the key that a revocation is about.
+func revocation(o *protocol.Object) *fsm.Revoke {
+	x := &fsm.Revoke{User: o.Bounded("user", protocol.MaxKeyBytes), Key: o.Bounded("key", protocol.MaxKeyBytes)}
+	if (x.User == "") == (x.Key == "") {
+		o.Refuse("user", "send either user or key")
+	}
+	return x
+}
+
+// TestPolicy answers POST /v1/policy/test: whether somebody may do something now, and which line of the policy says so.
+func (s *Handlers) TestPolicy(c *gin.Context, in *web.Input) error {
+	o := in.Object()
+	by := fsm.Caller{User: o.Bounded("user", protocol.MaxKeyBytes), Token: &fsm.Token{
+		Role: o.Bounded("role", protocol.MaxPeerName), Peer: o.Bounded("peer", protocol.MaxKeyBytes), Vars: o.Texts("vars"),
+	}}
+	room, _ := o.Str("room")
+	if wrong := protocol.BadKey(room); wrong != "" {
+		o.Refuse("room", "%s", wrong)
+	}
+	name, _ := o.Str("action")
+	do, ok := access.ActionNamed(name)
+	if !ok {
+		o.Refuse("action", "there is no action %q; name a single one, such as create", name)
+	}
+	store, about := o.Store(), o.Bounded("key", protocol.MaxKeyBytes)
+	value, stores := o.Raw("value"), do == access.Create || do == access.Change || do == access.Claim
+	if value != nil && !stores {
+		o.Refuse("value", "only create, change and claim take a value")
+	}
+	subject, shown := service.TokenIn(o)
+	peer, asPeer := o.Str("as_peer")
+	if asPeer && (shown || o.Has("role") || o.Has("user") || o.Has("peer") || o.Has("vars")) {
+		o.Refuse("as_peer", "says who it is; leave token, role, user, peer and vars out")
+	}
+	o.Done()
+	if err := s.requireOperator(c, in); err != nil {
+		return err
+	}
+	v, err := s.node.Read(c.Request.Context())
+	if err != nil {
+		return err
+	}
+	if asPeer {
+		sess := v.Session(room)
+		if sess == nil || sess.Peer(peer) == nil {
+			return web.Answer(c, http.StatusOK, v.Rev(),
+				protocol.Marshal(wire.PolicyTest{Reason: "this peer is not in the room"}))
+		}
+		by = service.CallerAs(sess.Peer(peer), in.Remote.Addr)
+	}
+	if shown && s.svc.ChecksTokens() {
+		if _, by, err = s.svc.HolderOf(c.Request.Context(), subject, room, in.Remote.Addr); err != nil {
+			return web.Answer(c, http.StatusOK, v.Rev(),
+				protocol.Marshal(wire.PolicyTest{Reason: protocol.WireError(err).Message}))
+		}
+	}
+	line, no := v.Why(room, &by, do, store, about)
+	test := wire.PolicyTest{Allowed: no == nil, Line: line}
+	if no != nil {
+		test.Reason = cmp.Or(v.WhyNot(room, &by, do, store, about), no.Message)
+	} else if stores {
+		switch forValue, ok := v.WhyValue(room, &by, do, store, about, value); {
+		case ok:
+			test.Line = cmp.Or(forValue, line)
+		case value == nil:
+			test.Reason = "only for some values"
+		default:
+			test = wire.PolicyTest{Reason: line + " would allow this, but not with this value"}
+		}
+	}
+	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(test))
+}

@@ -1,0 +1,119 @@
+package admin
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// What monitoring sees of webhooks: names and numbers, but neither URLs nor rooms.
+
+const (
+	lateAfter   = time.Minute    // a delivery that has waited for so long is a problem
+	droppedUpTo = 24 * time.Hour // and so is a dropped one, for so long
+)
+
+// waitedFor returns how long the oldest delivery has waited at a wall time, 0 if there is none.
+func waitedFor(w *fsm.Webhook, now int64) (d time.Duration) {
+	w.Waiting(0, func(n *fsm.Notice) bool {
+		d = time.Duration(max(0, now-n.At)) * time.Millisecond
+		return false
+	})
+	return d
+}
+
+// refusesBodies reports whether a delivery waits because the receiver finds it too large. The successes of other rooms
+// hide that in Last. A delivery is retried at least every ten minutes.
+func refusesBodies(w *fsm.Webhook, now int64) bool {
+	const lately = 15 * 60_000
+	waiting, _ := w.Outbox()
+	return waiting > 0 &&
+		(w.BodyRefusedAt != 0 && now-w.BodyRefusedAt < lately || w.Last.Status == http.StatusRequestEntityTooLarge)
+}
+
+// WebhookProblems says which webhooks need an operator, and why.
+func (s *Handlers) WebhookProblems() (all []wire.WebhookProblem) {
+	now := s.cfg.Wall()
+	for _, w := range s.node.View().Webhooks() {
+		say := func(format string, args ...any) {
+			all = append(all, wire.WebhookProblem{Name: w.Name, Problem: fmt.Sprintf(format, args...)})
+		}
+		if _, err := s.Sender.Secret(w.Settings.Key); err != nil {
+			say("it cannot be signed: %v", err)
+		}
+		waiting, _ := w.Outbox()
+		if waited := waitedFor(w, now); w.Paused {
+			say("it is paused, with %d waiting. Unless this cluster is a copy: conclave webhook start %s", waiting, w.Name)
+		} else if waited > lateAfter {
+			say("%d waiting, the oldest for %v. For the receiver's answer, run conclave webhook list %s",
+				waiting, waited.Round(time.Second), w.Name)
+		}
+		if refusesBodies(w, now) {
+			say("the receiver answers 413, so results are too large for it: set max_body (now %d) below its limit, and "+
+				"they are sent with state_url", w.Settings.BodyLimit())
+		}
+		if n := w.Counts; n.DroppedAt != 0 && now-n.DroppedAt < droppedUpTo.Milliseconds() {
+			say("it has dropped results, the last at %s. In all: %d because it was full, %d too large, %d too old, "+
+				"%d answered with 410, %d whose state_url ended early", protocol.FormatTime(n.DroppedAt), n.Full,
+				n.TooLarge,
+				n.Expired, n.Gone, n.Evicted)
+		}
+	}
+	return all
+}
+
+func webhookDesc(name, help string, labels ...string) *prometheus.Desc {
+	return prometheus.NewDesc("conclave_webhook_"+name, help, append([]string{"webhook"}, labels...), nil)
+}
+
+var (
+	descWebhookPaused    = webhookDesc("paused", "1 while a webhook sends nothing, as after a restore.")
+	descWebhookWaiting   = webhookDesc("waiting", "Deliveries that wait.")
+	descWebhookWaited    = webhookDesc("waiting_seconds", "How long the oldest delivery has waited.")
+	descWebhookBytes     = webhookDesc("bytes", "Bytes that the webhook keeps.")
+	descWebhookLimit     = webhookDesc("bytes_limit", "Above so many bytes, deliveries are dropped.")
+	descWebhookDelivered = webhookDesc("delivered_total", "Deliveries that the receiver has taken.")
+	descWebhookDropped   = webhookDesc("dropped_total", "Results that the receiver will never get.", "reason")
+)
+
+// webhookCollector reports the webhooks of the node's state. So all nodes have the same figures.
+type webhookCollector struct{ node service.Node }
+
+// Describe implements prometheus.Collector.
+func (webhookCollector) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{
+		descWebhookPaused, descWebhookWaiting, descWebhookWaited, descWebhookBytes, descWebhookLimit,
+		descWebhookDelivered, descWebhookDropped,
+	} {
+		ch <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c webhookCollector) Collect(ch chan<- prometheus.Metric) {
+	v := c.node.View()
+	for _, w := range v.Webhooks() {
+		waiting, bytes := w.Outbox()
+		for d, value := range map[*prometheus.Desc]float64{
+			descWebhookPaused: boolToFloat(w.Paused), descWebhookWaiting: float64(waiting),
+			descWebhookBytes:  float64(bytes),
+			descWebhookWaited: waitedFor(w, protocol.WallNow()).Seconds(), descWebhookLimit: float64(v.OutboxLimit(w)),
+		} {
+			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, w.Name)
+		}
+		n := &w.Counts
+		ch <- prometheus.MustNewConstMetric(descWebhookDelivered, prometheus.CounterValue, float64(n.Delivered), w.Name)
+		for reason, count := range map[string]uint64{
+			"full": n.Full, "too_large": n.TooLarge, "expired": n.Expired, "gone": n.Gone, "evicted": n.Evicted,
+		} {
+			ch <- prometheus.MustNewConstMetric(descWebhookDropped, prometheus.CounterValue, float64(count), w.Name, reason)
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package protocol
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+
+	"conclave/fsm"
+)
+
+// The members of the verbs that compute a new value from the present one, and of those that change several keys of a
+// store. Only their form is checked here. The state machine computes the result, which depends on the state.
+
+// computation takes the operands of update, append, remove, add and patch.
+func (o *Object) computation(do string, op *fsm.Operation) {
+	switch do {
+	case "update":
+		op.Kind, op.Value = fsm.OpUpdate, o.required("value")
+	case "append":
+		op.Kind, op.Value, op.Unique = fsm.OpAppend, o.items("values"), o.Flag("unique")
+	case "remove":
+		op.Kind, op.Value = fsm.OpRemove, o.items("values")
+	case "add":
+		op.Kind, op.Value = fsm.OpAdd, o.numberText("by")
+	case "patch":
+		op.Kind = fsm.OpPatch
+		if o.Has("merge") == o.Has("ops") {
+			o.Refuse("merge", "send either merge or ops")
+		}
+		if op.Steps = o.Has("ops"); op.Steps {
+			op.Value = o.items("ops")
+		} else {
+			op.Value = o.Raw("merge")
+		}
+	}
+}
+
+// KeyPatch takes a body whose one operand is named after its verb.
+func (o *Object) KeyPatch(op *fsm.Operation) {
+	switch {
+	case o.Has("update"):
+		op.Kind, op.Value = fsm.OpUpdate, o.Raw("update")
+	case o.Has("append"):
+		op.Kind, op.Value, op.Unique = fsm.OpAppend, o.items("append"), o.Flag("unique")
+	case o.Has("remove"):
+		op.Kind, op.Value = fsm.OpRemove, o.items("remove")
+	case o.Has("add"):
+		op.Kind, op.Value = fsm.OpAdd, o.numberText("add")
+	default:
+		o.Refuse("body", "must have one of the members update, append, remove, add")
+	}
+}
+
+// items takes an array, which is required, as JSON.
+func (o *Object) items(name string) []byte {
+	raw := o.required(name)
+	if raw != nil && raw[0] != '[' {
+		o.Refuse(name, "must be an array")
+	}
+	return raw
+}
+
+// numberText takes a number, which is required, with all its digits.
+func (o *Object) numberText(name string) []byte {
+	raw := o.required(name)
+	if raw != nil && raw[0] != '-' && (raw[0] < '0' || raw[0] > '9') {
+		o.Refuse(name, "must be a number")
+	}
+	return raw
+}
+
+// StoreEdit takes the members of merge and replace.
+func (o *Object) StoreEdit(do string, op *fsm.Operation) {
+	op.Fences = o.fences()
+	if do == "replace" {
+		op.Kind, op.Set = fsm.OpReplace, o.entries("data")
+		if !o.Has("data") {
+			o.Refuse("data", "is missing")
+		}
+		return
+	}
+	op.Kind, op.Set, op.Delete = fsm.OpMerge, o.entries("set"), o.keys("delete")
+	if !o.Has("set") && !o.Has("delete") {
+		o.Refuse("set", "is missing; send set, delete or both")
+	}
+	for _, key := range op.Delete {
+		of := func(kv fsm.KeyValue, key string) int { return cmp.Compare(kv.Key, key) }
+		if _, both := slices.BinarySearchFunc(op.Set, key, of); both {
+			o.Refuse("delete", "%q is also in set; a key can be in one of them only", key)
+		}
+	}
+}
+
+// deletePrefix takes the members of a delete of all keys with a prefix. The empty prefix means all keys.
+func (o *Object) deletePrefix(op *fsm.Operation) {
+	op.Kind, op.Fences = fsm.OpDeletePrefix, o.fences()
+	op.Key, _ = o.Str("prefix")
+	if !ValidPattern(op.Key + "*") {
+		o.Refuse("prefix", `must have at most %d bytes, without "*" and control characters`, MaxKeyBytes)
+	}
+}
+
+// entries takes an object of keys and their values.
+func (o *Object) entries(name string) []fsm.KeyValue {
+	if keys := o.Object(name); keys != nil {
+		return keys.AsEntries()
+	}
+	return nil
+}
+
+// AsEntries takes all members as keys with their values, in the order that the state machine needs.
+func (o *Object) AsEntries() (set []fsm.KeyValue) {
+	for _, m := range o.asKeys() {
+		set = append(set, fsm.KeyValue{Key: string(m.Name), Value: m.Raw})
+	}
+	return set
+}
+
+// fences takes the fences of locked keys: {key: fence}.
+func (o *Object) fences() []fsm.KeyFence {
+	if keys := o.Object("fences"); keys != nil {
+		return keys.AsFences()
+	}
+	return nil
+}
+
+func (o *Object) AsFences() (fences []fsm.KeyFence) {
+	for _, m := range o.asKeys() {
+		n, err := strconv.ParseUint(string(m.Raw), 10, 64)
+		if err != nil || n == 0 || n >= MaxNumber {
+			o.Refuse(string(m.Name), "must be an integer from 1 to %d", MaxNumber-1)
+		}
+		fences = append(fences, fsm.KeyFence{Key: string(m.Name), Fence: n})
+	}
+	return fences
+}
+
+// asKeys takes all members of an object whose members are keys, and sorts them.
+func (o *Object) asKeys() []rawMember {
+	for i := range o.Members {
+		m := &o.Members[i]
+		m.taken = true
+		if wrong := BadKey(string(m.Name)); wrong != "" {
+			o.Refuse(string(m.Name), "the name of a key %s", wrong)
+		}
+	}
+	if len(o.Members) > fsm.MaxKeys {
+		o.Refuse(string(o.Members[0].Name), "is one of %d keys; at most %d are allowed", len(o.Members), fsm.MaxKeys)
+	}
+	slices.SortFunc(o.Members, func(a, b rawMember) int { return bytes.Compare(a.Name, b.Name) })
+	return o.Members
+}
+
+// keys takes an array of keys, sorts them and drops duplicates.
+func (o *Object) keys(name string) (keys []string) {
+	for _, raw := range o.Array(name, fsm.MaxKeys) {
+		key, _ := DecodeString(raw)
+		if wrong := BadKey(key); wrong != "" {
+			o.Refuse(name, "the name of a key %s", wrong)
+		}
+		keys = append(keys, key)
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}

@@ -1,0 +1,143 @@
+package rooms
+
+import (
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/api/internal/web"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// GetRoom answers GET /v1/rooms/{room}.
+func (s *Handlers) GetRoom(c *gin.Context, in *web.Input) error {
+	x, err := s.front.SessionForRead(in, service.SeeAll)
+	if err != nil {
+		return err
+	}
+	return web.Answer(c, http.StatusOK, x.View.Rev(), encodeRoom(x.Session, x.View.Rev(), x.Counts()))
+}
+
+func encodeRoom(sess *fsm.Session, rev uint64, n fsm.Counts) []byte {
+	idle := sess.Idle
+	if sess.Lasting {
+		idle = 0 // it is shown as the silence
+	}
+	return protocol.Marshal(wire.Room{
+		Room: sess.Room, Session: sess.ID, StartedAt: protocol.FormatTime(sess.StartedAt), Rev: rev,
+		Profile: sess.Profile, Limits: wire.Limits(sess.Limits),
+		GraceMs: sess.Grace, LingerMs: sess.Linger, IdleMs: idle, Counts: wire.RoomCounts(n),
+		LastingRoom: protocol.LastingOf(sess),
+	})
+}
+
+// PutRoom answers PUT /v1/rooms/{room}: it opens a session, optionally with initial entries. If the room
+// has a session, nothing changes, except that `lasting` makes it last.
+func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
+	cmd := web.NewCommand(in, fsm.CommandOpen)
+	o := in.Object()
+	profile, _ := o.Str("profile")
+	// The session has an idle timeout, so that it ends if nobody joins.
+	open := s.front.OpenFor(in, profile, protocol.DefaultIdle)
+	life := o.Lifetime()
+	switch ms, ok := o.Number("idle_timeout_ms", 1, protocol.MaxSessionTime); {
+	case ok && life.Lasting:
+		o.Refuse("idle_timeout_ms", "is not possible with lasting; such a session ends after silence_ms")
+	case ok && !open.Lasting:
+		open.Idle = ms
+	}
+	if bad := s.svc.SetLifetime(open, life, s.front.SenderOf(c.Request)); bad != nil && in.Fault.Err == nil {
+		in.Fault.Err = bad
+	}
+	cmd.Open = open
+	cmd.Txn = initialStores(o, &open.Limits)
+	o.Done()
+	r, err := s.front.Do(in, cmd, "")
+	if err != nil {
+		return err
+	}
+	v := s.node.View()
+	sess := v.Session(cmd.Room)
+	x, bad := s.svc.SightOf(v, cmd.Room, &cmd.Caller)
+	live := sess != nil && sess.ID == r.Session && bad == nil && (r.Created || service.SeeAll(&x) == nil)
+	status := http.StatusOK
+	switch {
+	case r.Created && live: // answer with the session as it was opened, so that a repeat gets the same answer
+		return web.Answer(c, http.StatusCreated, r.Rev, encodeRoom(sess, r.Rev, initialCounts(cmd.Txn)))
+	case live:
+		return web.Answer(c, status, v.Rev(), encodeRoom(sess, v.Rev(), sess.Counts()))
+	case r.Created:
+		status = http.StatusCreated
+	}
+	// The session has ended since, so that its limits and counts are not known any more, or the caller may not see
+	// them.
+	return web.Answer(c, status, r.Rev,
+		protocol.Marshal(map[string]any{"room": cmd.Room, "session": r.Session, "rev": r.Rev}))
+}
+
+// initialStores takes `stores`: the initial entries of a new session, nil if it is absent. It refuses at once what the
+// limits of the session could not hold.
+func initialStores(o *protocol.Object, limits *fsm.Limits) *fsm.Txn {
+	// A list of thousands of stores would take longer than the rest of the request. The state machine checks exactly.
+	if n := o.Count("stores", fsm.DefaultStore); n > limits.Stores {
+		o.AtMost("stores", limits.Stores, o.Count("stores", ""))
+	}
+	if o.Fault.Err != nil {
+		return nil
+	}
+	stores := o.Object("stores")
+	if stores == nil {
+		return nil
+	}
+	t := &fsm.Txn{}
+	for _, m := range stores.Members {
+		store := string(m.Name)
+		if wrong := protocol.BadStore(store); wrong != "" {
+			stores.Refuse(store, "the name of a store %s", wrong)
+		}
+		entries := stores.Object(store)
+		if entries == nil {
+			return nil
+		}
+		if entries.AtMost("keys_per_store", limits.KeysPerStore, len(entries.Members)); o.Fault.Err != nil {
+			return nil
+		}
+		for _, e := range entries.Members {
+			key := string(e.Name)
+			if wrong := protocol.BadKey(key); wrong != "" {
+				entries.Refuse(key, "the name of a key %s", wrong)
+			}
+			t.Then = append(t.Then, fsm.Operation{Kind: fsm.OpPut, Store: store, Key: key, Value: e.Raw})
+		}
+	}
+	return t
+}
+
+// initialCounts are the counts of a session with these initial entries.
+func initialCounts(t *fsm.Txn) fsm.Counts {
+	stores := map[string]struct{}{fsm.DefaultStore: {}}
+	var n fsm.Counts
+	if t != nil {
+		for i := range t.Then {
+			put := &t.Then[i]
+			stores[put.Store] = struct{}{}
+			n.Keys, n.Bytes = n.Keys+1, n.Bytes+len(put.Key)+len(put.Value)
+		}
+	}
+	n.Stores = len(stores)
+	return n
+}
+
+// DeleteRoom answers DELETE /v1/rooms/{room}: it ends the session now. With an Idempotency-Key, or if the
+// request names the session, a repeat cannot end the next session.
+func (s *Handlers) DeleteRoom(c *gin.Context, in *web.Input) error {
+	cmd := web.NewCommand(in, fsm.CommandEnd)
+	r, err := s.front.Do(in, cmd, "")
+	if err != nil {
+		return err
+	}
+	return web.Answer(c, http.StatusOK, r.Rev, protocol.RevBody(r.Rev)(nil))
+}

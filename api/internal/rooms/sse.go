@@ -1,0 +1,314 @@
+package rooms
+
+import (
+	"net/http"
+	"net/netip"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/metrics"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/api/internal/watch"
+	"conclave/api/internal/web"
+	"conclave/client/wire"
+	"conclave/cluster"
+	"conclave/fsm"
+)
+
+// eventStream is one stream of Server-Sent Events: the stream of an observer, without requests. Its only
+// goroutine is the handler's.
+type eventStream struct {
+	room    string
+	user    string
+	from    netip.Addr
+	pace    *protocol.Pace
+	stream  *watch.Stream
+	w       http.ResponseWriter
+	ctl     *http.ResponseController
+	wakeups chan struct{} // has an item when there may be something to send
+	stop    chan struct{} // closed by drain
+
+	mu        sync.Mutex
+	lastWrite int64 // Unix ms; when the last frame with a revision was sent
+	bookmark  bool
+	ended     bool
+	inbox     watch.Inbox
+}
+
+// position is the id of an event: the session, "" if the room had none yet, and the revision that the reader has
+// reached with it. A browser that reconnects sends the last one that it got.
+type position struct {
+	session string
+	rev     uint64
+	bare    bool // the id was only a revision, which is of the session that was live then
+}
+
+// ServeEvents answers GET …/events: each event has one frame of docs/api.md, "WebSocket".
+func (s *Handlers) ServeEvents(c *gin.Context) {
+	in := s.front.NewInput(c)
+	room, want, fs := in.Room(), in.Session(), filters(in)
+	last := lastEventID(in)
+	err := in.Done()
+	var by fsm.Caller
+	if err == nil {
+		by, err = s.front.Caller(c.Request, room, "")
+	}
+	if err == nil {
+		err = s.checkSession(c, &by, room, want, fs)
+	}
+	if bad := in.Remote.MayRead(); err == nil && bad != nil {
+		err = bad
+	}
+	if err != nil {
+		s.front.RefuseEvents(c, err)
+		return
+	}
+	e := &eventStream{
+		user: by.User, from: in.Remote.Addr,
+		room: room, pace: &s.hub.Pace, w: c.Writer, ctl: http.NewResponseController(c.Writer),
+		wakeups: make(chan struct{}, 1), stop: make(chan struct{}), lastWrite: time.Now().UnixMilli(),
+	}
+	from := s.limits.ClientAddress(c.Request)
+	if code, reason := s.hub.Add(e, from); code != 0 {
+		s.front.RefuseEvents(c, wire.Errorf(wire.Unavailable, "%s; use another one", reason))
+		return
+	}
+	defer s.hub.Remove(e, from)
+	web.BeginEvents(c.Writer)
+	e.stream = s.hub.NewStream(room, e, &e.inbox, in.Remote, by)
+	defer e.stream.Watch(nil)
+	// An error means that the reader is gone or too slow. There is nobody to tell.
+	if err := e.begin(fs, last); err == nil {
+		e.serve(c.Request.Context().Done())
+	}
+}
+
+// checkSession waits until this node is up to date. It refuses the request if the caller may not watch the room, or if
+// the session want is not the live one.
+func (s *Handlers) checkSession(
+	c *gin.Context, by *fsm.Caller, room, want string, fs protocol.Filters,
+) error {
+	v, err := s.node.Read(c.Request.Context())
+	if err != nil {
+		return err
+	}
+	x, err := s.svc.SightOf(v, room, by)
+	if err == nil {
+		err = service.Observe(&x)
+	}
+	if err == nil {
+		err = service.MayWatch(fs, &x)
+	}
+	if err != nil {
+		return err
+	}
+	if want != "" {
+		if _, err := protocol.LiveSession(v, room, want); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// filters takes the filters of a query: key, store, type, topic. Without any of them everything passes.
+func filters(in *web.Input) protocol.Filters {
+	f := protocol.Filter{Keys: in.List("key"), Topics: in.List("topic")}
+	if store, ok := in.Text("store"); ok {
+		if wrong := protocol.BadStore(store); wrong != "" {
+			in.Refuse("store", "%s", wrong)
+		}
+		f.Store = store
+	}
+	checkPatterns(in, "key", f.Keys)
+	checkPatterns(in, "topic", f.Topics)
+	for _, name := range in.List("type") {
+		t := protocol.TypeOf(fsm.EventType(name))
+		if t == 0 {
+			in.Refuse("type", "there is no event type %q; use put, delete, lock, peer, message or session", name)
+		}
+		f.Types |= t
+	}
+	f.Complete()
+	f.Check(in.Refuse, "key", "topic")
+	fs := protocol.Filters{f}
+	if bad := fs.Fits(); bad != nil && in.Fault.Err == nil {
+		in.Fault.Err = bad
+	}
+	return fs
+}
+
+func checkPatterns(in *web.Input, name string, patterns []string) {
+	for _, p := range patterns {
+		if !protocol.ValidPattern(p) {
+			in.Refuse(name, "%q must be a name, or a prefix followed by *", p)
+		}
+	}
+}
+
+// lastEventID takes the position after which the reader continues, nil without one. A browser sends the header when it
+// reconnects, and the parameter is then older. An id that is not of this server is the position of no session: an
+// EventSource gives up after an error, so the stream begins with a reset instead.
+func lastEventID(in *web.Input) *position {
+	id, _ := in.Text("last_event_id")
+	if header, ok := in.Header("Last-Event-ID"); ok && header != "" {
+		id = header
+	}
+	if id == "" {
+		return nil
+	}
+	if n, err := strconv.ParseUint(id, 10, 64); err == nil {
+		return &position{rev: n, bare: true}
+	}
+	session, rev, _ := strings.Cut(id, ".")
+	n, err := strconv.ParseUint(rev, 10, 64)
+	if err != nil {
+		return &position{}
+	}
+	return &position{session: session, rev: n}
+}
+
+// begin sends the start of the stream: the missed events after last, or a snapshot.
+func (e *eventStream) begin(fs protocol.Filters, last *position) error {
+	st := e.stream
+	if last == nil {
+		return st.Add(fs, 0, func(*fsm.View, *fsm.Session) error { return nil })
+	}
+	if _, live, _ := st.View(); last.bare && live != nil && last.rev >= live.StartedRev {
+		last.session = live.ID
+	}
+	if st.Resume(last.session, last.rev) {
+		st.Watch(fs)
+		_, _, err := st.Follow()
+		return err
+	}
+	why := protocol.ResetSession
+	if _, live, _ := st.View(); live != nil && live.ID == last.session {
+		why = protocol.ResetCompacted
+	}
+	st.Watch(fs)
+	return st.Reset(why, 0)
+}
+
+// serve sends events until the reader disconnects or the node closes.
+func (e *eventStream) serve(gone <-chan struct{}) {
+	st := e.stream
+	for {
+		e.mu.Lock()
+		bookmark, messages := e.bookmark, e.inbox.Take()
+		e.bookmark = false
+		e.mu.Unlock()
+		v, session, err := st.Follow()
+		if err == nil {
+			messages, err = st.SendEphemeral(messages, v, session)
+		}
+		if err != nil {
+			return
+		}
+		e.mu.Lock()
+		e.inbox.Waiting.Return(messages)
+		e.mu.Unlock()
+		if bookmark && st.Bookmark() != nil || st.Rights.IsOver() {
+			return
+		}
+		if e.ctl.Flush() != nil {
+			return
+		}
+		select {
+		case <-e.wakeups:
+		case <-gone:
+			return
+		case <-e.stop:
+			return
+		}
+	}
+}
+
+// Frame writes one event; it makes eventStream a sink. The bytes are written in pieces, so that drain ends a long one.
+func (e *eventStream) Frame(rev uint64, payload []byte) error {
+	buf := limit.TakeBuffer(0)
+	b := *buf
+	if rev != 0 {
+		b = append(append(append(b, "id: "...), e.stream.Session...), '.')
+		b = append(strconv.AppendUint(b, rev, 10), '\n')
+	}
+	b = append(append(append(b, "data: "...), payload...), '\n', '\n')
+	defer limit.GiveBuffer(buf, b)
+	for len(b) > 0 {
+		select {
+		case <-e.stop:
+			return watch.ErrClosing
+		default:
+		}
+		piece := b[:min(len(b), limit.OutboxBytes)]
+		b = b[len(piece):]
+		if _, err := e.w.Write(piece); err != nil {
+			return err
+		}
+	}
+	if rev != 0 { // ephemeral messages do not delay a bookmark
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.lastWrite = time.Now().UnixMilli()
+	}
+	return nil
+}
+
+// The methods of watcher follow.
+
+func (e *eventStream) WatchedRoom() string { return e.room }
+
+func (e *eventStream) Wake([]watch.RoomChange) {
+	select {
+	case e.wakeups <- struct{}{}:
+	default:
+	}
+}
+
+func (e *eventStream) Offer(b *cluster.Burst, m *metrics.Set) {
+	if e.inbox.Wants.Load() == nil {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.inbox.Put(b, "", m) {
+		e.Wake(nil)
+	}
+}
+
+func (e *eventStream) Tick(t watch.TickInfo) {
+	if t.Leaderless {
+		e.Drain()
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if t.Now.UnixMilli()-e.lastWrite >= e.pace.Ping.Milliseconds()*7/10 {
+		e.bookmark = true
+		e.Wake(nil)
+	}
+}
+
+// Drain ends the stream. Its reader reconnects to another node.
+func (e *eventStream) Drain() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.ended {
+		e.ended = true
+		close(e.stop)
+	}
+}
+
+// Kill ends the stream and makes a write that blocks fail at once.
+func (e *eventStream) Kill() {
+	e.Drain()
+	_ = e.ctl.SetWriteDeadline(time.Now()) // fails only if the connection is closed
+}
+
+// Origin implements watcher.
+func (e *eventStream) Origin() (user string, from netip.Addr) { return e.user, e.from }

@@ -1,0 +1,97 @@
+package service
+
+import (
+	"context"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// Arrival says how a command has come.
+type Arrival struct {
+	From    limit.Remote
+	Session string      // of the peer that sent it, "" if none did
+	Quota   limit.Quota // of that peer's writes
+	// Repeat: the log may have applied it already. It gets some slack, because rate_limited says "not applied".
+	Repeat bool
+	// Pipelined: earlier writes of its connection are under way, and may change what it may do.
+	Pipelined bool
+}
+
+// Ticket goes with an admitted command, until settle has its result.
+type Ticket struct {
+	session string
+	work    int // that it was charged for
+	logWork int // the part of that for its bytes in the log
+}
+
+// Admit checks a well-formed command of HTTP or of a socket before the log, in this order: feature, size, rights,
+// capacity (of large commands), rates. It leaves rights and capacity to the state machine if the command is a repeat or
+// pipelined. A refused command costs its caller nothing.
+func (s *Service) Admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket, error) {
+	size := c.Size()
+	a.From.Wrote(c.Room, c.Caller.User, size)
+	if err := s.CheckFeatures(ctx, c); err != nil {
+		return Ticket{}, err
+	}
+	if size > fsm.MaxCommandBytes {
+		return Ticket{}, protocol.CheckSize(c)
+	}
+	t := Ticket{session: a.Session, logWork: max(size-plainBytes, 0) / 2}
+	if !a.Repeat && !a.Pipelined {
+		err := s.Allowed(ctx, c.Room, &c.Caller, NeverMay(c))
+		if err == nil && t.logWork > 0 {
+			err = s.checkExcess(ctx, c)
+		}
+		if err != nil {
+			return Ticket{}, err
+		}
+	}
+	if bad := s.charge(c, a, &t); bad != nil {
+		return Ticket{}, bad
+	}
+	return t, nil
+}
+
+// CheckFeatures refuses a command that needs rules which have not begun. This node may be behind, so it refuses only
+// after a linearizable read.
+func (s *Service) CheckFeatures(ctx context.Context, c *fsm.Command) error {
+	if s.node.View().TooNew(c) == nil {
+		return nil
+	}
+	v, err := s.CurrentRules(ctx)
+	if err != nil {
+		return err
+	}
+	if no := v.TooNew(c); no != nil {
+		return no
+	}
+	return nil
+}
+
+// CurrentRules returns a view that has the rules in force.
+func (s *Service) CurrentRules(ctx context.Context) (*fsm.View, error) {
+	v, err := s.node.Read(ctx)
+	if err == nil && v.Rules() == fsm.FirstRules { // the first leader begins its rules just after reads become possible
+		return nil, wire.Errorf(wire.Unavailable, "the cluster is starting")
+	}
+	return v, err
+}
+
+// checkExcess refuses a large command that would exceed a limit, so that a flood of them does not fill the log. This
+// node may be behind, so it refuses only after a linearizable read.
+func (s *Service) checkExcess(ctx context.Context, c *fsm.Command) error {
+	if s.node.View().Excess(c) == nil {
+		return nil
+	}
+	v, err := s.node.Read(ctx)
+	if err != nil {
+		return err
+	}
+	if no := v.Excess(c); no != nil {
+		return no
+	}
+	return nil
+}

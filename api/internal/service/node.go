@@ -1,0 +1,79 @@
+package service
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"conclave/cluster"
+	"conclave/fsm"
+)
+
+// Node is what this package needs of a cluster node. NodeOf makes one. cluster.Node documents the methods.
+type Node interface {
+	ID() string
+	Incarnation() uint64
+	View() *fsm.View
+	Ring(room string) *fsm.Ring
+	Observe(f func(*fsm.Published)) (remove func())
+
+	Relay(e *cluster.Ephemeral)
+	ObserveEphemeral(f func([]*cluster.Ephemeral)) (remove func())
+	Relayed() (superseded, lost uint64)
+
+	Do(ctx context.Context, c *fsm.Command) (*fsm.Result, error)
+	NewLane() Lane
+	Read(ctx context.Context) (*fsm.View, error)
+	Stale() (*fsm.View, error)
+	WaitRev(ctx context.Context, rev uint64) (*fsm.View, error)
+	Renew(ctx context.Context, r fsm.LeaseRef) (time.Duration, error)
+	TimeLeft(ctx context.Context, refs []fsm.LeaseRef) map[fsm.LeaseRef]time.Duration
+
+	ServeDebugReports(f cluster.DebugReporter)
+	DebugReport(ctx context.Context, id string, record time.Duration) ([]byte, error)
+
+	WhyNotReady() []string
+	NoLeaderSince() time.Time
+	Status(ctx context.Context) cluster.Status
+	OwnStatus() cluster.Status
+	AddMember(ctx context.Context, id, peerAddr string, replica bool, ifConfig uint64) error
+	ReplaceMember(ctx context.Context, id, peerAddr string, replica bool, ifConfig uint64) error
+	RemoveMember(ctx context.Context, id string, force bool, ifConfig uint64) error
+	Promote(ctx context.Context, id string, ifConfig uint64) error
+	Demote(ctx context.Context, id string, ifConfig uint64) error
+	Transfer(ctx context.Context, to string) error
+	FinishUpgrade(ctx context.Context) error
+}
+
+// Lane is the queue of one connection's commands; see cluster.Lane.
+type Lane interface {
+	Submit(c *fsm.Command, done func(*fsm.Result, error))
+	SubmitTraced(span string, c *fsm.Command, done func(*fsm.Result, error))
+}
+
+// NodeOf makes the Node of a Server from a cluster node.
+func NodeOf(n *cluster.Node) Node { return clusterNode{n} }
+
+type clusterNode struct{ *cluster.Node }
+
+func (s clusterNode) NewLane() Lane { return s.Node.NewLane() }
+
+// IsClosing reports whether Close has begun.
+func (s *Service) IsClosing() bool {
+	select {
+	case <-s.Closing:
+		return true
+	default:
+		return false
+	}
+}
+
+// Tracer records writes and their steps as spans, for example with OpenTelemetry. Its methods must not block.
+type Tracer interface {
+	// Start begins the span of a request, as a child of the one that the header traceparent names, if any. It returns
+	// the span as the value of such a header, "" if this request is not traced. end gets the status of the answer; that
+	// of a request over a socket is the same as over HTTP.
+	Start(header http.Header, name, room string) (span string, end func(status int))
+	// Step records a part of a request that has a span.
+	Step(cluster.Step)
+}

@@ -1,0 +1,46 @@
+// Package service is what both transports do with a request: find out who calls, decide whether they may, admit a
+// command, take a view for a read, and wait for a lock.
+//
+// It guarantees that a request has one sender, the Principal, which is determined once from all of its credentials; and
+// that no final refusal rests on a view that may be behind. It is the only package under api that can read or verify a
+// token. It must never know gin or WebSocket, and it owns no goroutine.
+package service
+
+import (
+	"log/slog"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+)
+
+// Config has the settings of a Service. api.Config documents them; here only Auth may be zero.
+type Config struct {
+	Auth         Authenticator
+	Profile      string
+	Profiles     map[string]protocol.Profile // all of them, also the built-in ones
+	TokenQuota   limit.Quota
+	AddressShare int
+	Log          *slog.Logger
+}
+
+// Service serves the requests of one node. Its methods may be called from any goroutine.
+type Service struct {
+	Grants     *Grants
+	TokenQuota limit.Quota   // of the writes of one token's subject in a room
+	Closing    chan struct{} // closed when the server begins to close
+
+	cfg      Config
+	node     Node
+	limits   *limit.Limits
+	log      *slog.Logger
+	auth     Authenticator
+	profiles map[string]protocol.Profile
+}
+
+// New returns the service of a node. The caller must pass the node's publications to Grants.Observe.
+func New(cfg Config, node Node, limits *limit.Limits) *Service {
+	return &Service{
+		Grants: NewGrants(), TokenQuota: cfg.TokenQuota, Closing: make(chan struct{}),
+		cfg: cfg, node: node, limits: limits, log: cfg.Log, auth: cfg.Auth, profiles: cfg.Profiles,
+	}
+}

@@ -1,0 +1,135 @@
+package service
+
+import (
+	"cmp"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// The limits of work through one node, in bytes: of a peer, of a room, and of all rooms. A room at its limit keeps the
+// goroutine that applies the log busy for about an eighth of the time. The limit of a room also bounds the work of one
+// token's subject in all rooms together.
+var (
+	PeerWork = limit.Quota{PerS: 2 << 20, Burst: 4 << 20}
+	RoomWork = limit.Quota{PerS: 32 << 20, Burst: 16 << 20}
+	NodeWork = limit.Quota{PerS: 64 << 20, Burst: 32 << 20}
+)
+
+// PlainWork is the work of a plain write. Only work beyond it is charged to a peer, since the number of its writes is
+// limited already, and to the node: so a plain write is never refused because of what other rooms do.
+const PlainWork = 2 << 10
+
+// plainBytes is what a plain write takes in the log. Half of what is beyond counts as work, even if the command changes
+// nothing: every node writes it to its disk.
+const plainBytes = 1 << 10
+
+// charge charges a command to its caller's buckets before it is submitted, and notes the work on its ticket.
+func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
+	by := &c.Caller
+	if c.Kind == fsm.CommandLeave && by.Kind == fsm.CallerPeer && c.Target == by.Peer {
+		return nil // a peer can leave only once
+	}
+	slack := 0
+	if a.Repeat || releasesLock(c) {
+		slack = protocol.Window
+	}
+	v := s.node.View()
+	t.work = v.Session(c.Room).Cost(c.Txn, func(store, key string) int {
+		return s.limits.Meter.Pending(c.Room, store, key)
+	}) + v.PolicyCost(c) + t.logWork
+	var draws [limit.MaxDraws]limit.Draw
+	list := limit.AppendWrites(draws[:0], by, c.Room, a.Session, a.Quota, s.TokenQuota, false)
+	list = s.AppendWork(list, by, c.Room, a.Session, 0, t.work)
+	if bad := s.limits.Meter.Take(slack, list...); bad != nil {
+		return bad
+	}
+	if c.Txn != nil {
+		s.limits.Meter.TrackPending(c.Room, c.Txn, 1)
+	}
+	return nil
+}
+
+// Settle corrects what a command was charged when its result r is known; r is nil if the outcome is
+// unknown. It must be called for every command that writes values. Those that only release or cancel over a
+// socket cost about what was estimated.
+func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
+	session, charged := t.session, t.work
+	if charged > 0 && c.Txn != nil {
+		s.limits.Meter.TrackPending(c.Room, c.Txn, -1)
+	}
+	if charged == 0 || r == nil || r.Cost == 0 {
+		return
+	}
+	if r.Refusal != nil && r.Refusal.Code == fsm.CodeForbidden {
+		s.refund(c, session)
+	}
+	if work := r.Cost + t.logWork; work != charged {
+		var draws [limit.MaxDraws]limit.Draw
+		s.limits.Meter.Correct(s.AppendWork(draws[:0], &c.Caller, c.Room, session, charged, work)...)
+	}
+}
+
+// refund gives back the write that a command was charged, because it was forbidden. It is in the log all the same,
+// so refunds have a rate, too: otherwise nothing would stop a flood of such commands.
+func (s *Service) refund(c *fsm.Command, session string) {
+	if !s.limits.Meter.TryTake(limit.Bucket{Kind: limit.CountRefunds, In: c.Room, Who: c.Caller.User}, limit.RefundQuota) {
+		return
+	}
+	var q limit.Quota
+	if sess := s.node.View().Session(c.Room); sess != nil && sess.ID == session {
+		q = limit.QuotaOf(sess)
+	}
+	draws := limit.AppendWrites(nil, &c.Caller, c.Room, session, q, s.TokenQuota, false)
+	for i := range draws {
+		draws[i].Work = -1
+	}
+	s.limits.Meter.Correct(draws...)
+}
+
+// AppendWork appends the draws for the work of a command. before is the work that was charged already, 0
+// if none was.
+func (s *Service) AppendWork(draws []limit.Draw, by *fsm.Caller, room, session string, before, work int) []limit.Draw {
+	more := max(work, PlainWork) - max(before, PlainWork)
+	if by.Kind == fsm.CallerPeer && session != "" && more != 0 {
+		draws = append(draws, limit.Draw{
+			From:  limit.Bucket{Kind: limit.CountWork, In: session, Who: by.Peer},
+			Quota: PeerWork, Work: more,
+		})
+	}
+	if by.User != "" {
+		who := cmp.Or(by.Address, by.User)
+		if by.Token != nil {
+			who = customer(by.Token.Key, by.User)
+		}
+		draws = append(draws, limit.Draw{
+			From: limit.Bucket{Kind: limit.CountTokenWork, Who: who}, Quota: RoomWork,
+			Work: work - before,
+		})
+	} else if by.Address != "" && more != 0 {
+		share := limit.Quota{
+			PerS:  NodeWork.PerS * s.cfg.AddressShare / 100,
+			Burst: NodeWork.Burst * s.cfg.AddressShare / 100,
+		}
+		draws = append(draws, limit.Draw{
+			From:  limit.Bucket{Kind: limit.CountAddressWork, Who: by.Address},
+			Quota: share, Work: more,
+		})
+	}
+	if more != 0 {
+		draws = append(draws, limit.Draw{From: limit.Bucket{Kind: limit.CountNodeWork}, Quota: NodeWork, Work: more})
+	}
+	return append(draws, limit.Draw{
+		From: limit.Bucket{Kind: limit.CountRoomWork, In: room}, Quota: RoomWork,
+		Work: work - before,
+	})
+}
+
+// releasesLock reports whether a command may free a lock that others wait for. It is charged, but may
+// exceed the limit: a caller that has written too fast must not keep a lock because of it.
+func releasesLock(c *fsm.Command) bool {
+	return c.Kind == fsm.CommandCancel ||
+		c.Kind == fsm.CommandTxn && c.Txn.Single && c.Txn.Then[0].Kind == fsm.OpRelease
+}

@@ -1,0 +1,117 @@
+package socket
+
+import (
+	"strconv"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/watch"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// maxUnknown bounds the ids that a client may repeat on the same connection. It can repeat others on its
+// next connection.
+const maxUnknown = 1024
+
+// answer answers a request with success; body appends the value of "ok". body runs on the writer's
+// goroutine, so an answer takes memory only while it is written.
+func (k *Socket) answer(r *Request, body func([]byte) []byte) {
+	k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error { return k.sendOK(r, body) }})
+}
+
+// refuse answers a request with an error.
+func (k *Socket) refuse(r *Request, e *wire.Error) {
+	if k.mustRepeat(r, e) {
+		k.closeWith(wire.CloseNoQuorum, "repeat the write on a new connection: "+string(e.Code))
+		k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error { return nil }})
+		return
+	}
+	if e.Retry == wire.RetryUnknown {
+		k.mu.Lock()
+		if k.unknown == nil {
+			k.unknown = make(map[uint64]struct{})
+		}
+		if len(k.unknown) < maxUnknown {
+			k.unknown[r.ID] = struct{}{}
+		}
+		k.mu.Unlock()
+	}
+	k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error { return k.sendError(r, e) }})
+}
+
+// agentThatForgetsRepeats is the `agent`, as JSON, of the TypeScript clients of 41fff5e and bc2f171.
+const agentThatForgetsRepeats = `"js"`
+
+// mustRepeat reports whether a refusal must be withheld, so that the client reconnects and repeats the same request.
+// "safe" says only that this copy of a write was not applied. Pages that are already deployed take it to mean that no
+// copy was, and would apply the write a second time under a new id.
+func (k *Socket) mustRepeat(r *Request, e *wire.Error) bool {
+	return r.repeat && r.writes && e.Retry == wire.RetrySafe && k.forgetsRepeats
+}
+
+// refuseCommand answers a request whose command was refused or failed. For a locked key it first asks the
+// leader how much time the holder has left, on a goroutine of its own.
+func (k *Socket) refuseCommand(r *Request, err error) {
+	if no, ok := err.(*fsm.Refusal); ok && no.Code == fsm.CodeLocked {
+		k.Start(func() { k.refuse(r, k.clientError(r, k.handler.svc.ExplainLocked(k.hub.Ctx, k.room, err))) })
+		return
+	}
+	k.refuse(r, k.clientError(r, err))
+}
+
+// clientError translates an error for the client. It logs an error that is a bug, and hides its text.
+func (k *Socket) clientError(r *Request, err error) *wire.Error {
+	e := protocol.WireError(err)
+	if e.Code == wire.Internal {
+		e = k.handler.svc.InternalError(err, "room", k.room, "do", r.do)
+	}
+	return e
+}
+
+// Push appends an item to the writer's queue.
+func (k *Socket) Push(it Item) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if r := it.request; r != nil && k.underWay[r.ID] == r {
+		delete(k.underWay, r.ID)
+	}
+	if !k.closed {
+		k.queue = append(k.queue, it)
+		k.wakeWriter()
+	}
+}
+
+// sendOK, sendError and send add one frame to the outbox, which the writer flushes. Call them on its goroutine.
+func (k *Socket) sendOK(r *Request, body func([]byte) []byte) error {
+	k.handler.metrics.Answered(r.label(), r.at)
+	done, bad := k.remote.Reserve(k.hub.Ctx, r.answer)
+	if bad != nil {
+		return watch.ErrSlow
+	}
+	defer done()
+	return k.send(r.answer, func(b []byte) []byte {
+		b = strconv.AppendUint(append(b, `{"id":`...), r.ID, 10)
+		return append(body(append(b, `,"ok":`...)), '}')
+	})
+}
+
+func (k *Socket) sendError(r *Request, e *wire.Error) error {
+	k.handler.metrics.Answered(r.label(), r.at)
+	k.handler.metrics.Errors.WithLabelValues(string(e.Code)).Inc()
+	return k.send(0, func(b []byte) []byte {
+		b = strconv.AppendUint(append(b, `{"id":`...), r.ID, 10)
+		return append(append(append(b, `,"error":`...), protocol.Marshal(e)...), '}')
+	})
+}
+
+// bytes is about how large the frame will be, 0 for a small one.
+func (k *Socket) send(bytes int, appendTo func([]byte) []byte) error {
+	buf := limit.TakeBuffer(bytes)
+	b := appendTo(*buf)
+	defer limit.GiveBuffer(buf, b)
+	k.remote.Charge(len(b))
+	return k.out.Frame(0, b)
+}
+
+func emptyBody(b []byte) []byte { return append(b, '{', '}') }

@@ -1,0 +1,395 @@
+package socket
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// Request is one request of a client, from its message to its answer.
+type Request struct {
+	ID     uint64
+	do     string
+	O      *protocol.Object // nil when the handler has returned
+	answer int              // about how many bytes the answer has, if it may be large
+	weight int              // bytes that count towards WindowBytes until the answer is sent
+	sum    uint32           // checksum of the message, which tells a repeat from another request with the same id
+	repeat bool             // the client has sent it before, so the log may have applied it
+	writes bool             // it is a command for the log
+	ticket service.Ticket
+	at     time.Time // when it arrived
+	known  bool      // there is such a verb
+}
+
+// label is the verb as metrics show it. Clients may send any word.
+func (r *Request) label() string {
+	if r.known {
+		return r.do
+	}
+	return "other"
+}
+
+// Verbs has the handler of each verb except hello. Handlers run on the reader's goroutine in the order in
+// which the requests were sent. Each reads the members of its request, refuses what is wrong, and makes
+// sure that the request is answered exactly once.
+var Verbs = map[string]func(*Socket, *Request){
+	"get":         (*Socket).get,
+	"list":        (*Socket).list,
+	"put":         (*Socket).writeOne,
+	"delete":      (*Socket).writeOne,
+	"update":      (*Socket).writeOne,
+	"append":      (*Socket).writeOne,
+	"remove":      (*Socket).writeOne,
+	"add":         (*Socket).writeOne,
+	"patch":       (*Socket).writeOne,
+	"merge":       (*Socket).writeOne,
+	"replace":     (*Socket).writeOne,
+	"txn":         (*Socket).txn,
+	"watch":       (*Socket).watch,
+	"unwatch":     (*Socket).unwatch,
+	"acquire":     (*Socket).acquire,
+	"renew":       (*Socket).renew,
+	"release":     (*Socket).release,
+	"cancel":      (*Socket).cancel,
+	"locks":       (*Socket).locks,
+	"validate":    (*Socket).validate,
+	"peers":       (*Socket).peers,
+	"send":        (*Socket).sendVerb,
+	"set_self":    (*Socket).setSelf,
+	"remove_peer": (*Socket).removePeer,
+	"leave":       (*Socket).leave,
+	"ping":        (*Socket).pingVerb,
+	"auth":        (*Socket).auth,
+}
+
+// dispatch checks the id and the verb of a request and calls its handler.
+func (k *Socket) dispatch(r *Request) {
+	if r.ID <= k.lastID && k.isUnderWay(r) {
+		// The client has sent the request twice. The answer to the first copy is that to both.
+		k.Push(Item{answer: true, weight: r.weight, Send: func() error { return nil }})
+		return
+	}
+	verb := Verbs[r.do]
+	r.known = verb != nil || r.do == "hello"
+	r.repeat = r.ID < k.helloID
+	switch {
+	case r.do == "hello":
+		k.answerHello(r)
+		return
+	case !k.helloDone:
+		r.O.Refuse("do", "must be hello in the first request")
+	case (r.ID <= k.lastID || r.ID == k.helloID) && !k.mayRepeat(r):
+		r.O.Refuse("id", "must be greater than %d, the id of the last request", max(k.lastID, k.helloID))
+	case r.do == "":
+		r.O.Refuse("do", "is missing")
+	case verb == nil:
+		r.O.Refuse("do", "unknown verb %q", r.do)
+	}
+	k.lastID = max(k.lastID, r.ID)
+	if bad := r.O.Fault.Err; bad != nil {
+		k.refuse(r, bad)
+		return
+	}
+	k.mu.Lock()
+	if k.underWay == nil {
+		k.underWay = make(map[uint64]*Request)
+	}
+	k.underWay[r.ID] = r
+	k.mu.Unlock()
+	verb(k, r)
+}
+
+// isUnderWay reports whether the same message was sent before on this connection and has no answer yet.
+func (k *Socket) isUnderWay(r *Request) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	first := k.underWay[r.ID]
+	return first != nil && first.sum == r.sum
+}
+
+// mayRepeat reports whether the request was answered with unknown_outcome, and marks it as repeated. The
+// log recognises it by its id.
+func (k *Socket) mayRepeat(r *Request) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	_, ok := k.unknown[r.ID]
+	delete(k.unknown, r.ID)
+	r.repeat = r.repeat || ok
+	return ok
+}
+
+// command makes a command of this socket's peer. The client's name and the request's id identify it, so
+// that the log answers a repeat from memory. The checksum tells a repeat from another request with the
+// same id. A repeated hello may have another token or other filters; therefore its checksum covers only
+// the verb.
+func (k *Socket) command(r *Request, kind fsm.CommandKind) *fsm.Command {
+	r.writes = kind != fsm.CommandJoin
+	sum := r.sum
+	if kind == fsm.CommandJoin {
+		sum = crc32.Checksum([]byte(r.do), castagnoli)
+	}
+	c := &fsm.Command{
+		Kind: kind, Room: k.room, Session: k.session, Caller: k.caller,
+		Client: k.client, Request: r.ID, Hash: binary.BigEndian.AppendUint32(nil, sum), Hello: k.helloID,
+	}
+	if r.repeat { // perhaps on this connection
+		c.Hello = max(c.Hello, r.ID+1)
+	}
+	return c
+}
+
+// submit checks and charges a command and submits it. If it is applied, then is called with the result; it
+// must not block. Otherwise submit answers the request with the error.
+func (k *Socket) submit(r *Request, c *fsm.Command, then func(*fsm.Result)) {
+	if !k.admit(r, c) {
+		return
+	}
+	k.submitChecked(r.do, c, func(res *fsm.Result, err error) {
+		k.handler.svc.Settle(c, r.ticket, res)
+		if err := protocol.Outcome(res, err); err != nil {
+			k.refuseCommand(r, err)
+		} else {
+			then(res)
+		}
+	})
+}
+
+// admit checks the request's form, and has the server admit its command. Otherwise it refuses the request and returns
+// false.
+func (k *Socket) admit(r *Request, c *fsm.Command) bool {
+	if bad := r.O.Done(); bad != nil {
+		k.refuse(r, bad)
+		return false
+	}
+	var err error
+	r.ticket, err = k.handler.svc.Admit(k.hub.Ctx, c, service.Arrival{
+		From: k.remote, Session: k.session, Quota: k.quota, Repeat: r.repeat, Pipelined: !k.isIdle(),
+	})
+	if err != nil {
+		k.refuse(r, k.clientError(r, err))
+	}
+	return err == nil
+}
+
+// isIdle reports whether all writes have their results. Others may still change what the caller may do: then only the
+// log can decide about the next write.
+func (k *Socket) isIdle() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.submitted == k.completed
+}
+
+// submitChecked submits a command that has passed admit, or needs no such check. verb is that of the client's
+// request, "" if there is none. Reads sent after it wait until done has returned; done must not block.
+func (k *Socket) submitChecked(verb string, c *fsm.Command, done func(*fsm.Result, error)) {
+	k.mu.Lock()
+	k.submitted++
+	number := k.submitted
+	k.mu.Unlock()
+	k.submitTraced(verb, c, func(res *fsm.Result, err error) {
+		defer k.recoverPanic()
+		done(res, err)
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.complete(number)
+		k.startReads()
+	})
+}
+
+// complete notes that a write has its result. An overloaded node refuses a write at once, while earlier ones are under
+// way; the reads after them still have to wait. Callers hold mu.
+func (k *Socket) complete(number uint64) {
+	if number != k.completed+1 {
+		if k.early == nil {
+			k.early = make(map[uint64]struct{})
+		}
+		k.early[number] = struct{}{}
+		return
+	}
+	for more := true; more; _, more = k.early[k.completed+1] {
+		k.completed++
+		delete(k.early, k.completed)
+	}
+}
+
+// writeOne handles all verbs that are a single write.
+func (k *Socket) writeOne(r *Request) {
+	op := r.O.Operation(r.do, k.caller)
+	c := k.command(r, fsm.CommandTxn)
+	c.Txn = protocol.SingleOp(op)
+	kind := op.Kind // so that the closure does not keep op in memory
+	// A result without a refusal has one OpResult for the one operation.
+	k.submit(r, c, func(res *fsm.Result) {
+		k.answer(r, func(b []byte) []byte { return protocol.AppendVerb(b, kind, res) })
+	})
+}
+
+func (k *Socket) txn(r *Request) {
+	c := k.command(r, fsm.CommandTxn)
+	c.Txn = r.O.Transaction(k.caller)
+	r.answer = protocol.AnswerSize(c.Txn)
+	k.addWeight(r, r.answer)
+	k.submit(r, c, func(res *fsm.Result) {
+		k.answer(r, func(b []byte) []byte { return protocol.AppendTxnResult(b, c.Txn, res) })
+	})
+}
+
+func (k *Socket) setSelf(r *Request) {
+	if !k.requirePeer(r) {
+		return
+	}
+	// A member that is left out stays unchanged; an empty string clears it.
+	c := k.command(r, fsm.CommandSetPeer)
+	c.Target = k.caller.Peer
+	c.SetPeer = &fsm.SetPeer{
+		Data: r.O.Raw("data"), Name: r.O.Optional("name", protocol.MaxPeerName),
+		Ref: r.O.Optional("ref", protocol.MaxPeerRef),
+	}
+	if c.SetPeer.Data == nil && c.SetPeer.Name == nil && c.SetPeer.Ref == nil {
+		r.O.Refuse("do", "set_self needs at least one of data, name, ref")
+	}
+	k.submit(r, c, func(res *fsm.Result) { k.answer(r, protocol.RevBody(res.Rev)) })
+}
+
+// removePeer removes a peer from the room, and keeps its user out until the session ends, unless bar is false. The
+// peer's socket is closed with 4102.
+func (k *Socket) removePeer(r *Request) {
+	c := k.command(r, fsm.CommandLeave)
+	c.Target, _ = r.O.Str("peer")
+	c.Bar = !r.O.Has("bar") || r.O.Flag("bar")
+	if c.Reason = "removed"; protocol.BadID(c.Target) {
+		r.O.Refuse("peer", "is not the id of a peer")
+	}
+	k.submit(r, c, func(res *fsm.Result) {
+		k.Start(func() { // a log may block
+			k.handler.svc.AuditOverSocket(fmt.Sprintf("%s/%d", k.caller.Peer, r.ID), k.remote, c, res)
+		})
+		k.answer(r, protocol.RevBody(res.Rev))
+	})
+}
+
+// auth gives the caller's peer the role and the variables of another token of its user. On a server without tokens it
+// changes nothing.
+func (k *Socket) auth(r *Request) {
+	if !k.requirePeer(r) {
+		return
+	}
+	shown, ok := service.TokenIn(r.O)
+	if !ok {
+		r.O.Refuse("token", "is missing")
+	}
+	if bad := r.O.Done(); bad != nil {
+		k.refuse(r, bad)
+		return
+	}
+	if !k.handler.svc.ChecksTokens() {
+		k.answerRole(r)
+		return
+	}
+	who, by, err := k.handler.svc.HolderOf(k.hub.Ctx, shown, k.room, k.remote.Addr)
+	if err == nil && (by.User != k.caller.User || who.IsHidden()) {
+		err = wire.Errorf(wire.Forbidden, "the token is not for a peer of this user").With("action", "auth")
+	}
+	if err != nil {
+		k.refuse(r, k.clientError(r, err))
+		return
+	}
+	c := k.command(r, fsm.CommandAuth)
+	c.Caller.Token = by.Token
+	k.submit(r, c, func(*fsm.Result) { k.answerRole(r) })
+}
+
+// answerRole answers with the role that the caller's peer has now.
+func (k *Socket) answerRole(r *Request) {
+	role := ""
+	if sess := k.handler.node.View().Session(k.room); sess != nil {
+		if p := sess.Peer(k.caller.Peer); p != nil {
+			role = p.Role
+		}
+	}
+	k.answer(r, func(b []byte) []byte { return append(protocol.AppendString(append(b, `{"role":`...), role), '}') })
+}
+
+// leave removes the caller's own peer. The connection is closed after the answer, so everything that was sent before is
+// answered first. Meanwhile the socket reads nothing more.
+func (k *Socket) leave(r *Request) {
+	if bad := r.O.Done(); bad != nil {
+		k.refuse(r, bad)
+		return
+	}
+	k.awaitAnswers()
+	if k.caller.Kind != fsm.CallerPeer {
+		k.answer(r, emptyBody)
+		k.closeWith(websocket.CloseNormalClosure, "left")
+		return
+	}
+	// From now on checkPeer must not close the socket when the peer is gone. If the leave fails, finish ends the
+	// peer's attachment.
+	k.setLeaving(true, false)
+	c := k.command(r, fsm.CommandLeave)
+	c.Target, c.Reason = k.caller.Peer, "left"
+	k.submitChecked(r.do, c, func(res *fsm.Result, err error) {
+		if err := protocol.Outcome(res, err); err != nil {
+			k.setLeaving(false, false)
+			k.refuse(r, k.clientError(r, err))
+			return
+		}
+		k.setLeaving(true, true)
+		k.answer(r, emptyBody)
+		k.closeWith(websocket.CloseNormalClosure, "left")
+	})
+}
+
+func (k *Socket) setLeaving(leaving, left bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.leaving, k.left = leaving, left
+}
+
+func (k *Socket) pingVerb(r *Request) {
+	if bad := r.O.Done(); bad != nil {
+		k.refuse(r, bad)
+		return
+	}
+	k.answer(r, func(b []byte) []byte {
+		b = strconv.AppendUint(append(b, `{"rev":`...), k.stream.Cursor, 10)
+		return append(protocol.AppendTime(protocol.AppendName(b, "now"), protocol.WallNow()), '}')
+	})
+}
+
+// requirePeer refuses a verb for observers, and reports whether the caller is a peer.
+func (k *Socket) requirePeer(r *Request) bool {
+	if k.caller.Kind != fsm.CallerPeer {
+		k.refuse(r, protocol.BadRequest("do", "only peers may use %s; send hello without observe", r.do))
+		return false
+	}
+	return true
+}
+
+// submitTraced submits a command of a socket's request, and makes a span of it. It has no name if it is the server's
+// own.
+func (k *Socket) submitTraced(name string, c *fsm.Command, done func(*fsm.Result, error)) {
+	if name == "" || k.handler.cfg.Tracer == nil {
+		k.lane.Submit(c, done)
+		return
+	}
+	span, end := k.handler.cfg.Tracer.Start(nil, "socket "+name, c.Room)
+	k.lane.SubmitTraced(span, c, func(res *fsm.Result, err error) {
+		done(res, err)
+		status := http.StatusOK
+		if err := protocol.Outcome(res, err); err != nil {
+			status = wire.Codes[protocol.WireError(err).Code].Status
+		}
+		end(status)
+	})
+}

@@ -1,0 +1,309 @@
+package socket
+
+import (
+	"slices"
+
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// read is a request that reads after the writes that were sent before it have their results. It holds up
+// no request that was sent after it.
+type read struct {
+	r          *Request
+	afterWrite uint64 // how many writes were sent before it
+	stale      bool
+	minRev     uint64 // the view must have at least this revision
+
+	// Exactly one is set. run answers from a view. quick and slow need no view; slow may block and runs on a
+	// goroutine of its own.
+	run   func(*fsm.View)
+	quick func()
+	slow  func()
+}
+
+// read checks the form of a request and queues its read.
+func (k *Socket) read(r *Request, rd read) {
+	if bad := r.O.Done(); bad != nil {
+		k.refuse(r, bad)
+		return
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	rd.r, rd.afterWrite = r, k.submitted
+	k.reads = append(k.reads, rd)
+	k.startReads()
+}
+
+// startReads runs the reads whose earlier writes all have results. Callers hold mu.
+func (k *Socket) startReads() {
+	if !k.reading && k.readyReads() > 0 {
+		k.reading = true
+		k.startLocked(k.runReads)
+	}
+}
+
+// readyReads is how many of the queued reads may run now. Callers hold mu.
+func (k *Socket) readyReads() int {
+	n := slices.IndexFunc(k.reads, func(rd read) bool { return rd.afterWrite > k.completed })
+	if n < 0 {
+		n = len(k.reads)
+	}
+	return n
+}
+
+// runReads runs reads in the order in which they were sent. All that are ready when a round begins share
+// one linearizable view.
+func (k *Socket) runReads() {
+	for {
+		k.mu.Lock()
+		n := k.readyReads()
+		if n == 0 || k.closed {
+			k.reading = false
+			k.mu.Unlock()
+			return
+		}
+		batch := k.reads[:n:n]
+		if k.reads = k.reads[n:]; len(k.reads) == 0 {
+			k.reads = nil
+		}
+		k.mu.Unlock()
+		// One read index serves all of them, since it is taken after all were received and after the writes
+		// before them had results.
+		var v *fsm.View
+		var err error
+		if slices.ContainsFunc(batch, func(rd read) bool { return rd.run != nil && !rd.stale }) {
+			v, err = k.handler.node.Read(k.hub.Ctx)
+		}
+		for _, rd := range batch {
+			k.runRead(rd, v, err)
+		}
+	}
+}
+
+// runRead runs one read with the linearizable view of its round.
+func (k *Socket) runRead(rd read, v *fsm.View, err error) {
+	switch {
+	case rd.quick != nil:
+		rd.quick()
+		return
+	case rd.slow != nil:
+		k.Start(rd.slow)
+		return
+	case rd.stale:
+		v, err = k.handler.node.Stale()
+	}
+	// Wait on another goroutine, so that the reads behind this one go on.
+	if err == nil && v.Rev() < rd.minRev {
+		k.Start(func() {
+			v, err := k.handler.node.WaitRev(k.hub.Ctx, rd.minRev)
+			k.answerRead(rd, v, err)
+		})
+		return
+	}
+	k.answerRead(rd, v, err)
+}
+
+func (k *Socket) answerRead(rd read, v *fsm.View, err error) {
+	if err != nil {
+		k.refuse(rd.r, k.clientError(rd.r, err))
+		return
+	}
+	rd.run(v)
+}
+
+// readSession queues a read of the socket's session. It takes the members consistency and min_rev.
+// may refuses callers that may not read what the request is about.
+func (k *Socket) readSession(
+	r *Request, may func(*service.Sight) error, run func(*fsm.View, *fsm.Session, *service.Sight),
+) {
+	if bad := k.remote.MayRead(); bad != nil {
+		k.refuse(r, bad)
+		return
+	}
+	var rd read
+	if s, ok := r.O.Str("consistency"); ok {
+		if rd.stale = s == "stale"; !rd.stale && s != "linearizable" {
+			r.O.Refuse("consistency", "must be linearizable or stale")
+		}
+	}
+	if n := r.O.Counter("min_rev", 0); n != nil {
+		rd.minRev = *n
+	}
+	rd.run = func(v *fsm.View) {
+		session, err := protocol.LiveSession(v, k.room, k.session)
+		var x service.Sight
+		if err == nil {
+			x, err = k.handler.svc.SightOf(v, k.room, &k.caller)
+		}
+		if err == nil {
+			err = may(&x)
+		}
+		if err != nil {
+			k.refuse(r, k.clientError(r, err))
+			return
+		}
+		run(v, session, &x)
+	}
+	k.read(r, rd)
+}
+
+func (k *Socket) get(r *Request) {
+	op := r.O.Operation(r.do, k.caller)
+	k.readSession(r, service.ReadKey(op.Store, op.Key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) {
+		e := session.Entry(op.Store, op.Key)
+		if e != nil {
+			r.answer = len(e.Value)
+		}
+		k.answer(r, func(b []byte) []byte {
+			b = append(b, `{"entry":`...)
+			if e == nil {
+				b = append(b, "null"...)
+			} else {
+				b = protocol.AppendEntry(b, e)
+			}
+			return append(protocol.AppendNumber(b, "rev", v.Rev()), '}')
+		})
+	})
+}
+
+func (k *Socket) list(r *Request) {
+	store, p := r.O.Store(), r.O.Page(true)
+	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) {
+		r.answer = protocol.PageSize(session)
+		k.answer(r, func(b []byte) []byte {
+			b = service.AppendEntries(append(b, `{"entries":`...), session, x, store, p)
+			return append(protocol.AppendNumber(b, "rev", v.Rev()), '}')
+		})
+	})
+}
+
+func (k *Socket) peers(r *Request) {
+	p := r.O.Page(false)
+	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) {
+		r.answer = protocol.PageSize(session)
+		k.answer(r, func(b []byte) []byte {
+			return service.PagePeers(append(b, `{"peers":`...), session, x, p, false).EndAt(v.Rev())
+		})
+	})
+}
+
+// locks answers with a page of the locks of one store or of all, or with the lock that is named. The time
+// left of leases comes from the leader. The writer asks for it, because only then the answer has a place in memory.
+func (k *Socket) locks(r *Request) {
+	if r.O.Has("key") {
+		k.oneLock(r)
+		return
+	}
+	p := r.O.Page(true)
+	if r.O.Has("store") {
+		if r.O.Has("prefix") {
+			r.O.Refuse("prefix", "cannot be combined with store: it begins with the store, as in default/poll")
+		}
+		p.Prefix = r.O.Store() + "/"
+	}
+	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) {
+		r.answer = service.FindLocks(session, x, p).Memory()
+		k.answer(r, func(b []byte) []byte {
+			found := service.FindLocks(session, x, p)
+			found.Left = k.handler.svc.TimeLeft(k.hub.Ctx, found.LeaseRefs())
+			return found.AppendTo(append(b, `{"locks":`...)).EndAt(v.Rev())
+		})
+	})
+}
+
+// oneLock answers with the named lock, or with an empty list if nobody holds or waits for it.
+func (k *Socket) oneLock(r *Request) {
+	store, key := r.O.Store(), r.O.Key()
+	k.readSession(r, service.ReadKey(store, key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) {
+		l := session.Lock(store, key)
+		if l == nil {
+			k.answer(r,
+				func(b []byte) []byte {
+					return append(protocol.AppendNumber(append(b, `{"locks":[]`...), "rev", v.Rev()), '}')
+				})
+			return
+		}
+		r.answer = protocol.LockMemory(l)
+		k.answer(r, func(b []byte) []byte {
+			left := k.handler.svc.TimeLeft(k.hub.Ctx, protocol.LeaseRefs(nil, session, store, key, l))
+			b = protocol.AppendLock(append(b, `{"locks":[`...), session, store, key, l,
+				protocol.TimeLeftOf(left, session, store, key))
+			return append(protocol.AppendNumber(append(b, ']'), "rev", v.Rev()), '}')
+		})
+	})
+}
+
+func (k *Socket) validate(r *Request) {
+	store, key, fence := r.O.Store(), r.O.Key(), r.O.Fence()
+	if !r.O.Has("fence") {
+		r.O.Refuse("fence", "is missing")
+	}
+	k.readSession(r, service.ReadKey(store, key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) {
+		valid, reason := protocol.Holds(session, store, key, fence, ""), ""
+		if !valid {
+			reason = k.handler.svc.HowGrantEnded(k.room, store, key, fence)
+		}
+		k.answer(r, func(b []byte) []byte {
+			return append(protocol.AppendNumber(protocol.AppendValid(b, valid, reason), "rev", v.Rev()), '}')
+		})
+	})
+}
+
+// watch adds filters to the stream. The writer answers it, since the snapshot and the events around it
+// must be in order.
+func (k *Socket) watch(r *Request) {
+	if bad := k.remote.MayRead(); bad != nil {
+		k.refuse(r, bad)
+		return
+	}
+	fs := r.O.Filters(r.ID)
+	if len(fs) == 0 {
+		r.O.Refuse("watch", "must have at least one filter; {} watches everything")
+	}
+	k.read(r, read{run: func(v *fsm.View) {
+		x, err := k.handler.svc.SightOf(v, k.room, &k.caller)
+		if err == nil {
+			err = service.MayWatch(fs, &x)
+		}
+		if err != nil {
+			k.refuse(r, k.clientError(r, err))
+			return
+		}
+		k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error { return k.addFilters(r, fs) }})
+	}})
+}
+
+// addFilters answers a watch. It runs on the writer's goroutine.
+func (k *Socket) addFilters(r *Request, fs protocol.Filters) error {
+	if bad := slices.Concat(k.stream.Filters, fs).Fits(); bad != nil {
+		return k.sendError(r, bad)
+	}
+	return k.stream.Add(fs, r.ID, func(v *fsm.View, _ *fsm.Session) error {
+		return k.sendOK(r, protocol.RevBody(v.Rev()))
+	})
+}
+
+// unwatch removes the filters of an earlier watch or of hello.
+func (k *Socket) unwatch(r *Request) {
+	id := r.O.Counter("watch", 1)
+	if id == nil {
+		r.O.Refuse("watch", "is missing")
+	}
+	k.read(r, read{quick: func() {
+		k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error { return k.removeFilters(r, *id) }})
+	}})
+}
+
+// removeFilters answers an unwatch. It runs on the writer's goroutine.
+func (k *Socket) removeFilters(r *Request, watch uint64) error {
+	left := k.stream.Filters.Without(watch)
+	if len(left) == len(k.stream.Filters) {
+		none := wire.Errorf(wire.NotFound, "watch: request %d has no filters to remove", watch)
+		return k.sendError(r, none.With("watch", watch))
+	}
+	k.stream.Watch(left)
+	return k.sendOK(r, emptyBody)
+}

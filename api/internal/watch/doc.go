@@ -1,0 +1,7 @@
+// Package watch gets a room's changes to its watchers, which are sockets and event streams. The Hub wakes them, and each
+// has a Stream that pulls events, snapshots and ephemeral messages at the watcher's own speed.
+//
+// It guarantees that a watcher gets every event that it may see once and in order, or a reset; and that a slow watcher
+// delays no other. It must never block the goroutine that applies the log. Packages socket and rooms call it. The Hub
+// owns one goroutine for each shard and one for presence, and Hub.Drain waits for them.
+package watch

@@ -1,0 +1,122 @@
+package watch
+
+import (
+	"sync/atomic"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/metrics"
+	"conclave/api/internal/protocol"
+	"conclave/cluster"
+	"conclave/fsm"
+)
+
+// Ephemeral messages are not logged. The node that receives one from a client checks it against its own copy of the
+// state, delivers it to its watchers and relays it to the other nodes, which deliver it to theirs.
+
+// The bounds of the ephemeral messages that wait for one slow watcher.
+const (
+	maxWaiting      = 1024
+	maxWaitingBytes = 256 << 10
+)
+
+// SendEphemeral delivers and relays an ephemeral message, if its session allows it as of v.
+func (h *Hub) SendEphemeral(v *fsm.View, session *fsm.Session, by fsm.Caller, m *fsm.Message) error {
+	author, no := v.Ephemeral(session, m, by)
+	if no != nil {
+		return no
+	}
+	// They have their own bucket, so that moving a cursor does not use up the peer'h writes.
+	var draws [limit.MaxDraws]limit.Draw
+	list := limit.AppendWrites(draws[:0], &by, session.Room, session.ID, limit.QuotaOf(session), h.svc.TokenQuota, true)
+	if bad := h.limits.Meter.Take(0, list...); bad != nil {
+		return bad
+	}
+	h.Presence.publish(cluster.NewEphemeral(session.Room, session.ID, v.Rev(), author, m))
+	return nil
+}
+
+// Inbox has the ephemeral messages that wait for one watcher. It takes no memory while it is empty.
+type Inbox struct {
+	// Wants matches the messages that the watcher wants, nil when there can be none. The stream sets it; the hub's
+	// shards read it.
+	Wants   atomic.Pointer[protocol.Matcher]
+	Waiting cluster.Latest // guarded by mu of the watcher
+}
+
+// want takes over what the watcher's present filters match.
+func (b *Inbox) want(m *protocol.Matcher) {
+	if !m.Messages() {
+		m = nil
+	}
+	b.Wants.Store(m)
+}
+
+// Put adds the messages of a burst that the watcher wants, and reports whether there are any. self is the
+// watcher's peer, "" for an observer. Callers hold mu of the watcher.
+func (b *Inbox) Put(burst *cluster.Burst, self string, m *metrics.Set) bool {
+	match := b.Wants.Load()
+	if match == nil {
+		return false
+	}
+	wanted := false
+	// The stream resolves the names of recipients, since it knows the state that the watcher has reached.
+	superseded, lost := b.Waiting.Add(burst, func(e *cluster.Ephemeral) bool {
+		own := self != "" && e.By.Peer == self
+		public := e.Message.Named() == 0
+		keep := (!own || e.Message.Echo) && (self != "" || public) && match.Passes(e.Event())
+		wanted = wanted || keep
+		return keep
+	}, maxWaiting, maxWaitingBytes)
+	m.Superseded.Add(float64(superseded))
+	m.Lost.Add(float64(lost))
+	return wanted
+}
+
+// Take removes and returns the waiting messages. Callers hold mu of the watcher.
+func (b *Inbox) Take() []*cluster.Ephemeral { return b.Waiting.Take(maxWaitingBytes) }
+
+// SendEphemeral sends those of the messages that are for the watcher, in one frame. The stream must have
+// sent all events up to v, so that no message comes from a peer that the watcher has not seen join.
+// Messages whose sender's node is ahead of this one are returned; try them again later.
+func (s *Stream) SendEphemeral(
+	es []*cluster.Ephemeral, v *fsm.View, session *fsm.Session,
+) (early []*cluster.Ephemeral, err error) {
+	if len(s.earlyPresence) > 0 {
+		es, s.earlyPresence = append(s.earlyPresence, es...), nil
+	}
+	if len(es) == 0 {
+		return nil, nil
+	}
+	buf := limit.TakeBuffer(0)
+	b := append(*buf, `{"ephemeral":[`...)
+	sent := 0
+	for _, e := range es {
+		here := session != nil && session.ID == e.Session &&
+			(e.By.Kind != fsm.CallerPeer || session.Peer(e.By.Peer) != nil)
+		switch {
+		case !here && e.Rev > v.Rev():
+			early = append(early, e)
+			continue
+		case !here, !s.passes(e.Event()): // not here: the session has ended, or the sender has left
+			continue
+		}
+		if sent++; sent > 1 {
+			b = append(b, ',')
+		}
+		b = append(b, e.Event().Encoded(encodeEphemeral)...)
+	}
+	b = append(b, ']', '}')
+	defer limit.GiveBuffer(buf, b)
+	if sent == 0 {
+		return early, nil
+	}
+	s.metrics.Ephemeral.Add(float64(sent))
+	return early, s.out.Frame(0, b)
+}
+
+// encodeEphemeral encodes an ephemeral message for all watchers.
+func encodeEphemeral(e *fsm.Event) []byte {
+	b := protocol.AppendString(append(make([]byte, 0, 160+len(e.Data)), `{"topic":`...), e.Topic)
+	b = protocol.AppendRaw(b, "data", e.Data)
+	return append(protocol.AppendBy(protocol.AppendName(b, "from"), e.By), '}')
+}

@@ -1,0 +1,117 @@
+package watch
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"conclave/cluster"
+	"conclave/fsm"
+)
+
+// toNodes addresses a message to the other nodes. No peer has this id, so a node of an earlier release delivers the
+// message to nobody. From a peer, such a message is a copy of its last value. From the system, it asks for the copies.
+var toNodes = []string{"~nodes"}
+
+// publish delivers and relays a message of one of this node's clients.
+func (p *presence) publish(e *cluster.Ephemeral) {
+	if isPresence(e) {
+		p.relayMu.Lock()
+		defer p.relayMu.Unlock()
+		p.mu.Lock()
+		p.remember(e, true)
+		p.mu.Unlock()
+	}
+	p.deliver([]*cluster.Ephemeral{e})
+	p.node.Relay(e)
+}
+
+// receive takes the messages of another node.
+func (p *presence) receive(es []*cluster.Ephemeral) {
+	if !slices.ContainsFunc(es, func(e *cluster.Ephemeral) bool { return e.Message.Topic == presenceTopic }) {
+		p.deliver(es)
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	out := make([]*cluster.Ephemeral, 0, len(es))
+	for _, e := range es {
+		switch {
+		case isPresence(e):
+			p.remember(e, false)
+			out = append(out, e)
+		case e.Message.Topic != presenceTopic || !slices.Equal(e.Message.Peers, toNodes):
+			out = append(out, e)
+		case e.By.Kind == fsm.CallerSystem:
+			p.schedule(p.replies, e.Session)
+		case p.isNews(e):
+			p.remember(e, false)
+			out = append(out, PresenceMessage(e.Room, e.Session, math.MaxUint64, e.By, e.Message.Data, nil))
+			out[len(out)-1].Rev = e.Rev // the watchers wait for the sender's join, but none has joined too late
+		}
+	}
+	p.deliver(out)
+}
+
+// isNews reports whether a copy has a value that this node has missed. Callers hold mu.
+func (p *presence) isNews(e *cluster.Ephemeral) bool {
+	if s := p.sessions[e.Session]; s != nil && s.values[e.By.Peer] != nil {
+		old := s.values[e.By.Peer]
+		return e.Rev >= old.rev && !bytes.Equal(old.data, e.Message.Data)
+	}
+	return e.By.Peer != ""
+}
+
+func (p *presence) hasPeerElsewhere(session *fsm.Session) (found bool) {
+	session.Peers(func(peer *fsm.Peer) bool {
+		found = peer.Node != "" && peer.Node != p.node.ID()
+		return !found
+	})
+	return found
+}
+
+// schedule adds a session to asks or replies. Callers hold mu.
+func (p *presence) schedule(set map[string]struct{}, session string) {
+	if p.sessions[session] == nil {
+		return
+	}
+	set[session] = struct{}{}
+	select {
+	case p.wake <- struct{}{}:
+	default:
+	}
+}
+
+// relayScheduled sends the other nodes this node's questions, and copies of the values that they have asked for.
+func (p *presence) relayScheduled() {
+	p.relayMu.Lock()
+	defer p.relayMu.Unlock()
+	var out []*cluster.Ephemeral
+	p.mu.Lock()
+	for id := range p.asks {
+		if s := p.sessions[id]; s != nil {
+			out = append(out, PresenceMessage(s.room, id, s.rev, fsm.By{Kind: fsm.CallerSystem}, []byte("null"), toNodes))
+		}
+	}
+	for id := range p.replies {
+		if s := p.sessions[id]; s != nil {
+			out = s.appendCopies(out, id)
+		}
+	}
+	clear(p.asks)
+	clear(p.replies)
+	p.mu.Unlock()
+	for _, e := range out {
+		p.node.Relay(e)
+	}
+}
+
+// appendCopies appends the values that were sent through this node.
+func (s *sessionPresence) appendCopies(out []*cluster.Ephemeral, id string) []*cluster.Ephemeral {
+	for _, v := range s.values {
+		if v.local {
+			out = append(out, PresenceMessage(s.room, id, v.rev, v.by, v.data, toNodes))
+		}
+	}
+	return out
+}

@@ -1,0 +1,193 @@
+package watch
+
+import (
+	"strconv"
+
+	"conclave/access"
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/fsm"
+	"conclave/lock"
+)
+
+// PageBytes bounds a page of a snapshot. A page with a single entry may be larger.
+const PageBytes = 256 << 10
+
+// The sections of a page, in their order on the wire. Every page has all three, even if they are empty.
+const (
+	sectionStores = iota
+	sectionPeers
+	sectionLocks
+)
+
+// Snapshot writes what filters let through of one view, page by page. It makes a page only when the
+// watcher has taken the one before, and keeps nothing but the view in between.
+type Snapshot struct {
+	Session *fsm.Session  // nil if the room has none; then the snapshot is empty
+	sight   service.Sight // of the watcher
+	id      string        // of the session
+	Match   *protocol.Matcher
+	request uint64 // id of the hello or watch that it answers; 0 after a reset
+	rev     uint64
+	Out     sink
+	Remote  limit.Remote
+
+	b       []byte
+	section int
+	store   string // the store whose array is open, in sectionStores
+	items   int    // on this page
+	listed  int    // in the array that is open
+}
+
+// PageSize is about how large a page can be. A lock has no bound of its own, and is never divided.
+func (s *Snapshot) pageSize() int {
+	largest := 0
+	s.Match.Locks(s.Session, func(_, _ string, l *lock.Lock) bool {
+		largest = max(largest, fsm.LockBytes(l))
+		return true
+	})
+	return min(s.Session.SnapshotBytes(), PageBytes+largest)
+}
+
+// Send writes all pages. It fails if the sink fails.
+func (s *Snapshot) Send() error {
+	s.begin()
+	if s.Session != nil {
+		if err := s.contents(); err != nil {
+			return err
+		}
+	}
+	return s.end(false)
+}
+
+func (s *Snapshot) contents() (err error) {
+	for _, info := range s.Session.Stores() {
+		if len(s.Match.Patterns(protocol.TypePut, info.Store)) == 0 {
+			continue
+		}
+		// The name of a store is told only to those who may read something in it.
+		opened := s.sight.May.MayAll(access.Read, info.Store, "", nil)
+		if opened {
+			s.openStore(info.Store)
+		}
+		s.Match.Entries(s.Session, info.Store, func(e *fsm.Entry) bool {
+			if s.sight.Reads(info.Store, e.Key) {
+				if !opened {
+					s.openStore(info.Store)
+					opened = true
+				}
+				err = s.item(func(b []byte) []byte { return protocol.AppendEntry(b, e) })
+			}
+			return err == nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	s.openSection(sectionPeers)
+	if s.Match.Types&protocol.TypePeer != 0 {
+		s.Session.Peers(func(p *fsm.Peer) bool {
+			if !s.sight.SeesPeer(p.ID) {
+				return true
+			}
+			err = s.item(func(b []byte) []byte { return protocol.AppendPeer(b, p) })
+			return err == nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	s.openSection(sectionLocks)
+	s.Match.Locks(s.Session, func(store, key string, l *lock.Lock) bool {
+		if s.sight.Reads(store, key) {
+			err = s.item(func(b []byte) []byte { return protocol.AppendLock(b, s.Session, store, key, l, nil) })
+		}
+		return err == nil
+	})
+	return err
+}
+
+// begin starts a page with its stores section. Every page names the session, so it can be read by itself.
+func (s *Snapshot) begin() {
+	s.b = append(s.b[:0], `{"snapshot":{"session":`...)
+	if s.id == "" {
+		s.b = append(s.b, "null"...)
+	} else {
+		s.b = protocol.AppendString(s.b, s.id)
+	}
+	s.b = append(s.b, `,"stores":{`...)
+	s.section, s.store, s.items, s.listed = sectionStores, "", 0, 0
+}
+
+// openStore opens the array of a store.
+func (s *Snapshot) openStore(store string) {
+	if s.store != "" {
+		s.b = append(s.b, `],`...)
+	}
+	s.b = append(protocol.AppendString(s.b, store), `:[`...)
+	s.store, s.listed = store, 0
+}
+
+// openSection closes the open sections before this one, and opens it.
+func (s *Snapshot) openSection(section int) {
+	for ; s.section < section; s.section++ {
+		if s.section == sectionStores {
+			if s.store != "" {
+				s.b = append(s.b, ']')
+			}
+			s.b = append(s.b, `},"peers":[`...)
+		} else {
+			s.b = append(s.b, `],"locks":[`...)
+		}
+		s.listed = 0
+	}
+}
+
+// item appends an element to the open array. If the page would become too large, the element starts a new
+// page.
+func (s *Snapshot) item(appendTo func([]byte) []byte) error {
+	// Append the element, then measure. If the page is too large, cut the element off and append it to the next
+	// page. 64 bytes are for the end of the page.
+	mark := len(s.b)
+	if s.listed > 0 {
+		s.b = append(s.b, ',')
+	}
+	s.b = appendTo(s.b)
+	if len(s.b)+64 > PageBytes && s.items > 0 {
+		store, section := s.store, s.section
+		s.b = s.b[:mark]
+		if err := s.end(true); err != nil {
+			return err
+		}
+		s.begin()
+		if section == sectionStores {
+			s.openStore(store)
+		}
+		s.openSection(section)
+		s.b = appendTo(s.b)
+	}
+	s.items++
+	s.listed++
+	return nil
+}
+
+// end closes the page and sends it. Only the last page has a revision: a client that resumed from an earlier one would
+// never get the rest.
+func (s *Snapshot) end(more bool) error {
+	s.openSection(sectionLocks)
+	s.b = append(s.b, `]}`...)
+	if s.request != 0 {
+		s.b = protocol.AppendNumber(s.b, "for", s.request)
+	}
+	if !more {
+		s.b = protocol.AppendNumber(s.b, "rev", s.rev)
+	}
+	s.b = strconv.AppendBool(protocol.AppendName(s.b, "more"), more)
+	s.b = append(s.b, '}')
+	s.Remote.Charge(len(s.b))
+	if more {
+		return s.Out.Frame(0, s.b)
+	}
+	return s.Out.Frame(s.rev, s.b)
+}

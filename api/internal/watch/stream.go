@@ -1,0 +1,381 @@
+package watch
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/metrics"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/cluster"
+	"conclave/fsm"
+)
+
+// pullBytes is about how many bytes of frames a stream takes from the ring at a time.
+const pullBytes = 64 << 10
+
+// MaxResets is how many resets in a row a watcher gets before it has caught up once. The ring holds as
+// much as a snapshot, so more resets mean that the room changes faster than the link can carry. The
+// watcher is then closed with 4001, and its client may try again later.
+const MaxResets = 3
+
+var (
+	ErrClosing = errors.New("the connection is closing")
+	ErrSlow    = errors.New("the connection is too slow for the changes of this room")
+)
+
+// sink is where a stream writes.
+type sink interface {
+	// Frame writes one frame of docs/api.md, "WebSocket". rev is the revision that the watcher has reached with it:
+	// that of events, of a bookmark or of the last page of a snapshot; 0 for others. frame may block while the watcher
+	// is slow. It does not keep payload.
+	Frame(rev uint64, payload []byte) error
+}
+
+// Stream sends a watcher all events of a room after cursor that its filters let through, in the order of
+// revisions. It pulls them from the room's ring, and has no queue of its own. One goroutine uses it at a
+// time.
+//
+// Invariant: the watcher has been sent everything up to cursor that its filters let through, and nothing
+// beyond it. What it has is of session.
+type Stream struct {
+	node    service.Node
+	metrics *metrics.Set
+	room    string
+	backlog int // how many bytes the watcher may be behind
+	out     sink
+	remote  limit.Remote
+
+	// Pinned ends the stream with its session, as for a peer. Otherwise it goes on with the room's next session.
+	Pinned  bool
+	Session string    // "" until the room has had one
+	ring    *fsm.Ring // of session; nil before the first session, and after one has ended
+	Cursor  uint64
+
+	Filters protocol.Filters
+	match   *protocol.Matcher // of the filters
+	inbox   *Inbox            // of the watcher, for ephemeral messages, which are not in the ring
+
+	presence      *presence
+	presenceDue   bool                 // the stream was resumed, and the watcher lacks the current presence values
+	earlyPresence []*cluster.Ephemeral // values that wait until the stream has reached the join of their senders
+
+	// Self is the watcher's peer, "" for an observer. peer is that peer in the last view; it decides which messages
+	// are for the watcher.
+	Self string
+	Peer *fsm.Peer
+
+	Rights *watcherRights // nil if the server wants no tokens: then the watcher sees everything
+}
+
+// NewStream makes the stream of a watcher, without filters. The caller must remove all filters (watch(nil))
+// when the watcher ends.
+func (h *Hub) NewStream(room string, out sink, in *Inbox, to limit.Remote, by fsm.Caller) *Stream {
+	st := &Stream{
+		node: h.node, metrics: h.metrics, room: room, backlog: h.cfg.Backlog, out: out, inbox: in, remote: to,
+		match: new(protocol.Matcher), presence: h.Presence,
+	}
+	if h.svc.ChecksTokens() {
+		st.Rights = &watcherRights{by: by}
+	}
+	return st
+}
+
+// Watch replaces the filters, from the cursor on.
+func (s *Stream) Watch(fs protocol.Filters) {
+	switch {
+	case len(s.Filters) == 0 && len(fs) > 0:
+		s.metrics.Watchers.Inc()
+	case len(s.Filters) > 0 && len(fs) == 0:
+		s.metrics.Watchers.Dec()
+	}
+	s.Filters, s.match = fs, fs.Matcher()
+	s.inbox.want(s.match)
+}
+
+// View is the latest view with this stream's session and its ring, both nil if the session is not live.
+// The ring is fetched only if the present one is closed: that takes a lock which the goroutine that
+// applies the log needs too.
+func (s *Stream) View() (*fsm.View, *fsm.Session, *fsm.Ring) {
+	for {
+		v := s.node.View()
+		session := v.Session(s.room)
+		if session == nil || s.Pinned && session.ID != s.Session {
+			return v, nil, nil // if the room has a ring, it is of another session, or of one that is not in v yet
+		}
+		ring := s.ring
+		if ring != nil {
+			if closed, _ := ring.Closed(); closed {
+				ring = nil
+			}
+		}
+		if ring == nil {
+			ring = s.node.Ring(s.room)
+		}
+		// If the session begins or ends at this moment, view and ring may differ. The next view has both.
+		if ring != nil && ring.Session() == session.ID {
+			return v, session, ring
+		}
+	}
+}
+
+// Resume continues after rev, if the ring still has all events of the session since then.
+func (s *Stream) Resume(session string, rev uint64) bool {
+	v, live, ring := s.View()
+	if live == nil || live.ID != session || rev < ring.Floor() || rev > v.Rev() || !s.Rights.sameSince(v, live, rev) {
+		return false
+	}
+	s.Session, s.ring, s.Cursor, s.presenceDue = session, ring, rev, true
+	return true
+}
+
+// Add adds filters. It first sends all events up to a view, then calls tell to answer the request, then
+// sends the snapshot of what was added.
+func (s *Stream) Add(fs protocol.Filters, request uint64, tell func(*fsm.View, *fsm.Session) error) error {
+	v, session, err := s.Follow()
+	if err != nil {
+		return err
+	}
+	if err := tell(v, session); err != nil || len(fs) == 0 {
+		return err
+	}
+	s.Watch(slices.Concat(s.Filters, fs))
+	return s.Snapshot(v, session, fs, request)
+}
+
+// Follow sends all events up to the latest view, and returns that view with its session. It fails if the
+// sink fails, with ErrSlow, or with a *CutOff.
+func (s *Stream) Follow() (*fsm.View, *fsm.Session, error) {
+	for resets := 0; ; resets++ {
+		v, session, ring := s.View()
+		s.updatePeer(session)
+		if err := s.Rights.look(v, s.room, session); err != nil {
+			return nil, nil, err
+		}
+		why, err := protocol.ResetPolicy, error(nil)
+		if !s.Rights.newRole() || len(s.Filters) == 0 {
+			why, err = s.pull(v)
+		}
+		if why == "" && err == nil && s.ring != ring {
+			if why, err = s.switchRing(session, ring); why == "" && err == nil {
+				why, err = s.pull(v)
+			}
+		}
+		if why == "" && err == nil && s.Rights.changed() && len(s.Filters) > 0 {
+			why = protocol.ResetPolicy
+		}
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case why == "":
+			s.Rights.shown()
+			s.Cursor = v.Rev()
+			if s.presenceDue {
+				s.presenceDue, err = false, s.sendPresence(v, session, s.match)
+			}
+			return v, session, err
+		case resets == MaxResets:
+			return nil, nil, ErrSlow
+		}
+		if err := s.Reset(why, 0); err != nil {
+			return nil, nil, err
+		}
+	}
+}
+
+// pull sends the events that the ring has up to v.
+func (s *Stream) pull(v *fsm.View) (protocol.Reset, error) {
+	if s.ring == nil || len(s.Filters) == 0 {
+		return "", nil
+	}
+	for more := true; more; {
+		var frames []*fsm.Frame
+		var ok bool
+		if frames, more, ok = s.ring.After(s.Cursor, v.Rev(), pullBytes); !ok {
+			return protocol.ResetSlow, nil
+		}
+		// The first frame does not count: a watcher that is up to date must get any frame, however large.
+		if len(frames) > 0 && s.tooFarBehind(s.ring.Backlog(frames[0].Rev), v) {
+			return protocol.ResetSlow, nil
+		}
+		for _, f := range frames {
+			if err := s.Send(f); err != nil {
+				return "", err
+			}
+			s.Cursor = f.Rev
+		}
+	}
+	return "", nil
+}
+
+// tooFarBehind reports whether a backlog exceeds both the bound and the size of the snapshot that would
+// replace it.
+func (s *Stream) tooFarBehind(backlog int, v *fsm.View) bool {
+	if backlog <= s.backlog {
+		return false
+	}
+	session := v.Session(s.room)
+	return session == nil || backlog > session.SnapshotBytes()
+}
+
+// updatePeer notes the peer as it is in the present view. A peer that has left gets no more messages.
+func (s *Stream) updatePeer(session *fsm.Session) {
+	if session != nil && s.Self != "" {
+		s.Peer = session.Peer(s.Self)
+	}
+}
+
+// passes reports whether the watcher gets an event. Only those whom the sender named get a message; an
+// observer gets messages that are for everybody.
+func (s *Stream) passes(e *fsm.Event) bool {
+	if e.To != nil && s.Peer == nil && s.Self != "" {
+		return false // it has left; without this it would get messages like an observer
+	}
+	return s.match.Passes(e) && e.For(s.Peer) && s.Rights.sees(e)
+}
+
+// Send sends the events of a frame that pass. Most watchers get the whole frame, whose bytes are encoded
+// once for all.
+func (s *Stream) Send(f *fsm.Frame) error {
+	s.Rights.reach(f)
+	passed := 0
+	for _, e := range f.Events {
+		if s.passes(e) {
+			passed++
+		}
+	}
+	switch passed {
+	case 0:
+		return nil
+	case len(f.Events):
+		s.metrics.Frames.Inc()
+		return s.out.Frame(f.Rev, f.Encoded(protocol.EncodeFrame))
+	}
+	done, bad := s.remote.Reserve(context.Background(), f.Size())
+	if bad != nil {
+		return ErrSlow
+	}
+	defer done()
+	buf := limit.TakeBuffer(0)
+	b := append(*buf, `{"events":[`...)
+	start := len(b)
+	for _, e := range f.Events {
+		if !s.passes(e) {
+			continue
+		}
+		if len(b) > start {
+			b = append(b, ',')
+		}
+		b = append(b, protocol.EncodedEvent(f, e)...)
+	}
+	b = append(protocol.AppendNumber(append(b, ']'), "rev", f.Rev), '}')
+	defer limit.GiveBuffer(buf, b)
+	s.metrics.Frames.Inc()
+	return s.out.Frame(f.Rev, b)
+}
+
+// Messages sends the messages after a revision, up to v, that pass fs. A new peer's stream begins with a
+// snapshot, which has no messages; those sent between its join and the snapshot would be lost.
+func (s *Stream) Messages(fs protocol.Filters, after uint64, v *fsm.View) error {
+	filters, match, cursor := s.Filters, s.match, s.Cursor
+	s.Filters, s.Cursor = fs.OfMessages(), after
+	s.match = s.Filters.Matcher()
+	// Ignore a reset: the snapshot follows anyway.
+	_, err := s.pull(v)
+	s.Rights.shown() // the snapshot shows the view, not the last of these messages
+	s.Filters, s.match, s.Cursor = filters, match, cursor
+	return err
+}
+
+// switchRing continues with another ring after the end of the present one: the ring of the room's next
+// session, or that of a restored state. A nil ring means that there is no session now.
+func (s *Stream) switchRing(session *fsm.Session, ring *fsm.Ring) (protocol.Reset, error) {
+	restored := false
+	if s.ring != nil {
+		_, restored = s.ring.Closed()
+	}
+	switch {
+	case len(s.Filters) == 0: // without filters nothing was sent, so nothing can be missing
+		s.ring = ring
+		if session != nil {
+			s.Session = session.ID
+		}
+		return "", nil
+	case session != nil && session.ID == s.Session:
+		if ring.Floor() > s.Cursor {
+			return protocol.ResetRestored, nil
+		}
+		s.ring = ring
+		return "", nil
+	case restored:
+		return protocol.ResetRestored, nil
+	case session == nil:
+		s.ring = nil
+		return "", nil
+	case ring.Floor() > s.Cursor && ring.Floor() >= session.StartedRev:
+		return protocol.ResetSession, nil
+	}
+	// The ring has all events of the new session, so an empty snapshot is enough.
+	before := s.Session
+	s.Session, s.ring = session.ID, ring
+	if before == "" {
+		return "", nil
+	}
+	if err := s.SendReset(protocol.ResetSession); err != nil {
+		return "", err
+	}
+	page := Snapshot{id: session.ID, rev: s.Cursor, Out: s.out, Remote: s.remote}
+	return "", page.Send()
+}
+
+// Reset tells the watcher to drop what it has, and sends a new snapshot. request is the id of the request
+// that it answers, 0 for none.
+func (s *Stream) Reset(why protocol.Reset, request uint64) error {
+	if err := s.SendReset(why); err != nil {
+		return err
+	}
+	v, session, ring := s.View()
+	if err := s.Rights.look(v, s.room, session); err != nil {
+		return err
+	}
+	s.Rights.shown()
+	s.ring, s.Cursor, s.Session = ring, v.Rev(), ""
+	if session != nil {
+		s.Session = session.ID
+	}
+	return s.Snapshot(v, session, s.Filters, request)
+}
+
+// Snapshot sends what fs let through of v.
+func (s *Stream) Snapshot(v *fsm.View, session *fsm.Session, fs protocol.Filters, request uint64) error {
+	snap := Snapshot{
+		Session: session, sight: s.Rights.sight(), Match: fs.Matcher(), request: request, rev: v.Rev(), Out: s.out,
+		Remote: s.remote,
+	}
+	if session != nil {
+		snap.id = session.ID
+		done, bad := s.remote.Reserve(context.Background(), snap.pageSize())
+		if bad != nil {
+			return ErrSlow
+		}
+		defer done()
+	}
+	if err := snap.Send(); err != nil {
+		return err
+	}
+	s.presenceDue = false
+	return s.sendPresence(v, session, snap.Match)
+}
+
+func (s *Stream) SendReset(why protocol.Reset) error {
+	s.metrics.Resets.WithLabelValues(string(why)).Inc()
+	return s.out.Frame(0, []byte(`{"reset":"`+why+`"}`))
+}
+
+// Bookmark tells the watcher that it has everything up to the cursor.
+func (s *Stream) Bookmark() error {
+	return s.out.Frame(s.Cursor, append(strconv.AppendUint([]byte(`{"rev":`), s.Cursor, 10), '}'))
+}

@@ -1,0 +1,132 @@
+package watch
+
+import (
+	"conclave/api/internal/service"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// watcherRights are the rights of a watcher. They can change in the middle of its stream: with its role, and with the
+// policy of the room. Each event is judged by the rights as of its revision. If the watcher sees something else
+// afterwards, it gets a reset and a new snapshot.
+//
+// All methods accept nil: on a server without tokens everybody sees everything.
+type watcherRights struct {
+	by      fsm.Caller
+	started bool
+	gone    bool          // the peer has left, so the watcher sees no later event
+	now     service.Sight // as of the latest view
+	at      service.Sight // as of the last frame
+	had     service.Sight // with which the watcher's snapshot was made
+	moved   bool          // at has differed from had, so that events were left out that had would have let through, or the reverse
+}
+
+// CutOff is the error of a stream whose watcher may not watch any more.
+type CutOff struct {
+	Code int // the close code
+	no   *fsm.Refusal
+}
+
+func (e *CutOff) Error() string { return e.no.Message }
+
+// cutOffFor returns the error for a refused watcher.
+func cutOffFor(no *fsm.Refusal) *CutOff {
+	switch {
+	case no.Code == fsm.CodeUnauthenticated:
+		return &CutOff{wire.CloseUnauthenticated, no}
+	case no.Details.Reason == "barred":
+		return &CutOff{wire.CloseRemoved, no}
+	}
+	return &CutOff{wire.CloseForbidden, no}
+}
+
+// look takes the rights as of a view. session is the one in which the watcher is, nil if it has ended.
+func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) error {
+	if w == nil {
+		return nil
+	}
+	w.gone = w.by.Kind == fsm.CallerPeer && (session == nil || session.Peer(w.by.Peer) == nil)
+	if w.gone && w.started {
+		w.now.May = fsm.NoRights() // but the events until its end are still for the peer
+		return nil
+	}
+	may, no := v.Rights(room, &w.by)
+	if no != nil {
+		return cutOffFor(no)
+	}
+	w.now = service.Sight{May: may, Self: w.by.Peer}
+	if err := service.Observe(&w.now); err != nil {
+		return cutOffFor(err.(*fsm.Refusal))
+	}
+	if !w.started {
+		w.started = true
+		w.shown()
+	}
+	return nil
+}
+
+// IsOver reports whether the watcher was a peer that is gone.
+func (w *watcherRights) IsOver() bool { return w != nil && w.gone }
+
+// reach takes the rights as of a frame.
+func (w *watcherRights) reach(f *fsm.Frame) {
+	if w == nil || !w.at.May.Bound() {
+		return
+	}
+	same := w.at.May.IsUnder(f.Policy)
+	may := w.at.May.Under(f.Policy)
+	for _, e := range f.Events {
+		if e.Type == fsm.EventPeer && e.Peer.ID == w.at.Self {
+			if may = fsm.PeerRights(e.Peer, f.Policy); e.State == "left" {
+				may = fsm.NoRights()
+			}
+			same = false
+		}
+	}
+	if !same {
+		w.at.May = may
+		w.moved = w.moved || !may.SeesAlike(&w.had.May)
+	}
+}
+
+// sees reports whether the watcher may see an event of the last frame.
+func (w *watcherRights) sees(e *fsm.Event) bool { return w == nil || w.at.SeesEvent(e) }
+
+// newRole reports whether an observer has another role than the events before the latest view were judged by. No event
+// of its own tells since when, as for a peer. So it gets none of them, but a new snapshot.
+func (w *watcherRights) newRole() bool {
+	return w != nil && w.by.Kind != fsm.CallerPeer && w.now.May.Who.Role != w.at.May.Who.Role
+}
+
+// changed reports whether the watcher needs a new snapshot.
+func (w *watcherRights) changed() bool {
+	return w != nil && !w.gone && (w.moved || !w.now.May.SeesAlike(&w.had.May))
+}
+
+// shown notes that the watcher has all that it may see as of the latest view.
+func (w *watcherRights) shown() {
+	if w != nil && !w.gone {
+		w.at, w.had, w.moved = w.now, w.now, false
+	}
+}
+
+// sight returns what the watcher sees of the latest view.
+func (w *watcherRights) sight() service.Sight {
+	if w == nil {
+		return service.Sight{}
+	}
+	return w.now
+}
+
+// sameSince reports whether the watcher has had the same rights since a revision, as far as the state tells. Then it
+// can continue from there.
+func (w *watcherRights) sameSince(v *fsm.View, session *fsm.Session, rev uint64) bool {
+	if w == nil {
+		return true
+	}
+	p := session.Peer(w.by.Peer)
+	if p == nil { // the state does not tell since when an observer has its role
+		return v.PoliciesRev() <= rev && !session.GaveRole(w.by.User) && !session.RoleEndedAfter(rev)
+	}
+	return v.PoliciesRev() <= rev && p.Since <= rev
+}

@@ -1,0 +1,46 @@
+package web
+
+import (
+	"net/http"
+	"strconv"
+
+	"github.com/gin-gonic/gin"
+
+	"conclave/api/internal/limit"
+	"conclave/client/wire"
+)
+
+// HeaderRev is the header with the revision of every successful answer.
+const HeaderRev = "Conclave-Rev"
+
+// Answer sends a successful answer.
+func Answer(c *gin.Context, status int, rev uint64, body []byte) error {
+	// Caches must revalidate, since a stored answer is of an earlier revision. Clients choose the values, so browsers
+	// must not interpret them as anything but JSON (nosniff).
+	c.Header(HeaderRev, strconv.FormatUint(rev, 10))
+	c.Header("Content-Type", "application/json")
+	c.Header("Cache-Control", "no-cache")
+	c.Header("X-Content-Type-Options", "nosniff")
+	c.Status(status)
+	_, _ = c.Writer.Write(body) // the client may be gone; ignore the error
+	return nil
+}
+
+// AnswerLarge is like answer, for a large body, which add appends. bytes is its greatest size.
+func (in *Input) AnswerLarge(rev uint64, bytes int, add func([]byte) []byte) error {
+	done, bad := in.Remote.Reserve(in.c.Request.Context(), bytes)
+	if bad != nil && in.writes() {
+		return wire.Errorf(wire.UnknownOutcome, "the write has been applied, but not answered: %s", bad.Message)
+	}
+	if bad != nil {
+		return bad
+	}
+	defer done()
+	buf := limit.TakeBuffer(bytes)
+	body := add(*buf)
+	defer limit.GiveBuffer(buf, body)
+	return Answer(in.c, http.StatusOK, rev, body)
+}
+
+// EntityTag is the ETag of an entry with this revision.
+func EntityTag(rev uint64) string { return `"` + strconv.FormatUint(rev, 10) + `"` }

@@ -1,0 +1,67 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/gin-gonic/gin"
+
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/fsm"
+)
+
+var ourHeaders = []string{protocol.HeaderSession, protocol.HeaderPeer, protocol.HeaderPeerKey, HeaderAudit}
+
+// principalKey is the key of a request's sender in its context.
+type principalKey struct{}
+
+// Authenticate determines the sender of a request before anything else of it is read.
+func (s *Front) Authenticate(c *gin.Context) {
+	r := c.Request
+	var shown service.Credentials
+	if room := c.Param("room"); room != "" {
+		shown.Peer, shown.Key = r.Header.Get(protocol.HeaderPeer), r.Header.Get(protocol.HeaderPeerKey)
+	}
+	asPeer := shown.Peer != "" || shown.Key != ""
+	if !s.svc.ChecksTokens() && !asPeer {
+		return
+	}
+	if shown.Token, shown.Local = service.Bearer(r.Header), OnThisMachine(c); asPeer {
+		shown.Room, _ = url.PathUnescape(c.Param("room")) // the handler refuses a malformed name
+		shown.Session = r.Header.Get(protocol.HeaderSession)
+	}
+	who, err := s.svc.Identify(r.Context(), shown)
+	if err != nil {
+		c.Abort()
+		s.RefuseEvents(c, explainAdminToken(c, err)) // an ordinary error, except for an EventSource
+		return
+	}
+	c.Request = r.WithContext(context.WithValue(r.Context(), principalKey{}, who))
+}
+
+// SenderOf returns who has sent a request.
+func (s *Front) SenderOf(r *http.Request) *service.Principal {
+	if who, ok := r.Context().Value(principalKey{}).(*service.Principal); ok {
+		return who
+	}
+	return s.svc.Unidentified()
+}
+
+// Caller returns the caller of a request in a room. owner is the name under which one that is no peer owns locks.
+func (s *Front) Caller(r *http.Request, room, owner string) (fsm.Caller, error) {
+	return s.svc.CallerOf(r.Context(), s.SenderOf(r), room, owner, s.limits.ClientAddress(r))
+}
+
+// ShownSender returns who the token of a request says that the caller is, nil without a valid one. A caller on this
+// machine needs no token at the port for operators. If it shows one, that gives it a name, and changes no right.
+func (s *Front) ShownSender(c *gin.Context) *service.Principal {
+	switch who := s.SenderOf(c.Request); {
+	case who.HasToken():
+		return who
+	case who.IsBackend():
+		return s.svc.Named(c.Request.Context(), service.Bearer(c.Request.Header))
+	}
+	return nil
+}

@@ -1,0 +1,92 @@
+package web
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+)
+
+// readBody reads the body, which is bounded in size and time. If it breaks a bound, the rest is not read. A body of
+// more than FreeBytes has a place in the budget until the request ends.
+func (in *Input) readBody() ([]byte, error) {
+	w, r := in.c.Writer, in.c.Request
+	if r.ContentLength > protocol.MaxBodyBytes {
+		return nil, protocol.OverLimit("body_bytes", protocol.MaxBodyBytes, r.ContentLength)
+	}
+	// An error means that the connection does not support deadlines. Then the body is bounded in size only.
+	deadline := http.NewResponseController(w)
+	_ = deadline.SetReadDeadline(time.Now().Add(limit.BodyTimeout))
+	rest := http.MaxBytesReader(limit.InnermostWriter(w), r.Body, protocol.MaxBodyBytes)
+	body, err := io.ReadAll(io.LimitReader(rest, limit.FreeBytes))
+	if err == nil && len(body) == limit.FreeBytes && r.ContentLength != limit.FreeBytes {
+		size := int(r.ContentLength)
+		if size < 0 {
+			size = protocol.MaxBodyBytes // the client has not announced it
+		}
+		if bad := in.limits.Requests.Take(r.Context(), in.Remote.Addr, size); bad != nil {
+			return nil, bad
+		}
+		in.Held = size
+		_ = deadline.SetReadDeadline(time.Now().Add(limit.BodyTimeout))
+		whole, _ := limit.SpareBodies.Get().(*bytes.Buffer)
+		if whole == nil || whole.Cap() > 2*size {
+			whole = new(bytes.Buffer)
+		}
+		whole.Grow(size + bytes.MinRead) // so that reading the end does not make it grow again
+		whole.Write(body)
+		if _, err = whole.ReadFrom(rest); err != nil {
+			whole.Reset()
+			limit.SpareBodies.Put(whole)
+		} else {
+			body = whole.Bytes()
+		}
+	}
+	var tooLarge *http.MaxBytesError
+	switch {
+	case errors.As(err, &tooLarge):
+		return nil, protocol.OverLimit("body_bytes", protocol.MaxBodyBytes, protocol.MaxBodyBytes+1)
+	case err != nil:
+		return nil, protocol.BadRequest("body", "%v", err)
+	}
+	_ = deadline.SetReadDeadline(time.Time{})
+	w.Header().Del("Connection") // see EndUnread
+	return body, nil
+}
+
+// EndUnread ends the connection after a request whose body was not read. net/http would wait for the body, without a
+// limit: before it answers, unless the connection is to close, and after that.
+func (s *Front) EndUnread(c *gin.Context) {
+	if c.Request.ContentLength == 0 {
+		return
+	}
+	const header, end = "Connection", "close"
+	c.Header(header, end)
+	c.Next()
+	if c.Writer.Header().Get(header) == end {
+		_ = http.NewResponseController(c.Writer).SetReadDeadline(time.Now().Add(limit.UnreadTime))
+	}
+}
+
+// endTurn ends the turn of the body, if it has one.
+func (in *Input) endTurn() {
+	if in.parsed != nil {
+		in.parsed()
+		in.parsed = nil
+	}
+}
+
+// release gives back the body's place in the budget.
+func (in *Input) release() {
+	in.endTurn()
+	if in.Held > 0 {
+		in.limits.Requests.Give(in.Remote.Addr, in.Held)
+		in.Held = 0
+	}
+}

@@ -1,0 +1,76 @@
+package web
+
+import (
+	"cmp"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
+	"conclave/fsm"
+)
+
+// arrivalOf returns how a command has come over HTTP.
+func (s *Front) arrivalOf(in *Input, c *fsm.Command) service.Arrival {
+	a := service.Arrival{From: in.Remote}
+	if c.Caller.Kind == fsm.CallerPeer {
+		if sess := s.node.View().Session(c.Room); sess != nil {
+			a.Session, a.Quota = sess.ID, limit.QuotaOf(sess)
+		}
+	}
+	return a
+}
+
+// NewCommand makes a command from what all writes share. The handler adds what the command does, and
+// passes it to do.
+func NewCommand(in *Input, kind fsm.CommandKind) *fsm.Command {
+	cmd := &fsm.Command{Kind: kind, Room: in.Room(), Session: in.Session()}
+	in.identify(cmd)
+	return cmd
+}
+
+// WithOpen takes ?open_ms=, with which a write opens a session if the room has none.
+func (s *Front) WithOpen(in *Input, cmd *fsm.Command) *fsm.Command {
+	if ms, ok := in.Number("open_ms", 1, protocol.MaxSessionTime); ok {
+		cmd.Open = s.OpenFor(in, "", ms)
+	}
+	return cmd
+}
+
+// OpenFor returns the settings of the session that a request may open. asked is the profile that it names, if any.
+func (s *Front) OpenFor(in *Input, asked string, idle int64) *fsm.Open {
+	profile, err := s.svc.ProfileFor(s.SenderOf(in.Request()), asked)
+	if err != nil && in.Fault.Err == nil {
+		in.Fault.Err = err
+	}
+	open, ok := s.svc.NewSession(profile, idle)
+	if !ok {
+		in.Refuse("profile", "there is no profile %q", profile)
+	}
+	return open
+}
+
+// Do checks the request, determines its caller and applies its command. The checks are in the protocol's
+// order: form, rights, then the state. A refusal is returned as an error. owner is the name under which
+// the caller owns locks.
+func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, error) {
+	if err := in.Done(); err != nil {
+		return nil, err
+	}
+	by, err := s.Caller(in.Request(), cmd.Room, owner)
+	if err = cmp.Or(err, s.MayAudit(in)); err != nil {
+		return nil, err
+	}
+	cmd.Caller = by
+	t, err := s.svc.Admit(in.Request().Context(), cmd, s.arrivalOf(in, cmd))
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.node.Do(in.Request().Context(), cmd)
+	r = s.svc.HideSession(cmd, r)
+	s.svc.Settle(cmd, t, r)
+	if err := protocol.Outcome(r, err); err != nil {
+		return r, s.svc.ExplainLocked(in.Request().Context(), cmd.Room, err)
+	}
+	s.auditInRoom(in, cmd, r)
+	return r, nil
+}

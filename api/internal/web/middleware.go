@@ -1,0 +1,61 @@
+package web
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"conclave/api/internal/limit"
+	"conclave/cluster"
+)
+
+// AwaitTurn has a request over HTTP wait if its address has sent many.
+func (s *Front) AwaitTurn(c *gin.Context) {
+	wait := s.limits.Throttle.Wait(s.limits.ClientAddress(c.Request), limit.HttpRequestTime)
+	if wait <= 0 {
+		return
+	}
+	select {
+	case <-time.After(wait):
+	case <-c.Request.Context().Done():
+	}
+}
+
+// CountRequest counts a request by the pattern of its route, not by its path.
+func (s *Front) CountRequest(c *gin.Context) {
+	start := time.Now()
+	c.Next()
+	route := c.FullPath()
+	if route == "" {
+		route = "none"
+	}
+	method := c.Request.Method
+	if !knownMethod(method) {
+		method = "other"
+	}
+	s.metrics.Requests.WithLabelValues(method, route, strconv.Itoa(c.Writer.Status())).Inc()
+	if route != RouteSocket && route != RouteEvents {
+		s.metrics.Seconds.WithLabelValues(method, route).Observe(time.Since(start).Seconds())
+	}
+}
+
+// knownMethod bounds the values of a label: clients may send any word as a method.
+func knownMethod(m string) bool {
+	switch m {
+	case "GET", "HEAD", "PUT", "POST", "PATCH", "DELETE", "OPTIONS":
+		return true
+	}
+	return false
+}
+
+// TraceRequest makes a span of each request over HTTP that may write.
+func (s *Front) TraceRequest(c *gin.Context) {
+	if s.cfg.Tracer == nil || c.FullPath() == "" || !(&Input{c: c}).writes() {
+		return
+	}
+	span, end := s.cfg.Tracer.Start(c.Request.Header, c.Request.Method+" "+c.FullPath(), c.Param("room"))
+	defer func() { end(c.Writer.Status()) }()
+	c.Request = c.Request.WithContext(cluster.WithSpan(c.Request.Context(), span))
+	c.Next()
+}
