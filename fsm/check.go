@@ -261,11 +261,13 @@ func (f *form) operation(op *Operation) {
 		return
 	}
 	f.name("key", op.Key, MaxKeyBytes)
-	switch op.Kind {
-	case OpPut, OpUpdate, OpAppend, OpRemove, OpAdd, OpPatch:
+	if op.Kind.Stores() {
 		f.check("value", len(op.Value) > 0)
 		f.duration("ttl_ms", op.TTL)
 		f.text("bind", op.Bind)
+		return
+	}
+	switch op.Kind {
 	case OpAcquire:
 		if f.check("lock", op.Lock != nil) {
 			f.lock(op.Lock)

@@ -43,16 +43,11 @@ func (c *change) compute(op *Operation, old []byte) ([]byte, *Refusal) {
 	case !c.work.spend(len(old) + len(op.Value)):
 		return nil, c.overWork()
 	}
-	switch op.Kind {
-	case OpUpdate:
-		return updateValue(op, old)
-	case OpAppend:
-		return c.appendItems(op, old)
-	case OpRemove:
-		return c.removeItems(op, old)
-	case OpAdd:
-		return addNumber(op, old)
-	}
+	return verbs[op.Kind].compute(c, op, old)
+}
+
+// patchValue applies a JSON patch or a merge patch.
+func (c *change) patchValue(op *Operation, old []byte) ([]byte, *Refusal) {
 	if op.Steps {
 		return c.patch(op, old)
 	}
@@ -76,7 +71,7 @@ func wrongType(op *Operation, text []byte) *Refusal {
 
 // updateValue appends an array to a stored array and sets the members of an object in a stored
 // object. In all other cases it replaces the stored value.
-func updateValue(op *Operation, old []byte) ([]byte, *Refusal) {
+func (*change) updateValue(op *Operation, old []byte) ([]byte, *Refusal) {
 	kind := jsontext.Type(op.Value)
 	if kind != "object" && kind != "array" || jsontext.Type(old) != kind {
 		return op.Value, nil
@@ -180,7 +175,7 @@ func (c *change) removeItems(op *Operation, old []byte) ([]byte, *Refusal) {
 }
 
 // addNumber adds two numbers exactly; see decimal. Adding 0 does not change how the number is written.
-func addNumber(op *Operation, old []byte) ([]byte, *Refusal) {
+func (*change) addNumber(op *Operation, old []byte) ([]byte, *Refusal) {
 	by, no, ok := parseDecimal(op.Value)
 	switch {
 	case !ok:

@@ -112,22 +112,19 @@ func (s *Session) costOf(ops []Operation, coming func(store, key string) int) (n
 		}
 		n += op.names() * entryCost
 		size, known := sizes[place(op.Store, op.Key)]
-		if !known && op.Kind.computes() {
+		if !known && op.Kind.Computes() {
 			if size = coming(op.Store, op.Key); e != nil {
 				size += len(e.Value)
 			}
 		}
-		switch op.Kind {
-		case OpPut:
+		switch {
+		case op.Kind == OpPut:
 			n += storeCost(op.Value)
 			size = len(op.Value)
-		case OpUpdate, OpAppend, OpRemove, OpAdd:
-			n += size + len(op.Value)
+		case op.Kind.Computes():
+			n += verbs[op.Kind].passes * (size + len(op.Value))
 			size += op.adds()
-		case OpPatch:
-			n += 2 * (size + len(op.Value))
-			size += op.adds()
-		case OpReplace, OpDeletePrefix:
+		case op.Kind == OpReplace || op.Kind == OpDeletePrefix:
 			if st != nil {
 				n += st.entries.len()*entryCost + st.bytes
 			}
@@ -150,7 +147,7 @@ func (t *Txn) Brings(f func(store, key string, bytes int)) {
 	for _, branch := range [...][]Operation{t.Then, t.Else} {
 		for i := range branch {
 			op := &branch[i]
-			if op.Kind == OpPut || op.Kind.computes() {
+			if op.Kind.Stores() {
 				f(op.Store, op.Key, op.adds())
 			}
 			for j := range op.Set {
@@ -170,13 +167,4 @@ func (op *Operation) adds() int {
 		return max(len(op.Value), 64<<10)
 	}
 	return len(op.Value)
-}
-
-// computes reports whether an operation computes the value that it stores.
-func (kind OpKind) computes() bool {
-	switch kind {
-	case OpUpdate, OpAppend, OpRemove, OpAdd, OpPatch:
-		return true
-	}
-	return false
 }

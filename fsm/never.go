@@ -81,9 +81,10 @@ func (r *Rights) lacksForOperation(op *Operation) (no *Refusal) {
 	if claims && r.May(access.Claim, op.Store, op.Key, access.Whatever) {
 		return nil
 	}
-	switch op.Kind {
-	case OpPut, OpUpdate, OpAppend, OpRemove, OpAdd, OpPatch:
+	if op.Kind.Stores() {
 		return r.everWrites(op.Store, op.Key)
+	}
+	switch op.Kind {
 	case OpDelete:
 		return r.ever(access.Delete, op.Store, op.Key)
 	case OpReplace, OpDeletePrefix:

@@ -23,7 +23,7 @@ func (c *change) rehearse(ops []Operation) (at int, no *Refusal) {
 			switch {
 			case e.value == nil && e.old != nil:
 				c.remove(op.Store, e.old)
-			case e.value != nil && (e.old == nil || !op.Kind.computes()) && op.Kind != OpRemove:
+			case e.value != nil && (e.old == nil || !op.Kind.Computes()) && op.Kind != OpRemove:
 				next := c.newEntry(e.key, e.value, e.old)
 				next.Bound = op.Bind
 				c.put(op.Store, next, e.old)
@@ -41,7 +41,7 @@ func (c *change) allowedEdits(op *Operation) (edits []edit, no *Refusal) {
 			no = c.mayEditAll(op.Store, edits)
 		}
 		return edits, no
-	case op.Kind != OpPut && op.Kind != OpDelete && !op.Kind.computes():
+	case op.Kind != OpPut && op.Kind != OpDelete && !op.Kind.Computes():
 		return nil, c.rights.mayUse(op, c)
 	}
 	old := c.ses.Entry(op.Store, op.Key)

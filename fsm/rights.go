@@ -252,7 +252,7 @@ func (c *change) mayWriteOver(op *Operation, old *Entry) *Refusal {
 	case no != nil:
 	case op.Kind == OpPut:
 		no = c.mayStore(writeOver(old), op.Store, op.Key, op.Value)
-	case op.Kind.computes() && !c.mayRead(op.Store, op.Key):
+	case op.Kind.Computes() && !c.mayRead(op.Store, op.Key):
 		no = c.mayStore(writeOver(old), op.Store, op.Key, nil)
 	}
 	return no

@@ -146,8 +146,6 @@ func (c *change) operation(op *Operation, r *OpResult) *Refusal {
 		return nil
 	case OpPut:
 		return c.opPut(op, r)
-	case OpUpdate, OpAppend, OpRemove, OpAdd, OpPatch:
-		return c.opCompute(op, r)
 	case OpDelete:
 		return c.opDelete(op, r)
 	case OpMerge, OpReplace, OpDeletePrefix:
@@ -158,6 +156,9 @@ func (c *change) operation(op *Operation, r *OpResult) *Refusal {
 		return c.opAcquire(op, r)
 	case OpRelease:
 		return c.opRelease(op)
+	}
+	if op.Kind.Computes() {
+		return c.opCompute(op, r)
 	}
 	return badRequest("do", "unknown operation")
 }

@@ -10,11 +10,18 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/fsm"
 )
 
 // writeVerbs are the requests of a socket whose time counts as that of a write, as in the alert ConclaveSlowWrites.
 // Locks do not count, because an acquire takes as long as it waits.
-var writeVerbs = []string{"put", "delete", "update", "append", "remove", "add", "patch", "merge", "replace", "txn"}
+var writeVerbs = func() []string {
+	names := []string{"put", "delete", "merge", "replace", "txn"}
+	for verb := range fsm.ComputingVerbs() {
+		names = append(names, verb.Name)
+	}
+	return names
+}()
 
 // Reading has the metrics from which the charts are made, at one moment. So the charts show what Prometheus would, and
 // cost a write nothing.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"conclave/fsm"
 )
@@ -12,44 +13,55 @@ import (
 // The members of the verbs that compute a new value from the present one, and of those that change several keys of a
 // store. Only their form is checked here. The state machine computes the result, which depends on the state.
 
-// computation takes the operands of update, append, remove, add and patch.
-func (o *Object) computation(do string, op *fsm.Operation) {
-	switch do {
-	case "update":
-		op.Kind, op.Value = fsm.OpUpdate, o.required("value")
-	case "append":
-		op.Kind, op.Value, op.Unique = fsm.OpAppend, o.items("values"), o.Flag("unique")
-	case "remove":
-		op.Kind, op.Value = fsm.OpRemove, o.items("values")
-	case "add":
-		op.Kind, op.Value = fsm.OpAdd, o.numberText("by")
-	case "patch":
-		op.Kind = fsm.OpPatch
-		if o.Has("merge") == o.Has("ops") {
-			o.Refuse("merge", "send either merge or ops")
-		}
-		if op.Steps = o.Has("ops"); op.Steps {
-			op.Value = o.items("ops")
-		} else {
-			op.Value = o.Raw("merge")
-		}
+// computing has the verbs that compute, by name.
+var computing = func() map[string]fsm.Verb {
+	all := map[string]fsm.Verb{}
+	for verb := range fsm.ComputingVerbs() {
+		all[verb.Name] = verb
+	}
+	return all
+}()
+
+// computation takes the operand of a verb that computes, from a field of the request, and its options.
+func (o *Object) computation(verb *fsm.Verb, field string, op *fsm.Operation) {
+	switch op.Kind = verb.Kind; {
+	case verb.Kind == fsm.OpPatch:
+		o.patch(op)
+	case verb.OperandType == "array":
+		op.Value = o.items(field)
+	case verb.OperandType == "number":
+		op.Value = o.numberText(field)
+	default:
+		op.Value = o.required(field)
+	}
+	op.Unique = verb.Kind == fsm.OpAppend && o.Flag("unique")
+}
+
+func (o *Object) patch(op *fsm.Operation) {
+	if o.Has("merge") == o.Has("ops") {
+		o.Refuse("merge", "send either merge or ops")
+	}
+	if op.Steps = o.Has("ops"); op.Steps {
+		op.Value = o.items("ops")
+	} else {
+		op.Value = o.Raw("merge")
 	}
 }
 
 // KeyPatch takes a body whose one operand is named after its verb.
 func (o *Object) KeyPatch(op *fsm.Operation) {
-	switch {
-	case o.Has("update"):
-		op.Kind, op.Value = fsm.OpUpdate, o.Raw("update")
-	case o.Has("append"):
-		op.Kind, op.Value, op.Unique = fsm.OpAppend, o.items("append"), o.Flag("unique")
-	case o.Has("remove"):
-		op.Kind, op.Value = fsm.OpRemove, o.items("remove")
-	case o.Has("add"):
-		op.Kind, op.Value = fsm.OpAdd, o.numberText("add")
-	default:
-		o.Refuse("body", "must have one of the members update, append, remove, add")
+	var names []string
+	for verb := range fsm.ComputingVerbs() {
+		switch {
+		case verb.Operand == "":
+		case o.Has(verb.Name):
+			o.computation(&verb, verb.Name, op)
+			return
+		default:
+			names = append(names, verb.Name)
+		}
 	}
+	o.Refuse("body", "must have one of the members %s", strings.Join(names, ", "))
 }
 
 // items takes an array, which is required, as JSON.

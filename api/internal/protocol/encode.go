@@ -284,17 +284,18 @@ func appendOpResult(b []byte, kind fsm.OpKind, r *fsm.OpResult) []byte {
 		}
 	case fsm.OpPut:
 		b = strconv.AppendUint(append(b, `{"version":`...), r.Version, 10)
-	case fsm.OpUpdate, fsm.OpAppend, fsm.OpRemove, fsm.OpAdd, fsm.OpPatch:
-		if b = append(b, '{'); r.Value != nil {
-			b = append(append(append(b, `"value":`...), r.Value...), ',')
-		}
-		b = strconv.AppendUint(append(b, `"version":`...), r.Version, 10)
 	case fsm.OpDelete, fsm.OpDeletePrefix:
 		b = strconv.AppendBool(append(b, `{"existed":`...), r.Existed)
 	case fsm.OpAcquire:
 		b = strconv.AppendUint(append(b, `{"fence":`...), r.Fence, 10)
 	default:
-		b = append(b, '{')
+		if b = append(b, '{'); !kind.Computes() {
+			break
+		}
+		if r.Value != nil {
+			b = append(append(append(b, `"value":`...), r.Value...), ',')
+		}
+		b = strconv.AppendUint(append(b, `"version":`...), r.Version, 10)
 	}
 	return append(b, '}')
 }
@@ -304,7 +305,7 @@ func AppendVerb(b []byte, kind fsm.OpKind, r *fsm.Result) []byte {
 	op, rev := &r.Ops[0], r.Rev
 	// A computed value may equal the present one. Then the entry keeps its revision, which the caller needs for
 	// compare-and-set.
-	if Computes(kind) {
+	if kind.Computes() {
 		rev = op.Rev
 	}
 	b = appendOpResult(b, kind, op)

@@ -6,8 +6,7 @@ import (
 )
 
 // This file makes the state machine's operations from the members of requests. HTTP, sockets and transactions share it,
-// so a verb means the same everywhere. To add a verb, extend operation, appendOpResult and fsm.OpKind. The verbs that
-// compute values are in edits.go.
+// so a verb means the same everywhere. The verbs that compute values come from the table in fsm/verbs.go.
 
 // MaxOperations is the most operations of each branch of a transaction, and the most conditions (docs/api.md,
 // "Transactions").
@@ -41,8 +40,6 @@ func (o *Object) Operation(do string, by fsm.Caller) fsm.Operation {
 	case "put":
 		op.Kind = fsm.OpPut
 		op.Value = o.required("value")
-	case "update", "append", "remove", "add", "patch":
-		o.computation(do, &op)
 	case "merge", "replace":
 		o.StoreEdit(do, &op)
 		return op
@@ -60,34 +57,26 @@ func (o *Object) Operation(do string, by fsm.Caller) fsm.Operation {
 			o.Refuse("fence", "is missing")
 		}
 	default:
-		o.Refuse("do", "unknown verb %q", do)
-		return op
+		verb, ok := computing[do]
+		if !ok {
+			o.Refuse("do", "unknown verb %q", do)
+			return op
+		}
+		o.computation(&verb, verb.Operand, &op)
 	}
 	// Take only the members that the verb has. done refuses the others, so a fence on a get is an error.
 	op.Key = o.Key()
-	if stores(op.Kind) {
+	if op.Kind.Stores() {
 		op.TTL, _ = o.Number("ttl_ms", 1, MaxEntryTTL)
 		op.Bind = o.bind(by)
 	}
-	if stores(op.Kind) || op.Kind == fsm.OpDelete {
+	if op.Kind.Stores() || op.Kind == fsm.OpDelete {
 		op.If = o.condition()
 	}
 	if op.Kind != fsm.OpGet && op.Kind != fsm.OpAcquire {
 		op.Fence = o.Fence()
 	}
 	return op
-}
-
-// stores reports whether an operation stores one entry.
-func stores(kind fsm.OpKind) bool { return kind == fsm.OpPut || Computes(kind) }
-
-// Computes reports whether an operation computes the value that it stores.
-func Computes(kind fsm.OpKind) bool {
-	switch kind {
-	case fsm.OpUpdate, fsm.OpAppend, fsm.OpRemove, fsm.OpAdd, fsm.OpPatch:
-		return true
-	}
-	return false
 }
 
 // required takes a required member of any type.

@@ -42,16 +42,11 @@ func (r *Request) label() string {
 // Verbs has the handler of each verb except hello. Handlers run on the reader's goroutine in the order in
 // which the requests were sent. Each reads the members of its request, refuses what is wrong, and makes
 // sure that the request is answered exactly once.
-var Verbs = map[string]func(*Socket, *Request){
+var Verbs = withComputingVerbs(map[string]func(*Socket, *Request){
 	"get":         (*Socket).get,
 	"list":        (*Socket).list,
 	"put":         (*Socket).writeOne,
 	"delete":      (*Socket).writeOne,
-	"update":      (*Socket).writeOne,
-	"append":      (*Socket).writeOne,
-	"remove":      (*Socket).writeOne,
-	"add":         (*Socket).writeOne,
-	"patch":       (*Socket).writeOne,
 	"merge":       (*Socket).writeOne,
 	"replace":     (*Socket).writeOne,
 	"txn":         (*Socket).txn,
@@ -70,6 +65,13 @@ var Verbs = map[string]func(*Socket, *Request){
 	"leave":       (*Socket).leave,
 	"ping":        (*Socket).pingVerb,
 	"auth":        (*Socket).auth,
+})
+
+func withComputingVerbs(handlers map[string]func(*Socket, *Request)) map[string]func(*Socket, *Request) {
+	for verb := range fsm.ComputingVerbs() {
+		handlers[verb.Name] = (*Socket).writeOne
+	}
+	return handlers
 }
 
 // dispatch checks the id and the verb of a request and calls its handler.

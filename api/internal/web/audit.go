@@ -77,7 +77,7 @@ func otherAct(in *Input, c *fsm.Command) (action string, what []any) {
 			return "send_message", []any{"topic", op.Message.Topic}
 		case op.Kind == fsm.OpDelete:
 			return "delete_key", []any{"store", op.Store, "key", op.Key}
-		case op.Kind == fsm.OpPut || protocol.Computes(op.Kind):
+		case op.Kind.Stores():
 			return "write_key", []any{"store", op.Store, "key", op.Key}
 		}
 	}
