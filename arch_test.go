@@ -63,10 +63,26 @@ var allowed = map[string][]string{
 	"conclave/api/internal/admin": append(partsOfAPI("web", "watch", "service", "limit", "metrics", "protocol"),
 		"conclave/console", "conclave/access/policytext"),
 	"conclave/cmd/conclave": {
-		"conclave/api", "conclave/cluster", "conclave/cluster/cert", "conclave/cluster/disk", "conclave/cluster/tcp",
-		"conclave/fsm", "conclave/lock", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/token",
-		"conclave/sdk/templates", "conclave/access/usertext", "conclave/internal/errno",
+		"conclave/api", "conclave/cluster", "conclave/cluster/cert", "conclave/cluster/disk", "conclave/fsm", "conclave/client",
+		"conclave/client/wire", "conclave/access", "conclave/access/token", "conclave/sdk/templates",
+		"conclave/access/usertext", "conclave/internal/errno",
 		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/dev", "conclave/cmd/conclave/load",
+		"conclave/cmd/conclave/internal/node", "conclave/cmd/conclave/internal/backupfile",
+		"conclave/cmd/conclave/internal/exitcode",
+	},
+	// Only this package runs a node.
+	"conclave/cmd/conclave/internal/node": {
+		"conclave/api", "conclave/cluster", "conclave/cluster/cert", "conclave/cluster/disk", "conclave/cluster/tcp",
+		"conclave/fsm", "conclave/client", "conclave/client/wire", "conclave/access/token", "conclave/access/usertext",
+		"conclave/access", "conclave/internal/errno", "conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/backupfile",
+		"conclave/cmd/conclave/internal/exitcode",
+	},
+	"conclave/cmd/conclave/internal/backupfile": {
+		"conclave/fsm", "conclave/cluster/disk", "conclave/access/usertext", "conclave/cmd/conclave/cli",
+		"conclave/cmd/conclave/internal/exitcode",
+	},
+	"conclave/cmd/conclave/internal/exitcode": {
+		"conclave/client/wire", "conclave/cluster", "conclave/cluster/disk", "conclave/cmd/conclave/cli",
 	},
 	"conclave/cmd/conclave/cli": {
 		"conclave/api", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/usertext",

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/cmd/conclave/internal/backupfile"
 )
 
 // Backups are made while 50 clients write as fast as they can, and no request fails. Then a new cluster begins with the
@@ -95,7 +96,7 @@ func TestBackup_under_load(t *testing.T) {
 		n.kill()
 	}
 
-	info, err := checkBackupFile(backup)
+	info, err := backupfile.Check(backup)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,8 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
+
+	"conclave/cmd/conclave/internal/node"
 )
 
 // browserPatience is how long a browser may take to start.
@@ -38,7 +40,7 @@ func openInBrowser(ctx context.Context, address string) error {
 		_ = http.NewResponseController(w).Flush() // the browser may be gone
 		close(opened)
 	})
-	defer inBackground(func(context.Context) { _ = server.Serve(l) })()
+	defer node.InBackground(func(context.Context) { _ = server.Serve(l) })()
 	defer server.Close()
 
 	browser := browserCommand("http://" + l.Addr().String() + path)

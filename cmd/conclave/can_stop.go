@@ -11,6 +11,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // newCanStop makes `cluster can-stop`.
@@ -75,8 +76,8 @@ func awaitSpare(
 				return nil, errors.New("no leader is known: see conclave cluster status")
 			}
 		case time.Since(begun) >= wait:
-			return nil, &exitError{
-				cli.ExitTimedOut, errors.New("the majority needs this node: see conclave cluster status"),
+			return nil, &exitcode.Error{
+				Code: cli.ExitTimedOut, Err: errors.New("the majority needs this node: see conclave cluster status"),
 			}
 		default:
 			led = time.Now()

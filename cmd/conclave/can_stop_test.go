@@ -9,6 +9,7 @@ import (
 
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 func TestAwaitSpare(t *testing.T) {
@@ -28,7 +29,7 @@ func TestAwaitSpare(t *testing.T) {
 				}
 				return &wire.Cluster{ID: "n1", Members: []wire.Member{self, {Voter: true}, {Voter: says != '2'}}}, nil
 			}, 8*time.Second, 3*time.Second)
-			if exitCode(err) != want || left != "" {
+			if exitcode.Of(err) != want || left != "" {
 				t.Errorf("%s: got %v before %q, want exit code %d at the end", answers, err, left, want)
 			}
 		})

@@ -17,6 +17,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // consoleOptions are the flags of console.
@@ -121,7 +122,7 @@ func (o *consoleOptions) token(cmd *cobra.Command, given client.TokenSource) (st
 func findConsole(ctx context.Context, cfg client.Config) (page string, err error) {
 	for _, server := range cfg.Servers {
 		var caller *wire.Caller
-		if caller, err = askCaller(ctx, cfg, server); exitCode(err) == cli.ExitUnavailable {
+		if caller, err = askCaller(ctx, cfg, server); exitcode.Of(err) == cli.ExitUnavailable {
 			continue
 		}
 		switch {

@@ -1,17 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/spf13/pflag"
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
@@ -113,51 +108,5 @@ func TestDebug_collects_all_but_secrets(t *testing.T) {
 	}
 	if about.Nodes["n1"] != "ok" || about.Nodes["n2"] == "ok" || about.Nodes["n3"] == "ok" || files["n1/metrics.txt"] == "" {
 		t.Errorf("without a leader it has %v", about.Nodes)
-	}
-}
-
-// Debug reports have the values of all flags of serve. If a new one has a secret as its value, describeSettings must
-// leave it out.
-func TestDescribeSettings_has_no_secrets(t *testing.T) {
-	harmless := []string{"keys", "tls-key", cli.MonitorSecretFlag, "token-writes-per-s", "token-writes-burst"} // files, numbers
-	serve, flags := newServe(), 0
-	serve.Flags().VisitAll(func(f *pflag.Flag) {
-		flags++
-		if regexp.MustCompile("key|token|secret|pass").MatchString(f.Name) && !slices.Contains(harmless, f.Name) {
-			t.Errorf("has --%s a secret as its value?", f.Name)
-		}
-	})
-	if err := serve.Flags().Set("cors-origin", "https://ada:hunter2@example.com"); err != nil || flags < 30 {
-		t.Fatal(err, flags)
-	}
-	text := string(describeSettings(serve, []string{"HOME=/root", "CONCLAVE_TOKEN=hunter2", "GOGC=90"}))
-	for _, want := range []string{
-		"--cors-origin=[https://…@example.com]\n", "CONCLAVE_TOKEN is set\n", "GOGC=90\n", "--log-format=text\n",
-	} {
-		if !strings.Contains(text, want) {
-			t.Errorf("no %q in %s", want, text)
-		}
-	}
-	if strings.Contains(text, "hunter2") || strings.Contains(text, "HOME") {
-		t.Errorf("too much: %s", text)
-	}
-}
-
-func TestRecentLog_keeps_the_latest_lines(t *testing.T) {
-	var log recentLog
-	line := append(bytes.Repeat([]byte("x"), 999), '\n')
-	for range 5000 {
-		if n, err := log.Write(line); n != len(line) || err != nil {
-			t.Fatal(n, err)
-		}
-	}
-	log.Write([]byte("the last\n"))
-	text := log.text()
-	if n := len(text); n < recentHalf || n > 2*recentHalf || n%1000 != 9 || !bytes.HasSuffix(text, []byte("x\nthe last\n")) {
-		t.Errorf("%d bytes, which end with %q", n, text[len(text)-20:])
-	}
-	log.Write(make([]byte, 10*recentHalf))
-	if n := len(log.text()); n > 2*recentHalf {
-		t.Errorf("%d bytes after a long line", n)
 	}
 }

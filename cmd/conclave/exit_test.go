@@ -9,28 +9,8 @@ import (
 
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
 )
-
-func TestExitCode_of_every_code_on_the_wire(t *testing.T) {
-	for code, class := range wire.Codes {
-		want := cli.ExitRefused
-		switch {
-		case code == wire.LockTimeout:
-			want = cli.ExitTimedOut
-		case class.Retry != wire.RetryNever:
-			want = cli.ExitUnavailable
-		}
-		if got := exitCode(fmt.Errorf("wrapped: %w", wire.Errorf(code, "x"))); got != want {
-			t.Errorf("%s: exit code %d, want %d", code, got, want)
-		}
-	}
-	if got := exitCode(nil); got != cli.ExitDone {
-		t.Errorf("no error: exit code %d", got)
-	}
-	if got := exitCode(errors.New("some file")); got != cli.ExitUnavailable {
-		t.Errorf("any error: exit code %d", got)
-	}
-}
 
 func TestReport_puts_the_code_first(t *testing.T) {
 	conflict := wire.Errorf(wire.Conflict, "moved on").With("exists", true).With("version", 3.0).With("rev", 1041.0)
@@ -49,7 +29,7 @@ func TestReport_puts_the_code_first(t *testing.T) {
 		{cli.Usagef("no such flag"), false, "usage: no such flag\n"},
 		{errors.New("disk full"), false, "unavailable: disk full\n"},
 		{fmt.Errorf("get: %w", context.Canceled), false, "interrupted: get: context canceled\n"},
-		{&exitError{7, nil}, false, ""},
+		{&exitcode.Error{Code: 7}, false, ""},
 	} {
 		var out bytes.Buffer
 		report(&out, c.err, c.asJSON)

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/node"
 )
 
 // jobTerminal shares this process's terminal with a job, as a shell does. Only one process group can read a terminal.
@@ -45,7 +46,7 @@ func (t *jobTerminal) share(j *job) {
 	signal.Ignore(syscall.SIGTTOU) // it would stop this process in the background. The job must not inherit this
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGTSTP, syscall.SIGCONT, syscall.SIGWINCH)
-	t.end = inBackground(func(ctx context.Context) {
+	t.end = node.InBackground(func(ctx context.Context) {
 		defer signal.Stop(signals)
 		for {
 			select {

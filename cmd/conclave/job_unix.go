@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // job is the command of `conclave lock` with all processes that it starts: a process group.
@@ -74,11 +75,11 @@ func (j *job) awaitCommand(terminal *jobTerminal) error {
 			return fmt.Errorf("wait for the command: %w", err)
 		case pid != j.group:
 		case status.Signaled():
-			return &exitError{128 + int(status.Signal()), nil}
+			return &exitcode.Error{Code: 128 + int(status.Signal())}
 		case !status.Exited():
 			terminal.stopped(status.StopSignal())
 		case status.ExitStatus() != 0:
-			return &exitError{status.ExitStatus(), nil}
+			return &exitcode.Error{Code: status.ExitStatus()}
 		default:
 			return nil
 		}

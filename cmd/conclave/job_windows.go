@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // job is the command of `conclave lock` with the processes that it has started.
@@ -25,7 +27,7 @@ func startJob(child *exec.Cmd) (*job, error) {
 		err := child.Wait()
 		close(j.ended)
 		if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-			err = &exitError{exit.ExitCode(), nil}
+			err = &exitcode.Error{Code: exit.ExitCode()}
 		}
 		j.exited <- err
 	}()

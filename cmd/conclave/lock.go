@@ -12,10 +12,11 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
-
-	"github.com/spf13/cobra"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // lockOptions are the flags of lock.
@@ -134,7 +135,7 @@ func underLock(
 	unlockErr := lock.Unlock(release)
 	switch {
 	case lost != nil:
-		return &exitError{code: exitCode(lost)}
+		return &exitcode.Error{Code: exitcode.Of(lost)}
 	case unlockErr != nil:
 		cli.PrintLine(stderr, "the lock on %s could not be released; it ends by itself within %v: %v", key, o.ttl,
 			unlockErr)
@@ -154,7 +155,7 @@ func acquire(
 	go func() {
 		select {
 		case sig := <-signals:
-			cancel(&exitError{128 + int(sig.(syscall.Signal)), nil})
+			cancel(&exitcode.Error{Code: 128 + int(sig.(syscall.Signal))})
 		case <-stopped:
 		}
 	}()

@@ -6,21 +6,10 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
 )
-
-func TestUsableMemory(t *testing.T) {
-	if n := usableMemory(); n < 64<<20 {
-		t.Errorf("this machine has %d bytes", n)
-	}
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(50 << 20))
-	if n := usableMemory(); n != 50<<20 {
-		t.Errorf("%d bytes with a limit of 50 MiB", n)
-	}
-}
 
 // TestRegression_StrangersCannotFillTheMemory opens rooms and fills them from several addresses, until each is refused.
 // Then the process uses at most the memory that docs/operations.md, "Memory", calculates from the limits.

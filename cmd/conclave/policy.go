@@ -14,6 +14,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // newPolicy makes `conclave policy`.
@@ -227,7 +228,7 @@ It exits with 0 if the answer is yes, and with 1 if it is no.`,
 				}
 			})
 			if err == nil && !test.Allowed {
-				err = &exitError{code: cli.ExitRefused}
+				err = &exitcode.Error{Code: cli.ExitRefused}
 			}
 			return err
 		}),

@@ -14,6 +14,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/backupfile"
 	"conclave/fsm"
 )
 
@@ -86,7 +87,7 @@ which keeps versions, peers and users, see conclave serve --restore.`,
 func readBackup(path string) (view *fsm.View, err error) {
 	secret := make([]byte, 16)
 	rand.Read(secret) // never returns an error
-	err = withBackup(path, func(from io.Reader) (err error) {
+	err = backupfile.Read(path, func(from io.Reader) (err error) {
 		view, err = fsm.ReadBackup(from, fsm.Continuation{Wall: time.Now().UnixMilli(), Secret: secret})
 		return err
 	})

@@ -9,6 +9,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // openRoom opens a room. If it is open already, stderr says which flags have changed nothing. That is no error:
@@ -17,7 +18,7 @@ func openRoom(cmd *cobra.Command, h *client.HTTP, name string, opts []client.Ope
 	var before *client.RoomInfo
 	if stores, _ := cmd.Flags().GetString("stores"); stores != "" { // the answer does not show whether they were written
 		var err error
-		if before, err = h.Room(cmd.Context(), name); exitCode(err) == cli.ExitUnavailable {
+		if before, err = h.Room(cmd.Context(), name); exitcode.Of(err) == cli.ExitUnavailable {
 			return nil, err
 		}
 	}

@@ -10,6 +10,8 @@ import (
 
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/dev"
+	"conclave/cmd/conclave/internal/exitcode"
+	"conclave/cmd/conclave/internal/node"
 	"conclave/cmd/conclave/load"
 )
 
@@ -23,7 +25,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 
 	// cobra prints no errors (SilenceErrors). report does, with the code first.
 	cmd, err := root.ExecuteContextC(ctx)
-	stderr = asLog(cmd, stderr, slog.LevelError)
+	stderr = node.AsLog(cmd, stderr, slog.LevelError)
 	if err != nil && !*started {
 		// An error before the command runs is one of the command line, such as an unknown flag.
 		err = &cli.UsageError{Err: err}
@@ -32,7 +34,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		asJSON, _ := cmd.Flags().GetBool("json")
 		report(stderr, err, asJSON)
 	}
-	if code := exitCode(err); code != cli.ExitUsage {
+	if code := exitcode.Of(err); code != cli.ExitUsage {
 		return code
 	}
 	io.WriteString(stderr, "see "+strings.TrimSpace(cmd.CommandPath())+" --help\n")
@@ -79,7 +81,7 @@ Exit codes:
 	root.PersistentFlags().String("config", "", "a YAML `file` with flags by their names")
 	root.SetVersionTemplate("conclave {{.Version}}\n")
 	root.AddCommand(
-		newNew(), dev.Command(), newServe(), newRecover(),
+		newNew(), dev.Command(), node.ServeCommand(), node.RecoverCommand(),
 		newGet(), newPut(), newUpdate(), newDelete(), newWatch(), newLock(),
 		newRoom(), newPeers(), newSend(), newHistory(), newLocks(), newTop(), newConsole(),
 		newCluster(), newHealth(), newLogLevel(), newDebug(), newSnapshot(),

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/node"
 )
 
 // wrongSettings has wrong values and contradictions for each flag of serve. The error must name that flag. Flags that
@@ -96,7 +97,7 @@ func saveFile(t *testing.T, path, content string) {
 func TestServe_refuses_each_wrong_setting_and_creates_nothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	saveFile(t, "file", "some text\n")
-	newServe().Flags().VisitAll(func(f *pflag.Flag) {
+	node.ServeCommand().Flags().VisitAll(func(f *pflag.Flag) {
 		values := slices.Clone(wrongSettings[f.Name])
 		if cli.WantedForms[f.Value.Type()] != "" {
 			values = append(values, "some")

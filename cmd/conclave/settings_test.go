@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // settle runs ApplySettings on a command with a few flags, below a root that has
@@ -82,12 +82,12 @@ func TestSettings_refuses_what_it_does_not_know(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want an error about %q", err, c.want)
 			}
-			if got := exitCode(err); got != cli.ExitUsage {
+			if got := exitcode.Of(err); got != cli.ExitUsage {
 				t.Errorf("exit code %d, want %d", got, cli.ExitUsage)
 			}
 		})
 	}
-	if _, err := settle(t, "--config", "/nowhere/at/all.yaml"); exitCode(err) != cli.ExitUsage {
+	if _, err := settle(t, "--config", "/nowhere/at/all.yaml"); exitcode.Of(err) != cli.ExitUsage {
 		t.Errorf("a file that is not there: %v", err)
 	}
 }
@@ -128,37 +128,6 @@ func TestRun_mistakes_on_the_command_line_are_usage(t *testing.T) {
 			t.Errorf("conclave %s: exit code %d, stdout %q, stderr %q, want %d and an explanation on stderr",
 				line, code, &stdout, &stderr, cli.ExitUsage)
 		}
-	}
-}
-
-// The examples under deploy set nothing that serve does not know.
-func TestSettings_of_the_deployment_examples_exist(t *testing.T) {
-	known := map[string]bool{}
-	for name := range cli.FlagNames(newServe()) {
-		known[cli.Variable(name)] = true
-	}
-	var files []string
-	for _, pattern := range []string{"systemd/*", "docker/*"} {
-		found, err := filepath.Glob(filepath.Join("../../deploy", pattern))
-		if err != nil {
-			t.Fatal(err)
-		}
-		files = append(files, found...)
-	}
-	seen := 0
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, name := range regexp.MustCompile(`CONCLAVE_[A-Z_]+`).FindAllString(string(text), -1) {
-			if seen++; !known[name] {
-				t.Errorf("%s sets %s, which is no flag of serve", file, name)
-			}
-		}
-	}
-	if seen < 20 {
-		t.Errorf("found %d settings in %v: this test does not read them any more", seen, files)
 	}
 }
 

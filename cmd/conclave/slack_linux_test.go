@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"conclave/cmd/conclave/internal/node"
 )
 
 // TestServe_wakes_late_rather_than_often looks at the timers of all threads of a node, which is
@@ -22,8 +24,8 @@ func TestServe_wakes_late_rather_than_often(t *testing.T) {
 		if err != nil {
 			t.Skip("it takes CAP_SYS_NICE to see another process's timers: ", err)
 		}
-		if got := strings.TrimSpace(string(slack)); got != fmt.Sprint(timerSlack.Nanoseconds()) {
-			t.Errorf("a thread's timers may be %s ns late, want %d", got, timerSlack)
+		if got := strings.TrimSpace(string(slack)); got != fmt.Sprint(node.TimerSlack.Nanoseconds()) {
+			t.Errorf("a thread's timers may be %s ns late, want %d", got, node.TimerSlack)
 		}
 	}
 	if code := n.stop(); code != 0 {

@@ -14,6 +14,8 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/node"
 	"conclave/fsm"
 )
 
@@ -48,7 +50,7 @@ wait for a webhook.`,
 			// With a signal the unfinished file is deleted.
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			info, err := writeBackup(args[0], func(to io.Writer) error {
+			info, err := backupfile.Write(args[0], func(to io.Writer) error {
 				progress := showProgress(cmd.ErrOrStderr(), to, "received")
 				defer progress.end()
 				return h.Snapshot(ctx, progress, stale)
@@ -77,7 +79,7 @@ func newSnapshotInspect(conn *cli.Connection) *cobra.Command {
 		Long:  `Read a backup to its end and verify its checksum. This needs no server.`,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := checkBackupFile(args[0])
+			info, err := backupfile.Check(args[0])
 			if err != nil {
 				return err
 			}
@@ -107,7 +109,7 @@ func printBackup(conn *cli.Connection, w io.Writer, path string, info fsm.Backup
 		cli.Row(w, "bytes", info.Bytes)
 		cli.Row(w, "cluster", info.Cluster)
 		cli.Row(w, "rev", info.Rev)
-		cli.Row(w, "at", since(info.Wall))
+		cli.Row(w, "at", node.Since(info.Wall))
 		cli.Row(w, "rooms", info.Rooms)
 		cli.Row(w, "peers", info.Peers)
 		cli.Row(w, "entries", info.Entries)
@@ -133,7 +135,8 @@ func showProgress(terminal, to io.Writer, verb string) *progress {
 				case <-p.done:
 					return
 				case <-tick.C:
-					fmt.Fprintf(terminal, "%d MB %s after %v\n", p.bytes.Load()>>20, verb, time.Since(begun).Round(time.Second))
+					fmt.Fprintf(terminal, "%d MB %s after %v\n", p.bytes.Load()>>20, verb,
+						time.Since(begun).Round(time.Second))
 				}
 			}
 		})

@@ -12,6 +12,7 @@ import (
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // newStatus makes `cluster status`.
@@ -35,7 +36,7 @@ exit code is 3.`,
 				explain(cmd.OutOrStdout(), status)
 			}
 			if status.Leader == nil {
-				return &exitError{code: cli.ExitUnavailable}
+				return &exitcode.Error{Code: cli.ExitUnavailable}
 			}
 			return nil
 		},

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/node"
 )
 
 // receiver is an OTLP server that keeps all spans.
@@ -22,14 +22,14 @@ type receiver struct {
 }
 
 type receivedSpan struct {
-	otlpSpan
+	node.OtlpSpan
 	service, node string
 }
 
 func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var body otlpTraces
+	var body node.OtlpTraces
 	decoder := json.NewDecoder(req.Body)
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&body); err != nil || req.Method != "POST" || req.URL.Path != "/v1/traces" ||
@@ -131,25 +131,5 @@ func TestTracer(t *testing.T) {
 	defer r.mu.Unlock()
 	if r.fault != "" {
 		t.Errorf("the receiver got %s", r.fault)
-	}
-}
-
-func TestTraceExporter_refuses_wrong_settings(t *testing.T) {
-	for name, value := range map[string]string{
-		"OTEL_EXPORTER_OTLP_ENDPOINT":        "collector:4317",
-		"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT": "grpc://collector",
-		"OTEL_EXPORTER_OTLP_HEADERS":         "secret",
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://localhost")
-			t.Setenv(name, value)
-			_, err := newTraceExporter()
-			if exitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), name) {
-				t.Errorf("got %v, want an error of usage that names %s", err, name)
-			}
-			if strings.Contains(fmt.Sprint(err), "secret") {
-				t.Errorf("%v repeats a secret", err)
-			}
-		})
 	}
 }

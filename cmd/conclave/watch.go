@@ -11,11 +11,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
-
-	"github.com/spf13/cobra"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // newWatch makes `conclave watch`. client.Stream resumes after a lost connection.
@@ -57,7 +58,10 @@ event. If that is not possible, it prints "reset" and the whole state again.`,
 			defer stream.Close()
 			err := follow(ctx, stream, &conn, io.MultiWriter(cmd.OutOrStdout(), notice), count)
 			if errors.Is(err, context.DeadlineExceeded) {
-				return &exitError{cli.ExitTimedOut, fmt.Errorf("the watch has ended after %v (--within)", within)}
+				return &exitcode.Error{
+					Code: cli.ExitTimedOut,
+					Err:  fmt.Errorf("the watch has ended after %v (--within)", within),
+				}
 			}
 			return err
 		}),

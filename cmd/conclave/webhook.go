@@ -18,6 +18,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
 )
 
 // newWebhook makes `conclave webhook`.
@@ -154,7 +155,7 @@ pause. The exit code is 1 unless the receiver answers with 2xx.`,
 			}
 			err = conn.Print(cmd.OutOrStdout(), a, func(w io.Writer) { cli.Row(w, "answer", a) })
 			if err == nil && !a.OK {
-				err = &exitError{code: cli.ExitRefused}
+				err = &exitcode.Error{Code: cli.ExitRefused}
 			}
 			return err
 		}),

@@ -22,7 +22,8 @@ import (
 	"conclave/client"
 )
 
-// Version is the version that requests name as their agent. Package main sets it before a command runs.
+// Version is that of the program, which nodes report and requests name as their agent. Package main sets it
+// before a command runs.
 var Version = "dev"
 
 // Connection has the flags of every command that sends requests to a server, and prints the answers.

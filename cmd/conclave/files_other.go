@@ -1,8 +1,0 @@
-//go:build !unix
-
-package main
-
-import "math"
-
-// maxOpenFiles returns how many files this process may open. Here only the memory limits them.
-func maxOpenFiles() (uint64, error) { return math.MaxUint64, nil }

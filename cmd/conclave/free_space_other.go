@@ -1,8 +1,0 @@
-//go:build !linux && !darwin
-
-package main
-
-import "math"
-
-// freeBytes is not known on this system. No alert compares with NaN.
-func freeBytes(string) float64 { return math.NaN() }

@@ -1,0 +1,144 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"strings"
+
+	"conclave/cmd/conclave/cli"
+)
+
+// ports are where a node listens, and how others reach it.
+type ports struct {
+	http, peer, admin  net.Listener // admin is nil without --admin
+	httpAddr, peerAddr string
+}
+
+// listen opens the ports of a node. On an error it leaves none open.
+func (o *serveOptions) listen(ctx context.Context) (p ports, err error) {
+	defer func() {
+		if err != nil {
+			p.close()
+		}
+	}()
+	var lc net.ListenConfig
+	if p.http, err = lc.Listen(ctx, "tcp", o.http); err != nil {
+		return p, fmt.Errorf("listen for clients (--http): %w", err)
+	}
+	if p.peer, err = lc.Listen(ctx, "tcp", o.peer); err != nil {
+		return p, fmt.Errorf("listen for other nodes (--peer): %w", err)
+	}
+	if o.admin != "" {
+		if p.admin, err = lc.Listen(ctx, "tcp", o.admin); err != nil {
+			return p, fmt.Errorf("listen for operators (--admin): %w", err)
+		}
+	}
+	if p.httpAddr, err = advertised(o.httpAdvertise, p.http.Addr(), cli.DefaultHTTPPort); err != nil {
+		return p, cli.Usagef("--http-advertise: %w", err)
+	}
+	if p.peerAddr, err = advertised(o.peerAdvertise, p.peer.Addr(), cli.DefaultPeerPort); err != nil {
+		return p, cli.Usagef("--peer-advertise: %w", err)
+	}
+	return p, nil
+}
+
+func (p *ports) close() {
+	for _, l := range []net.Listener{p.http, p.peer, p.admin} {
+		if l != nil {
+			l.Close()
+		}
+	}
+}
+
+// reservedFiles are the files that a node may open besides the connections of its clients: the connections to other
+// nodes (cluster/tcp accepts up to 1,024) and the data folder.
+const reservedFiles = 1_100
+
+// withinFileLimit returns how many connections of clients fit into the limit of open files, at most the wanted number.
+// It warns if there are fewer. Go has raised the soft limit to the hard one.
+func withinFileLimit(wanted int, logger *slog.Logger) int {
+	limit, err := maxOpenFiles()
+	if err != nil {
+		logger.Warn("read the limit of open files", "error", err)
+		return wanted
+	}
+	files := int(min(limit, 1<<30))
+	if files >= wanted+reservedFiles {
+		return wanted
+	}
+	fit := files - min(reservedFiles, files/2) // the other nodes and the disk come first
+	logger.Warn("this process may open too few files for --max-connections: raise its limit (ulimit -n, LimitNOFILE)",
+		"open_files", files, "needed", wanted+reservedFiles, "connections", fit)
+	return min(fit, wanted)
+}
+
+// loopback reports whether only this machine can connect to an address. All addresses of a name must be loopback.
+func loopback(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil || host == "" {
+		return false
+	}
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.IsLoopback()
+	}
+	ips, err := net.LookupIP(host)
+	if err != nil || len(ips) == 0 {
+		return false
+	}
+	for _, ip := range ips {
+		if !ip.IsLoopback() {
+			return false
+		}
+	}
+	return true
+}
+
+// unspecified reports whether an address stands for all interfaces, such as 0.0.0.0:7500.
+func unspecified(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil || host == "" {
+		return true
+	}
+	ip, err := netip.ParseAddr(host)
+	return err == nil && ip.IsUnspecified()
+}
+
+// lookupAll returns an address for each machine that a name stands for, as the name of a headless service in Kubernetes
+// stands for all its pods. Names with one address, and those that cannot be looked up, stay as they are.
+func lookupAll(ctx context.Context, addrs []string) (all []string) {
+	for _, addr := range addrs {
+		host, port, err := net.SplitHostPort(addr)
+		if err != nil {
+			all = append(all, addr)
+			continue
+		}
+		ips, err := net.DefaultResolver.LookupHost(ctx, host)
+		if err != nil || len(ips) < 2 || loopback(addr) {
+			all = append(all, addr)
+			continue
+		}
+		for _, ip := range ips {
+			all = append(all, net.JoinHostPort(ip, port))
+		}
+	}
+	return all
+}
+
+// advertised returns the address that others connect to: the given one, or the one that is listened on.
+func advertised(given string, listening net.Addr, port int) (string, error) {
+	if given != "" {
+		addr, err := cli.WithPort(given, port)
+		if err == nil && (unspecified(addr) || strings.HasSuffix(addr, ":0")) {
+			err = fmt.Errorf("nobody can connect to %s: name the address of this machine", addr)
+		}
+		return addr, err
+	}
+	addr, ok := listening.(*net.TCPAddr)
+	if !ok || addr.IP.IsUnspecified() {
+		return "", fmt.Errorf("%s listens on all interfaces: name the address that others connect to", listening)
+	}
+	return addr.String(), nil
+}

@@ -1,0 +1,271 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"log/slog"
+	"net/http"
+	"os"
+	"runtime"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"conclave/api"
+	"conclave/cluster"
+	"conclave/cluster/disk"
+	"conclave/cluster/tcp"
+	"conclave/cmd/conclave/cli"
+	"conclave/fsm"
+)
+
+// serve runs one node until ctx ends. It opens the data folder, the ports, the node and the HTTP server in this
+// order, and closes them in the opposite one. Before it creates anything, it reads all that a setting names.
+func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.Writer) (err error) {
+	runtime.SetMutexProfileFraction(100) // one of a hundred waits is in the profile of mutexes, which costs little
+	certificates, err := o.tls.open(o.id, logger)
+	if err != nil {
+		return err
+	}
+
+	verifier, err := o.verifier(logger)
+	if err != nil {
+		return err
+	}
+	if verifier != nil {
+		defer verifier.Close()
+	}
+
+	traces, err := newTracer(o.id, logger)
+	if err != nil {
+		return err
+	}
+	var traced func(cluster.Step)
+	if traces != nil {
+		defer traces.close()
+		traced = traces.Step
+	}
+
+	if err := o.checkMachine(ctx); err != nil {
+		return err
+	}
+	if err := o.backups.check(o.id); err != nil {
+		return err
+	}
+	if err := o.restoreBackup(ctx, logger); err != nil || ctx.Err() != nil {
+		return err
+	}
+	// The data folder comes first: its lock stops a second process of this node before that takes the ports.
+	dir, err := disk.Open(o.data, disk.Options{Logger: cluster.RaftLogger(logger)})
+	if err != nil {
+		return err // it names the folder
+	}
+	defer closing(&err, "close data folder", dir.Close)
+	if err := dir.RefuseCopy(o.acceptCopy); err != nil {
+		return err
+	}
+
+	// The ports come before raft: a node that cannot be reached must not take part in elections.
+	ports, err := o.listen(ctx)
+	if err != nil {
+		return err
+	}
+	defer ports.close() // the servers close them too, which is harmless
+	network := tcp.New(ports.peer, certificates.forPeers(&o.tls, tcp.Options{Timeout: o.timeout, Logger: logger}))
+	defer closing(&err, "close network", network.Close)
+	defer InBackground(func(ctx context.Context) { certificates.watch(ctx, network) })()
+
+	writes := diskWrites()
+	node, err := cluster.Open(cluster.Config{
+		ID: o.id, PeerAddr: ports.peerAddr, HTTPAddr: ports.httpAddr, Version: cli.Version, Memory: usableMemory(),
+		Log: dir.Log, Stable: dir.Stable, Snapshots: dir.Snapshots, Incoming: dir.Incoming, Network: network,
+		BootstrapExpect: o.bootstrapExpect, Join: o.join, Replica: o.replica, Lookup: lookupAll,
+		Timeout: o.timeout, Deadline: o.deadline, DiskLimit: o.diskLimit, CompareInterval: o.comparing(),
+		SnapshotThreshold: o.snapshotThreshold, TrailingLogs: o.trailingLog,
+		Settings:  o.sharedSettings(verifier),
+		Traced:    traced,
+		DiskWrote: func(kind string, took time.Duration) { writes.WithLabelValues(kind).Observe(took.Seconds()) },
+		Fatal:     func(err error) { exitNow(o.lastWords, o.id, err) }, Logger: logger,
+	})
+	if err != nil {
+		return fmt.Errorf("open node: %w", err)
+	}
+
+	// Until the node is ready, the HTTP server refuses clients with an error that says to try again.
+	config := api.Config{
+		Version: cli.Version, Origins: o.origins, Dev: o.dev, Hosts: []string{ports.httpAddr}, TrustedProxies: o.proxies,
+		Admin: o.admin != "", Logger: logger, LogLevel: &o.level, NoClientJS: o.noSDK,
+		Exposed: node.Exposed, MonitorSecrets: o.monitorSecrets,
+		DebugFiles: func() map[string][]byte {
+			return map[string][]byte{"settings.txt": o.settings, "log.txt": o.recent.text()}
+		},
+		Metrics: append(folderMetrics(o.data, &o.backups), writes),
+	}
+	if verifier != nil {
+		config.WebhookSecret = verifier.WebhookSecret
+	}
+	if o.auth == cli.AuthTokens {
+		config.Auth = verifier
+	}
+	if traces != nil { // otherwise the interface would not be nil
+		config.Tracer = traces
+	}
+	certificates.forClients(&o.tls, &config)
+	if config.URL = "http://" + ports.httpAddr; config.TLS != nil {
+		config.URL = "https://" + ports.httpAddr
+	}
+	o.limits.Apply(&config)
+	config.MaxConnections = withinFileLimit(config.MaxConnections, logger)
+	front := api.New(config, api.NodeOf(node))
+	server := newHTTPServer(front, front.Handler(), logger)
+	served := make(chan error, 2)
+	go func() { served <- server.Serve(front.Listener(ports.http)) }()
+	admin := ""
+	if ports.admin != nil {
+		operators := newHTTPServer(front, front.AdminHandler(), logger)
+		defer operators.Close() // later than the other: operators see how the node stops
+		go func() { served <- operators.Serve(front.AdminListener(ports.admin)) }()
+		admin = fmt.Sprintf(" admin=%s", ports.admin.Addr())
+	}
+
+	for _, e := range o.exposed() {
+		logger.Warn(e.means, "flag", e.flag)
+	}
+	fmt.Fprintf(stdout, "conclave %s listening http=%s tls=%s peer=%s peer-tls=%s%s%s\n",
+		o.id, ports.httpAddr, o.tls.http, ports.peerAddr, o.tls.peer, admin, o.joinHint(ports.peerAddr))
+	go announce(ctx, node, o.id, stdout)
+	defer InBackground(func(ctx context.Context) { tellSystemd(ctx, node) })()
+	defer InBackground(func(ctx context.Context) { o.backups.run(ctx, node, logger) })()
+	defer InBackground(func(ctx context.Context) { front.DeliverWebhooks(ctx, node, o.timeout/2) })()
+
+	// Clients get at most half of the time, so that the rest is left to hand leadership over.
+	forClients := o.stopTimeout / 2
+	select {
+	case <-ctx.Done():
+		logger.Info("stopping after a signal", "drain_delay", o.drainDelay)
+		systemd("STOPPING=1")
+		node.WillStop()
+		o.leaveService(front, node, logger)
+	case <-node.Removed():
+		// This node cannot answer its clients any more. Send them to other nodes soon.
+		forClients = min(forClients, removedGrace)
+		if err = node.Excluded(); err != nil {
+			err = excludedError(o, err)
+			break
+		}
+		fmt.Fprintf(stdout, "conclave %s was removed from the cluster and stops\n", o.id)
+	case err = <-served:
+		err = fmt.Errorf("serve HTTP: %w", err)
+	}
+	return errors.Join(err, stop(o.stopTimeout, forClients, front, server, node))
+}
+
+func newHTTPServer(front *api.Server, handler http.Handler, logger *slog.Logger) *http.Server {
+	return &http.Server{
+		Handler:           handler,
+		ConnState:         front.ConnState,
+		ReadHeaderTimeout: 10 * time.Second,
+		// also for the handshake of TLS. Answers have no limit: waits for locks are long
+		IdleTimeout:    2 * time.Minute,
+		MaxHeaderBytes: 32 << 10, // a token, and the cookies of a shared domain
+		ConnContext:    api.ConnContext,
+		ErrorLog:       log.New(httpErrors{logger, &rate.Sometimes{Interval: time.Hour}}, "", 0),
+	}
+}
+
+// excludedError names the flag that keeps the node out of the cluster. A restart does not help.
+func excludedError(o *serveOptions, why error) error {
+	if former := new(cluster.FormerMemberError); errors.As(why, &former) {
+		return cli.Usagef("--data %s: %w", o.data, why)
+	}
+	return cli.Usagef("--id %s: %w", o.id, why)
+}
+
+// leaveService lets a load balancer notice that this node leaves, before it closes anything. The node still serves, and
+// hands leadership over at once, so that writes do not wait for that at the end.
+func (o *serveOptions) leaveService(front *api.Server, node *cluster.Node, logger *slog.Logger) {
+	if o.drainDelay == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), o.drainDelay)
+	defer cancel()
+	defer InBackground(func(context.Context) {
+		if node.OwnStatus().Leader != node.ID() {
+			return
+		}
+		if err := node.Transfer(ctx, ""); err != nil {
+			logger.Info("leadership stays here until the end", "reason", err) // there may be no other voter
+		}
+	})()
+	front.Drain(o.drainDelay)
+}
+
+// removedGrace is how long a removed node waits for its clients to disconnect.
+const removedGrace = time.Second
+
+// stop stops a node in order: it sends the clients away while their requests can still be answered, then hands
+// leadership over and stops raft.
+func stop(within, forClients time.Duration, front *api.Server, server *http.Server, node *cluster.Node) error {
+	ctx, cancel := context.WithTimeout(context.Background(), within)
+	defer cancel()
+	clients, cancelClients := context.WithTimeout(ctx, forClients)
+	defer cancelClients()
+	frontErr := front.Close(clients)
+	if err := server.Shutdown(clients); err != nil {
+		server.Close()
+	}
+	if err := node.Close(ctx); err != nil {
+		return fmt.Errorf("close node: %w", err)
+	}
+	if frontErr != nil && !errors.Is(frontErr, context.DeadlineExceeded) {
+		return fmt.Errorf("drain clients: %w", frontErr)
+	}
+	return nil
+}
+
+// announce prints a line when the node is ready.
+func announce(ctx context.Context, node *cluster.Node, id string, stdout io.Writer) {
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for len(node.WhyNotReady()) > 0 {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+	fmt.Fprintf(stdout, "conclave %s ready\n", id)
+}
+
+// exitNow ends the process at once, because the disk, the log or the state of the node cannot be trusted. It closes
+// nothing: that could hang on the same disk.
+func exitNow(stderr io.Writer, id string, err error) {
+	fmt.Fprintf(stderr, "conclave %s has stopped itself: %v\n"+
+		"Before you start it again, see \"When a node stops itself\" in docs/operations.md.\n", id, err)
+	if errors.Is(err, fsm.ErrFormat) { // another start of this program cannot help
+		os.Exit(cli.ExitFolder)
+	}
+	os.Exit(cli.ExitUnavailable)
+}
+
+// InBackground runs f until stop is called.
+func InBackground(f func(ctx context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { f(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// closing closes something at the end of a function. Its error counts if there is none yet.
+func closing(err *error, what string, close func() error) {
+	if e := close(); e != nil && *err == nil {
+		*err = fmt.Errorf("%s: %w", what, e)
+	}
+}

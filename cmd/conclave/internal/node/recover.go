@@ -1,0 +1,166 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"conclave/cluster"
+	"conclave/cluster/disk"
+	"conclave/cmd/conclave/cli"
+	"conclave/fsm"
+)
+
+// RecoverCommand makes `conclave recover`.
+func RecoverCommand() *cobra.Command {
+	var data string
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "recover --data DIR",
+		Short: "Go on with one node after the majority is lost for good",
+		Long: `Make a stopped node the only voter of a new cluster, with all that it has. This is for a
+majority that is lost for good: if it can come back, wait for it, and nothing is lost.
+
+Without --yes the command only tells what the node has and what may be lost. Ask all
+nodes that are left, and recover the one whose last log entry is the newest.
+
+Afterwards start the node as always. Then start the others, with empty folders: they
+join. A node that still has its old folder stops with exit code 2 when it finds the new
+cluster. Clients go on: fences and revisions are greater than before, watchers get a
+reset, all locks have ended, and peers have a minute at least to come back.
+
+The command can be interrupted at any time. The folder then has its old content or the
+new one, and the command can be run again.`,
+		Example: `  conclave recover --data /var/lib/conclave/n3
+  conclave recover --data /var/lib/conclave/n3 --yes`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if data == "" {
+				return cli.Usagef("--data is missing: name the data folder of the node")
+			}
+			return recoverNode(cmd.Context(), data, yes, cmd.OutOrStdout())
+		},
+	}
+	cmd.Flags().StringVar(&data, "data", "", "the data `folder` of the stopped node")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do it")
+	return cmd
+}
+
+// recoverNode tells what a stopped node has. With do it makes the node the only voter of a new cluster.
+func recoverNode(ctx context.Context, data string, do bool, out io.Writer) error {
+	if _, err := os.Stat(filepath.Join(data, "raft.db")); errors.Is(err, fs.ErrNotExist) {
+		return cli.Usagef("--data %s: there is no node in this folder", data) // Open would make one
+	}
+	dir, err := disk.Open(data, disk.Options{})
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	node, err := cluster.ReadStopped(cluster.Stores{Log: dir.Log, Stable: dir.Stable, Snapshots: dir.Snapshots})
+	if err != nil {
+		return fmt.Errorf("read %s: %w", data, err)
+	}
+	describeStopped(ctx, out, node)
+	if !do {
+		return cli.Usagef("nothing was changed: add --yes to recover %s", node.Node)
+	}
+	next, err := dir.Next()
+	if err != nil {
+		return err
+	}
+	defer next.Close()
+	stores := cluster.Stores{Log: next.Log, Stable: next.Stable, Snapshots: next.Snapshots}
+	view, err := node.Recover(stores, time.Now(), rand.Reader)
+	if err != nil {
+		return fmt.Errorf("recover %s: %w", node.Node, err)
+	}
+	if err := dir.Replace(next); err != nil {
+		return fmt.Errorf("recover %s: %w", node.Node, err)
+	}
+	fmt.Fprintf(out, `
+%s is the only voter of the new cluster %s now, from revision %d on. Next:
+  1. Start %s as always, and wait until it is ready. Clients can go on.
+  2. Empty the folders of the other nodes and start them. They join.
+`, node.Node, view.Cluster(), view.Rev(), node.Node)
+	for _, w := range view.Webhooks() {
+		fmt.Fprintf(out, "Then end the pause of a webhook: conclave webhook start %s\n", w.Name)
+	}
+	return nil
+}
+
+// describeStopped tells what a node has, and what may be lost.
+func describeStopped(ctx context.Context, out io.Writer, node *cluster.Stopped) {
+	rooms, peers, entries := countAll(node.View)
+	fmt.Fprintf(out, "%s was in the cluster %s.\n", node.Node, node.View.Cluster())
+	fmt.Fprintf(out, "It has %d rooms with %d peers and %d entries, up to revision %d.\n",
+		rooms, peers, entries, node.View.Rev())
+	for _, w := range node.View.Webhooks() {
+		if waiting, _ := w.Outbox(); waiting > 0 {
+			fmt.Fprintf(out, "%d results wait for the webhook %s.\n", waiting, w.Name)
+		}
+	}
+	fmt.Fprintf(out, "Its last log entry was made at %s.\n", Since(node.View.Wall()))
+	if node.Diverged != "" {
+		fmt.Fprintf(out, "Its state may be wrong. Recover another node if you can: %s.\n", node.Diverged)
+	}
+	var others []string
+	var asking sync.WaitGroup
+	answers := make([]bool, len(node.Members))
+	for i, m := range node.Members {
+		if m.ID == node.ServerID() {
+			continue
+		}
+		name, _, _ := strings.Cut(string(m.ID), ".")
+		others = append(others, name)
+		asking.Go(func() {
+			dialer := net.Dialer{Timeout: 2 * time.Second}
+			if conn, err := dialer.DialContext(ctx, "tcp", string(m.Address)); err == nil {
+				conn.Close()
+				answers[i] = true
+			}
+		})
+	}
+	asking.Wait()
+	if len(others) == 0 {
+		return
+	}
+	fmt.Fprintf(out, "\nChanges after that are lost if only %s had them. All locks end.\n", strings.Join(others, " and "))
+	for i, m := range node.Members {
+		if answers[i] {
+			name, _, _ := strings.Cut(string(m.ID), ".")
+			fmt.Fprintf(out, "Something answers at the address of %s (%s). "+
+				"If %s still has its folder, start %s instead of recovering it.\n",
+				name, m.Address, name, node.Node)
+		}
+	}
+}
+
+// countAll counts what a state holds.
+func countAll(v *fsm.View) (rooms, peers, entries int) {
+	v.Rooms("", "", func(s *fsm.Session) bool {
+		counts := s.Counts()
+		rooms, peers, entries = rooms+1, peers+counts.Peers, entries+counts.Keys
+		return true
+	})
+	return rooms, peers, entries
+}
+
+// Since formats a time in Unix ms, and how long ago it was.
+func Since(ms int64) string {
+	if ms == 0 {
+		return "an unknown time"
+	}
+	at := time.UnixMilli(ms)
+	return fmt.Sprintf("%s, %v ago", at.UTC().Format(time.RFC3339), time.Since(at).Round(time.Second))
+}

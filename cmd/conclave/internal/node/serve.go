@@ -1,0 +1,342 @@
+package node
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net/netip"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"conclave/access/token"
+	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
+)
+
+// serveOptions are the flags of serve. check refuses what cannot work, and completes the addresses.
+type serveOptions struct {
+	id, data                       string
+	http, peer, admin              string
+	httpAdvertise, peerAdvertise   string
+	bootstrapExpect                int
+	join                           []string
+	replica, acceptCopy            bool
+	monitorFile                    string
+	monitorSecrets                 []string // of monitorFile
+	auth, keys                     string
+	tls                            tlsOptions
+	origins                        []string
+	trustedProxies                 []string
+	proxies                        []netip.Prefix // of trustedProxies
+	dev, noSDK                     bool
+	timeout, deadline, diskLimit   time.Duration
+	compareInterval                time.Duration
+	snapshotThreshold, trailingLog uint64
+	untilStdinEnds                 bool
+	stopTimeout, drainDelay        time.Duration
+	restore                        string
+	backups                        backupOptions
+	limits                         cli.LimitOptions
+	older                          olderFlags
+	logLevel, logFormat            string
+	level                          slog.LevelVar // of logLevel; operators can change it
+	recent                         recentLog
+	settings                       []byte    // for debug reports
+	lastWords                      io.Writer // for why the node stops itself
+}
+
+// ServeCommand makes `conclave serve`. Only --id and --data have no default, because a node keeps both for ever.
+func ServeCommand() *cobra.Command {
+	var o serveOptions
+	cmd := &cobra.Command{
+		Use:   "serve --id NAME --data DIR",
+		Short: "Run one node of a cluster",
+		Long: `Run one node of a cluster, in the foreground.
+
+To found a cluster, give each of its N nodes --bootstrap-expect N, and the peer
+addresses of all of them in --join. The cluster starts when all N nodes answer and
+all are empty. To add a node later, give it --join with the address of any member:
+it joins as a non-voter, and is promoted once it has caught up. A node that has
+data founds no second cluster. It uses --join when the addresses that it knows do
+not answer.
+
+The line "conclave NAME ready" on stdout says that the node serves clients. SIGTERM
+and SIGINT stop it in order: it sends its clients to other nodes, hands leadership
+over and closes its log. A second signal ends the process at once. That is safe:
+no acknowledged write is lost.
+
+Exit codes:
+  0  a signal stopped the node, or it was removed from the cluster
+  2  a setting is wrong, or --id is the name of another node
+  3  the node could not start, or it stopped itself: its disk failed or took longer
+     than --disk-limit, or its state differs from that of the majority
+  4  the data folder is damaged, a copy, or another node's
+Start it again after 3. After 2 and 4 somebody has to change something first.`,
+		Args: cli.OnlyFlags,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := o.check(); err != nil {
+				return err
+			}
+			logger, err := o.logger(cmd.ErrOrStderr())
+			if err != nil {
+				return err
+			}
+			if err := o.checkEffects(cmd.Context(), cmd.Flags(), logger); err != nil {
+				return err
+			}
+			cli.WarnOfVariables(cmd, os.Environ(), logger)
+			o.lastWords = AsLog(cmd, os.Stderr, slog.LevelError)
+			o.settings = describeSettings(cmd, os.Environ())
+			// stop restores the default action of signals after the first one, so that the second one ends the process
+			// at once.
+			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			go func() { <-ctx.Done(); stop() }()
+			if o.untilStdinEnds {
+				go func() {
+					_, _ = io.Copy(io.Discard, cmd.InOrStdin())
+					stop()
+				}()
+			}
+			err = serve(ctx, &o, logger, AsLog(cmd, cmd.OutOrStdout(), slog.LevelInfo))
+			if err != nil && exitcode.Of(err) != cli.ExitUsage { // an error of usage names the flag
+				err = fmt.Errorf("node %s: %w", o.id, err)
+			}
+			return err
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.id, "id", "", "the node's `name`, which it keeps for ever: 1 to 64 of A-Z a-z 0-9 _ -")
+	f.StringVar(&o.data, "data", "", "the `folder` for the node's data; created if it does not exist")
+	f.StringVar(&o.http, "http", "127.0.0.1:7400", "`address` to listen on for clients")
+	f.StringVar(&o.peer, "peer", "127.0.0.1:7500", "`address` to listen on for other nodes")
+	f.StringVar(&o.admin, "admin", "",
+		"`address` to listen on for operators; then --http does not have their routes. Port 7600 by default")
+	f.StringVar(&o.httpAdvertise, "http-advertise", "", "the `address` that clients connect to; default: --http")
+	f.StringVar(&o.peerAdvertise, "peer-advertise", "", "the `address` that other nodes connect to; default: --peer")
+	f.IntVar(&o.bootstrapExpect, "bootstrap-expect", 0,
+		"found a cluster when this `number` of empty nodes answer; 0: never")
+	f.StringSliceVar(&o.join, "join", nil, "peer `addresses` of the other nodes; "+
+		"this node's own may be among them, and a name may stand for several")
+	f.BoolVar(&o.replica, "replica", false,
+		"stay a non-voter, which serves clients but does not count towards a majority")
+	f.BoolVar(&o.acceptCopy, "accept-copy", false,
+		"start with a data folder that was copied; only if it is the newest copy and no other is used again")
+	f.StringVar(&o.restore, "restore", "",
+		"begin a new cluster with the backup in this `file`, if the data folder is empty and no node in --join has a cluster")
+	o.backups.flags(cmd)
+	f.StringVar(&o.auth, "auth", "",
+		"jwt: callers need tokens; `none`: every caller may do everything (default, if only this machine can connect)")
+	f.StringVar(&o.keys, "keys", "",
+		"the `file` with the keys of tokens, for --auth jwt, and of webhooks; read again when it changes")
+	f.StringVar(&o.monitorFile, cli.MonitorSecretFlag, "",
+		"a `file` with a secret that reads metrics, status and the reasons of /readyz, and nothing else")
+	o.tls.flags(cmd)
+	f.StringSliceVar(&o.origins, "cors-origin", nil, "web `origins` whose pages may connect")
+	f.BoolVar(&o.dev, "cors-localhost", false, "let the pages of every localhost origin connect")
+	f.BoolVar(&o.noSDK, "no-sdk", false, "do not hand out the client for web pages at /sdk/client.js")
+	f.StringSliceVar(&o.trustedProxies, "trusted-proxies", nil,
+		"networks (`CIDR`) of proxies whose X-Forwarded-For or Forwarded header names the client")
+	f.DurationVar(&o.timeout, "timeout", time.Second,
+		"raft heartbeat, election and lease timeout; all waits are multiples of it")
+	f.DurationVar(&o.deadline, "deadline", 4*time.Second,
+		"how long a write or a linearizable read may wait for its outcome")
+	f.DurationVar(&o.compareInterval, "compare-interval", time.Minute,
+		"how often all replicas compare some of the rooms, if anything has changed; 0: never")
+	f.DurationVar(&o.diskLimit, "disk-limit", 10*time.Second,
+		"stop the node when one write to its disk takes longer than this")
+	f.Uint64Var(&o.snapshotThreshold, "snapshot-threshold", 65536, "log entries after which a snapshot is taken")
+	f.Uint64Var(&o.trailingLog, "trailing-logs", 32768, "log entries to keep after a snapshot, for nodes that lag")
+	o.limits.Flags(cmd)
+	o.older.flags(f)
+	f.BoolVar(&o.untilStdinEnds, cli.UntilStdinEnds, false,
+		"stop when standard input ends, for programs that run a node as their child")
+	f.DurationVar(&o.stopTimeout, "stop-timeout", 15*time.Second, "how long an orderly stop may take")
+	f.DurationVar(&o.drainDelay, "drain-delay", 0,
+		"after a signal, serve for so long while /readyz answers 503, so that a load balancer sends no more clients")
+	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
+	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
+	return cmd
+}
+
+// check returns an error for options that cannot work, before anything is opened. It also completes the addresses.
+func (o *serveOptions) check() (err error) {
+	if err := o.older.apply(o); err != nil {
+		return err
+	}
+	switch {
+	case o.id == "":
+		return cli.Usagef("--id is missing: every node needs a name of its own, such as n1")
+	case o.data == "":
+		return cli.Usagef("--data is missing: name the folder for the node's data")
+	case o.bootstrapExpect < 0:
+		return cli.Usagef("--bootstrap-expect: want 0 or more, got %d", o.bootstrapExpect)
+	case o.bootstrapExpect > 1 && len(o.join) == 0:
+		return cli.Usagef("--bootstrap-expect %d needs the other nodes' addresses in --join", o.bootstrapExpect)
+	case o.auth != "" && o.auth != cli.AuthNone && o.auth != cli.AuthTokens:
+		return cli.Usagef("--auth: want none or jwt, got %q", o.auth)
+	case o.auth == cli.AuthTokens && o.keys == "":
+		return cli.Usagef("--auth jwt needs --keys, the file with the keys that sign tokens")
+	}
+	if err := o.checkMonitorSecrets(); err != nil {
+		return err
+	}
+	if err := o.checkID(); err != nil {
+		return err
+	}
+	if o.drainDelay < 0 {
+		return cli.Usagef("--drain-delay: want 0 or more, got %v", o.drainDelay)
+	}
+	for flag, d := range map[string]time.Duration{
+		"timeout": o.timeout, "deadline": o.deadline, "disk-limit": o.diskLimit, "stop-timeout": o.stopTimeout,
+	} {
+		if d <= 0 {
+			return cli.Usagef("--%s: want more than 0, got %v", flag, d)
+		}
+	}
+	if err := cli.CheckTimeout(o.timeout); err != nil {
+		return err
+	}
+	if o.compareInterval < 0 {
+		return cli.Usagef("--compare-interval: want 0 or more, got %v", o.compareInterval)
+	}
+	if err := o.limits.Check(); err != nil {
+		return err
+	}
+	if err := o.tls.check(); err != nil {
+		return err
+	}
+	if o.http, err = cli.WithPort(o.http, cli.DefaultHTTPPort); err != nil {
+		return cli.Usagef("--http: %w", err)
+	}
+	if o.peer, err = cli.WithPort(o.peer, cli.DefaultPeerPort); err != nil {
+		return cli.Usagef("--peer: %w", err)
+	}
+	if o.admin != "" {
+		if o.admin, err = cli.WithPort(o.admin, cli.DefaultAdminPort); err != nil {
+			return cli.Usagef("--admin: %w", err)
+		}
+	}
+	for i := range o.join {
+		if o.join[i], err = cli.WithPort(o.join[i], cli.DefaultPeerPort); err != nil {
+			return cli.Usagef("--join: %w", err)
+		}
+	}
+	for _, text := range o.trustedProxies {
+		p, err := netip.ParsePrefix(text)
+		if err != nil {
+			return cli.Usagef("--trusted-proxies: want networks such as 10.0.0.0/8 or 192.0.2.7/32, got %q", text)
+		}
+		o.proxies = append(o.proxies, p)
+	}
+	var unnamed []string
+	hint := ""
+	for _, e := range o.exposed() {
+		if e.named {
+			continue
+		}
+		unnamed = append(unnamed, fmt.Sprintf("%s (%s)", e.flag, e.means))
+		if e.flag != "--auth none" {
+			hint = ". With --cert it has TLS: see conclave cert new"
+		}
+	}
+	if len(unnamed) > 0 {
+		return cli.Usagef("other machines can connect to this node, so say what it gives up: %s%s",
+			strings.Join(unnamed, ", "), hint)
+	}
+	return o.checkPorts()
+}
+
+// exposure is something that a node gives up although other machines can connect to it.
+type exposure struct {
+	flag, means string
+	named       bool // the flag was given
+}
+
+// exposed returns what this node gives up. The operator has to name all of it, and the log repeats it at each start.
+func (o *serveOptions) exposed() (all []exposure) {
+	if !loopback(o.http) || o.admin != "" && !loopback(o.admin) {
+		if o.auth != cli.AuthTokens {
+			all = append(all, exposure{"--auth none", "every caller may do everything", o.auth != ""})
+		}
+		switch o.tls.http {
+		case tlsOff:
+			all = append(all, exposure{"--tls off", "clients send and receive plain text", o.tls.httpNamed})
+		case tlsOptional:
+			all = append(all, exposure{"--tls optional", "clients may send and receive plain text", true})
+		}
+	}
+	if !loopback(o.peer) {
+		switch o.tls.peer {
+		case tlsOff:
+			all = append(all, exposure{
+				"--peer-tls off", "whoever reaches the peer port may pose as a node",
+				o.tls.peerNamed,
+			})
+		case tlsOptional:
+			all = append(all, exposure{"--peer-tls optional", "whoever reaches the peer port may pose as a node", true})
+		}
+	}
+	return all
+}
+
+// verifier opens the keys file. It returns nil if there is none.
+func (o *serveOptions) verifier(logger *slog.Logger) (*token.Verifier, error) {
+	if o.keys == "" {
+		return nil, nil
+	}
+	v, err := token.Open(o.keys, token.Options{
+		ShortSecrets: loopback(o.http) && (o.admin == "" || loopback(o.admin)), Log: logger,
+	})
+	switch checksTokens := o.auth == cli.AuthTokens; {
+	case err != nil:
+		return nil, cli.Usagef("--keys: %w", err)
+	case v.HasTokenKeys() == checksTokens:
+		return v, nil
+	case checksTokens:
+		err = cli.Usagef("--auth jwt needs a key for tokens, and --keys has only keys for webhooks")
+	default:
+		err = cli.Usagef("--keys needs --auth jwt, unless all its keys are for webhooks; without it, nobody checks tokens")
+	}
+	v.Close()
+	return nil, err
+}
+
+// comparing returns --compare-interval as cluster.Config wants it, where 0 means the default.
+func (o *serveOptions) comparing() time.Duration {
+	if o.compareInterval == 0 {
+		return -1
+	}
+	return o.compareInterval
+}
+
+// logger writes to stderr, and keeps the latest lines for debug reports. stdout is for the lines that scripts wait for,
+// such as "ready".
+func (o *serveOptions) logger(w io.Writer) (*slog.Logger, error) {
+	if err := cli.SetLevel(&o.level, o.logLevel); err != nil {
+		return nil, err
+	}
+	w = io.MultiWriter(&o.recent, w)
+	options := &slog.HandlerOptions{Level: &o.level}
+	switch o.logFormat {
+	case "text":
+		return slog.New(slog.NewTextHandler(w, options)).With("node", o.id), nil
+	case "json":
+		return slog.New(slog.NewJSONHandler(w, options)).With("node", o.id), nil
+	}
+	return nil, cli.Usagef("--log-format: want text or json, got %q", o.logFormat)
+}
+
+// joinHint says how to add a node that neither founds a cluster nor asks to join one.
+func (o *serveOptions) joinHint(peerAddr string) string {
+	if o.bootstrapExpect == 0 && len(o.join) == 0 {
+		return fmt.Sprintf("; if it is new, add it: conclave cluster join %s %s --server URL-OF-A-MEMBER"+
+			"; or start it with --bootstrap-expect 1 for a cluster of one node", o.id, peerAddr)
+	}
+	return ""
+}

@@ -1,0 +1,159 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"conclave/api"
+	"conclave/cluster/cert"
+	"conclave/cluster/tcp"
+	"conclave/cmd/conclave/cli"
+)
+
+// How a port uses TLS.
+const (
+	tlsOn       = "on"
+	tlsOptional = "optional" // connections without TLS are accepted too, while a running cluster changes to TLS or back
+	tlsOff      = "off"
+)
+
+// tlsOptions are the flags of serve about certificates.
+type tlsOptions struct {
+	cluster, cert        string
+	peer, http           string // tlsOn, tlsOptional or tlsOff
+	httpCert, httpKey    string
+	minVersion           string
+	peerNamed, httpNamed bool // peer and http are no defaults
+}
+
+func (o *tlsOptions) flags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&o.cluster, "cluster", "conclave",
+		"the cluster's `name`; nodes of clusters with other names refuse each other")
+	f.StringVar(&o.cert, "cert", "",
+		"the `file` that conclave cert new has made for this node: for TLS with other nodes, and with clients")
+	f.StringVar(&o.peer, "peer-tls", "",
+		"TLS with other nodes: `on` (default with --cert), optional (while the nodes change to it), off")
+	f.StringVar(&o.http, "tls", "",
+		"TLS with clients: `on` (default with a certificate), optional (while they change to it), off")
+	f.StringVar(&o.httpCert, "tls-cert", "", "a `file` with the certificate for clients, in place of --cert")
+	f.StringVar(&o.httpKey, "tls-key", "", "the `file` with its private key; default: --tls-cert has it, too")
+	f.StringVar(&o.minVersion, "tls-min", "1.3", "the oldest `version` of TLS that clients may use: 1.3 or 1.2")
+}
+
+// check refuses what cannot work, and completes the defaults.
+func (o *tlsOptions) check() error {
+	o.peerNamed, o.httpNamed = o.peer != "", o.http != ""
+	if err := cert.CheckClusterName(o.cluster); err != nil {
+		return cli.Usagef("--cluster: %w", err)
+	}
+	if o.minVersion != "1.3" && o.minVersion != "1.2" {
+		return cli.Usagef("--tls-min: want 1.3 or 1.2, got %q", o.minVersion)
+	}
+	if o.httpKey != "" && o.httpCert == "" {
+		return cli.Usagef("--tls-key needs --tls-cert, the certificate of that key")
+	}
+	if err := checkTLS("peer-tls", &o.peer, o.cert != "", "--cert"); err != nil {
+		return err
+	}
+	return checkTLS("tls", &o.http, o.cert+o.httpCert != "", "--cert or --tls-cert")
+}
+
+// checkTLS completes a flag that says how a port uses TLS. has says whether there is a certificate for it, which the
+// flags in from give.
+func checkTLS(flag string, value *string, has bool, from string) error {
+	switch {
+	case *value == "" && has:
+		*value = tlsOn
+	case *value == "":
+		*value = tlsOff
+	case *value != tlsOn && *value != tlsOptional && *value != tlsOff:
+		return cli.Usagef("--%s: want on, optional or off, got %q", flag, *value)
+	case *value != tlsOff && !has:
+		return cli.Usagef("--%s %s needs a certificate: %s", flag, *value, from)
+	}
+	return nil
+}
+
+// certificates are those of a node. They are nil if it has none.
+type certificates struct {
+	node *cert.Node        // of --cert
+	http *cert.Certificate // that clients see: the node's, or that of --tls-cert
+}
+
+// open opens the certificates of the node called id.
+func (o *tlsOptions) open(id string, log *slog.Logger) (c certificates, err error) {
+	if o.cert != "" {
+		if c.node, err = cert.OpenNode(o.cert, o.cluster, log); err != nil {
+			return c, cli.Usagef("--cert: %w", err)
+		}
+		if !maybeSameNode(c.node.ID(), id) {
+			return c, cli.Usagef("--cert: %s is for the node %s, and this one is %s", o.cert, c.node.ID(), id)
+		}
+	}
+	switch {
+	case o.http == tlsOff:
+	case o.httpCert == "":
+		c.http = c.node.Certificate
+	default:
+		if c.http, err = cert.OpenPair(o.httpCert, cmp.Or(o.httpKey, o.httpCert), log); err != nil {
+			return c, cli.Usagef("--tls-cert: %w", err)
+		}
+	}
+	return c, nil
+}
+
+// forPeers completes the options of the connections to other nodes.
+func (c certificates) forPeers(o *tlsOptions, opts tcp.Options) tcp.Options {
+	opts.Cluster, opts.PlainToo = o.cluster, o.peer == tlsOptional
+	if o.peer != tlsOff {
+		opts.Certificate = c.node
+	}
+	return opts
+}
+
+// forClients completes the configuration of the server for clients.
+func (c certificates) forClients(o *tlsOptions, cfg *api.Config) {
+	cfg.Certificates = map[string]func() time.Time{}
+	if c.node != nil {
+		cfg.Certificates["peer"] = c.node.Expires
+	}
+	if c.http != nil {
+		oldest := uint16(tls.VersionTLS13)
+		if o.minVersion == "1.2" {
+			oldest = tls.VersionTLS12
+		}
+		cfg.Certificates["http"] = c.http.Expires
+		cfg.TLS, cfg.PlainToo = c.http.ForClients(oldest), o.http == tlsOptional
+	}
+}
+
+// lookForCertificates is how often changed certificates are looked for.
+const lookForCertificates = time.Second
+
+// watch uses changed certificates until ctx ends.
+func (c certificates) watch(ctx context.Context, network *tcp.Network) {
+	if c == (certificates{}) {
+		return
+	}
+	tick := time.NewTicker(lookForCertificates)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if c.node != nil && c.node.Look() {
+			network.CertificateChanged()
+		}
+		if c.http != nil && (c.node == nil || c.http != c.node.Certificate) {
+			c.http.Look()
+		}
+	}
+}

@@ -1,0 +1,30 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/exitcode"
+)
+
+func TestTraceExporter_refuses_wrong_settings(t *testing.T) {
+	for name, value := range map[string]string{
+		"OTEL_EXPORTER_OTLP_ENDPOINT":        "collector:4317",
+		"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT": "grpc://collector",
+		"OTEL_EXPORTER_OTLP_HEADERS":         "secret",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://localhost")
+			t.Setenv(name, value)
+			_, err := newTraceExporter()
+			if exitcode.Of(err) != cli.ExitUsage || !strings.Contains(err.Error(), name) {
+				t.Errorf("got %v, want an error of usage that names %s", err, name)
+			}
+			if strings.Contains(fmt.Sprint(err), "secret") {
+				t.Errorf("%v repeats a secret", err)
+			}
+		})
+	}
+}
