@@ -17,7 +17,7 @@ func TestSettings_of_the_deployment_examples_exist(t *testing.T) {
 	}
 	var files []string
 	for _, pattern := range []string{"systemd/*", "docker/*"} {
-		found, err := filepath.Glob(filepath.Join("../../deploy", pattern))
+		found, err := filepath.Glob(filepath.Join("../../../../deploy", pattern))
 		if err != nil {
 			t.Fatal(err)
 		}
