@@ -129,13 +129,6 @@ export function isInexact(o: unknown, member?: string): boolean {
  */
 export const exactNumber = (holder: object, member: string): string | undefined => inexact.get(holder)?.get(member)
 
-/** Returns a shallow copy without one field. Its rounded numbers keep their digits. */
-export function without(o: Obj, field: string): Obj {
-  const { [field]: _, ...rest } = o
-  if (inexact.has(o)) inexact.set(rest, inexact.get(o)!)
-  return rest
-}
-
 /** Parses an object in JSON, such as an answer over HTTP, and notes the numbers that it has to round. */
 export function parse(text: string): Obj {
   if (!/[\d.]{16}|\d[eE][+-]?\d/.test(text)) return JSON.parse(text)

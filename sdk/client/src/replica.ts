@@ -1,4 +1,3 @@
-import { without } from './json.js'
 import type { Schemas } from './protocol.js'
 import type { LockEvent, WireEvent } from './wire.js'
 
@@ -83,7 +82,8 @@ export class Replica {
   add(page: Schemas['Snapshot']) {
     this.session = page.session
     for (const [store, entries] of Object.entries(page.stores)) {
-      for (const e of entries) this.entries.set(`${store}\0${e.key}`, Object.assign(e, { store }))
+      // The event of a put is its entry, so those of a snapshot get the same fields.
+      for (const e of entries) this.entries.set(`${store}\0${e.key}`, Object.assign(e, { type: 'put', store }))
     }
     for (const p of page.peers) this.peers.set(p.peer, p)
     for (const l of page.locks) {
@@ -99,7 +99,7 @@ export class Replica {
     const at = 'key' in e ? `${e.store}\0${e.key}` : ''
     switch (e.type) {
       case 'put':
-        return void this.entries.set(at, without(e, 'type') as unknown as Entry)
+        return void this.entries.set(at, e)
       case 'delete':
         return void this.entries.delete(at)
       case 'lock':

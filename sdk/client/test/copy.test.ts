@@ -84,6 +84,16 @@ test('a listener sees a whole revision', async () => {
   expect(seen[0]).toEqual(['a', 'b'])
 })
 
+test('the event of a put is the entry itself, so that an inspector can find it again', async () => {
+  const [ada] = await enter()
+  const seen: [unknown, unknown][] = []
+  ada.onEvent((e, before) => e.type === 'put' && seen.push([e, before]))
+  await ada.set('a', 1)
+  await ada.set('a', 2)
+  expect(seen[1]![1]).toBe(seen[0]![0])
+  expect(ada.allEntries()[0]).toBe(seen[1]![0])
+})
+
 test('a refused write goes back to a value that shares parts with it', async () => {
   const [[ada], [bob]] = [await enter(), await enter()]
   await ada.set('a', { part: [1], n: 0 })
