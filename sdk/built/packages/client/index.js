@@ -115,11 +115,6 @@ function isInexact(o, member) {
   return !!members || Object.values(o).some((v) => isInexact(v));
 }
 var exactNumber = (holder, member) => inexact.get(holder)?.get(member);
-function without(o, field) {
-  const { [field]: _, ...rest } = o;
-  if (inexact.has(o)) inexact.set(rest, inexact.get(o));
-  return rest;
-}
 function parse(text) {
   if (!/[\d.]{16}|\d[eE][+-]?\d/.test(text)) return JSON.parse(text);
   let found = false;
@@ -805,7 +800,7 @@ var Replica = class {
   add(page) {
     this.session = page.session;
     for (const [store2, entries] of Object.entries(page.stores)) {
-      for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { store: store2 }));
+      for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
     for (const l of page.locks) {
@@ -820,7 +815,7 @@ var Replica = class {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return void this.entries.set(at, without(e, "type"));
+        return void this.entries.set(at, e);
       case "delete":
         return void this.entries.delete(at);
       case "lock":

@@ -31,7 +31,5 @@ export declare function isInexact(o: unknown, member?: string): boolean;
  * Otherwise it returns `undefined`. The object must be one of a room, such as an entry, or of `parseJSON`.
  */
 export declare const exactNumber: (holder: object, member: string) => string | undefined;
-/** Returns a shallow copy without one field. Its rounded numbers keep their digits. */
-export declare function without(o: Obj, field: string): Obj;
 /** Parses an object in JSON, such as an answer over HTTP, and notes the numbers that it has to round. */
 export declare function parse(text: string): Obj;
