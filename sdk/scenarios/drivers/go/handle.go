@@ -36,7 +36,9 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 	room := h.joined.Load()
 	switch c.Do {
 	case "join":
-		return h.join(ctx, c)
+		begun := time.Now()
+		err = h.join(ctx, c)
+		ok["took_us"] = time.Since(begun).Microseconds()
 	case "leave":
 		return h.leave(ctx)
 	case "read":
@@ -77,6 +79,12 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		}
 	case "unclaim":
 		_, err = room.Delete(ctx, c.Key)
+	case "time_writes":
+		var p50 time.Duration
+		p50, err = room.timeWrites(ctx, c)
+		ok["p50_us"] = p50.Microseconds()
+	case "memory":
+		ok["bytes"] = liveHeap()
 	default:
 		log.Fatalf("the Go client has no call %q", c.Do)
 	}

@@ -28,7 +28,7 @@ type call struct {
 	Servers, Tokens          []string
 	Store, Key, Value, Topic string
 	Field, Other, Listener   string
-	Plus                     int
+	Plus, Count              int
 	Ephemeral                bool
 	NextSession              bool `json:"next_session"`
 	DeadlineMs               int  `json:"deadline_ms"`

@@ -1,5 +1,7 @@
 // The driver of the TypeScript client. ../../README.md describes the protocol.
 import { createInterface } from 'node:readline'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { ConclaveError, joinRoom, type Room, type WebSocketClass } from '@conclave/client'
 import WebSocket from 'ws'
 
@@ -17,6 +19,7 @@ interface Call {
   value: string
   topic: string
   plus: number
+  count: number
   field?: string
   other?: string
   listener?: 'throws' | 'stalls'
@@ -31,6 +34,13 @@ const write = (line: object) => process.stdout.write(`${JSON.stringify(line)}\n`
 const parse = (text: string) => (text === 'NaN' ? Number.NaN : JSON.parse(text))
 const text = (value: unknown): string | undefined => JSON.stringify(value)
 const listenerError = new Error('the listener throws on purpose')
+const microsecondsSince = (begun: number) => Math.round((performance.now() - begun) * 1000)
+
+function liveHeap() {
+  setFlagsFromString('--expose-gc')
+  runInNewContext('gc')()
+  return process.memoryUsage().heapUsed
+}
 
 class Client {
   private room!: Room
@@ -67,6 +77,7 @@ class Client {
       return next
     }
     const { servers, name } = c
+    const begun = performance.now()
     this.room = await joinRoom(c.room, {
       servers,
       name,
@@ -78,6 +89,17 @@ class Client {
     this.room.onStatus((status, { error, newPeer, newSession }) =>
       this.notify('status', { status, code: error?.code, new_peer: !!newPeer, new_session: !!newSession }),
     )
+    return { took_us: microsecondsSince(begun) }
+  }
+
+  private async timeWrites(c: Call) {
+    const took: number[] = []
+    for (let i = 0; i < c.count; i++) {
+      const begun = performance.now()
+      await this.room.set(c.key, i, { deadline: 120_000 })
+      took.push(microsecondsSince(begun))
+    }
+    return { p50_us: took.sort((a, b) => a - b)[c.count >> 1] }
   }
 
   private lock(c: Call) {
@@ -141,6 +163,9 @@ class Client {
     claim: async c => ({ mine: (await this.room.claim(c.key).take()).mine }),
     unclaim: c => this.room.claim(c.key).release(),
     mine: c => ({ mine: this.room.claim(c.key).mine }),
+
+    time_writes: c => this.timeWrites(c),
+    memory: () => ({ bytes: liveHeap() }),
   }
 }
 
