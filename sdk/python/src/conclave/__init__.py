@@ -1,0 +1,49 @@
+"""The Python client of Conclave: shared state and locks for realtime rooms.
+
+`join` makes an asyncio program a peer of a room, with a live local copy. `Client` makes blocking HTTP requests, for
+web backends and scripts. `sign_token` and `verify_webhook` need no connection.
+"""
+
+from ._blocking import BlockingRoom, BlockingStore, Client
+from ._blocking_lock import BlockingLock
+from ._claim import Claim
+from ._connection import VERSION as __version__  # noqa: N811
+from ._errors import ConclaveError, LockLost, Retry
+from ._locks import Lock
+from ._model import Author, Change, Entry, Message, Peer, Status, StatusChange
+from ._operations import WriteOptions
+from ._room import ConclaveRoom, Joining, join
+from ._signing import sign_token, verify_webhook
+from ._socket import Socket, SocketClosed
+from ._store import Store
+from ._streams import Stream
+
+__all__ = [
+    "Author",
+    "BlockingLock",
+    "BlockingRoom",
+    "BlockingStore",
+    "Change",
+    "Claim",
+    "Client",
+    "ConclaveError",
+    "ConclaveRoom",
+    "Entry",
+    "Joining",
+    "Lock",
+    "LockLost",
+    "Message",
+    "Peer",
+    "Retry",
+    "Socket",
+    "SocketClosed",
+    "Status",
+    "StatusChange",
+    "Store",
+    "Stream",
+    "WriteOptions",
+    "__version__",
+    "join",
+    "sign_token",
+    "verify_webhook",
+]

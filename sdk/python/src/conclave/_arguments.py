@@ -1,0 +1,64 @@
+"""Checks of the arguments that the servers never see as they were given."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Sequence
+from urllib.parse import quote, urlsplit
+
+from ._errors import bad_request
+from ._json import Object
+
+_NAME = re.compile(r"[^*\x00-\x1f\x7f-\x9f\ud800-\udfff]+")
+_TOKEN = re.compile(r"[!-~]{0,8192}")
+
+
+def server_list(servers: str | Sequence[str]) -> list[str]:
+    """Return the base URLs in a list, or in a string with commas."""
+    given = servers.split(",") if isinstance(servers, str) else servers or []
+    urls = [url for server in given if (url := str(server).strip().rstrip("/"))]
+    if not urls:
+        raise bad_request("servers: give at least one URL, such as http://127.0.0.1:7400")
+    for url in urls:
+        if "@" in url:
+            raise bad_request("servers: a URL must not contain a user or a password; pass a token instead")
+        try:
+            parts = urlsplit(url)
+            valid = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0
+        except ValueError:
+            valid = False
+        if not valid or re.search(r"[^!-~]|[?#]", url):
+            raise bad_request(f"servers: {url!r} is not a URL of the form http://host:port or https://host:port")
+    return [url[:5].lower() + url[5:] for url in urls]
+
+
+def segment(what: str, name: str) -> str:
+    """Encode the name of a room, store or key for a path."""
+    if not isinstance(name, str) or not _NAME.fullmatch(name) or name in (".", "..") or len(name.encode()) > 256:
+        raise bad_request(f"{what}: {name!r:.80} must be 1 to 256 bytes, without * and control characters, not . or ..")
+    return quote(name, safe="")
+
+
+def seconds(what: str, duration: float) -> float:
+    if not isinstance(duration, (int, float)) or not 0 <= duration < math.inf:
+        raise bad_request(f"{what}: {duration!r} is not a number of seconds")
+    return duration
+
+
+def millis(what: str, duration: float | None) -> int | None:
+    return None if duration is None else math.ceil(round(seconds(what, duration) * 1000, 3))
+
+
+def token_text(token: object) -> str:
+    """Check a token without ever showing it."""
+    if not isinstance(token, str):
+        raise bad_request(f"token: must be a string, not {type(token).__name__}")
+    if not _TOKEN.fullmatch(token.strip()):
+        raise bad_request("token: must be at most 8 KiB of ASCII without spaces")
+    return token.strip()
+
+
+def present(**fields: object) -> Object:
+    """Leave out the options that are not set, because the servers refuse null for them."""
+    return {name: value for name, value in fields.items() if value is not None}

@@ -1,0 +1,66 @@
+"""Claims: entries that are bound to the peer that holds them."""
+
+from __future__ import annotations
+
+from ._arguments import segment
+from ._core import Core
+from ._json import Object, dumps
+from ._model import Place
+from ._operations import conditional, operation
+from ._writer import Write
+
+
+class Claim:
+    """A key that only one peer has at a time, such as a seat. It becomes free when its holder leaves the room."""
+
+    def __init__(self, core: Core, place: Place) -> None:
+        segment("key", place[1])
+        self._core = core
+        self._place = place
+
+    @property
+    def holder(self) -> str | None:
+        """The id of the peer that has the claim, according to the local copy."""
+        peer: str | None = self._core.replica.entries.get(self._place, {}).get("bound_to")
+        return peer
+
+    @property
+    def mine(self) -> bool:
+        """Whether this client has the claim. In an outage, it turns false before anybody else can take the claim."""
+        return self._is_bound() and not self._core.lease.over
+
+    def _is_bound(self) -> bool:
+        return self.holder is not None and self.holder == self._core.peer
+
+    async def take(self, value: object = True) -> bool:
+        """Take the claim if it is free, store `value` under its key, and return `mine`. A lost race is not an error."""
+        core = self._core
+        put = operation("put", self._place, {}, core.locks.fence(self._place), {"value": value, "bind": True})
+
+        def build() -> str | None:
+            entry = core.replica.entries.get(self._place)
+            if entry and not self._is_bound():
+                return None
+            return dumps(conditional(put, entry["rev"] if entry else 0))
+
+        try:
+            await core.writer.submit(Write(build, rebuilds=True), core.timeout)
+        finally:
+            if not core.closed:  # the write may also be applied after a timeout
+                probe = {"do": "locks", "store": self._place[0], "key": self._place[1]}
+                core.lease.hold(self._place, probe, self._probed)
+        return self.mine
+
+    def _probed(self, _: Object) -> None:
+        if not self._is_bound() and not self._core.writer.busy:
+            self._core.lease.drop(self._place)
+
+    async def release(self) -> None:
+        """Give the claim back. This does nothing if this client does not have it."""
+        core = self._core
+        delete = operation("delete", self._place, {}, core.locks.fence(self._place), {})
+
+        def build() -> str | None:
+            return dumps(conditional(delete, core.replica.entries[self._place]["rev"])) if self._is_bound() else None
+
+        await core.writer.submit(Write(build, rebuilds=True), core.timeout)

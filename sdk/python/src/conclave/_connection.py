@@ -1,0 +1,255 @@
+"""One client of a room over all its sockets: connecting, connected, reconnecting, closed."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import secrets
+from typing import Protocol
+
+from ._arguments import present
+from ._credentials import Credentials
+from ._errors import ConclaveError, describe, from_wire, log, retry_after, unavailable
+from ._json import Object, dumps, loads
+from ._link import Link
+from ._model import Status
+from ._requests import Kind, RedialError, Request, Requests
+from ._socket import Connect, SocketClosed, is_misconfigured
+from ._tasks import Signal, finishes
+from ._time import backoff, now
+
+VERSION = "0.4.0"
+AGENT = f"python/{VERSION}"
+
+_ATTEMPT_TIMEOUT = 10
+_RESPONSE_TIMEOUT = 3
+_PING_TIMEOUT = 2
+_LEAVE, _GIVE_UP = 1000, 4000
+_FINAL_CODES = {
+    4100: "unauthenticated",
+    4101: "forbidden",
+    4102: "forbidden",
+    4103: "session_ended",
+    4104: "bad_request",
+}
+
+
+class Handler(Protocol):
+    """What the connection tells the room."""
+
+    def resume_rev(self) -> int | None: ...
+    def on_welcome(self, welcome: Object) -> None: ...
+    def on_frame(self, frame: Object) -> None: ...
+    def on_tick(self) -> None: ...
+    def on_disconnect(self, error: ConclaveError) -> None: ...
+    def on_session_lost(self, error: ConclaveError) -> None: ...
+    def on_close(self, error: ConclaveError | None) -> None: ...
+
+
+def room_left() -> ConclaveError:
+    return ConclaveError("unavailable", "the room was left")
+
+
+class Connection:
+    def __init__(
+        self, urls: list[str], hello: Object, credentials: Credentials, connect: Connect, handler: Handler
+    ) -> None:
+        self.status: Status = "connecting"
+        self.error: ConclaveError | None = None  # why there is no connection
+        self.requests = Requests()
+        self.changed = Signal()  # of the status, and of whatever else the room's tasks wait for
+        self._urls = urls
+        self._hello = {"do": "hello", "v": 1, "agent": AGENT, "client": secrets.token_urlsafe(12), **hello}
+        self._credentials = credentials
+        self._connect = connect
+        self._handler = handler
+        self._resume: Object | None = None
+        self._unanswered: Object | None = None  # the id and resume of a hello, kept so that it joins only once
+        self._failures = 0
+        self._misconfigured: set[str] = set()  # if all URLs are, the first join fails without waiting
+        self._ping_interval = 20.0
+        self._leaving = False
+        self._link = Link()
+        self._woken: asyncio.Future[None] | None = None  # ends the pause between two attempts
+        self._task = asyncio.create_task(self._run(), name="conclave connection")
+
+    def request(self, body: str, kind: Kind) -> Request:
+        request = Request(body, kind)
+        if self.status == "closed" or (kind == "once" and self.status != "connected"):
+            self.requests.fail(request, self.error or room_left())
+        else:
+            self.requests.add(request)
+        return request
+
+    async def _run(self) -> None:
+        server = random.randrange(len(self._urls))
+        try:
+            while self.status != "closed":
+                server += 1
+                url = self._urls[server % len(self._urls)]
+                link = self._link = Link()
+                try:
+                    link.start(self._attempt(link, url))
+                    await self._supervise(link)
+                    pause = self._lost(link.ended.result(), url)
+                    woken = self._woken = asyncio.get_running_loop().create_future()
+                except asyncio.CancelledError:  # the event loop is shutting down
+                    self.close(None)
+                    raise
+                finally:
+                    await link.close(_LEAVE if self._is_closed() else _GIVE_UP)
+                if not self._is_closed():
+                    await finishes(woken, pause)
+        finally:
+            self.close(None)
+
+    def _is_closed(self) -> bool:
+        return self.status == "closed"
+
+    async def _attempt(self, link: Link, url: str) -> None:
+        link.step = "get a token from the token function"
+        token = await self._credentials.get(resumes=bool(self._resume and "key" in self._resume))
+        link.step = f"connect to {url}"
+        socket = await self._connect(url)
+        link.step = f"get a response to hello from {url}"
+        if not self._unanswered:
+            resume = self._resume and {**self._resume, **present(rev=self._handler.resume_rev())}
+            self._unanswered = present(id=next(self.requests.ids), resume=resume)
+        link.send(dumps({**self._unanswered, **self._hello, **present(token=token)}))
+        await link.serve(socket, self._receive)
+
+    async def _supervise(self, link: Link) -> None:
+        """Return when the link has ended. End it if it takes too long to connect, or has fallen silent."""
+        checked_at = now()
+        while not await finishes(link.ended, min(1, max(0.05, link.pong_due - now()))):
+            time = now()
+            slept, checked_at = time > checked_at + _RESPONSE_TIMEOUT, time
+            late = time - _RESPONSE_TIMEOUT
+            self._handler.on_tick()
+            if self.status != "connected":
+                if time > link.begun_at + _ATTEMPT_TIMEOUT:
+                    link.end(unavailable(f"could not {link.step} within {_ATTEMPT_TIMEOUT} s"))
+            elif slept:  # frames may be waiting to be read, so the silence proves nothing yet
+                link.heard_at = time
+                self._ping()
+            elif time > link.pong_due or time > link.heard_at + 2 * self._ping_interval + 1:
+                link.end(unavailable("the server has stopped responding"))
+            elif link.heard_at < late and self.requests.waits_since(late):
+                self.wake()
+
+    def wake(self) -> None:
+        if self.status == "connected":
+            if self._link.pong_due > now() + _PING_TIMEOUT:
+                self._ping()
+        elif self._woken and not self._woken.done():
+            self._woken.set_result(None)
+
+    def _ping(self) -> None:
+        self._link.pong_due = now() + _PING_TIMEOUT
+        self.request('{"do":"ping"}', "once")
+
+    def _receive(self, text: str) -> None:
+        frame = loads(text)
+        if "id" not in frame:
+            self._handler.on_frame(frame)
+        elif not self._unanswered or frame["id"] != self._unanswered["id"]:
+            self.requests.receive(frame)
+        elif "error" in frame:
+            raise self._turned_away(from_wire(frame["error"]), resumed="resume" in self._unanswered)
+        else:
+            self._welcomed(frame["ok"])
+
+    def _welcomed(self, ok: Object) -> None:
+        if not ok["peer_resumed"]:
+            gone = ConclaveError("lock_timeout", "this peer was away for longer than the grace period")
+            self.requests.drop(gone, "peer")
+        key = ok.get("resume_key") or (self._resume or {}).get("key")
+        peer = {"peer": ok["peer"], "key": key} if ok.get("peer") else {}
+        self._resume = {"session": ok["session"], **peer} if ok["session"] else None  # observers need no session
+        self._ping_interval = ok["ping_ms"] / 1000
+        self._credentials.accepted()
+        self.status, self.error, self._unanswered, self._failures = "connected", None, None, 0
+        self.requests.connected(self._link.send)
+        self._handler.on_welcome(ok)
+        self.changed.notify()
+
+    def _turned_away(self, error: ConclaveError, resumed: bool) -> Exception:
+        """Decide what follows a refused hello: a `RedialError`, or the error that ends the room."""
+        # After other refusals, an earlier copy of this hello may have joined, and only the same id gets that peer.
+        if error.retry == "never" and error.code != "unauthenticated":
+            self._unanswered = None
+        barred = error.details.get("reason") == "barred"
+        if resumed and (error.code == "session_ended" or (error.code == "forbidden" and not barred)):
+            self._resume = None
+            ended = ConclaveError("session_ended", "the session of the room has ended")
+            self.requests.drop(ended)
+            self._handler.on_session_lost(ended)
+            return RedialError(ended)
+        refresh = error.code == "unauthenticated" and self._credentials.may_refresh()
+        # A user who is back in the call may arrive before LiveKit's webhook does. Seven attempts take about 6 s.
+        may_be_back = error.details.get("action") == "call" and not resumed and self._failures < 7
+        if error.retry != "never" or refresh or may_be_back:
+            return RedialError(error, retry_after(error))
+        return error
+
+    def _lost(self, cause: BaseException | None, url: str) -> float:
+        """Handle the end of a link, and return the pause before the next attempt."""
+        if self.status == "closed" or self._leaving:
+            self.close(None)
+            return 0
+        error, pause = _explain(cause, url), 0.0
+        if self.status == "connecting" and is_misconfigured(cause):
+            self._misconfigured.add(url)
+            if self._misconfigured.issuperset(self._urls):
+                error = ConclaveError(error.code, error.message)
+        if isinstance(cause, RedialError):
+            pause = cause.pause
+        elif error.retry == "never":
+            self.close(error)
+            return 0
+        log.debug("no connection: %s", error)
+        self.error = error
+        self.requests.disconnected(unavailable(error.message))
+        if self.status == "connected":
+            self.status = "reconnecting"
+            self._handler.on_disconnect(error)
+            self.changed.notify()
+        self._failures += 1
+        return max(pause, backoff(self._failures - 1, 0.05, 3.3))
+
+    def waiting_for(self) -> ConclaveError:
+        """Explain why the client has not joined yet."""
+        if self.status == "connected":
+            return unavailable("the room's snapshot has not arrived")
+        return self.error or unavailable(f"could not {self._link.step}")
+
+    async def leave(self) -> None:
+        """Remove the peer from the room, and wait until the socket is closed."""
+        self._leaving = True
+        await finishes(self.request('{"do":"leave"}', "once").response, _RESPONSE_TIMEOUT)
+        self.close(None)
+        await finishes(self._task, None)
+
+    def close(self, error: ConclaveError | None) -> None:
+        """End the connection for good. Without an error, the application has left."""
+        if self.status == "closed":
+            return
+        self.status, self.error = "closed", error
+        self._link.end(None)
+        self.wake()
+        self.requests.drop(error or room_left())
+        self._handler.on_close(error)
+        self.changed.notify()
+
+
+def _explain(cause: BaseException | None, url: str) -> ConclaveError:
+    if isinstance(cause, RedialError):
+        return cause.cause
+    if isinstance(cause, ConclaveError):
+        return cause
+    if isinstance(cause, SocketClosed):
+        reason = cause.reason or f"the server has closed the connection with the code {cause.code}"
+        if 4100 <= cause.code < 4200:
+            return ConclaveError(_FINAL_CODES.get(cause.code, "unavailable"), reason, details={"close": cause.code})
+        return unavailable(reason)
+    return unavailable(f"the connection to {url} has failed: {describe(cause) if cause else 'it was cancelled'}")

@@ -1,0 +1,166 @@
+"""The parts of a room, and how the connection's frames reach them."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable, Collection, Iterable
+from typing import Any
+
+from ._connection import Connection, Handler, room_left
+from ._errors import ConclaveError
+from ._json import Object
+from ._lease import Lease
+from ._locks import Locks
+from ._model import Place, StatusChange
+from ._presence import TOPIC, Presence
+from ._replica import Replica, place_of
+from ._streams import Feed
+from ._tasks import stop
+from ._writer import Writer
+
+_NOT_IN_ROOM = "this peer is no longer in the room"
+
+
+class Core:
+    def __init__(self, connect: Callable[[Handler], Connection], timeout: float) -> None:
+        self.timeout = timeout
+        self.peer: str | None = None
+        self.replica = Replica()
+        self.complete = False  # false from a reset until the last page of the next snapshot
+        self.changes: Feed[Collection[Place]] = Feed()
+        self.messages: Feed[Object] = Feed()
+        self.statuses: Feed[StatusChange] = Feed()
+        self.peer_changes: Feed[None] = Feed()
+        self.presence_changes: Feed[None] = Feed()
+        self.connection = connect(self)
+        self.writer = Writer(self)
+        self.lease = Lease(self)
+        self.locks = Locks(self)
+        self.presence = Presence(self)
+        self._snapshot: Replica | None = None  # the pages that have arrived
+        self._new_session = False
+        self._remembers_presence = False
+
+    @property
+    def ready(self) -> bool:
+        return self.complete and self.connection.status == "connected"
+
+    @property
+    def closed(self) -> bool:
+        return self.connection.status == "closed"
+
+    async def leave(self) -> None:
+        await self.writer.drain(room_left())
+        self.locks.lose_all("the room was left")
+        await self.connection.leave()
+        await stop(self.writer.task, self.presence.task)
+
+    def resume_rev(self) -> int | None:
+        return self.replica.rev if self.complete else None
+
+    def on_welcome(self, welcome: Object) -> None:
+        new_peer = self.peer is not None and not welcome["peer_resumed"]
+        self.peer = welcome.get("peer")
+        self._remembers_presence = "presence" in welcome.get("features", ())
+        if new_peer:
+            self._lose_holdings()
+        if not welcome["stream_resumed"]:
+            self._reset()
+        self.lease.connected(welcome.get("grace_ms", 0) / 1000)
+        self.presence.resend()
+        self.statuses.publish(StatusChange("connected", None, new_peer, self._new_session))
+        self._new_session = False
+
+    def on_tick(self) -> None:
+        self.lease.check()  # its own timer stands still while the machine is suspended
+
+    def on_disconnect(self, error: ConclaveError) -> None:
+        self.lease.disconnected()
+        self.statuses.publish(StatusChange("reconnecting", error))
+
+    def on_session_lost(self, error: ConclaveError) -> None:
+        self._new_session = True
+        self._lose_holdings()
+        self.writer.drop(error)
+        self._reset()
+
+    def on_close(self, error: ConclaveError | None) -> None:
+        self.writer.ended = error or room_left()
+        self.writer.drop(self.writer.ended)
+        self._lose_holdings()
+        self.statuses.publish(StatusChange("closed", error))
+        self.statuses.end(None)
+        feeds: list[Feed[Any]] = [self.changes, self.messages, self.peer_changes, self.presence_changes]
+        for feed in feeds:
+            feed.end(error)
+
+    def _lose_holdings(self) -> None:
+        self.locks.lose_all(_NOT_IN_ROOM)
+        self.lease.end()
+
+    def _reset(self) -> None:
+        self.complete, self._snapshot = False, None
+
+    def on_frame(self, frame: Object) -> None:
+        if "reset" in frame:
+            self._reset()
+        elif "snapshot" in frame:
+            self._snapshot = self._snapshot or Replica()
+            self._snapshot.add_page(frame["snapshot"])
+            if not frame["more"]:
+                self._snapshot.rev = frame["rev"]
+                self._replace(self._snapshot)
+        elif "ephemeral" in frame:
+            for message in frame["ephemeral"]:
+                self._deliver(message)
+        else:
+            for rev, events in itertools.groupby(frame.get("events", ()), lambda event: event.get("rev", 0)):
+                self._apply(events, rev)
+            self.replica.rev = frame.get("rev", self.replica.rev)
+
+    def _replace(self, snapshot: Replica) -> None:
+        old, new = self.replica.entries, snapshot.entries
+        self.replica, self.complete, self._snapshot = snapshot, True, None
+        changed = [at for at in old | new if at not in old or at not in new or old[at]["rev"] != new[at]["rev"]]
+        self.changes.publish(changed)
+        self._peers_changed()
+        for place in {*self.locks.held, *snapshot.holders}:
+            self.locks.review(place)
+        self.connection.changed.notify()
+
+    def _apply(self, events: Iterable[Object], rev: int) -> None:
+        """Apply a whole revision before anybody is told, so that nobody sees half of a transaction."""
+        changed: dict[Place, None] = {}
+        others: list[Object] = []
+        for event in events:
+            if event["type"] in ("put", "delete"):
+                changed[place_of(event)] = None
+            else:
+                others.append(event)
+            if event["type"] == "session":
+                changed.update(dict.fromkeys(self.replica.entries))
+            self.replica.apply(event)
+        self.replica.rev = max(self.replica.rev, rev)
+        if changed:
+            self.changes.publish(changed)
+        for event in others:
+            if event["type"] == "message":
+                self._deliver(event)
+            elif event["type"] == "lock":
+                self.locks.review(place_of(event), f"it was {event['state']}")
+            elif event["type"] in ("peer", "session"):
+                self._peers_changed()
+                if not self._remembers_presence and event["state"] in ("joined", "attached"):
+                    self.presence.resend()
+
+    def _peers_changed(self) -> None:
+        self.presence.prune()
+        self.peer_changes.publish(None)
+        self.presence_changes.publish(None)
+
+    def _deliver(self, message: Object) -> None:
+        if message["topic"] != TOPIC:
+            self.messages.publish(message)
+        elif (peer := message["from"].get("peer")) in self.replica.peers and peer != self.peer:
+            self.presence.others[peer] = message["data"]
+            self.presence_changes.publish(None)

@@ -1,0 +1,75 @@
+"""The client's one error type."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from typing import Any, Literal
+
+Retry = Literal["never", "safe", "unknown"]
+
+log = logging.getLogger("conclave")  # for errors that no caller is waiting for
+
+
+class ConclaveError(Exception):
+    """A call has failed.
+
+    Attributes:
+        code: What went wrong, such as `conflict`, `forbidden` or `limit_exceeded`. The API reference lists all codes.
+        message: The cause, for people.
+        retry: `never` if the same call would fail again, `safe` if it was not applied, `unknown` if it may have been.
+        details: More about the error, such as `limit`, `max` and `actual`.
+    """
+
+    def __init__(
+        self, code: str, message: str, retry: Retry = "never", details: Mapping[str, Any] | None = None
+    ) -> None:
+        super().__init__(code, message, retry, details)  # task queues pickle exceptions by their arguments
+        self.code = code
+        self.message = message
+        self.retry: Retry = retry
+        self.details: Mapping[str, Any] = details or {}
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}"
+
+
+class LockLost(ConclaveError):  # noqa: N818
+    """A lock has ended while it was in use, so somebody else may hold it. The code is `stale_fence`."""
+
+
+def from_wire(error: Mapping[str, Any]) -> ConclaveError:
+    """Convert the `error` of a socket's response, or the body of an HTTP error."""
+    code, details = error["code"], error.get("details") or {}
+    message = error.get("message") or error.get("detail") or code
+    if code == "limit_exceeded" and details.get("max"):
+        message += f" (at most {details['max']})"
+    kind = LockLost if code == "stale_fence" else ConclaveError
+    return kind(code, message, error.get("retry", "never"), details)
+
+
+def bad_request(message: str) -> ConclaveError:
+    return ConclaveError("bad_request", message)
+
+
+def unavailable(message: str) -> ConclaveError:
+    return ConclaveError("unavailable", message, "safe")
+
+
+def lock_lost(key: str, why: str) -> LockLost:
+    return LockLost("stale_fence", f"the lock {key!r} was lost: {why}", details={"key": key})
+
+
+def maybe_applied(error: ConclaveError) -> ConclaveError:
+    """Return the same error for a write that the servers may have applied before."""
+    return ConclaveError(error.code, error.message, "unknown", error.details)
+
+
+def retry_after(error: ConclaveError) -> float:
+    """Return how many seconds the servers have asked the client to wait."""
+    return float(error.details.get("retry_after_ms", 0)) / 1000
+
+
+def describe(error: BaseException) -> str:
+    """Name an exception of another library. Some have no text."""
+    return f"{type(error).__name__}: {error}".removesuffix(": ")

@@ -1,0 +1,240 @@
+"""Locks of a peer. The servers see one owner, so the tasks that share a room take turns here first."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import sys
+from types import TracebackType
+from typing import TYPE_CHECKING
+
+from ._arguments import seconds, segment
+from ._errors import ConclaveError, LockLost, bad_request, lock_lost
+from ._json import Object, dumps
+from ._model import Place
+from ._requests import Request
+from ._tasks import finishes
+from ._time import now
+from ._writer import Write
+
+if TYPE_CHECKING:
+    from ._core import Core
+
+_LONGEST_WAIT = 24 * 60 * 60  # of one request
+_GONE = "the servers no longer have this grant"
+
+
+class Lock:
+    """A lock that is held for the duration of an `async with` block. See `Store.lock`.
+
+    Attributes:
+        place: The store and the key.
+        fence: The fencing token. It grows with each grant, so other systems can refuse the writes of an earlier holder.
+    """
+
+    def __init__(self, core: Core, place: Place, wait: float | None) -> None:
+        segment("key", place[1])
+        self.place = place
+        self.fence = 0
+        self._core = core
+        self._wait = math.inf if wait is None else seconds("wait", wait)
+        self._turn: asyncio.Future[None] | None = None
+        self._visible = True  # false if this peer may not read the key: then the local copy never shows the lock
+        self._loss: LockLost | None = None
+        self._task: asyncio.Task[object] | None = None  # set while the block runs
+        self._interrupted = False
+        self._cancellations = 0  # those that the task already had when it entered the block
+
+    @property
+    def lost(self) -> bool:
+        """Whether the lock was lost. Code that does not await for a long time can check this."""
+        return self._loss is not None or (self._task is not None and self._core.lease.over)
+
+    async def __aenter__(self) -> Lock:
+        if self._turn:
+            raise bad_request("a Lock can be entered only once; call lock() again")
+        locks = self._core.locks
+        self._turn = locks.take_turn(self.place)
+        try:
+            await self._acquire(self._turn)
+        except BaseException:
+            locks.end_turn(self.place, self._turn)
+            locks.release_stray(self.place, self.fence)
+            raise
+        self._task = asyncio.current_task()
+        if sys.version_info >= (3, 11) and self._task:
+            self._cancellations = self._task.cancelling()
+        locks.held[self.place] = self
+        self._core.lease.hold(self, self._body("validate", fence=self.fence), self._validated)
+        return self
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        core = self._core
+        if self.lost:
+            self._lose("the servers have not confirmed it within the grace period")
+        task, self._task = self._task, None
+        core.locks.held.pop(self.place, None)
+        core.lease.drop(self)
+        released = None if self._loss else core.locks.release(self.place, self.fence)
+        if self._turn:
+            core.locks.end_turn(self.place, self._turn)
+        ours = self._interrupted
+        if sys.version_info >= (3, 11) and ours and task:
+            ours = task.uncancel() <= self._cancellations  # otherwise somebody else has cancelled the task, too
+        if self._loss and (error is None or (ours and isinstance(error, asyncio.CancelledError))):
+            raise self._loss
+        if released:
+            # Without a connection, the release follows later, and nobody waits for it.
+            released.add_done_callback(lambda _: core.connection.changed.notify())
+            await core.connection.changed.until(lambda: released.done() or core.connection.status != "connected")
+
+    def _body(self, do: str, **fields: object) -> Object:
+        return {"do": do, "store": self.place[0], "key": self.place[1], **fields}
+
+    async def _acquire(self, turn: asyncio.Future[None]) -> None:
+        core, until = self._core, now() + self._wait
+        deadline = until + core.timeout  # the servers end the wait, unless they cannot be reached
+        if not await finishes(turn, _left(until)):
+            code = "lock_timeout" if self._wait else "locked"
+            raise ConclaveError(code, f"another task of this client is using the lock {self.place[1]!r}")
+        if core.writer.busy or core.writer.ended:  # the acquire must not overtake earlier writes
+            barrier = core.writer.enqueue(Write(lambda: None))
+            try:
+                await _result(barrier, deadline)
+            finally:
+                barrier.cancel()
+        while True:
+            sent_at = now()
+            wait = min(_LONGEST_WAIT, max(0, until - sent_at))
+            request = core.connection.request(dumps(self._body("acquire", wait_ms=round(wait * 1000))), "peer")
+            try:
+                self.fence = (await _result(request.response, deadline))["fence"]
+            except ConclaveError as error:
+                if error.code != "lock_timeout" or now() >= until or now() < sent_at + _LONGEST_WAIT - 60:
+                    raise
+            else:
+                if await self._confirm(sent_at, request.waited, deadline):
+                    return
+            finally:
+                if not self.fence:
+                    core.locks.abandon(self.place, request)
+            self.fence = 0
+
+    async def _confirm(self, sent_at: float, waited: bool, deadline: float) -> bool:
+        """Report whether the grant is still current. The response to an old request does not say that."""
+        core = self._core
+        unsure = waited or self.fence not in core.replica.holders.get(self.place, ())
+        while unsure or not core.lease.covers(sent_at):
+            sent_at, unsure = now(), False
+            request = core.connection.request(dumps(self._body("validate", fence=self.fence)), "peer")
+            try:
+                if not (await _result(request.response, deadline))["valid"]:
+                    return False
+            except ConclaveError as error:
+                if error.code != "forbidden":
+                    raise
+                self._visible = False
+        core.lease.confirm(sent_at)
+        return not self._has_ended()
+
+    def _has_ended(self) -> bool:
+        # A fence is the revision of its grant, so an older copy cannot show the lock.
+        replica = self._core.replica
+        recent = self._core.complete and replica.rev >= self.fence
+        return self._visible and recent and self.fence not in replica.holders.get(self.place, ())
+
+    def _validated(self, ok: Object) -> None:
+        if not ok["valid"]:
+            self._lose(_GONE)
+
+    def _lose(self, why: str) -> None:
+        """End the grant. Writes keep carrying its fence until the block is left, so the servers refuse them."""
+        if self._loss or not self._task:
+            return
+        self._loss = lock_lost(self.place[1], why)
+        self._core.lease.drop(self)
+        self._core.locks.release(self.place, self.fence)  # the servers still have it if only the lease has run out
+        asyncio.get_running_loop().call_soon(self._interrupt)  # then the task is suspended, and not the caller
+
+    def _interrupt(self) -> None:
+        if self._task:
+            self._interrupted = self._task.cancel()
+
+
+def _left(deadline: float) -> float | None:
+    return None if deadline == math.inf else max(0, deadline - now())
+
+
+async def _result(future: asyncio.Future[Object], deadline: float) -> Object:
+    if not await finishes(future, _left(deadline)):
+        raise ConclaveError("lock_timeout", "the servers have not responded before the wait for the lock was over")
+    return future.result()
+
+
+class Locks:
+    """The locks that a room's tasks hold or wait for."""
+
+    def __init__(self, core: Core) -> None:
+        self.held: dict[Place, Lock] = {}
+        self._core = core
+        self._turns: dict[Place, list[asyncio.Future[None]]] = {}
+
+    def fence(self, place: Place) -> int | None:
+        return self.held[place].fence if place in self.held else None
+
+    def take_turn(self, place: Place) -> asyncio.Future[None]:
+        turn: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        turns = self._turns.setdefault(place, [])
+        if not turns:
+            turn.set_result(None)
+        turns.append(turn)
+        return turn
+
+    def end_turn(self, place: Place, turn: asyncio.Future[None]) -> None:
+        turns = self._turns[place]
+        turns.remove(turn)
+        if not turns:
+            del self._turns[place]
+        elif not turns[0].done():
+            turns[0].set_result(None)
+
+    def release(self, place: Place, fence: int) -> asyncio.Future[Object]:
+        body = dumps({"do": "release", "store": place[0], "key": place[1], "fence": fence})
+        return self._core.writer.enqueue(Write(lambda: body))
+
+    def abandon(self, place: Place, acquire: Request) -> None:
+        """Withdraw an acquire, and release its grant if it arrives nevertheless."""
+        connection, response = self._core.connection, acquire.response
+        acquire.abandoned = True
+
+        def release_grant(_: object) -> None:
+            if not response.exception():
+                self.release_stray(place, response.result()["fence"])
+
+        response.add_done_callback(release_grant)
+        if response.done():
+            return
+        if acquire.id is None:
+            connection.requests.fail(acquire, ConclaveError("lock_timeout", "the wait was abandoned"))
+        else:
+            connection.request(dumps({"do": "cancel", "request": acquire.id}), "peer")
+
+    def release_stray(self, place: Place, fence: int = 0) -> None:
+        """Release a grant of this peer that no task wants. A task that does want the lock takes the grant over."""
+        if place not in self._turns:
+            holders = self._core.replica.holders.get(place, {})
+            for stray in {fence, *(f for f, owner in holders.items() if owner == self._core.peer)} - {0}:
+                self.release(place, stray)
+
+    def review(self, place: Place, why: str = _GONE) -> None:
+        """Compare a lock with the local copy, after an event or a snapshot."""
+        lock = self.held.get(place)
+        if lock and lock._has_ended():
+            lock._lose(why)
+        self.release_stray(place)
+
+    def lose_all(self, why: str) -> None:
+        for lock in self.held.values():
+            lock._lose(why)

@@ -1,0 +1,108 @@
+"""What the application reads from a room."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Literal
+
+from ._errors import ConclaveError
+from ._json import Object, clone
+
+Status = Literal["connecting", "connected", "reconnecting", "closed"]
+Place = tuple[str, str]  # a store and a key
+
+
+@dataclass(frozen=True)
+class Author:
+    """Who wrote an entry or sent a message. Check `role`, not `kind`, to decide whether to trust it."""
+
+    kind: str
+    peer: str | None = None
+    user: str | None = None
+    ref: str | None = None
+    role: str | None = None
+
+
+@dataclass(frozen=True)
+class Entry:
+    """A key with its value. `rev` is the revision of its last write, for use as `if_rev`."""
+
+    key: str
+    value: Any
+    version: int
+    rev: int
+    by: Author
+    at: datetime
+    expires_at: datetime | None = None
+    bound_to: str | None = None
+
+
+@dataclass(frozen=True)
+class Peer:
+    """Somebody in the room. A `detached` peer has lost its connection, and may return within the grace period."""
+
+    id: str
+    state: Literal["attached", "detached"]
+    role: str
+    user: str | None = None
+    ref: str | None = None
+    name: str | None = None
+    data: Any = None
+
+
+@dataclass(frozen=True)
+class Change:
+    """The new state of a key. `entry` is None if the key was deleted."""
+
+    key: str
+    entry: Entry | None
+
+    @property
+    def value(self) -> Any:
+        """The new value, or None if the key was deleted."""
+        return self.entry.value if self.entry else None
+
+
+@dataclass(frozen=True)
+class Message:
+    """A message on a topic."""
+
+    topic: str
+    data: Any
+    sender: Author
+
+
+@dataclass(frozen=True)
+class StatusChange:
+    """What has happened to the connection.
+
+    Attributes:
+        status: The new status. A room that is `reconnecting` recovers by itself, and a `closed` one does not.
+        error: Why the connection was lost or closed. It is None after `leave`.
+        new_peer: The client was away for longer than the grace period, so its locks and claims are gone.
+        new_session: The session ended while the client was away, and it has joined the next one.
+    """
+
+    status: Status
+    error: ConclaveError | None = None
+    new_peer: bool = False
+    new_session: bool = False
+
+
+def to_author(by: Object) -> Author:
+    return Author(by["kind"], by.get("peer"), by.get("user"), by.get("ref"), by.get("role"))
+
+
+def to_entry(e: Object) -> Entry:
+    at, expires_at = _to_time(e["at"]), _to_time(e["expires_at"]) if "expires_at" in e else None
+    value, by = clone(e["value"]), to_author(e["by"])
+    return Entry(e["key"], value, e["version"], e["rev"], by, at, expires_at, e.get("bound_to"))
+
+
+def to_peer(p: Object) -> Peer:
+    return Peer(p["peer"], p["state"], p["role"], p.get("user"), p.get("ref"), p.get("name"), clone(p.get("data")))
+
+
+def _to_time(text: str) -> datetime:
+    return datetime.fromisoformat(text.replace("Z", "+00:00"))  # Python 3.10 does not know Z

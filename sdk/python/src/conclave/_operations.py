@@ -1,0 +1,79 @@
+"""The wire form of writes, which the asyncio client and the blocking client share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Protocol, TypedDict
+
+from ._arguments import millis, present
+from ._errors import bad_request, lock_lost
+from ._json import Object
+from ._model import Place
+
+
+class Grant(Protocol):
+    """A lock that was acquired."""
+
+    @property
+    def place(self) -> Place: ...
+
+    @property
+    def fence(self) -> int: ...
+
+
+class WriteOptions(TypedDict, total=False):
+    """The keyword arguments of all writes.
+
+    Attributes:
+        if_rev: Write only if the entry has this `rev`, or with 0 only if it is absent. Otherwise raise `conflict`.
+        ttl: Delete the entry after this many seconds.
+        under: Write only while this lock of the same room is held. Otherwise raise `LockLost`. The servers check it.
+        timeout: How many seconds the write may take, in place of the default of the room or client.
+    """
+
+    if_rev: int | None
+    ttl: float | None
+    under: Grant | None
+    timeout: float | None
+
+
+def operation(do: str, place: Place, options: WriteOptions, fence: int | None, fields: Object) -> Object:
+    """Build a write. `fence` is that of the key's own lock, if the caller holds it."""
+    for unknown in options.keys() - WriteOptions.__annotations__.keys():
+        raise TypeError(f"unexpected keyword argument {unknown!r}")
+    if not isinstance(place[1], str):
+        raise bad_request(f"key: must be a string, not {type(place[1]).__name__}")
+    under = options.get("under")
+    if under and under.place == place:
+        fence = under.fence
+    optional = present(fence=fence, ttl_ms=millis("ttl", options.get("ttl")))
+    write = {"do": do, "store": place[0], "key": place[1], **fields, **optional}
+    rev = options.get("if_rev")
+    return write if rev is None else conditional(write, rev)
+
+
+def conditional(write: Object, rev: int) -> Object:
+    return {**write, "if": {"rev": rev} if rev else {"absent": True}}
+
+
+def transaction(write: Object, under: Grant | None) -> Object:
+    if not under:
+        return {"then": [write]}
+    return {"if": [{"store": under.place[0], "key": under.place[1], "fence": under.fence}], "then": [write]}
+
+
+def transaction_result(ok: Object, under: Grant | None) -> Object:
+    if under and not ok["applied"]:
+        raise lock_lost(under.place[1], "the servers have refused a write under it")
+    result: Object = ok["results"][0]
+    return result
+
+
+def item_list(items: Iterable[object]) -> list[object]:
+    if isinstance(items, (str, bytes, Mapping)) or not isinstance(items, Iterable):
+        raise bad_request(f"items: must be a list, not {type(items).__name__}")
+    return list(items)
+
+
+def message(topic: str, data: object, to: Mapping[str, Sequence[str]] | None, ephemeral: bool) -> Object:
+    return {"topic": topic, "data": data, **present(to=to, ephemeral=ephemeral or None)}

@@ -1,0 +1,45 @@
+"""The local copy: the room as the servers have it at one revision."""
+
+from __future__ import annotations
+
+from ._json import Object
+from ._model import Place
+
+
+class Replica:
+    def __init__(self) -> None:
+        self.rev = 0
+        self.entries: dict[Place, Object] = {}
+        self.peers: dict[str, Object] = {}
+        self.holders: dict[Place, dict[int, str]] = {}  # the owners of each lock, by fence
+
+    def add_page(self, page: Object) -> None:
+        for store, entries in page["stores"].items():
+            self.entries.update(((store, entry["key"]), entry) for entry in entries)
+        self.peers.update((peer["peer"], peer) for peer in page["peers"])
+        for lock in page["locks"]:
+            self.holders[lock["store"], lock["key"]] = {h["fence"]: h["owner"] for h in lock["holders"]}
+
+    def apply(self, event: Object) -> None:
+        match event["type"], event.get("state"):
+            case "put", _:
+                self.entries[place_of(event)] = event
+            case "delete", _:
+                self.entries.pop(place_of(event), None)
+            case "peer", "left":
+                self.peers.pop(event["peer"]["peer"], None)
+            case "peer", _:
+                self.peers[event["peer"]["peer"]] = event["peer"]
+            case "lock", "acquired":
+                self.holders.setdefault(place_of(event), {})[event["fence"]] = event["owner"]
+            case "lock", "released" | "expired" | "broken":
+                holders = self.holders.get(place_of(event), {})
+                holders.pop(event["fence"], None)
+                if not holders:
+                    self.holders.pop(place_of(event), None)
+            case "session", "ended":  # everything ends with it, without events of its own
+                self.entries, self.peers, self.holders = {}, {}, {}
+
+
+def place_of(event: Object) -> Place:
+    return event["store"], event["key"]

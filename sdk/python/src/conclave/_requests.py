@@ -1,0 +1,121 @@
+"""The requests that have no response yet. Each takes effect at most once, over any number of sockets."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import math
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Literal
+
+from ._errors import ConclaveError, from_wire, maybe_applied, retry_after
+from ._json import Object
+from ._tasks import quiet_future
+from ._time import backoff, now
+
+# What becomes of a request when something goes wrong:
+#   write  is repeated after a reconnect. A safe refusal goes to the caller.
+#   peer   is repeated for as long as the client is the same peer, and sent anew after a safe refusal.
+#   once   is neither repeated nor sent anew.
+Kind = Literal["write", "peer", "once"]
+
+
+@dataclass(eq=False)
+class Request:
+    body: str  # a JSON object without the id
+    kind: Kind
+    response: asyncio.Future[Object] = field(default_factory=quiet_future)
+    id: int | None = None  # given when it is first sent, so that ids grow on the wire
+    repeats: int = 0
+    late_from: float = math.inf  # since when a response is expected
+    waited: bool = False  # the servers have put this acquire into a queue
+    abandoned: bool = False  # it must not be sent under a new id
+    timer: asyncio.TimerHandle | None = None
+
+
+class RedialError(Exception):
+    """Ends the present socket. The next attempt follows after at least `pause` seconds."""
+
+    def __init__(self, cause: ConclaveError, pause: float = 0) -> None:
+        self.cause = cause
+        self.pause = pause
+
+
+class Requests:
+    def __init__(self) -> None:
+        self.ids = itertools.count(1)
+        self._open: dict[Request, None] = {}  # in the order of the calls
+        self._by_id: dict[int, Request] = {}
+        self._send: Callable[[str], None] | None = None
+
+    def add(self, request: Request) -> None:
+        self._open[request] = None
+        self._transmit(request)
+
+    def connected(self, send: Callable[[str], None]) -> None:
+        self._send = send
+        for request in self._open:
+            if not request.timer:
+                self._transmit(request)
+
+    def disconnected(self, error: ConclaveError) -> None:
+        self._send = None
+        self.drop(error, "once")
+
+    def _transmit(self, request: Request) -> None:
+        request.timer = None
+        if not self._send:
+            return
+        if request.id is None:
+            request.id = next(self.ids)
+            self._by_id[request.id] = request
+        else:
+            request.repeats += 1
+        request.late_from = now()
+        self._send(f'{{"id":{request.id},{request.body[1:]}')
+
+    def receive(self, frame: Object) -> None:
+        request = self._by_id.get(frame["id"])
+        if not request:
+            return
+        if "waiting" in frame:
+            request.late_from, request.waited = math.inf, True
+        elif "error" in frame:
+            self._refused(request, from_wire(frame["error"]))
+        elif "ok" in frame:
+            self._remove(request)
+            request.response.set_result(frame["ok"])
+
+    def _refused(self, request: Request, error: ConclaveError) -> None:
+        # `safe` describes only this copy: an earlier one may have been applied. Only a repeat under the same id finds
+        # that out, and a socket responds to each id once.
+        unknown = error.code == "unknown_outcome" and error.retry == "unknown"
+        if request.kind != "once" and (unknown or (error.retry == "safe" and request.repeats)):
+            raise RedialError(error, retry_after(error) + backoff(request.repeats, 0.025, 1))
+        if error.retry == "safe" and request.kind == "peer" and not request.abandoned:
+            self._by_id.pop(request.id or 0)
+            request.id, request.late_from = None, math.inf
+            pause = retry_after(error) + backoff(0, 0.1, 0.1)
+            request.timer = asyncio.get_running_loop().call_later(pause, self._transmit, request)
+        else:
+            # The servers check rights before they look for an earlier copy, and rights can change in between.
+            self.fail(request, maybe_applied(error) if request.repeats and error.code == "forbidden" else error)
+
+    def waits_since(self, time: float) -> bool:
+        return any(request.late_from < time for request in self._open)
+
+    def drop(self, error: ConclaveError, kind: Kind | None = None) -> None:
+        """Fail all requests, or those of one kind."""
+        for request in [r for r in self._open if kind in (None, r.kind)]:
+            self.fail(request, maybe_applied(error) if request.kind == "write" and request.id else error)
+
+    def fail(self, request: Request, error: ConclaveError) -> None:
+        self._remove(request)
+        request.response.set_exception(error)
+
+    def _remove(self, request: Request) -> None:
+        self._open.pop(request, None)
+        self._by_id.pop(request.id or 0, None)
+        if request.timer:
+            request.timer.cancel()

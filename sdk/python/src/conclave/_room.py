@@ -1,0 +1,208 @@
+"""Joining a room with asyncio."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import operator
+from collections.abc import Callable, Generator, Mapping, Sequence
+from functools import partial
+from ssl import SSLContext
+from typing import Any
+
+from ._arguments import millis, present, seconds, segment, server_list
+from ._connection import Connection, room_left
+from ._core import Core
+from ._credentials import Credentials, Token
+from ._errors import ConclaveError
+from ._json import Object, clone, dumps, loads, same
+from ._model import Message, Peer, Status, StatusChange, to_author, to_peer
+from ._operations import message
+from ._socket import AiohttpSocket, Connect
+from ._store import Store, matches
+from ._streams import Stream
+from ._tasks import finishes, stop
+from ._writer import Write
+
+
+class ConclaveRoom(Store):
+    """A room that this program has joined. It is also the room's `default` store. Create it with `join`.
+
+    The room reconnects by itself. Use it only from the event loop on which it was joined.
+
+    Attributes:
+        name: The name of the room.
+    """
+
+    def __init__(self, core: Core, name: str) -> None:
+        super().__init__(core, "default")
+        self.name = name
+        self._leaving: asyncio.Task[None] | None = None
+
+    def store(self, name: str) -> Store:
+        """Return another store of the room. A store exists as soon as it has a key."""
+        return Store(self._core, name)
+
+    @property
+    def status(self) -> Status:
+        """`connected`, `reconnecting` or `closed`."""
+        return self._core.connection.status
+
+    def status_changes(self) -> Stream[StatusChange]:
+        """Yield each later change of the status. The last one is `closed`."""
+        return self._core.statuses.subscribe(lambda change: [change], lambda c: (c.status, c.new_peer, c.new_session))
+
+    @property
+    def peer_id(self) -> str | None:
+        """The id of this client's peer. An observer has none."""
+        return self._core.peer
+
+    @property
+    def peers(self) -> list[Peer]:
+        """Everybody in the room, including this client, in the order in which they joined."""
+        return [to_peer(p) for p in sorted(self._core.replica.peers.values(), key=lambda p: p["joined_rev"])]
+
+    def watch_peers(self) -> Stream[list[Peer]]:
+        """Yield `peers` now, and whenever it changes."""
+        return self._core.peer_changes.follow(lambda: self.peers, operator.eq, copy.deepcopy)
+
+    @property
+    def presence(self) -> dict[str, Any]:
+        """The presence values of the other peers, by peer id."""
+        return {peer: clone(value) for peer, value in self._core.presence.others.items()}
+
+    def watch_presence(self) -> Stream[dict[str, Any]]:
+        """Yield `presence` now, and whenever it changes."""
+        return self._core.presence_changes.follow(lambda: self.presence, same, clone)
+
+    def set_presence(self, value: object) -> None:
+        """Show a value to the other peers without storing it. The latest value is sent up to 20 times a second."""
+        self._core.presence.set(value)
+
+    async def send(
+        self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None, ephemeral: bool = False
+    ) -> None:
+        """Send a message to the others.
+
+        Args:
+            topic: What the receivers pass to `messages`.
+            data: Any JSON value.
+            to: Lists of `peers`, `users`, `refs` or `roles`, such as `{"roles": ["host"]}`. By default, everybody.
+            ephemeral: Bypass the log and the queue of writes. The message is dropped if there is no connection.
+        """
+        core, body = self._core, dumps({"do": "send", **message(topic, data, to, ephemeral)})
+        if not ephemeral:
+            await core.writer.submit(Write(lambda: body), core.timeout)
+        elif core.writer.ended:
+            raise core.writer.ended
+        elif self.status == "connected":
+            response = core.connection.request(body, "once").response
+            try:
+                if await finishes(response, core.timeout):
+                    response.result()
+            except ConclaveError as error:
+                if error.code != "unavailable":
+                    raise
+
+    def messages(self, topic: str = "*") -> Stream[Message]:
+        """Yield the later messages on a topic, or on all topics that match a prefix and `*`."""
+
+        def select(m: Object) -> list[Message]:
+            return [Message(m["topic"], clone(m["data"]), to_author(m["from"]))] if matches(topic, m["topic"]) else []
+
+        return self._core.messages.subscribe(select, None)
+
+    def wake(self) -> None:
+        """Check the connection now, or end the pause between two attempts. Call it when the network has changed."""
+        self._core.connection.wake()
+
+    async def leave(self) -> None:
+        """Wait for earlier writes, and leave the room. Its locks and claims are released, and its streams end."""
+        self._core.writer.ended = self._core.writer.ended or room_left()
+        self._leaving = self._leaving or asyncio.create_task(self._core.leave(), name="conclave leave")
+        await asyncio.shield(self._leaving)
+
+
+class Joining:
+    """The result of `join`. Use it in `async with`, or await it and call `leave` yourself."""
+
+    def __init__(self, create: Callable[[], ConclaveRoom]) -> None:
+        self._create = create
+        self._entered: list[ConclaveRoom] = []
+
+    def __await__(self) -> Generator[Any, None, ConclaveRoom]:
+        return self._join().__await__()
+
+    async def __aenter__(self) -> ConclaveRoom:
+        self._entered.append(await self)
+        return self._entered[-1]
+
+    async def __aexit__(self, *_: object) -> None:
+        await self._entered.pop().leave()
+
+    async def _join(self) -> ConclaveRoom:
+        room = self._create()
+        core = room._core
+        joined = asyncio.create_task(core.connection.changed.until(lambda: core.complete or core.closed))
+        try:
+            if not await finishes(joined, core.timeout):
+                cause = core.connection.waiting_for()
+                text = f"could not join {room.name!r} within {core.timeout:g} s: {cause.message}"
+                raise ConclaveError(cause.code, text, "never" if cause.retry == "never" else "safe", cause.details)
+            if core.closed:
+                raise core.connection.error or room_left()
+        except BaseException:
+            core.connection.close(None)
+            await stop(joined)
+            await room.leave()
+            raise
+        return room
+
+
+def join(
+    room: str,
+    *,
+    servers: str | Sequence[str],
+    token: Token | None = None,
+    name: str | None = None,
+    ref: str | None = None,
+    data: object = None,
+    observe: bool = False,
+    lasting: bool = False,
+    grace: float | None = None,
+    linger: float | None = None,
+    profile: str | None = None,
+    timeout: float = 10,
+    ssl: SSLContext | None = None,
+    connect: Connect | None = None,
+) -> Joining:
+    """Join a room, and wait until the local copy is complete.
+
+    Args:
+        room: The name of the room. Its session starts when the first peer joins.
+        servers: The URLs of the nodes, as a list or separated by commas.
+        token: A token, or a function (plain or async) that returns a fresh one. Reconnects normally do not call it.
+        name: The name that the other peers see.
+        ref: Your application's own id for this peer.
+        data: A JSON value that the other peers see.
+        observe: Watch the room without becoming a peer. Observers cannot hold locks or claims.
+        lasting: Make the room persistent, so that it keeps its data when everybody has left.
+        grace: How many seconds a peer without a connection keeps its place and its locks.
+        linger: How many seconds the session lasts after the last peer has left.
+        profile: The limits of the session. Like `grace` and `linger`, it applies only if this client starts it.
+        timeout: How many seconds joining may take, and the default for each write.
+        ssl: The TLS settings, for example with a private certificate authority.
+        connect: Opens a `Socket` to a `ws://` or `wss://` URL, in place of aiohttp.
+
+    Raises:
+        ConclaveError: The servers have refused the client, or could not be reached in time.
+    """
+    urls = [f"ws{server[4:]}/v1/rooms/{segment('room', room)}/socket" for server in server_list(servers)]
+    hello = present(name=name, ref=ref, data=data, observe=observe or None, lasting=lasting or None, profile=profile)
+    hello |= present(grace_ms=millis("grace", grace), linger_ms=millis("linger", linger), watch=[{}])
+    hello = loads(dumps(hello))  # a repeated hello must be the same, even if the caller modifies `data`
+    seconds("timeout", timeout)
+    open_socket = connect or partial(AiohttpSocket.connect, ssl=ssl)
+    return Joining(
+        lambda: ConclaveRoom(Core(partial(Connection, urls, hello, Credentials(token), open_socket), timeout), room)
+    )

@@ -1,0 +1,38 @@
+import contextlib
+import uuid
+
+import pytest
+from nodes import Cluster, reserve_port
+
+
+@pytest.fixture(scope="session")
+def node(tmp_path_factory):
+    """A node without tokens or TLS."""
+    with Cluster(tmp_path_factory.mktemp("node")) as cluster:
+        yield cluster
+
+
+@pytest.fixture(scope="session")
+def secure(tmp_path_factory):
+    """A node with tokens and TLS."""
+    with Cluster(tmp_path_factory.mktemp("secure"), auth=True, tls=True) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def name():
+    return uuid.uuid4().hex
+
+
+@pytest.fixture
+def backend(node, name):
+    """The test's room, through the blocking client."""
+    room = node.client.room(name)
+    room.open(grace=600)
+    return room
+
+
+@pytest.fixture
+def dead_server():
+    with contextlib.ExitStack() as stack:
+        yield f"http://127.0.0.1:{reserve_port(stack)}"
