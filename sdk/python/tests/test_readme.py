@@ -12,13 +12,13 @@ from nodes import PACKAGE, SECRET, token
 import conclave
 
 JOIN_WITH_TLS = """
-import asyncio, importlib.resources, ssl, sys
+import asyncio, importlib.metadata, importlib.resources, ssl, sys
 import conclave
 
 async def main(server, ca_file, token):
     tls = ssl.create_default_context(cafile=ca_file)
     async with conclave.join("installed", servers=server, token=token, ssl=tls, timeout=120) as room:
-        await room.set("k", conclave.__version__)
+        await room.set("k", importlib.metadata.version("conclave-client"))
         print(room["k"])
 
 assert conclave.__file__.startswith(sys.prefix)
@@ -74,7 +74,8 @@ def test_example(node):
 def test_installation(source, secure, tmp_path):
     if source == "git":
         commit = run("git", "rev-parse", "HEAD", cwd=PACKAGE).strip()
-        requirement = f"conclave-client @ git+{PACKAGE.parent.parent.as_uri()}@{commit}#subdirectory=sdk/python"
+        url = PACKAGE.parent.parent.as_uri().replace("file://", "file://localhost")  # older pips need a host
+        requirement = f"conclave-client @ git+{url}@{commit}#subdirectory=sdk/python"
     else:
         run(sys.executable, "-m", "build", "--no-isolation", "--outdir", tmp_path, PACKAGE)  # by way of the sdist
         [requirement] = tmp_path.glob("*.whl")
