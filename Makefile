@@ -10,83 +10,85 @@ APIDIFF     = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 CC_FOUND := $(shell command -v gcc || command -v clang || command -v cc)
 RACE     := $(if $(CC_FOUND),-race)
 
-# The race detector makes tests ten times slower. So these run without it: long ones that have a single goroutine, and
-# variants of loads and storms that run with it. hashicorp/raft has a harmless race when a member moves.
-PLAIN := TestState_(Model|LifeModel|Replicas|ManyRooms)|NoMemoryPerMember|TestSize_IsAnUpper|ALineCostsItsLength
-PLAIN := $(PLAIN)|TestCost_IsWhat|TestOldLogs|TestHashRequest_Parts|TestTotals_CountWhat|NoRequestIsTooMuchWork
-PLAIN := $(PLAIN)|TestDecoder_mutated|WhatIsRememberedIsNot|ASnapshotOfManyWaits|ManyJoinsAndLeaves|TestLocks_(Have|All)
-PLAIN := $(PLAIN)|ClientsThatHaveGoneGiveWay|ASlowReaderMakes|AFullShareOfKeys|FillsNoDisk|ARoomHasItsShare
-PLAIN := $(PLAIN)|ADeadReceiver|TestOpenAPI_isValid|TestRoom_full|pages_cut_and_resumed|Transact_loses_no
-PLAIN := $(PLAIN)|AfterAPowerFailure|JournalSurvives|DamagedJournal|WhateverInterruptsTheFirstStart
-PLAIN := $(PLAIN)|TestStorm($$|_Moves|_Wipes|_Calm)|TestCheck_Fails|CatchBrokenBuilds
-PLAIN := $(PLAIN)|TestQuiet$$|Divergence_NoMajority|WipedNodeIsNot|G10_Sessions$$|G11_Lanes|G12_Flood$$|HandOverIsPushed
-PLAIN := $(PLAIN)|G8_WatchersMove|MemberThatMoves|SwappedAddresses|TestSnapshotInstalled
-
-# The tests in these packages build and start programs. All of them run without the race detector, and some with it too.
+# A test's name says how it runs. Most run with the race detector, which makes them ten times slower. Those that end in
+# _NoRace run without it: long ones with a single goroutine, variants of loads and storms, and those that move a member,
+# where hashicorp/raft has a harmless race. The end-to-end tests in PROGRAMS build and start programs, and run without
+# it. A test that ends in _Both runs with it and without it.
 PROGRAMS := ./cmd/conclave .
-RACED    := over_killed_leaders|TestServe_(drains|stops_in_order|admin)|TestTLS_of_a|TestDev_(sends|survives)
-RACED    := $(RACED)|TestWebhook_|TestOperator_|TestConsole_|TestTracer|TestScheduledBackups|TestRecentLog
 
 SEEDS    ?= 1000
 ROUNDS   ?= 20
 FACTOR   ?= 3
 FUZZTIME ?= 30s
-VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
+VERSION  ?= $(shell cat VERSION)
 LDFLAGS   = -X main.version=$(VERSION)
 TESTFLAGS ?=
 SOAK     ?= 120
-FROM     ?= bc2f171
+FROM     ?= 0.3.0
 
 # LiveKit's server is built once for each version, outside of this repository: its modules are none of ours.
 LIVEKIT_VERSION = v1.13.5
 LIVEKIT         = $(HOME)/.cache/conclave/livekit-$(LIVEKIT_VERSION)
 
+NPM_CI = sdk/node_modules/.package-lock.json
+
 MAKEFLAGS += --no-print-directory
 
-.PHONY: race-build race-test race-rest plain-test sdk-build sdk-test scenarios bin/conclave
-.PHONY: build test sdk livekit livekit-server soak sim faults upgrade bench bench-peers fuzz lint apidiff release dev clean
+.PHONY: build test quick test-go test-go-norace test-e2e test-hostile test-console test-typescript scenarios
+.PHONY: sdk sdk-build race-build bench-build bin/conclave
+.PHONY: livekit livekit-server soak sim faults upgrade bench bench-peers bench-clients fuzz lint lint-new apidiff
+.PHONY: version release dev clean
 
 build: ## bin/conclave, a static binary
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/conclave ./cmd/conclave
 
-# The parts wait much of the time, so they run side by side. Go embeds what sdk-build writes, so that comes first.
-# Hostile clients are judged by the latency of others, so they come last, alone. ALSO names more parts.
+# PARTS are the targets that `make test` runs, the longest first. They wait much of the time, so three run side by side;
+# with more, tests starve on two cores. ALSO names more of them. .ci/parts leaves out what this machine has no toolchain
+# for, and ends with a table.
+PARTS = test-go test-e2e test-typescript test-go-norace $(ALSO) $(CLIENTS) test-console scenarios bench-build
+CLIENTS = $(patsubst sdk/%/check,test-%,$(wildcard sdk/*/check))
+
 test: ## the whole suite, end-to-end tests over real processes included
-	@test -n "$(RACE)" || echo "no C compiler found: the suite runs without the race detector" >&2
-	@if command -v npm >/dev/null && npm ping >/dev/null 2>&1; then \
-	  sdk=sdk-test && $(MAKE) -j2 sdk-build race-build; \
-	else drivers=DRIVERS=go && \
-	  echo "no npm, or no connection to its registry: the TypeScript packages are not tested" >&2; fi && \
-	  $(MAKE) -k -j3 race-test plain-test $$sdk $(ALSO) race-rest scenarios $$drivers
-	$(GO_TEST) -run 'hostile_clients/^(computed|a_lock|wide|bodies|answers|hundreds)' ./cmd/conclave
+	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- $(PARTS) -- test-hostile
+
+quick: ## for daily work: the Go packages, without the long tests, real processes and the race detector
+	$(GO_TEST) -short -skip '_NoRace$$|_Both$$' $(filter-out conclave/cluster/sim,$(LIBRARIES))
 
 # make lint runs vet.
-GO_TEST = go test -vet=off -timeout 30m $(TESTFLAGS)
+GO_TEST   = go test -vet=off -timeout 30m $(TESTFLAGS)
+RACE_TEST = $(if $(RACE),CGO_ENABLED=1) $(GO_TEST) $(RACE)
+LIBRARIES = $(filter-out $(shell go list $(PROGRAMS) ./sdk/scenarios),$(shell go list ./...))
 
 # These packages embed nothing, so they are compiled while sdk-build runs.
 race-build:
 	$(if $(RACE),CGO_ENABLED=1) go build $(RACE) ./cluster/...
 
-# One package at a time, because tests with timeouts starve if more than three run on two cores. The first part that
-# ends leaves its place to race-rest.
-RACE_TEST  = $(if $(RACE),CGO_ENABLED=1) $(GO_TEST) $(RACE) -p 1 -skip '$(PLAIN)'
-RACE_FIRST = ./api/... ./client/... ./cluster/...
-race-test: bin/conclave
-	$(RACE_TEST) $(RACE_FIRST)
+test-go: bin/conclave ## the Go packages, with the race detector
+	@test -n "$(RACE)" || echo "LEFT OUT: the race detector, which needs a C compiler"
+	$(RACE_TEST) -p 1 -skip '_NoRace$$' $(LIBRARIES)
 
-race-rest: bin/conclave
-	$(RACE_TEST) $$(go list ./... | grep -vxF "$$(go list $(PROGRAMS) $(RACE_FIRST) ./sdk/scenarios)")
+# Only the packages that have such a test are linked again.
+test-go-norace: ## their tests that end in _NoRace or _Both
+	$(GO_TEST) -p 1 -run '_NoRace$$|_Both$$' $$(for dir in $$(go list -f '{{.Dir}}' $(LIBRARIES)); do \
+	  grep -qsE '^func Test\w+_(NoRace|Both)\(' $$dir/*_test.go && echo $$dir; done)
 
-plain-test: bin/conclave
+test-e2e: bin/conclave ## the program: real processes, the command line, the deployment files and the README
 	$(GO_TEST) -p 1 -skip hostile_clients $(PROGRAMS)
-	$(GO_TEST) -p 1 -run '$(PLAIN)|TestSim_Folders' \
-	  ./api/... ./client ./cluster ./cluster/disk ./cluster/sim ./fsm
-	$(if $(RACE),CGO_ENABLED=1 $(GO_TEST) -race -run '$(RACED)' ./cmd/conclave)
+	$(if $(RACE),$(RACE_TEST) -run '_Both$$' ./cmd/conclave)
+
+# The loads take all CPU time that there is, so `make test` runs them last, and alone.
+test-hostile: ## every hostile load, for a short time
+	ROUNDS=1 $(GO_TEST) -run hostile_clients ./cmd/conclave
+
+bench-build: ## compiles the module bench with its tests
+	cd bench && go vet ./...
+
+$(CLIENTS): test-%: bin/conclave $(NPM_CI) ## one client: linters, tests, installation
+	CONCLAVE=$(CURDIR)/bin/conclave sdk/$*/check
 
 bin/conclave:
 	go build -o $@ ./cmd/conclave
 
-NPM_CI = sdk/node_modules/.package-lock.json
 $(NPM_CI): sdk/package-lock.json
 	cd sdk && npm ci --no-progress
 	@touch $@
@@ -101,7 +103,7 @@ BUILT      = sdk/built/packages sdk/demo/page/demo.js console/page
 BUILT_SUMS = find $(BUILT) -type f -exec cksum {} + | sort
 
 sdk: sdk-build ## the TypeScript packages, the demo and the console: lint, build, types, tests in Node and in a browser
-	@$(MAKE) sdk-test
+	@$(MAKE) test-typescript test-console
 
 sdk-build: $(NPM_CI) $(CONSOLE_CI)
 	cd sdk && npm run lint
@@ -109,9 +111,11 @@ sdk-build: $(NPM_CI) $(CONSOLE_CI)
 	  { test "$$before" = "$$($(BUILT_SUMS))" || \
 	  { echo "$(BUILT) were not what their sources make. They are now: commit them" >&2; exit 1; }; }
 
-# The console's types are checked while its nodes elect a leader.
-sdk-test: bin/conclave
+test-typescript: bin/conclave $(NPM_CI) ## the TypeScript packages as they are built: types, tests in Node and a browser
 	cd sdk && npm run check && CONCLAVE=$(CURDIR)/bin/conclave npm test
+
+# The console's types are checked while its nodes elect a leader.
+test-console: bin/conclave $(CONSOLE_CI) ## the console as it is built, in a browser
 	cd console && { npm run check & CONCLAVE=$(CURDIR)/bin/conclave npm test && wait $$!; }
 
 # Go's test cache does not know the files that drivers read. The TypeScript driver uses the committed sdk/built.
@@ -127,21 +131,20 @@ $(LIVEKIT)/server:
 	GOGC=400 GOBIN=$(LIVEKIT) go install -gcflags 'github.com/...=-N -l -dwarf=false' -ldflags -w \
 	  github.com/livekit/livekit-server/cmd/server@$(LIVEKIT_VERSION)
 
-livekit: $(NPM_CI) $(LIVEKIT)/server bin/conclave ## two people in a call of a real LiveKit server
-	cd sdk && npm run build -w client -w react -w livekit && \
-	  LIVEKIT_SERVER=$(LIVEKIT)/server CONCLAVE=$(CURDIR)/bin/conclave npm test -w livekit -- call
+livekit: $(NPM_CI) $(LIVEKIT)/server bin/conclave ## calls on a real LiveKit server; run make sdk-build first
+	cd sdk && LIVEKIT_SERVER=$(LIVEKIT)/server CONCLAVE=$(CURDIR)/bin/conclave npm test -w livekit -- call
 
 soak: $(NPM_CI) bin/conclave ## 50 TypeScript clients write while nodes are killed again and again: make soak SOAK=600
 	cd sdk && SOAK_SECONDS=$(SOAK) CONCLAVE=$(CURDIR)/bin/conclave npm test -w client -- soak
 
 sim: ## the simulation with many seeds: make sim SEEDS=10000
-	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Folders)?$$' $(TESTFLAGS) ./cluster/sim
+	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Folders_Both)?$$' $(TESTFLAGS) ./cluster/sim
 
 faults: ## faults of real processes, disks and networks (some need root): make faults ROUNDS=100 SEED=7
 	ROUNDS=$(ROUNDS) FACTOR=$(FACTOR) SEED=$(SEED) \
 	  go test -count=1 -timeout 0 -v -run 'mixed_load|[fF]aults_' $(TESTFLAGS) ./cmd/conclave
 
-upgrade: ## from a commit of the history to this tree, under load: make upgrade FROM=3b41128
+upgrade: ## from a release or a commit to this tree, under load: make upgrade FROM=0.1.0
 	cmd/conclave/testdata/releases/run.sh upgrade $(FROM)
 
 bench: ## every benchmark of the packages
@@ -173,10 +176,17 @@ lint: ## formatting, vet for Linux, Windows and macOS, staticcheck, known vulner
 	  ! echo "$$out" | grep -q '^Vulnerability #' && \
 	  echo "govulncheck could not run (it needs vuln.go.dev): vulnerabilities were NOT checked" >&2; }
 
-apidiff: ## the exported Go API against that of the newest release: make apidiff FROM=41fff5e
-	.ci/apidiff $(APIDIFF) $(FROM)
+# Code from before 0.3.0 is older than this check, and is left as it is.
+lint-new: ## golangci-lint on what is new since 0.3.0; .ci/toolchains installs it
+	PATH="$$PATH:$(HOME)/.cache/conclave/golangci-lint/bin" golangci-lint run --new-from-rev "$$(.ci/commit-of 0.3.0)" ./...
 
-release: ## programs, Debian packages, a list of modules and checksums, in dist/: make release VERSION=1.0.0
+version: ## writes the number in the file VERSION into every package's manifest
+	go test -count=1 -run TestVersion . -update
+
+apidiff: ## the exported Go API against that of the newest release: make apidiff FROM=0.2.0
+	.ci/apidiff $(APIDIFF) "$$(.ci/commit-of $(FROM))"
+
+release: ## programs, Debian packages, a list of modules and checksums, in dist/
 	deploy/release.sh $(VERSION)
 
 dev: ## three nodes on loopback

@@ -32,6 +32,7 @@ type pkg struct {
 // import. cmd ─► api ─► cluster ─► fsm ─► lock, access; client and api share the wire
 // types. A package that is not in this table fails the test: add it on purpose.
 var allowed = map[string][]string{
+	"conclave":        {},
 	"conclave/lock":   {},
 	"conclave/access": {},
 	// Tokens need a clock, files and other people's keys, which replicated state must not.
@@ -85,7 +86,7 @@ var allowed = map[string][]string{
 		"conclave/client/wire", "conclave/cluster", "conclave/cluster/disk", "conclave/cmd/conclave/cli",
 	},
 	"conclave/cmd/conclave/cli": {
-		"conclave/api", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/usertext",
+		"conclave", "conclave/api", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/usertext",
 		"conclave/access/policytext", "conclave/internal/errno",
 	},
 	// These two reach nodes only as clients do.
@@ -398,7 +399,7 @@ func list(t *testing.T) (pkgs []pkg) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(p.GoFiles) > 0 { // the top level has nothing but this test
+		if len(p.GoFiles) > 0 {
 			pkgs = append(pkgs, p)
 		}
 	}

@@ -75,7 +75,7 @@ func heapAfterGC() uint64 {
 
 // In a room of 2,500 peers each join is one frame, shared by all watchers. The last peer gets all others in pages, one
 // more peer is refused, and after all have left nothing of them stays in memory.
-func TestRoom_full(t *testing.T) {
+func TestRoom_full_NoRace(t *testing.T) {
 	const most = 2500
 	cfg := unhurried()
 	cfg.AddressShare = 100

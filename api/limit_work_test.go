@@ -83,7 +83,7 @@ func TestG12_WorkIsChargedOnValuesThatAreComing(t *testing.T) {
 }
 
 // No number of peers takes more than their room's share, and other rooms have theirs.
-func TestG12_ARoomHasItsShareOfWork(t *testing.T) {
+func TestG12_ARoomHasItsShareOfWork_NoRace(t *testing.T) {
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(Config{AddressShare: 100}))
 	first, elsewhere := s.join("r", ""), s.join("elsewhere", "")
@@ -208,7 +208,7 @@ func TestMeter_CorrectsWhatWorkCost(t *testing.T) {
 
 // A transaction whose condition fails changes nothing. It is in the log of every node all the same, and a flood of such
 // transactions would fill their disks.
-func TestG12_Regression_WhatChangesNothingFillsNoDisk(t *testing.T) {
+func TestG12_Regression_WhatChangesNothingFillsNoDisk_NoRace(t *testing.T) {
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(Config{}))
 	c := s.join("r", "")

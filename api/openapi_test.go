@@ -24,7 +24,7 @@ import (
 
 // The document is one by OpenAPI's own schema (spec.openapis.org/oas/3.1/schema), and
 // its schemas are ones of JSON Schema 2020-12.
-func TestOpenAPI_isValid(t *testing.T) {
+func TestOpenAPI_isValid_NoRace(t *testing.T) {
 	if err := validDocument(t, openapiJSON()); err != nil {
 		t.Errorf("openapi.yaml: %v", err)
 	}

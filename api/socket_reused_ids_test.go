@@ -174,7 +174,7 @@ func TestRegression_AReloadedPageWithTheOldClientName(t *testing.T) {
 
 // A caller that has filled its share of the memory for answers is refused new idempotency keys. Callers at other
 // addresses, and peers, are not.
-func TestRegression_AFullShareOfKeysIsTheCallersOwn(t *testing.T) {
+func TestRegression_AFullShareOfKeysIsTheCallersOwn_NoRace(t *testing.T) {
 	cfg := unhurried()
 	cfg.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	s := newTestServer(t, cfg)

@@ -54,7 +54,7 @@ func (l *link) Frame(rev uint64, payload []byte) error {
 // A slow reader of a busy room with much in it catches up after one snapshot if
 // its link carries more than the room brings, however much longer the snapshot
 // takes than a small room's ring would last.
-func TestG12_ASlowReaderMakesProgress(t *testing.T) {
+func TestG12_ASlowReaderMakesProgress_NoRace(t *testing.T) {
 	nothing := func(*fsm.View, *fsm.Session) error { return nil }
 	for _, tc := range []struct {
 		name       string

@@ -173,7 +173,7 @@ func (m *mirror) apply(e *client.Event) error {
 // The pages of a large snapshot are cut again and again, at any byte, while
 // writers go on and the client moves from node to node, and resumes: what a
 // watcher knows in the end is the state, and no change was missing or came twice.
-func TestG7_G8_pages_cut_and_resumed(t *testing.T) {
+func TestG7_G8_pages_cut_and_resumed_NoRace(t *testing.T) {
 	seed := rand.Uint64()
 	if n, err := strconv.ParseUint(os.Getenv("SEED"), 10, 64); err == nil {
 		seed = n

@@ -23,7 +23,7 @@ func increment(ctx context.Context, key string) func(*client.Tx) error {
 }
 
 // 20 clients on three nodes add to one number, 20 times each: no increment is lost.
-func TestG3_Transact_loses_no_increment(t *testing.T) {
+func TestG3_Transact_loses_no_increment_NoRace(t *testing.T) {
 	s := startServers(t)
 	const clients, each = 20, 20
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute) // for a loaded machine

@@ -249,7 +249,7 @@ func TestG15_aWipedNodeComesBackAsANewMember(t *testing.T) {
 	}
 }
 
-func TestG15_aMemberThatMovesKeepsItsPlace(t *testing.T) {
+func TestG15_aMemberThatMovesKeepsItsPlace_NoRace(t *testing.T) {
 	if raceDetector {
 		t.Skip("moves a member: run without the race detector, see race_on_test.go")
 	}

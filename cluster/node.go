@@ -155,7 +155,7 @@ func Open(cfg Config) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), n.channel.Close())
 	}
 	if old.any && !old.ended && n.machine.View().Rules() == fsm.FirstRules {
-		n.log.Warn("this folder is of the release 3b41128: as soon as a majority runs this version, " +
+		n.log.Warn("this directory is from release 0.1.0: as soon as a majority runs this version, " +
 			"that release cannot read the data any more; to keep a way back, stop all nodes and copy their folders")
 	}
 	events := make(chan raft.Observation, 64)

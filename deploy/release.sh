@@ -2,14 +2,14 @@
 # Builds what a release has, in dist/: static programs and archives for all platforms, Debian packages, a list of the
 # modules in them (SBOM, CycloneDX), and checksums. With SOURCE_DATE_EPOCH, the packages are the same each time.
 #
-#   deploy/release.sh 1.0.0
+#   deploy/release.sh                        # the version in the file VERSION
 #   deploy/release.sh 1.0.0 linux/amd64      # only these platforms
 set -euo pipefail
 cd "$(dirname "$0")/.."
-version=${1:?say which version, such as 1.0.0}
+version=${1:-$(cat VERSION)}
 [[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?$ ]] ||
   { echo "$version is no version such as 1.0.0" >&2; exit 2; }
-shift
+[ $# = 0 ] || shift
 platforms=("$@")
 [ $# -gt 0 ] || platforms=({linux,darwin,windows}/{amd64,arm64})
 sbom=github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.9.0

@@ -29,10 +29,10 @@ func BenchmarkCost(b *testing.B) {
 	}
 }
 
-// TestRegression_NoMemoryPerMember: an operation takes no memory for each member or item
+// TestRegression_NoMemoryPerMember_NoRace: an operation takes no memory for each member or item
 // of the value that it works on. When it did, three peers that updated a large object
 // held up the writes of all rooms.
-func TestRegression_NoMemoryPerMember(t *testing.T) {
+func TestRegression_NoMemoryPerMember_NoRace(t *testing.T) {
 	for _, test := range costly() {
 		t.Run(test.name, func(t *testing.T) {
 			w := newWorld(t)
@@ -61,9 +61,9 @@ func TestRegression_NoMemoryPerMember(t *testing.T) {
 	}
 }
 
-// TestCost_IsWhatIsTouched: what a transaction is charged for is in proportion to the
+// TestCost_IsWhatIsTouched_NoRace: what a transaction is charged for is in proportion to the
 // bytes that it touches, and known before it is applied.
-func TestCost_IsWhatIsTouched(t *testing.T) {
+func TestCost_IsWhatIsTouched_NoRace(t *testing.T) {
 	plain := costlyTest{"put", "1", &Txn{Then: []Operation{putOp("k", "2"), putOp("l", "["+strings.Repeat("0,", 30_000)+"0]")}}}
 	edits := costlyTest{"edits", "1", &Txn{Then: []Operation{
 		{Kind: OpMerge, Store: DefaultStore, Set: []KeyValue{{"a", []byte("1")}, {"b", []byte("2")}}},

@@ -69,8 +69,8 @@ func FuzzDecoder(f *testing.F) {
 	})
 }
 
-// TestDecoder_mutated is FuzzDecoder for a while, on what is nearly an entry.
-func TestDecoder_mutated(t *testing.T) {
+// TestDecoder_mutated_NoRace is FuzzDecoder for a while, on what is nearly an entry.
+func TestDecoder_mutated_NoRace(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 0))

@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestHashRequest_Parts: each room is in one part, and a difference in it shows in the hashes of that part alone. All
+// TestHashRequest_Parts_NoRace: each room is in one part, and a difference in it shows in the hashes of that part alone. All
 // parts together are the whole state.
-func TestHashRequest_Parts(t *testing.T) {
+func TestHashRequest_Parts_NoRace(t *testing.T) {
 	const rooms = 200
 	state := func(different int) *View {
 		w, open := newWorld(t), make([]Command, rooms)

@@ -136,7 +136,7 @@ func TestOperation_Check(t *testing.T) {
 }
 
 // Size is not below the encoding, whatever the operation is made of.
-func TestSize_IsAnUpperBound(t *testing.T) {
+func TestSize_IsAnUpperBound_NoRace(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var cmd Command
 		draw(t, reflect.ValueOf(&cmd).Elem())

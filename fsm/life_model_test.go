@@ -337,11 +337,11 @@ func (l *lives) agrees() {
 	}
 }
 
-// TestState_LifeModel compares sessions and peers with their model over random
+// TestState_LifeModel_NoRace compares sessions and peers with their model over random
 // histories: opening, joining with and without a socket, detaching, coming back,
 // leaving, removal, ends by linger, idle timeout, grace, TTL and by request, and
 // repeats. All of it must have occurred.
-func TestState_LifeModel(t *testing.T) {
+func TestState_LifeModel_NoRace(t *testing.T) {
 	seen := map[string]int{}
 	rounds := 6
 	if testing.Short() {

@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-// TestG6_ALineCostsItsLength: what is done for each of those who hold a lock or wait
+// TestG6_ALineCostsItsLength_NoRace: what is done for each of those who hold a lock or wait
 // for it does not grow with how many they are. Work is counted in allocated bytes, so
 // that the machine's speed does not matter. Releasing a lock that many waited to share
 // copied all of them for each grant, and held up all rooms for half a second.
-func TestG6_ALineCostsItsLength(t *testing.T) {
+func TestG6_ALineCostsItsLength_NoRace(t *testing.T) {
 	shared := LockRequest{TTL: 5000, Shared: true}
 	for name, c := range map[string]struct {
 		line func(w *world, n int) *line

@@ -144,12 +144,12 @@ func (c *checked) learn(out *Outcome) {
 	}
 }
 
-// TestState_Model compares the machine with the model over random histories, of
+// TestState_Model_NoRace compares the machine with the model over random histories, of
 // about 100,000 steps in all; -rapid.checks makes more of them.
 // After each it also checks what must hold of any: that a replay, and one through
 // a snapshot, gives the same hash; that views published on the way are as they
 // were; that a leader was told of every deadline.
-func TestState_Model(t *testing.T) {
+func TestState_Model_NoRace(t *testing.T) {
 	rounds := 11
 	if testing.Short() {
 		rounds = 1

@@ -19,9 +19,9 @@ type oldStep struct {
 	Answers         []Result // of the commands, then of the waits that have ended
 }
 
-// TestOldLogs applies the logs of released versions, from the beginning and from each of their snapshots. Every answer
+// TestOldLogs_NoRace applies the logs of released versions, from the beginning and from each of their snapshots. Every answer
 // and every state is as it was. When the newest rules begin, all these replicas are equal to the last byte.
-func TestOldLogs(t *testing.T) {
+func TestOldLogs_NoRace(t *testing.T) {
 	folder := os.Getenv("OLD_LOGS")
 	if folder == "" {
 		folder = "testdata/logs"

@@ -86,8 +86,8 @@ func TestRegression_APeerWithAllLocks(t *testing.T) {
 	refused(lockKey(ada, 2*maxPeerLocks, 0))
 }
 
-// TestLocks_HaveAPlaceLimit: one room could be filled with places in the queues of its locks without an end.
-func TestLocks_HaveAPlaceLimit(t *testing.T) {
+// TestLocks_HaveAPlaceLimit_NoRace: one room could be filled with places in the queues of its locks without an end.
+func TestLocks_HaveAPlaceLimit_NoRace(t *testing.T) {
 	w := newWorld(t)
 	app := openFrom("10.0.0.1", "r")
 	w.must(app)
@@ -104,8 +104,8 @@ func TestLocks_HaveAPlaceLimit(t *testing.T) {
 	}
 }
 
-// TestLocks_AllCanBeHeld: the limit of all places leaves one for each lock that a session may have.
-func TestLocks_AllCanBeHeld(t *testing.T) {
+// TestLocks_AllCanBeHeld_NoRace: the limit of all places leaves one for each lock that a session may have.
+func TestLocks_AllCanBeHeld_NoRace(t *testing.T) {
 	w := newWorld(t)
 	app := openFrom("10.0.0.1", "r")
 	app.Open.Limits.Locks = 10_010

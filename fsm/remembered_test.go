@@ -46,11 +46,11 @@ func lockKey(by Caller, i int, wait int64) Command {
 	return cmd
 }
 
-// TestRegression_WhatIsRememberedIsNotCopied: remembering one more answer costs the same,
+// TestRegression_WhatIsRememberedIsNotCopied_NoRace: remembering one more answer costs the same,
 // however much a caller has asked before. When it did not, each request copied the answers
 // of a client with many waiting acquires or large results, and each repeat of a waiting
 // acquire copied the idempotency keys of its session.
-func TestRegression_WhatIsRememberedIsNotCopied(t *testing.T) {
+func TestRegression_WhatIsRememberedIsNotCopied_NoRace(t *testing.T) {
 	put := func(by Caller, id int) Command {
 		cmd := single("r", by, putOp("a", "1"))
 		cmd.Client, cmd.Request = "c", uint64(id)
@@ -119,10 +119,10 @@ func TestRegression_WhatIsRememberedIsNotCopied(t *testing.T) {
 	}
 }
 
-// TestRegression_ASnapshotOfManyWaits: a client that reconnected again and again could
+// TestRegression_ASnapshotOfManyWaits_NoRace: a client that reconnected again and again could
 // have more waiting acquires than a snapshot's record may have answers. No replica could
 // read such a snapshot.
-func TestRegression_ASnapshotOfManyWaits(t *testing.T) {
+func TestRegression_ASnapshotOfManyWaits_NoRace(t *testing.T) {
 	w := newWorld(t)
 	ada := waiting(w, maxClientWaits, 10)
 	more := lockKey(ada, 0, 60_000)
@@ -222,9 +222,9 @@ func TestRegression_OneCallerFillsTheMemoryForAnswers(t *testing.T) {
 	}
 }
 
-// TestRegression_ManyJoinsAndLeavesCloseNoRoom: each join was remembered for ten minutes, and a room that remembered
+// TestRegression_ManyJoinsAndLeavesCloseNoRoom_NoRace: each join was remembered for ten minutes, and a room that remembered
 // 6,000 of them took no newcomers.
-func TestRegression_ManyJoinsAndLeavesCloseNoRoom(t *testing.T) {
+func TestRegression_ManyJoinsAndLeavesCloseNoRoom_NoRace(t *testing.T) {
 	w := newWorld(t)
 	w.joined("r")
 	for i := range 7000 {
@@ -258,9 +258,9 @@ func TestRegression_LargeAnswersAreNotForgotten(t *testing.T) {
 	}
 }
 
-// TestRegression_ClientsThatHaveGoneGiveWay: the answers of clients that no peer uses any more leave room for those of
+// TestRegression_ClientsThatHaveGoneGiveWay_NoRace: the answers of clients that no peer uses any more leave room for those of
 // others, also in a small room that lasts long.
-func TestRegression_ClientsThatHaveGoneGiveWay(t *testing.T) {
+func TestRegression_ClientsThatHaveGoneGiveWay_NoRace(t *testing.T) {
 	defer func(before int) { rememberedBytes = before }(rememberedBytes)
 	rememberedBytes = 4 << 20
 	w := newWorld(t)

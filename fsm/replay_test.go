@@ -13,13 +13,13 @@ import (
 	"conclave/lock"
 )
 
-// TestState_Replicas runs arbitrary commands and controls on two replicas, one of
+// TestState_Replicas_NoRace runs arbitrary commands and controls on two replicas, one of
 // which goes through a snapshot now and then. They must give the same outcomes,
 // not only the same state: whatever a snapshot leaves out shows here. And the
 // state must agree with itself.
 //
 // Once more with a short memory of requests, so that clients have forgotten answers.
-func TestState_Replicas(t *testing.T) {
+func TestState_Replicas_NoRace(t *testing.T) {
 	t.Run("as in production", func(t *testing.T) { rapid.Check(t, func(t *rapid.T) { replicasAgree(t, false) }) })
 	t.Run("with a short memory", func(t *testing.T) {
 		defer func(before int) { rememberedResults = before }(rememberedResults)

@@ -61,9 +61,9 @@ func heapBytes() uint64 {
 	return m.HeapAlloc
 }
 
-// TestState_ManyRooms prints what rooms cost in memory, in a snapshot and in
+// TestState_ManyRooms_NoRace prints what rooms cost in memory, in a snapshot and in
 // reading it again: with ROOMS=100000 the figures of docs/operations.md.
-func TestState_ManyRooms(t *testing.T) {
+func TestState_ManyRooms_NoRace(t *testing.T) {
 	rooms := 2000
 	if n, err := strconv.Atoi(os.Getenv("ROOMS")); err == nil {
 		rooms = n

@@ -6,7 +6,7 @@ import (
 )
 
 // Each member, found by reflection, is long alone: one that Size leaves out makes the encoding longer than the bound.
-func TestSize_IsAnUpperBoundForEachMember(t *testing.T) {
+func TestSize_IsAnUpperBoundForEachMember_NoRace(t *testing.T) {
 	for _, thing := range []interface{ Size() int }{new(Command), new(Batch), new(Control)} {
 		v := reflect.ValueOf(thing).Elem()
 		members := 0

@@ -192,9 +192,9 @@ func TestRegression_VisitorsUseUpTheShareOfAnOpener(t *testing.T) {
 	}
 }
 
-// TestTotals_CountWhatTakesMemory fills rooms with each kind of content that a client can leave there, until it is
+// TestTotals_CountWhatTakesMemory_NoRace fills rooms with each kind of content that a client can leave there, until it is
 // refused, and measures the memory. docs/operations.md, "Memory", says how much a counted byte takes at most.
-func TestTotals_CountWhatTakesMemory(t *testing.T) {
+func TestTotals_CountWhatTakesMemory_NoRace(t *testing.T) {
 	const most = 2_000_000
 	long := `"` + strings.Repeat("x", 1000) + `"`
 	acquire := Operation{Kind: OpAcquire, Lock: &LockRequest{TTL: 60_000, Data: []byte(long)}}

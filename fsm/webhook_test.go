@@ -164,7 +164,7 @@ func TestWebhook_TheListOfUsersIsBounded(t *testing.T) {
 	}
 }
 
-func TestWebhook_ADeadReceiverStaysWithinItsLimit(t *testing.T) {
+func TestWebhook_ADeadReceiverStaysWithinItsLimit_NoRace(t *testing.T) {
 	const sessions = 10_000
 	w := newWorldAt(t, ThirdRules) // outbox_shares_test.go has the later rules
 	w.setWebhook("small", WebhookSettings{MaxBytes: 1 << 20})

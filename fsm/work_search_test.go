@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var mutations = flag.Int("mutations", 150, "how many requests TestG12_NoRequestIsTooMuchWork tries beyond the known ones")
+var mutations = flag.Int("mutations", 150, "how many requests TestG12_NoRequestIsTooMuchWork_NoRace tries beyond the known ones")
 
 // workScores are what the search makes as large as it can, with their bounds.
 var workScores = [...]struct {
@@ -22,7 +22,7 @@ var workScores = [...]struct {
 }
 
 // The test mutates legal requests in a session of the standard profile. For each verb and score it keeps the worst.
-func TestG12_NoRequestIsTooMuchWork(t *testing.T) {
+func TestG12_NoRequestIsTooMuchWork_NoRace(t *testing.T) {
 	if stepCounters == nil {
 		if testing.Short() {
 			t.Skip("it builds the package again")

@@ -251,7 +251,7 @@ func TestDeliver_ANoticeThatFailsHoldsUpOnlyItsRoom(t *testing.T) {
 	})
 }
 
-func TestDeliver_ADeadReceiverIsSparedAndLosesNothingInADay(t *testing.T) {
+func TestDeliver_ADeadReceiverIsSparedAndLosesNothingInADay_NoRace(t *testing.T) {
 	run(t, func(w *world) {
 		w.answerWith(func(request) int { return http.StatusBadGateway })
 		w.change("h", fsm.WebhookSet)

@@ -15,11 +15,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestG1_FolderOpensAfterAPowerFailure records the system calls of a process that uses a folder. After each of them the
+// TestG1_FolderOpensAfterAPowerFailure_NoRace records the system calls of a process that uses a folder. After each of them the
 // power could have failed. Then the file system has what was synced, and any part of the rest: of the names, and of the
 // sectors. The folder must open and have everything that was acknowledged. CRASHES=10 tries ten folders after each
 // call; otherwise it is one after every third call.
-func TestG1_FolderOpensAfterAPowerFailure(t *testing.T) {
+func TestG1_FolderOpensAfterAPowerFailure_NoRace(t *testing.T) {
 	if exec.Command("strace", "-o", "/dev/null", "true").Run() != nil {
 		t.Skip("needs strace")
 	}
@@ -122,7 +122,7 @@ func summary(t testing.TB, d *Folder) string {
 func TestUseFolder(t *testing.T) {
 	dir := os.Getenv("FOLDER")
 	if dir == "" {
-		t.Skip("only for TestG1_FolderOpensAfterAPowerFailure")
+		t.Skip("only for TestG1_FolderOpensAfterAPowerFailure_NoRace")
 	}
 	var d *Folder
 	o := Options{JournalBytes: smallJournal}

@@ -76,9 +76,9 @@ func read(t *rapid.T, d *Folder) model {
 	return m
 }
 
-// TestG1_JournalSurvivesCrashes: after a crash at any moment, a folder has everything that was acknowledged. It may
+// TestG1_JournalSurvivesCrashes_NoRace: after a crash at any moment, a folder has everything that was acknowledged. It may
 // also have the write that was under way, completely.
-func TestG1_JournalSurvivesCrashes(t *testing.T) {
+func TestG1_JournalSurvivesCrashes_NoRace(t *testing.T) {
 	root, runs := memoryDir(t), 0
 	rapid.Check(t, func(t *rapid.T) {
 		runs++
@@ -224,7 +224,7 @@ func TestStore_ALargeValueSurvivesACrash(t *testing.T) {
 
 // The disk changes the journal of a node that was killed. Whatever is damaged, the folder is refused or has everything.
 // Only the last record can look as if it was never written.
-func TestG1_DamagedJournalIsRefusedOrWhole(t *testing.T) {
+func TestG1_DamagedJournalIsRefusedOrWhole_NoRace(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "d")
 	d := mustOpen(t, dir)
 	for i := range uint64(20) {

@@ -354,9 +354,9 @@ func (r *trial) run(dir string) error {
 	return nil
 }
 
-// TestG1_JournalSurvivesPowerFailures: the power fails, or a write does, at any write to the journal or to raft.db,
+// TestG1_JournalSurvivesPowerFailures_NoRace: the power fails, or a write does, at any write to the journal or to raft.db,
 // also while the folder is opened. JOURNALS=100000 tries that many folders.
-func TestG1_JournalSurvivesPowerFailures(t *testing.T) {
+func TestG1_JournalSurvivesPowerFailures_NoRace(t *testing.T) {
 	folders := 40
 	if n, err := strconv.Atoi(os.Getenv("JOURNALS")); err == nil {
 		folders = n

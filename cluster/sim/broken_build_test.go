@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// TestCheckers_CatchBrokenBuilds builds Conclave without one guard after the other
+// TestCheckers_CatchBrokenBuilds_NoRace builds Conclave without one guard after the other
 // (fsm/defect.go) and has the checkers notice. That is a build of its own: nothing
 // in this one can be switched off.
-func TestCheckers_CatchBrokenBuilds(t *testing.T) {
+func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-tags=broken", "-run=^TestBroken$", "-v", ".")
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 
 // TestBroken runs compact storms on builds that do one thing wrong, and has the
 // checkers find out: each within some seeds, and by the word of the checker that is
-// there for it. TestCheckers_CatchBrokenBuilds runs it, in a build of its own.
+// there for it. TestCheckers_CatchBrokenBuilds_NoRace runs it, in a build of its own.
 func TestBroken(t *testing.T) {
 	for _, test := range []struct {
 		defects []string

@@ -23,10 +23,10 @@ func calm(t *testing.T) *History {
 	return h
 }
 
-// TestCheck_Fails shows of every checker that it can fail: a healthy history is
+// TestCheck_Fails_NoRace shows of every checker that it can fail: a healthy history is
 // spoilt in one place, and the fault is found. The history differs from run to run. So a case adds what it needs,
 // unless every run has plenty of it.
-func TestCheck_Fails(t *testing.T) {
+func TestCheck_Fails_NoRace(t *testing.T) {
 	healthy := calm(t)
 	if errs := healthy.Check(); len(errs) > 0 {
 		t.Fatal(errs)

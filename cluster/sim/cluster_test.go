@@ -18,9 +18,9 @@ func TestStart(t *testing.T) {
 	})
 }
 
-// TestQuiet lets a cluster be idle for ten minutes: nobody is elected, nothing
+// TestQuiet_NoRace lets a cluster be idle for ten minutes: nobody is elected, nothing
 // is written but the time, and it logs how much faster than real time that was.
-func TestQuiet(t *testing.T) {
+func TestQuiet_NoRace(t *testing.T) {
 	const idle = 10 * time.Minute
 	began := time.Now()
 	synctest.Test(t, func(t *testing.T) {

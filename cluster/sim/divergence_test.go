@@ -122,9 +122,9 @@ func entry(n *cluster.Node, key string) string {
 	return string(s.Entry(store, key).Value)
 }
 
-// TestDivergence_NoMajority: of two replicas nobody can tell which is right. Both go
+// TestDivergence_NoMajority_NoRace: of two replicas nobody can tell which is right. Both go
 // on, and say that they differ.
-func TestDivergence_NoMajority(t *testing.T) {
+func TestDivergence_NoMajority_NoRace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		opts := ordinary(301)
 		opts.Nodes = 2

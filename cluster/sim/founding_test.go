@@ -9,11 +9,11 @@ import (
 	"conclave/cluster"
 )
 
-// TestFounding_WhateverInterruptsTheFirstStart: nodes die, come back, one of them without
+// TestFounding_WhateverInterruptsTheFirstStart_NoRace: nodes die, come back, one of them without
 // its disk, and see only some of the others while they found a cluster. There is never a
 // second one. With three nodes there is one in the end, unless the founder lost its disk:
 // whether it had founded, only an operator knows.
-func TestFounding_WhateverInterruptsTheFirstStart(t *testing.T) {
+func TestFounding_WhateverInterruptsTheFirstStart_NoRace(t *testing.T) {
 	for _, nodes := range []int{3, 5} { // of five, any three may found
 		founded := 0
 		for seed := range uint64(25) {

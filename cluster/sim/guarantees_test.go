@@ -14,7 +14,7 @@ import (
 )
 
 // The guarantees that live at the level of a cluster, each by a schedule of its
-// own; TestStorm has them all at once. Times are virtual: a bound on them is part
+// own; TestStorm_NoRace has them all at once. Times are virtual: a bound on them is part
 // of the promise, not of the machine's speed.
 
 // inBubble runs a test on a cluster of three, and judges its history if told to
@@ -120,10 +120,10 @@ func TestG1_Regression_WipedVoter(t *testing.T) {
 	})
 }
 
-// TestG1_WipedNodeIsNotItsFormerSelf: a node that lost its disk counts its starts
+// TestG1_WipedNodeIsNotItsFormerSelf_NoRace: a node that lost its disk counts its starts
 // and batches from the beginning again. What it sends then must not be taken for
 // what it sent in its former life, nor be answered with those answers.
-func TestG1_WipedNodeIsNotItsFormerSelf(t *testing.T) {
+func TestG1_WipedNodeIsNotItsFormerSelf_NoRace(t *testing.T) {
 	inBubble(t, ordinary(14), func(t *testing.T, c *Cluster, h *History) {
 		victim := c.Followers()[0]
 		k := c.NewClient(h, "ada").On(victim)
@@ -310,9 +310,9 @@ func TestG9_TwoNodesAtOnce(t *testing.T) {
 	})
 }
 
-// TestG10_Sessions: peers come and go, so that sessions of one room begin and end
+// TestG10_Sessions_NoRace: peers come and go, so that sessions of one room begin and end
 // all the time, under faults.
-func TestG10_Sessions(t *testing.T) {
+func TestG10_Sessions_NoRace(t *testing.T) {
 	inBubble(t, ordinary(100), func(t *testing.T, c *Cluster, h *History) {
 		stop := make(chan struct{})
 		var visitors sync.WaitGroup
@@ -341,10 +341,10 @@ func TestG10_Sessions(t *testing.T) {
 	})
 }
 
-// TestG11_Lanes: the writes of a lane, many at a time, take effect in the order of
+// TestG11_Lanes_NoRace: the writes of a lane, many at a time, take effect in the order of
 // Submit while leaders die and connections break, and are seen by its own node at
 // once and by any other with their revision.
-func TestG11_Lanes(t *testing.T) {
+func TestG11_Lanes_NoRace(t *testing.T) {
 	opts := ordinary(110)
 	opts.Net.Reset, opts.Net.Loss = 0.02, 0.02
 	inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {
@@ -376,8 +376,8 @@ func TestG11_Lanes(t *testing.T) {
 	})
 }
 
-// TestG12_Flood: one lane with thousands of commands does not hold up another's.
-func TestG12_Flood(t *testing.T) {
+// TestG12_Flood_NoRace: one lane with thousands of commands does not hold up another's.
+func TestG12_Flood_NoRace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, ordinary(120)) // publishes more at a time than rings hold: no history
 		const flood = 16_000         // more than a node has in flight
@@ -507,9 +507,9 @@ func TestG14_GivenUpIsGivenUp(t *testing.T) {
 	}
 }
 
-// TestSnapshotInstalled: a follower that missed more than the others kept gets a
+// TestSnapshotInstalled_NoRace: a follower that missed more than the others kept gets a
 // snapshot, and then has the same state and publishes the same events.
-func TestSnapshotInstalled(t *testing.T) {
+func TestSnapshotInstalled_NoRace(t *testing.T) {
 	opts := ordinary(150)
 	opts.Configure = func(cfg *cluster.Config) { cfg.SnapshotThreshold, cfg.TrailingLogs = 50, 10 }
 	inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {
@@ -542,9 +542,9 @@ func TestSnapshotInstalled(t *testing.T) {
 	})
 }
 
-// TestRegression_SwappedAddresses: two nodes come back each under the other's address, as pods
+// TestRegression_SwappedAddresses_NoRace: two nodes come back each under the other's address, as pods
 // may. Nobody is taken for another, and the cluster finds itself again.
-func TestRegression_SwappedAddresses(t *testing.T) {
+func TestRegression_SwappedAddresses_NoRace(t *testing.T) {
 	if raceDetector {
 		t.Skip("moves members: run without the race detector, see race_on_test.go")
 	}

@@ -7,10 +7,10 @@ import (
 	"conclave/fsm"
 )
 
-// TestG6_HandOverIsPushed: while two wait on different nodes for ten minutes the log
+// TestG6_HandOverIsPushed_NoRace: while two wait on different nodes for ten minutes the log
 // grows by the leader's time stamps only, since nobody asks again and again; one
 // release then wakes one of them, at once.
-func TestG6_HandOverIsPushed(t *testing.T) {
+func TestG6_HandOverIsPushed_NoRace(t *testing.T) {
 	inBubble(t, ordinary(61), func(t *testing.T, c *Cluster, h *History) {
 		first := c.NewClient(h, "first")
 		first.caller.Owner = "first"

@@ -147,9 +147,9 @@ func TestG10_JoinAgainstLinger(t *testing.T) {
 	})
 }
 
-// TestG7_G8_WatchersMove: watchers go from node to node, resume there, and take
+// TestG7_G8_WatchersMove_NoRace: watchers go from node to node, resume there, and take
 // snapshots amid the changes, while nodes die and come back.
-func TestG7_G8_WatchersMove(t *testing.T) {
+func TestG7_G8_WatchersMove_NoRace(t *testing.T) {
 	inBubble(t, ordinary(70), func(t *testing.T, c *Cluster, h *History) {
 		stop := make(chan struct{})
 		var all sync.WaitGroup

@@ -25,9 +25,9 @@ const (
 // alone, FAULTS=2,5 with these faults of its schedule only.
 func TestSim(t *testing.T) { manyStorms(t, CompactStorm, ordinarySeeds) }
 
-// TestSim_Folders runs storms on real data folders, which have to open again whatever a
+// TestSim_Folders_Both runs storms on real data folders, which have to open again whatever a
 // crash has left. It takes the same variables.
-func TestSim_Folders(t *testing.T) {
+func TestSim_Folders_Both(t *testing.T) {
 	ordinary := ordinaryFolders
 	if raceDetector { // which makes them five times as dear; make test runs all of them without it
 		ordinary /= 20

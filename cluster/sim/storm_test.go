@@ -119,24 +119,24 @@ func storms(t *testing.T, fixed int, s Storm, net Conditions, sync time.Duration
 	}
 }
 
-// TestStorm runs everything at once under every fault: G1 to G11 hold.
-func TestStorm(t *testing.T) { storms(t, 3, Storm{}, Rough, time.Millisecond, 0.01) }
+// TestStorm_NoRace runs everything at once under every fault: G1 to G11 hold.
+func TestStorm_NoRace(t *testing.T) { storms(t, 3, Storm{}, Rough, time.Millisecond, 0.01) }
 
 // TestStorm_Lossy runs it on a network that is hardly one.
 func TestStorm_Lossy(t *testing.T) { storms(t, 1, Storm{}, Lossy, 3*time.Millisecond, 0.02) }
 
-// TestStorm_Wipes has nodes lose their disks as well, and come back as members
+// TestStorm_Wipes_NoRace has nodes lose their disks as well, and come back as members
 // that were never there before.
-func TestStorm_Wipes(t *testing.T) { storms(t, 1, Storm{Wipes: true}, Rough, time.Millisecond, 0.01) }
+func TestStorm_Wipes_NoRace(t *testing.T) { storms(t, 1, Storm{Wipes: true}, Rough, time.Millisecond, 0.01) }
 
-// TestStorm_Moves has nodes leave for good and new ones take their places, which
+// TestStorm_Moves_NoRace has nodes leave for good and new ones take their places, which
 // may lose their disks in turn.
-func TestStorm_Moves(t *testing.T) {
+func TestStorm_Moves_NoRace(t *testing.T) {
 	storms(t, 1, Storm{Moves: true, Wipes: true}, Rough, time.Millisecond, 0.01)
 }
 
-// TestStorm_Calm runs the same workload without a fault.
-func TestStorm_Calm(t *testing.T) {
+// TestStorm_Calm_NoRace runs the same workload without a fault.
+func TestStorm_Calm_NoRace(t *testing.T) {
 	h := storm(t, Storm{Seed: 1, Duration: 10 * time.Second, Calm: true}, Options{Net: LAN, Sync: time.Millisecond})
 	for _, op := range h.Ops {
 		if op.Outcome == Unknown || op.Outcome == NotApplied {

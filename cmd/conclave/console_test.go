@@ -13,7 +13,7 @@ import (
 	"conclave/cmd/conclave/cli"
 )
 
-func TestConsole_routes_of_three_nodes_and_the_command(t *testing.T) {
+func TestConsole_routes_of_three_nodes_and_the_command_Both(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	h, ctx := c.http(0), t.Context()

@@ -196,7 +196,7 @@ func (c *debugCollection) pack(folder string, now time.Time) ([]byte, error) {
 		Version string            `json:"version"` // of this program
 		Nodes   map[string]string `json:"nodes"`
 		Cluster *wire.Cluster     `json:"cluster"`
-	}{now, version, c.outcomes, c.status}, "", "  ")
+	}{now, cli.Version, c.outcomes, c.status}, "", "  ")
 	if err != nil {
 		return nil, err
 	}

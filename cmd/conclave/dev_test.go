@@ -110,7 +110,7 @@ func (d *devRun) put(h *client.HTTP, value int) {
 // The story of the README: the leader's process is killed, the next write goes
 // through, dev says who leads and starts the dead node again; Ctrl-C leaves
 // nothing behind.
-func TestDev_survives_the_death_of_the_leader_and_leaves_nothing_behind(t *testing.T) {
+func TestDev_survives_the_death_of_the_leader_and_leaves_nothing_behind_Both(t *testing.T) {
 	d := startDev(t, "--restart", "2s")
 	h := newHTTP(t, patience, d.http...)
 	defer h.Close()

@@ -274,7 +274,7 @@ func readBody(t *testing.T, resp *http.Response) string {
 }
 
 // An orderly stop hands leadership over and exits with 0, and clients go on.
-func TestServe_stops_in_order(t *testing.T) {
+func TestServe_stops_in_order_Both(t *testing.T) {
 	c := startCluster(t, 3)
 	c.open("load")
 	l := c.startLoad("load", 2)

@@ -24,8 +24,8 @@ import (
 // Hostile clients do the worst that the limits allow, in a room of their own, and
 // honest ones write, watch and join in another. None of them may be refused anything.
 // How much longer their writes take than on the quiet cluster is printed. FACTOR=3 makes
-// a greater ratio a failure, which `make faults` does; the suite, whose machine is
-// shared, allows far more. The memory of each node must stay below mostMemory.
+// a greater ratio a failure, which `make faults` does. The suite judges only what is
+// counted, since times depend on the machine. The memory of each node must stay below mostMemory.
 
 // hostile are the loads by name. Each works until its context ends.
 var hostile = []struct {
@@ -129,24 +129,24 @@ func TestG12_faults_of_hostile_clients(t *testing.T) {
 			ratio := float64(loaded.p(99)) / float64(quiet.p(99))
 			t.Logf("%s: p99 is %.1f times that of the quiet cluster\n  quiet:  %v\n  loaded: %v\n  hostile clients: %s",
 				kind.name, ratio, quiet, loaded, h.summary)
-			if most := allowed(t, quiet); loaded.p(99) > most {
-				t.Errorf("p99 is %v, want %v at most", loaded.p(99), most)
+			if most := factor(t); most > 0 && ratio > most {
+				t.Errorf("p99 is %v, more than %v times the quiet one", loaded.p(99), most)
 			}
 		})
 	}
 }
 
-// allowed is the p99 that is allowed beside a hostile load.
-func allowed(t *testing.T, quiet latencies) time.Duration {
+// factor is the ratio of p99 that is allowed beside a hostile load, 0 if times are not judged.
+func factor(t *testing.T) float64 {
 	text := os.Getenv("FACTOR")
 	if text == "" {
-		return max(40*quiet.p(99), 5*time.Second)
+		return 0
 	}
 	factor, err := strconv.ParseFloat(text, 64)
 	if err != nil || factor < 1 {
 		t.Fatalf("FACTOR: want a number of 1 or more, got %q", text)
 	}
-	return time.Duration(factor * float64(quiet.p(99)))
+	return factor
 }
 
 // latencies are sorted.

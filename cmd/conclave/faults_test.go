@@ -353,7 +353,9 @@ func distribution(d []time.Duration) string {
 }
 
 // Acknowledged writes, counters, fences and watchers survive SIGKILL of one leader after the other.
-func TestG1_mixed_load_over_killed_leaders(t *testing.T) { runFaults(t, "killed", rounds(t, 2), 2) }
+func TestG1_mixed_load_over_killed_leaders_Both(t *testing.T) {
+	runFaults(t, "killed", rounds(t, 2), 2)
+}
 
 func TestG1_mixed_load_over_paused_leaders(t *testing.T) { runFaults(t, "paused", rounds(t, 1), 1) }
 

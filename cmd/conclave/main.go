@@ -6,6 +6,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
 
@@ -13,11 +14,11 @@ import (
 	"conclave/cmd/conclave/internal/node"
 )
 
-// version is set by the linker: -ldflags "-X main.version=v1.2.3".
-var version = "dev"
+// version replaces the number in the file VERSION if the linker sets it: -ldflags "-X main.version=1.2.3".
+var version string
 
 func main() {
-	cli.Version = version
+	cli.Version = cmp.Or(version, cli.Version)
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
 		node.CoarsenTimers()
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // One cluster with tokens, and the questions of a support call.
-func TestOperator_a_support_call(t *testing.T) {
+func TestOperator_a_support_call_Both(t *testing.T) {
 	t.Parallel()
 	keys, dir, admin := testKeys(t), t.TempDir(), freeAddr(t)
 	file := func(name, text string) string {

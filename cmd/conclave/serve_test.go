@@ -143,7 +143,7 @@ func TestServe_second_signal_ends_at_once(t *testing.T) {
 
 // After a signal the node serves for --drain-delay, while load balancers are told that it is not ready. systemd is
 // told, too.
-func TestServe_drains_before_it_stops(t *testing.T) {
+func TestServe_drains_before_it_stops_Both(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "notify")
 	systemd, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
 	if err != nil {

@@ -56,7 +56,7 @@ func TestServe_refuses_what_nobody_has_said(t *testing.T) {
 }
 
 // A client says at once that it does not accept a certificate, and does so for each command.
-func TestTLS_of_a_running_node(t *testing.T) {
+func TestTLS_of_a_running_node_Both(t *testing.T) {
 	certs := newCertificates(t, "n1")
 	ca := filepath.Join(certs, "ca.crt")
 	_, n := one(t, "--cert", filepath.Join(certs, "n1.pem"))
@@ -133,7 +133,7 @@ func TestTLS_certificate_for_clients(t *testing.T) {
 }
 
 // Operators have a port of their own, also on a node whose clients use TLS.
-func TestServe_admin(t *testing.T) {
+func TestServe_admin_Both(t *testing.T) {
 	certs := newCertificates(t, "n1")
 	admin := freeAddr(t)
 	c, n := one(t, "--cert", filepath.Join(certs, "n1.pem"), "--admin", admin)

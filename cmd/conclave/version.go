@@ -6,6 +6,7 @@ import (
 	"runtime"
 
 	"conclave/client/wire"
+	"conclave/cmd/conclave/cli"
 
 	"github.com/spf13/cobra"
 )
@@ -19,7 +20,7 @@ func newVersion() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if asJSON {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(map[string]any{
-					"version": version, "protocol": wire.Version, "go": runtime.Version(),
+					"version": cli.Version, "protocol": wire.Version, "go": runtime.Version(),
 				})
 			}
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "conclave", versionLine())
@@ -32,5 +33,5 @@ func newVersion() *cobra.Command {
 
 // versionLine is what `conclave version` and `conclave --version` print after the name.
 func versionLine() string {
-	return fmt.Sprintf("%s, protocol %d, %s", version, wire.Version, runtime.Version())
+	return fmt.Sprintf("%s, protocol %d, %s", cli.Version, wire.Version, runtime.Version())
 }

@@ -27,7 +27,7 @@ func webhookReceiver(t *testing.T) (secret, url string, got *lockedBuffer) {
 	return strings.TrimSpace(secret), h.URL + "/?token=hush", got
 }
 
-func TestWebhook_a_copy_of_a_cluster_calls_nobody_until_it_is_told_to(t *testing.T) {
+func TestWebhook_a_copy_of_a_cluster_calls_nobody_until_it_is_told_to_Both(t *testing.T) {
 	dir := t.TempDir()
 	secret, url, got := webhookReceiver(t)
 	keys, file, backup := filepath.Join(dir, "keys"), filepath.Join(dir, "results.yaml"), filepath.Join(dir, "backup")
@@ -103,7 +103,7 @@ func TestWebhook_a_copy_of_a_cluster_calls_nobody_until_it_is_told_to(t *testing
 	run("webhook delete results", "deleted")
 }
 
-func TestDev_sends_webhooks_and_shows_the_answers(t *testing.T) {
+func TestDev_sends_webhooks_and_shows_the_answers_Both(t *testing.T) {
 	secret, url, got := webhookReceiver(t)
 	if code, _, errs := runWithInput(t.Context(), "", "dev", "--webhook", url); code != cli.ExitUsage ||
 		!strings.Contains(errs, "export WEBHOOK_SECRET=") {

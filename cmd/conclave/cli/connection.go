@@ -18,13 +18,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"conclave"
 	"conclave/access/usertext"
 	"conclave/client"
 )
 
 // Version is that of the program, which nodes report and requests name as their agent. Package main sets it
 // before a command runs.
-var Version = "dev"
+var Version = conclave.Version()
 
 // Connection has the flags of every command that sends requests to a server, and prints the answers.
 type Connection struct {

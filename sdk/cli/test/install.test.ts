@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
@@ -27,7 +27,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 test('the packages run without Go', async () => {
   await expect(run('go', ['version'], { env })).rejects.toMatchObject({ code: 127 })
   const { stdout } = await run('npx', ['--no', 'conclave', 'version'], { cwd: folder, env })
-  expect(stdout).toContain('conclave 0.1.0')
+  expect(stdout).toContain(`conclave ${readFileSync('../../VERSION', 'utf8').trim()},`)
   await expect(run(conclave, ['serve'], { env })).rejects.toMatchObject({
     code: 2,
     stderr: expect.stringContaining('--id'),

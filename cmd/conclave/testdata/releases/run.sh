@@ -1,5 +1,6 @@
 #!/bin/sh
-# Builds the program of an earlier commit from the history, and runs a test with it.
+# Builds the program of an earlier commit from the history, and runs a test with it. COMMIT may also be the number of
+# a release.
 #
 #   run.sh upgrade COMMIT   upgrades a cluster of that program to this one, and applies random logs of it
 #   run.sh record COMMIT    writes the folder COMMIT beside this script, and its logs for fsm; once for each release
@@ -10,8 +11,8 @@ case "$#:${1-}" in
 *) echo "usage: $0 upgrade|record COMMIT" >&2; exit 2 ;;
 esac
 cd "$(dirname "$0")/../../../.."
-commit=$(git rev-parse --quiet --verify --short=7 "$2^{commit}") || {
-  echo "this clone has no commit $2; if it is shallow, run git fetch --unshallow" >&2
+commit=$(git rev-parse --quiet --verify --short=7 "$(.ci/commit-of "$2")^{commit}") || {
+  echo "this clone has no release or commit $2; if it is shallow, run git fetch --unshallow" >&2
   exit 2
 }
 work=$(mktemp -d)
