@@ -1,0 +1,222 @@
+import Conclave
+import Foundation
+import TCPWebSocket
+
+/// One client of a scenario. Tasks on the main actor start in order, so its calls reach the room in order.
+@MainActor
+final class Client {
+  /// One `lock` call.
+  @MainActor
+  private final class Scope {
+    var task: Task<Void, Never>?
+    var isHeld = false
+    let (unlocked, unlock) = AsyncStream.makeStream(of: Void.self)
+  }
+
+  private struct ListenerFailure: Error {}
+
+  private let name: String
+  private var room: ConclaveRoom?
+  private var joining: Task<Void, Never>?
+  private var tokens: [String] = []
+  private var scopes: [String: [Scope]] = [:]
+  private var listeners: [Task<Void, any Error>] = []
+  private var stalled: [AsyncStream<JSONValue?>] = []
+
+  init(name: String) { self.name = name }
+
+  func start(_ call: JSONValue) {
+    let scope = call["do"] == "lock" ? Scope() : nil
+    let task = Task {
+      do {
+        if let scope { try await lock(call, scope) } else { respond(to: call, try await perform(call)) }
+      } catch {
+        let error = error as? ConclaveError ?? ConclaveError(.internal, "\(error)")
+        let fields = [("code", error.code.rawValue), ("retry", error.retry.rawValue), ("message", error.message)]
+        emit([("id", call["id"]), ("error", JSONValue(fields: fields.map { ($0, JSONValue($1)) }))])
+      }
+    }
+    if call["do"] == "join" { joining = task }
+    scope?.task = task
+    if let scope { scopes[call["key"]?.string ?? "", default: []].append(scope) }
+  }
+
+  /// Leaves, and waits until the room has ended its streams.
+  func finish() async {
+    joining?.cancel()
+    await joining?.value
+    await room?.leave()
+    for listener in listeners { _ = await listener.result }
+  }
+
+  private func perform(_ call: JSONValue) async throws -> JSONValue {
+    let verb = call["do"]?.string ?? ""
+    if verb == "join" { return try await join(call) }
+    if verb == "memory" { return ["bytes": JSONValue(try residentBytes())] }
+    if verb == "leave" {
+      joining?.cancel()
+      await room?.leave()
+      return [:]
+    }
+    guard let room else { throw ConclaveError(.badRequest, "the client has not joined") }
+    let key = call["key"]?.string ?? ""
+    let topic = call["topic"]?.string ?? ""
+    let store = call["store"]?.string.map(room.store) ?? room
+    switch verb {
+    case "wake": room.wake()
+    case "read": return result(store[key])
+    case "peers": return ["names": JSONValue(room.peers.compactMap(\.name).sorted().map { JSONValue($0) })]
+    case "subscribe": subscribe(call, to: key, in: room)
+    case "listen":
+      listen(to: room.messages(topic)) {
+        self.notify("message", [("topic", JSONValue(topic)), ("value", text($0.data))])
+      }
+    case "send" where call["ephemeral"] == true: try room.sendEphemeral(topic, value(of: call))
+    case "send": try await room.send(topic, value(of: call))
+    case "set_presence": try room.setPresence(value(of: call))
+    case "presence":
+      return result(room.peers.first { $0.name == call["name"]?.string }.flatMap { room.presence[$0.id] })
+    case "unlock":
+      guard let scope = scopes[key]?.first(where: \.isHeld) else { break }
+      scope.unlock.finish()
+      await scope.task?.value
+    case "cancel": scopes[key]?.last?.task?.cancel()
+    case "claim": return ["mine": JSONValue(try await room.claim(key))]
+    case "unclaim": try await room.releaseClaim(key)
+    case "mine": return ["mine": JSONValue(room.claimState(key) == .mine)]
+    case "time_writes": return ["p50_us": JSONValue(try await timeWrites(room, key, count: call["count"]?.int ?? 1))]
+    default:
+      try await write(verb, call, to: key, in: store)
+      return result(store[key])
+    }
+    return [:]
+  }
+
+  private func write(_ verb: String, _ call: JSONValue, to key: String, in store: ConclaveStore) async throws {
+    let timeout = call["deadline_ms"]?.double.map { $0 / 1000 }
+    switch verb {
+    case "set" where call["value"] == "NaN": try await store.set(key, Double.nan)
+    case "set": try await store.set(key, value(of: call), timeout: timeout)
+    case "delete": try await store.delete(key, timeout: timeout)
+    case "update": try await store.update(key, value(of: call), timeout: timeout)
+    case "append": try await store.append(key, value(of: call).array ?? [], timeout: timeout)
+    case "remove": try await store.remove(key, value(of: call).array ?? [], timeout: timeout)
+    case "add": try await store.add(key, value(of: call).double ?? 0, timeout: timeout)
+    case "change":
+      let plus = call["plus"]?.int ?? 0
+      if let field = call["field"]?.string {
+        try await store.change(key, timeout: timeout) { (old: JSONValue?) in
+          var new = old ?? [:]
+          new[field] = JSONValue((new[field]?.int ?? 0) + plus)
+          return new
+        }
+      } else {
+        try await store.change(key, timeout: timeout) { (old: Int?) in (old ?? 0) + plus }
+      }
+    default: throw ConclaveError(.badRequest, "the driver does not know the call \(verb)")
+    }
+  }
+
+  private func join(_ call: JSONValue) async throws -> JSONValue {
+    tokens = call["tokens"]?.array?.compactMap(\.string) ?? []
+    let options = ConclaveRoom.Options(
+      name: call["name"]?.string, joinTimeout: 120, writeTimeout: 120, transport: TCPTransport())
+    let servers = call["servers"]?.array?.compactMap(\.string) ?? []
+    let start = now()
+    let room = try await ConclaveRoom.join(call["room"]?.string ?? "", servers: servers, options: options) {
+      try await self.nextToken()
+    }
+    let took = now() - start
+    self.room = room
+    var isFirst = true
+    listen(to: room.statusUpdates()) { status in
+      defer { isFirst = false }
+      switch status {
+      case .connected(let newPeer, let newSession): if !isFirst { self.report("connected", nil, newPeer, newSession) }
+      case .reconnecting(let error): self.report("reconnecting", error)
+      case .closed(let error): self.report("closed", error)
+      }
+    }
+    return ["took_us": JSONValue(Int(took * 1e6))]
+  }
+
+  private func nextToken() throws -> String {
+    notify("token", [])
+    let token = tokens.count > 1 ? tokens.removeFirst() : tokens.first ?? ""
+    if token.isEmpty { throw URLError(.cannotConnectToHost) }
+    return token
+  }
+
+  private func subscribe(_ call: JSONValue, to key: String, in room: ConclaveRoom) {
+    let values = room.values(key)
+    if call["listener"] == "stalls" { stalled.append(values) }
+    listen(to: values) { value in
+      let other = call["other"]?.string.flatMap { room[$0] }
+      self.notify("value", [("key", JSONValue(key)), ("value", text(value)), ("other", text(other))])
+      // A stalled stream stays subscribed after its loop has ended, because `stalled` keeps it.
+      if call["listener"] != nil { throw ListenerFailure() }
+    }
+  }
+
+  private func listen<Item: Sendable>(to stream: AsyncStream<Item>, _ body: @escaping @MainActor (Item) throws -> Void)
+  {
+    listeners.append(Task { for await item in stream { try body(item) } })
+  }
+
+  private func lock(_ call: JSONValue, _ scope: Scope) async throws {
+    let key = call["key"]?.string ?? ""
+    defer { scopes[key]?.removeAll { $0 === scope } }
+    guard let room else { throw ConclaveError(.badRequest, "the client has not joined") }
+    do {
+      try await room.withLock(key, wait: (call["wait_ms"]?.double ?? .infinity) / 1000) { @MainActor lock in
+        scope.isHeld = true
+        self.respond(to: call, ["fence": JSONValue(lock.fence)])
+        for await _ in scope.unlocked {}
+        if Task.isCancelled { self.notify("lost", [("key", JSONValue(key))]) }
+      }
+    } catch {
+      if !scope.isHeld { throw error }
+    }
+  }
+
+  private func report(_ status: String, _ error: ConclaveError?, _ newPeer: Bool = false, _ newSession: Bool = false) {
+    notify(
+      "status",
+      [
+        ("status", JSONValue(status)), ("new_peer", JSONValue(newPeer)), ("new_session", JSONValue(newSession)),
+        ("code", error.map { JSONValue($0.code.rawValue) }),
+      ])
+  }
+
+  private func notify(_ event: String, _ fields: [(String, JSONValue?)]) {
+    emit([("client", JSONValue(name)), ("event", JSONValue(event))] + fields)
+  }
+
+  private func respond(to call: JSONValue, _ result: JSONValue) { emit([("id", call["id"]), ("ok", result)]) }
+
+  private func emit(_ fields: [(String, JSONValue?)]) {
+    FileHandle.standardOutput.write(Data("\(JSONValue(fields: fields))\n".utf8))
+  }
+}
+
+private func value(of call: JSONValue) throws -> JSONValue { try JSONValue(parsing: call["value"]?.string ?? "") }
+private func text(_ value: JSONValue?) -> JSONValue? { value.map { JSONValue($0.description) } }
+private func result(_ value: JSONValue?) -> JSONValue { JSONValue(fields: [("value", text(value))]) }
+
+/// Returns the median time of a write, in microseconds.
+private func timeWrites(_ room: ConclaveRoom, _ key: String, count: Int) async throws -> Int {
+  var times: [TimeInterval] = []
+  for number in 0..<max(1, count) {
+    let start = now()
+    try await room.set(key, number)
+    times.append(now() - start)
+  }
+  return Int(times.sorted()[times.count / 2] * 1e6)
+}
+
+/// Swift's runtime cannot tell the size of the live heap, so this is the resident memory.
+private func residentBytes() throws -> Int {
+  let text = try FileHandle(forReadingFrom: URL(fileURLWithPath: "/proc/self/statm")).read(upToCount: 200) ?? Data()
+  let pages = String(decoding: text, as: UTF8.self).split(separator: " ").compactMap { Int($0) }[1]
+  return pages * Int(getpagesize())
+}

@@ -1,0 +1,215 @@
+import Foundation
+
+/// One client of a room over all its sockets: it connects, says hello, notices dead sockets, and resumes.
+final class Connection {
+  private static let agent = "swift/0.4.0"
+  /// The close code for a socket that is given up. With 1000, the peer would leave the room.
+  private static let givenUp = 4000
+  private static let attemptTimeout: TimeInterval = 10
+  private static let responseTimeout: TimeInterval = 3
+  private static let pingTimeout: TimeInterval = 2
+  private static let finalCodes: [Int: ConclaveError.Code] = [
+    4100: .unauthenticated, 4101: .forbidden, 4102: .forbidden, 4103: .sessionEnded, 4104: .badRequest, 4105: .conflict,
+  ]
+
+  private unowned let core: Core
+  private let urls: [URL]
+  private let tokenProvider: ConclaveRoom.TokenProvider?
+  private let client = UUID().uuidString
+
+  private var socket: (any WebSocketConnection)?
+  /// Grows whenever an attempt or a socket is given up, so that its late events are ignored.
+  private var attempt = 0
+  private var server: Int
+  private var failures = 0
+  private var isPausing = false
+  /// The time limit of the current attempt, or the pause before the next.
+  private var step: Monitor.Timer?
+  private var ticker: Monitor.Timer?
+
+  private var tokenTask: Task<Void, Never>?
+  private var needsToken = true
+  private var tokenWasRefused = false
+
+  private var resume: JSONValue?
+  /// The `hello` without a response. It keeps its id, so that the client joins only once.
+  private var hello: (id: Int, resume: JSONValue?)?
+  private var helloSentAt: TimeInterval = 0
+
+  private var pingInterval: TimeInterval = 20
+  private var heardAt: TimeInterval = 0
+  private var pingTimer: Monitor.Timer?
+
+  /// Why there is no connection.
+  private(set) var lastError: ConclaveError?
+  /// Set when an event has announced that the server will end the room, for transports that hide close codes.
+  var announcedEnd: ConclaveError?
+
+  init(_ core: Core, urls: [URL], token: ConclaveRoom.TokenProvider?) {
+    self.core = core
+    self.urls = urls
+    tokenProvider = token
+    server = .random(in: urls.indices)
+  }
+
+  func start() {
+    tick(previous: now())
+    connect()
+  }
+
+  func send(_ text: String) { socket?.send(text) }
+
+  /// Checks the socket now, or skips the pause before the next attempt.
+  func wake() {
+    if isPausing { return connect() }
+    guard core.isConnected, pingTimer == nil else { return }
+    pingTimer = core.after(Self.pingTimeout) { [self] in retry(after: failure("no response to a ping")) }
+    core.requests.send(["do": "ping"], .once) { _ in }
+  }
+
+  /// Gives up the socket, and opens another after a pause.
+  func retry(after error: ConclaveError, atLeast minimum: TimeInterval = 0) {
+    guard core.closure == nil else { return }
+    drop()
+    // The first attempt comes almost at once. The jitter spreads out the clients of a failed node.
+    let pause = failures == 0 ? 0.03 : min(3.3, 0.1 * pow(2, Double(failures)))
+    failures += 1
+    lastError = error
+    isPausing = true
+    step = core.after(max(minimum, pause * .random(in: 0.5...1.5))) { [self] in connect() }
+    core.disconnected(error)
+  }
+
+  func stop() {
+    drop(code: 1000)
+    ticker = nil
+  }
+
+  private func drop(code: Int = Connection.givenUp) {
+    attempt += 1
+    socket?.close(code: code)
+    if let tokenTask { DispatchQueue.global().async { tokenTask.cancel() } }  // Its handlers must not run locked.
+    (socket, tokenTask, step, pingTimer, announcedEnd, isPausing) = (nil, nil, nil, nil, nil, false)
+  }
+
+  private func failure(_ reason: String) -> ConclaveError {
+    .unavailable("the connection to \(urls[server].absoluteString) failed: \(reason)")
+  }
+
+  private func connect() {
+    drop()
+    server = (server + 1) % urls.count
+    guard let tokenProvider, needsToken || resume == nil else { return open(token: nil) }
+    step = core.after(Self.attemptTimeout) { [self] in tokenFailed("did not return in time") }
+    tokenTask = Self.fetchToken(from: tokenProvider, for: core, attempt: attempt)
+  }
+
+  private static func fetchToken(
+    from provider: @escaping ConclaveRoom.TokenProvider, for core: Core, attempt: Int
+  ) -> Task<Void, Never> {
+    Task { @Sendable in
+      do {
+        let token = try await provider().trimmingCharacters(in: .whitespacesAndNewlines)
+        core.sync { if core.connection.attempt == attempt { core.connection.open(token: token.isEmpty ? nil : token) } }
+      } catch {
+        core.sync { if core.connection.attempt == attempt { core.connection.tokenFailed("threw \(error)") } }
+      }
+    }
+  }
+
+  private func tokenFailed(_ reason: String) {
+    retry(after: ConclaveError(.unauthenticated, "the token provider \(reason)", retry: .safe))
+  }
+
+  private func open(token: String?) {
+    tokenTask = nil
+    step = core.after(Self.attemptTimeout) { [self] in retry(after: failure("timed out")) }
+    socket = core.options.transport.open(urls[server]) { [core, attempt] event in
+      // Parsing a large frame must not make readers wait for the lock.
+      let frame: JSONValue? = if case .text(let text) = event { try? JSONValue(parsing: text) } else { nil }
+      core.sync {
+        guard core.connection.attempt == attempt else { return }
+        switch event {
+        case .opened: core.connection.sayHello(token: token)
+        case .text: core.connection.receive(frame)
+        case .closed(let code, let reason): core.connection.closed(code: code, reason: reason)
+        }
+      }
+    }
+  }
+
+  private func sayHello(token: String?) {
+    var position = resume
+    position?["rev"] = core.rev.map { JSONValue($0) }
+    let hello = self.hello ?? (core.requests.nextID(), position)
+    self.hello = hello
+    helloSentAt = now()
+    let fields: [(String, JSONValue?)] = [
+      ("id", JSONValue(hello.id)), ("do", "hello"), ("v", 1), ("agent", JSONValue(Self.agent)),
+      ("client", JSONValue(client)), ("watch", [[:]]), ("resume", hello.resume), ("token", token.map { JSONValue($0) }),
+    ]
+    let text = JSONValue(fields: fields + core.options.helloFields).description
+    guard text.utf8.count <= 32 << 10 else {
+      return core.close(ConclaveError(.limitExceeded, "the token, name and data can have at most 32 KiB together"))
+    }
+    send(text)
+  }
+
+  private func receive(_ frame: JSONValue?) {
+    guard let frame, case .object = frame.storage else { return retry(after: failure("it sent an unreadable frame")) }
+    heardAt = now()
+    pingTimer = nil
+    guard let id = frame["id"]?.int else { return core.receive(frame) }
+    if id != hello?.id { return core.requests.receive(response: frame, id: id) }
+    if let error = frame["error"] { return refused(ConclaveError(wire: error)) }
+    guard let welcome = frame["ok"] else { return }
+    (hello, step, lastError, failures, needsToken, tokenWasRefused) = (nil, nil, nil, 0, false, false)
+    resume = JSONValue(fields: [
+      ("session", welcome["session"]), ("peer", welcome["peer"]), ("key", welcome["resume_key"] ?? resume?["key"]),
+    ])
+    pingInterval = (welcome["ping_ms"]?.double ?? 20_000) / 1000
+    core.connected(welcome, helloSentAt: helloSentAt)
+  }
+
+  private func refused(_ error: ConclaveError) {
+    let resumed = hello?.resume != nil
+    // Otherwise an earlier copy of this hello may have joined, and only the same id gets that peer.
+    if error.retry == .never && error.code != .unauthenticated { hello = nil }
+    if resumed && (error.code == .sessionEnded || error.code == .forbidden && error.details["reason"] != "barred") {
+      resume = nil
+      core.sessionLost()
+      return connect()
+    }
+    if error.code == .unauthenticated && tokenProvider != nil && !tokenWasRefused {
+      tokenWasRefused = needsToken || resume == nil
+      needsToken = true
+      lastError = error
+      return connect()
+    }
+    // A user who has rejoined a LiveKit call may be here before its webhook. Seven attempts take about 10 s.
+    let mayBeBack = error.details["action"] == "call" && !resumed && failures < 7
+    if error.retry == .never && !mayBeBack { core.close(error) } else { retry(after: error, atLeast: error.retryAfter) }
+  }
+
+  private func closed(code: Int?, reason: String) {
+    if let code, (4100..<4200).contains(code) {
+      let message = reason.isEmpty ? "the server closed the connection with code \(code)" : reason
+      core.close(ConclaveError(Self.finalCodes[code] ?? .unavailable, message))
+    } else if let announcedEnd {
+      core.close(announcedEnd)
+    } else {
+      retry(after: failure(reason.isEmpty ? "it was closed" : reason))
+    }
+  }
+
+  private func tick(previous: TimeInterval) {
+    let time = now()
+    ticker = core.after(1) { [self] in tick(previous: time) }
+    core.lease.check()
+    guard core.isConnected else { return }
+    if time - heardAt > 2 * pingInterval + 1 { return retry(after: failure("the server fell silent")) }
+    // Timers stand still while the device sleeps or the app is suspended.
+    let late = time - Self.responseTimeout
+    if previous < late || heardAt < late && core.requests.hasWaited(since: late) { wake() }
+  }
+}

@@ -1,0 +1,108 @@
+import Foundation
+
+/// How long this peer may trust its locks and claims.
+///
+/// The servers keep them for one grace period after they have seen the connection end, which may be long before this
+/// client notices. So trust counts from the time at which the last confirmed request was sent, and ends a little before
+/// the grace period does. While the peer holds something, it renews the lease after each third of its term.
+final class Lease {
+  private unowned let core: Core
+  private var grace: TimeInterval = 15
+  private var until = -TimeInterval.infinity
+  private var confirmedAt = -TimeInterval.infinity
+  private var askedAt = -TimeInterval.infinity
+  private var wasOver = true
+  private var hasEnded = false
+  private var timer: Monitor.Timer?
+  /// The keys that are bound to this peer.
+  private var claims: Set<Place> = []
+
+  init(_ core: Core) { self.core = core }
+
+  /// Renewals cannot keep up with a grace period below a second. Such a lease ends when the connection does.
+  private var term: TimeInterval { grace < 1 ? 3 : grace * 0.9 }
+  private var holdsAnything: Bool { !claims.isEmpty || !core.locks.held.isEmpty }
+
+  var isOver: Bool { now() >= until }
+
+  /// Reports whether a request that was sent at this time says enough about the present.
+  func covers(sentAt: TimeInterval) -> Bool { now() - sentAt < term / 2 }
+
+  /// The servers have served a request of this peer, which was sent at this time or later.
+  func confirm(sentAt: TimeInterval) {
+    guard !hasEnded, sentAt > confirmedAt, core.replica.peers[core.peerID]?.isConnected != false else { return }
+    if isOver { check() }  // A lapse that no timer has reported yet still counts.
+    confirmedAt = sentAt
+    until = max(until, sentAt + term)
+    check()
+  }
+
+  func connected(helloSentAt: TimeInterval, grace: TimeInterval?) {
+    self.grace = grace ?? self.grace
+    // After a lapse, the local copy may show claims that others have taken. Only a read proves that it has caught up.
+    if !isOver || !holdsAnything { confirm(sentAt: helloSentAt) }
+    ask()
+    check()
+  }
+
+  func disconnected() {
+    until = min(until, now() + grace)
+    check()
+  }
+
+  /// Ends the lease, because this client is no longer the peer that had it.
+  func end(forGood: Bool) {
+    hasEnded = hasEnded || forGood
+    until = -.infinity
+    claims = []
+    check()
+  }
+
+  /// Follows the claims of this peer after the local copy has changed.
+  func update(_ places: Set<Place>) {
+    let count = claims.count
+    for place in places {
+      if core.replica[place]?.boundTo == core.peerID { claims.insert(place) } else { claims.remove(place) }
+    }
+    if claims.count != count { check() }
+  }
+
+  /// Reports a lapse, renews the lease if that is due, and sets the timer.
+  func check() {
+    if isOver { core.locks.loseAll(hasEnded ? "the room has closed" : "the connection was lost for too long") }
+    if wasOver != isOver {
+      wasOver.toggle()
+      core.notify(.lease)
+    }
+    timer = nil
+    guard holdsAnything, !hasEnded else { return }
+    if now() >= max(askedAt, confirmedAt) + term / 3 { ask() }
+    let time = now()
+    let due = [until, max(askedAt, confirmedAt) + term / 3].filter { $0 > time }.min()
+    timer = due.map { core.after($0 - time) { [self] in check() } }
+  }
+
+  private func ask() {
+    guard core.isConnected, holdsAnything else { return }
+    let sentAt = now()
+    askedAt = sentAt
+    for (place, fence) in core.locks.held {
+      probe(place.request("validate", [("fence", JSONValue(fence))]), sentAt) { [self] in
+        core.locks.lose(place, fence: fence, "the servers no longer have this grant")
+      }
+    }
+    if let place = claims.first { probe(place.request("locks"), sentAt) }
+  }
+
+  /// Sends a linearizable read. A peer may hold a key that it may not read, so `forbidden` also confirms the lease.
+  private func probe(_ request: JSONValue, _ sentAt: TimeInterval, onInvalid: (() -> Void)? = nil) {
+    core.requests.send(request, .once) { [self] result in
+      switch result {
+      case .success(let result):
+        if result["valid"] == false { onInvalid?() }
+        confirm(sentAt: sentAt)
+      case .failure(let error): if error.code == .forbidden && core.isConnected { confirm(sentAt: sentAt) }
+      }
+    }
+  }
+}

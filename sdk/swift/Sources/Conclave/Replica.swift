@@ -1,0 +1,83 @@
+/// A name that is compared as bytes, as the servers do. `String` treats the two spellings of "é" as equal.
+package struct Name: Hashable, Sendable {
+  package let text: String
+
+  package init(_ text: String) { self.text = text }
+
+  package static func == (left: Name, right: Name) -> Bool { left.text.utf8.elementsEqual(right.text.utf8) }
+}
+
+/// A key in a store.
+struct Place: Hashable, Sendable {
+  let store: String
+  let key: Name
+
+  /// Builds a request that concerns this key.
+  func request(_ verb: String, _ fields: [(String, JSONValue?)] = []) -> JSONValue {
+    JSONValue(fields: [("do", JSONValue(verb)), ("store", JSONValue(store)), ("key", JSONValue(key.text))] + fields)
+  }
+}
+
+extension Place {
+  init?(wire: JSONValue) {
+    guard let store = wire["store"]?.string, let key = wire["key"]?.string else { return nil }
+    self.init(store: store, key: Name(key))
+  }
+}
+
+/// The room as the servers have it at one revision.
+struct Replica {
+  struct Entry {
+    let value: JSONValue
+    let rev: Int
+    let boundTo: String?
+
+    init(wire: JSONValue) {
+      value = wire["value"] ?? .null
+      rev = wire["rev"]?.int ?? 0
+      boundTo = wire["bound_to"]?.string
+    }
+  }
+
+  private(set) var stores: [String: [Name: Entry]] = [:]
+  private(set) var peers: [String: ConclaveRoom.Peer] = [:]
+  /// The owners of each lock, by fence.
+  private(set) var holders: [Place: [Int: String]] = [:]
+
+  subscript(place: Place) -> Entry? { stores[place.store]?[place.key] }
+
+  var places: [Place] { stores.flatMap { store, entries in entries.keys.map { Place(store: store, key: $0) } } }
+
+  mutating func add(page: JSONValue) {
+    for (store, entries) in page["stores"]?.fields ?? [] {
+      for entry in entries.array ?? [] {
+        if let key = entry["key"]?.string { stores[store, default: [:]][Name(key)] = Entry(wire: entry) }
+      }
+    }
+    for peer in (page["peers"]?.array ?? []).compactMap(ConclaveRoom.Peer.init) { peers[peer.id] = peer }
+    for lock in page["locks"]?.array ?? [] {
+      guard let place = Place(wire: lock) else { continue }
+      for holder in lock["holders"]?.array ?? [] { setHolder(holder, of: place, holds: true) }
+    }
+  }
+
+  mutating func apply(event: JSONValue, type: String, at place: Place?) {
+    switch (type, place) {
+    case ("put", let place?): stores[place.store, default: [:]][place.key] = Entry(wire: event)
+    case ("delete", let place?):
+      stores[place.store]?[place.key] = nil
+      if stores[place.store]?.isEmpty == true { stores[place.store] = nil }
+    case ("lock", let place?): setHolder(event, of: place, holds: event["state"] == "acquired")
+    case ("peer", _):
+      guard let peer = event["peer"].flatMap(ConclaveRoom.Peer.init) else { return }
+      peers[peer.id] = event["state"] == "left" ? nil : peer
+    default: break
+    }
+  }
+
+  private mutating func setHolder(_ holder: JSONValue, of place: Place, holds: Bool) {
+    guard let fence = holder["fence"]?.int else { return }
+    holders[place, default: [:]][fence] = holds ? holder["owner"]?.string : nil
+    if holders[place]?.isEmpty == true { holders[place] = nil }
+  }
+}

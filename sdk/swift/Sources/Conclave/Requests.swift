@@ -1,0 +1,142 @@
+import Foundation
+
+/// The requests that have no response yet. Each takes effect at most once, over any number of sockets.
+final class Requests {
+  enum Kind {
+    /// Repeated after a reconnect. A safe refusal goes to the writer, which keeps the order of writes.
+    case write
+    /// Repeated after a reconnect and retried after a safe refusal, for as long as this client is the same peer.
+    case ofPeer
+    /// Neither repeated nor retried.
+    case once
+  }
+
+  final class Request {
+    let body: JSONValue
+    let kind: Kind
+    let completion: (Result<JSONValue, ConclaveError>) -> Void
+    /// Called when an `acquire` has to wait.
+    var onWaiting: (() -> Void)?
+    /// Assigned when the request is first sent, so that ids grow on the wire. A repeat has the same text.
+    fileprivate var sent: (id: Int, text: String)?
+    fileprivate var repeats = 0
+    /// Since when a response is due.
+    fileprivate var dueSince = TimeInterval.infinity
+    fileprivate var retry: Monitor.Timer?
+    fileprivate var isCancelled = false
+
+    init(_ body: JSONValue, _ kind: Kind, completion: @escaping (Result<JSONValue, ConclaveError>) -> Void) {
+      self.body = body
+      self.kind = kind
+      self.completion = completion
+    }
+  }
+
+  private static let maxBytes = 2 << 20
+
+  private unowned let core: Core
+  private var lastID = 0
+  private var open: [Request] = []
+
+  init(_ core: Core) { self.core = core }
+
+  func nextID() -> Int {
+    lastID += 1
+    return lastID
+  }
+
+  func send(_ body: JSONValue, _ kind: Kind, completion: @escaping (Result<JSONValue, ConclaveError>) -> Void) {
+    send(Request(body, kind, completion: completion))
+  }
+
+  func send(_ request: Request) {
+    if let error = core.closure { return request.completion(.failure(error)) }
+    if request.kind == .once && !core.isConnected {
+      return request.completion(.failure(.unavailable("there is no connection")))
+    }
+    open.append(request)
+    if core.isConnected { transmit(request) }
+  }
+
+  /// Withdraws an `acquire`. Its completion is still called, with a grant if the servers were faster.
+  func cancel(_ request: Request) {
+    guard open.contains(where: { $0 === request }) else { return }
+    request.isCancelled = true
+    guard let id = request.sent?.id else { return finish(request, .failure(.unavailable("the wait was cancelled"))) }
+    send(["do": "cancel", "request": JSONValue(id)], .ofPeer) { _ in }
+  }
+
+  /// Sends all open requests over a new socket.
+  func resend() {
+    for request in open { transmit(request) }
+  }
+
+  func hasWaited(since time: TimeInterval) -> Bool { open.contains { $0.dueSince < time } }
+
+  /// Fails the open requests of one kind, or all of them.
+  func fail(_ kind: Kind? = nil, with error: ConclaveError) {
+    for request in open where kind == nil || request.kind == kind {
+      finish(request, .failure(request.kind == .write && request.sent != nil ? error.mayBeApplied : error))
+    }
+  }
+
+  func receive(response: JSONValue, id: Int) {
+    guard let request = open.first(where: { $0.sent?.id == id }) else { return }
+    if let result = response["ok"] {
+      finish(request, .success(result))
+    } else if let error = response["error"] {
+      refused(request, ConclaveError(wire: error))
+    } else if response["waiting"] != nil {
+      request.dueSince = .infinity
+      if request.isCancelled { cancel(request) } else { request.onWaiting?() }
+    }
+  }
+
+  private func transmit(_ request: Request) {
+    request.retry = nil
+    request.dueSince = now()
+    if let sent = request.sent {
+      request.repeats += 1
+      return core.connection.send(sent.text)
+    }
+    let id = nextID()
+    var body = request.body
+    body["id"] = JSONValue(id)
+    let text = body.description
+    // A larger frame would end the room.
+    guard text.utf8.count <= Self.maxBytes else {
+      let details: JSONValue = ["max": JSONValue(Self.maxBytes), "actual": JSONValue(text.utf8.count)]
+      let error = ConclaveError(.limitExceeded, "a request can have at most 2 MiB", details: details)
+      return finish(request, .failure(error))
+    }
+    request.sent = (id, text)
+    core.connection.send(text)
+  }
+
+  private func refused(_ request: Request, _ error: ConclaveError) {
+    if request.kind == .once { return finish(request, .failure(error)) }
+    // `safe` describes only this copy: an earlier one may have been applied. Only a repeat with the same id finds that
+    // out, and a socket responds to each id once.
+    if error.retry == .safe ? request.repeats > 0 : error.retry == .unknown && error.code == .unknownOutcome {
+      let backoff = min(2, 0.05 * pow(2, Double(request.repeats)))
+      return core.connection.retry(after: error, atLeast: error.retryAfter + .random(in: 0...backoff))
+    }
+    if error.retry == .safe && request.kind == .ofPeer && !request.isCancelled {
+      request.sent = nil
+      request.dueSince = .infinity
+      request.retry = core.after((0.05 + error.retryAfter) * .random(in: 1...2)) { [self] in
+        if core.isConnected { transmit(request) }
+      }
+      return
+    }
+    // The servers check rights before they look for an earlier copy, and the rights may have changed since then.
+    finish(request, .failure(request.repeats > 0 && error.code == .forbidden ? error.mayBeApplied : error))
+  }
+
+  private func finish(_ request: Request, _ result: Result<JSONValue, ConclaveError>) {
+    guard let index = open.firstIndex(where: { $0 === request }) else { return }
+    open.remove(at: index)
+    request.retry = nil
+    request.completion(result)
+  }
+}
