@@ -3,7 +3,7 @@ import Foundation
 /// A connection to a room, with a local copy of its stores and peers.
 ///
 /// The room is also its default store, so it has all methods of ``ConclaveStore``. It can be used from any thread. It
-/// reconnects by itself, and stays in the room until you call ``leave(isolation:)``. All its streams end when it closes.
+/// reconnects by itself, and stays in the room until you call ``leave(isolation:)``. Its streams end when it closes.
 ///
 /// ```swift
 /// let room = try await ConclaveRoom.join("standup", servers: servers) { try await api.token() }

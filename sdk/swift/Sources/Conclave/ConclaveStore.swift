@@ -5,8 +5,8 @@ import Foundation
 /// Reads use the local copy and never wait. A write returns when the servers have applied it, and by then the local
 /// copy includes it. Writes take effect in the order of the calls, even if they come from several tasks of one actor.
 ///
-/// A write that times out throws a ``ConclaveError`` whose `retry` says whether it may have been applied. If its task is
-/// cancelled, it throws `CancellationError` if it was not sent, and `unknownOutcome` otherwise.
+/// A write that times out throws a ``ConclaveError`` whose `retry` says whether it may have been applied. If its task
+/// is cancelled, it throws `CancellationError` if it was not sent, and `unknownOutcome` otherwise.
 public class ConclaveStore: @unchecked Sendable {
   // The class is unchecked only because ConclaveRoom inherits from it. It has no mutable state of its own.
   let core: Core

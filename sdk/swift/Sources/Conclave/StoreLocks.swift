@@ -20,8 +20,8 @@ extension ConclaveStore {
   /// Runs `body` while this client holds the key's lock, and then releases the lock.
   ///
   /// Meanwhile, nobody else can write the key, and this client's writes of it carry the lock's fence. If the lock is
-  /// lost, `body` is cancelled, its late writes of the key are refused, and the call throws `staleFence`. Tasks that share
-  /// a room take turns, so the lock is not reentrant.
+  /// lost, `body` is cancelled, its late writes of the key are refused, and the call throws `staleFence`. Tasks that
+  /// share a room take turns, so the lock is not reentrant.
   ///
   /// `wait` limits the wait for the lock, in seconds. The call then throws `lockTimeout`, or `locked` if `wait` is 0.
   /// Cancelling the task also ends the wait.

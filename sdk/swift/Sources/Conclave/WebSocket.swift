@@ -33,7 +33,8 @@ public enum WebSocketEvent: Sendable {
 
 /// The default transport, which uses `URLSessionWebSocketTask`.
 ///
-/// On Linux, Foundation splits messages above about 4 KB and hides Conclave's close codes, so use another one there.
+/// On Linux, use it only for experiments. There, Foundation hides Conclave's close codes, and crashes if it splits a
+/// message above about 4 KB within a non-ASCII character.
 public struct URLSessionTransport: WebSocketTransport {
   /// Creates the transport.
   public init() {}
@@ -78,7 +79,7 @@ public struct URLSessionTransport: WebSocketTransport {
       onEvent(.opened)
       Task {
         do {
-          while true { if case .string(let text) = try await task.receive() { onEvent(.text(text)) } }
+          while true { onEvent(.text(try await Self.nextMessage(from: task))) }
         } catch {
           ended(task, error)
         }
@@ -94,6 +95,18 @@ public struct URLSessionTransport: WebSocketTransport {
 
     func urlSession(_: URLSession, task: URLSessionTask, didCompleteWithError error: (any Error)?) {
       if let task = task as? URLSessionWebSocketTask { ended(task, error) }
+    }
+
+    private static func nextMessage(from task: URLSessionWebSocketTask) async throws -> String {
+      var message = ""
+      while true {
+        if case .string(let text) = try await task.receive() { message += text }
+        #if canImport(FoundationNetworking)
+          // Linux delivers a message in pieces, without marking the last. Each message is one JSON object.
+          guard message.utf8.last == UInt8(ascii: "}"), (try? JSONValue(parsing: message)) != nil else { continue }
+        #endif
+        return message
+      }
     }
 
     private func ended(_ task: URLSessionWebSocketTask, _ error: (any Error)?) {

@@ -115,6 +115,15 @@ final class RoomTests: XCTestCase {
     try await eventually { core == nil }
   }
 
+  func testTheDefaultTransportReassemblesASplitMessage() async throws {
+    let (name, text) = (UUID().uuidString, String(repeating: "{}", count: 10_000))
+    let writer = try await join(name)
+    try await writer.set("k", text)
+    let reader = try await join(name, transport: URLSessionTransport())
+    XCTAssertEqual(reader["k"]?.string, text)
+    for room in [writer, reader] { await room.leave() }
+  }
+
   func testTheDefaultTransportCarriesSmallFrames() async throws {
     let name = "a/b \(UUID())"
     let (ada, bob) = try await (join(name, transport: URLSessionTransport()), join(name))
