@@ -1,5 +1,5 @@
 # A short list, each for a kind of bug that has cost somebody data or time. Style
-# is gofumpt's business, not a linter's.
+# is gofumpt's business, not a linter's. `make lint-new` runs these on new code.
 version: "2"
 
 linters:
@@ -14,8 +14,17 @@ linters:
     - staticcheck
     - unconvert
     - unused
+  settings:
+    errcheck:
+      exclude-functions:
+        - (*conclave/api/internal/protocol.Object).Done # the request keeps its first error
+        - (*conclave/api/internal/service.Service).InternalError # it logs, and returns what a client may be told
+        - (*conclave/api.wsClient).fails # it returns the error that the test expects
+        - (*os.Process).Signal # the process may have ended
+  exclusions:
+    presets:
+      - std-error-handling # closing after a read, and printing
 
-formatters:
-  enable:
-    - gofumpt
-    - goimports
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0

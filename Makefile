@@ -133,6 +133,7 @@ $(LIVEKIT)/server:
 
 livekit: $(NPM_CI) $(LIVEKIT)/server bin/conclave ## calls on a real LiveKit server; run make sdk-build first
 	cd sdk && LIVEKIT_SERVER=$(LIVEKIT)/server CONCLAVE=$(CURDIR)/bin/conclave npm test -w livekit -- call
+	LIVEKIT_SERVER=$(LIVEKIT)/server CONCLAVE=$(CURDIR)/bin/conclave sdk/python/check livekit
 
 soak: $(NPM_CI) bin/conclave ## 50 TypeScript clients write while nodes are killed again and again: make soak SOAK=600
 	cd sdk && SOAK_SECONDS=$(SOAK) CONCLAVE=$(CURDIR)/bin/conclave npm test -w client -- soak
@@ -149,6 +150,10 @@ upgrade: ## from a release or a commit to this tree, under load: make upgrade FR
 
 bench: ## every benchmark of the packages
 	go test -run '^$$' -bench . -benchmem $(TESTFLAGS) ./...
+
+bench-clients: bin/conclave $(NPM_CI) ## each client's join, write and memory, beside the Go client's
+	BENCH_CLIENTS=1 DRIVERS='$(DRIVERS)' CONCLAVE=$(CURDIR)/bin/conclave \
+	  $(GO_TEST) -count=1 -v -run BenchClients ./sdk/scenarios
 
 bench-peers: ## side by side with etcd and NATS, into docs/benchmarks.md
 	cd bench && go run . -page ../docs/benchmarks.md -plot ../docs/benchmarks.svg $(BENCHFLAGS)

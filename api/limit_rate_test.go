@@ -129,7 +129,7 @@ func TestG12_BucketsAreBounded(t *testing.T) {
 		}
 	}
 	clock.advance(limit.SweepBuckets)
-	if m.Take(0, limit.Draw{From: limit.Bucket{Kind: limit.CountPeer, In: "s", Who: "last"}, Quota: q, Work: 0}); len(m.Levels) != 1 {
+	if _ = m.Take(0, limit.Draw{From: limit.Bucket{Kind: limit.CountPeer, In: "s", Who: "last"}, Quota: q, Work: 0}); len(m.Levels) != 1 {
 		t.Errorf("%d buckets are left", len(m.Levels))
 	}
 }

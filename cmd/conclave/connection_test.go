@@ -35,7 +35,7 @@ func TestConnection_token(t *testing.T) {
 		return run(t.Context(), args, strings.NewReader(""), &out, &stderr), stderr.String()
 	}
 	pipe := filepath.Join(dir, "pipe")
-	if err := exec.Command("mkfifo", pipe).Run(); err != nil {
+	if err := exec.CommandContext(t.Context(), "mkfifo", pipe).Run(); err != nil {
 		t.Fatal(err)
 	}
 	good := file("good", "of.a.file\n")

@@ -102,7 +102,7 @@ func TestLock_the_whole_job(t *testing.T) {
 	})
 	t.Run("names what it stops when the command has ended", func(t *testing.T) {
 		t.Parallel()
-		r := &lockRun{t: t, cmd: exec.Command(binary, "lock", "jobs", "left", "--",
+		r := &lockRun{t: t, cmd: exec.CommandContext(t.Context(), binary, "lock", "jobs", "left", "--",
 			"sh", "-c", "nohup sleep 600 >/dev/null 2>&1 & echo worker $!.")}
 		r.cmd.Stdout, r.cmd.Stderr, r.cmd.SysProcAttr = &r.out, &r.out, &syscall.SysProcAttr{Setsid: true}
 		r.start(n)

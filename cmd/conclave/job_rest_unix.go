@@ -4,12 +4,14 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // rest lists the running processes of the job as "name (pid N)".
@@ -32,7 +34,9 @@ func (j *job) rest() (found []string) {
 	if len(files) > 0 {
 		return found
 	}
-	table, err := exec.Command("ps", "-A", "-o", "pid=", "-o", "state=", "-o", "pgid=", "-o", "comm=").Output()
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	table, err := exec.CommandContext(ctx, "ps", "-A", "-o", "pid=", "-o", "state=", "-o", "pgid=", "-o", "comm=").Output()
 	if err != nil {
 		return []string{fmt.Sprintf("process group %d", j.group)}
 	}

@@ -34,7 +34,7 @@ func TestSnapshotSave_accepts_a_later_format_by_its_checksum(t *testing.T) {
 	for name, sent := range map[string][]byte{
 		"whole": whole, "cut": whole[:len(whole)-1], "changed": bytes.Replace(whole, []byte("cnew"), []byte("cold"), 1),
 	} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(sent) }))
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(sent) }))
 		file := filepath.Join(t.TempDir(), "backup")
 		code, out, errs := runWithInput(t.Context(), "", "snapshot", "save", file, "--server", server.URL)
 		server.Close()

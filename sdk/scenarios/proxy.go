@@ -4,6 +4,7 @@ package scenarios
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -39,7 +40,7 @@ type proxy struct {
 func startProxy(nodes []string, j *journal) (*proxy, error) {
 	p := &proxy{journal: j, faults: map[string][]fault{}}
 	for i, node := range nodes {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 		if err != nil {
 			p.stop()
 			return nil, err

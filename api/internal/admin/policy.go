@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"time"
 
@@ -86,7 +87,7 @@ func (s *Handlers) PutPolicy(c *gin.Context, in *web.Input) error {
 // badPolicy refuses a policy. The field is the line that is wrong.
 func badPolicy(err error) *wire.Error {
 	e := wire.Errorf(wire.BadRequest, "%v", err)
-	if at, ok := err.(*access.Error); ok {
+	if at, ok := errors.AsType[*access.Error](err); ok {
 		return e.With("field", at.Line)
 	}
 	return e.With("field", "policy")

@@ -68,7 +68,7 @@ func (s *ObjectSpace) Parse(data []byte, what string) (*Object, *wire.Error) {
 	if compact[0] != '{' {
 		return nil, BadRequest(what, "must be a JSON object")
 	}
-	s.Object.Fault, s.Members, s.Asked = &s.fault, s.few[:0], s.names[:0]
+	s.Fault, s.Members, s.Asked = &s.fault, s.few[:0], s.names[:0]
 	s.parseMembers(compact)
 	return &s.Object, nil
 }

@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/netip"
 	"time"
 
@@ -95,7 +96,7 @@ func (s *Service) CallerOf(
 	ctx context.Context, who *Principal, room, owner string, from netip.Addr,
 ) (fsm.Caller, error) {
 	switch {
-	case who.badPeer == error(errHalfAPeer):
+	case errors.Is(who.badPeer, errHalfAPeer):
 		return fsm.Caller{}, errHalfAPeer
 	case who.namedPeer != "" && owner != "" && owner != who.namedPeer:
 		return fsm.Caller{}, protocol.BadRequest("owner", "a peer always owns its locks itself; leave owner out")

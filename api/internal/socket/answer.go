@@ -1,6 +1,7 @@
 package socket
 
 import (
+	"errors"
 	"strconv"
 
 	"conclave/api/internal/limit"
@@ -53,7 +54,7 @@ func (k *Socket) mustRepeat(r *Request, e *wire.Error) bool {
 // refuseCommand answers a request whose command was refused or failed. For a locked key it first asks the
 // leader how much time the holder has left, on a goroutine of its own.
 func (k *Socket) refuseCommand(r *Request, err error) {
-	if no, ok := err.(*fsm.Refusal); ok && no.Code == fsm.CodeLocked {
+	if no, ok := errors.AsType[*fsm.Refusal](err); ok && no.Code == fsm.CodeLocked {
 		k.Start(func() { k.refuse(r, k.clientError(r, k.handler.svc.ExplainLocked(k.hub.Ctx, k.room, err))) })
 		return
 	}

@@ -30,7 +30,7 @@ func TestStatic_ServesAndListsNothingHidden(t *testing.T) {
 	}
 	get := func(path string) *httptest.ResponseRecorder {
 		w := httptest.NewRecorder()
-		http.FileServerFS(publicFiles(dir)).ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+		http.FileServerFS(publicFiles(dir)).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", path, nil))
 		return w
 	}
 	for path, want := range map[string]int{

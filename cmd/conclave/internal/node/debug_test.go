@@ -47,12 +47,12 @@ func TestRecentLog_keeps_the_latest_lines(t *testing.T) {
 			t.Fatal(n, err)
 		}
 	}
-	log.Write([]byte("the last\n"))
+	_, _ = log.Write([]byte("the last\n"))
 	text := log.text()
 	if n := len(text); n < recentHalf || n > 2*recentHalf || n%1000 != 9 || !bytes.HasSuffix(text, []byte("x\nthe last\n")) {
 		t.Errorf("%d bytes, which end with %q", n, text[len(text)-20:])
 	}
-	log.Write(make([]byte, 10*recentHalf))
+	_, _ = log.Write(make([]byte, 10*recentHalf))
 	if n := len(log.text()); n > 2*recentHalf {
 		t.Errorf("%d bytes after a long line", n)
 	}
