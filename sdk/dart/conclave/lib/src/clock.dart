@@ -1,0 +1,33 @@
+import 'dart:async';
+import 'dart:math';
+
+final _steady = Stopwatch()..start();
+int _slept = 0;
+int? _lastOffset;
+
+/// Milliseconds on a clock that never goes back and also runs while the device sleeps.
+///
+/// A stopwatch stands still during sleep on some systems, so time that only the wall clock has seen is added to it.
+int now() {
+  final steady = _steady.elapsedMilliseconds;
+  final offset = DateTime.now().millisecondsSinceEpoch - steady;
+  final gap = offset - (_lastOffset ?? offset);
+  if (gap > 1000) _slept += gap;
+  _lastOffset = offset;
+  return steady + _slept;
+}
+
+/// Starts a timer. Browsers fire at once above 2^31 ms, so longer delays are capped at 24 days.
+Timer after(int ms, void Function() callback) => Timer(Duration(milliseconds: min(ms, 0x7fffffff)), callback);
+
+final random = Random();
+
+/// Returns a random pause in milliseconds, whose upper bound doubles with each attempt until it reaches [limit].
+int backoff(int attempt, {required int base, required int limit}) =>
+    random.nextInt(min(limit, base << min(attempt, 16)));
+
+/// Returns 128 random bits as text.
+String randomId() {
+  final secure = Random.secure();
+  return [for (var i = 0; i < 8; i++) secure.nextInt(0x10000).toRadixString(16).padLeft(4, '0')].join();
+}

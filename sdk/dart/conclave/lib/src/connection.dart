@@ -1,0 +1,268 @@
+import 'dart:async';
+import 'dart:math';
+
+import 'clock.dart';
+import 'exception.dart';
+import 'hub.dart';
+import 'json.dart';
+import 'model.dart';
+import 'replica.dart';
+import 'requests.dart';
+import 'socket.dart';
+
+const _agent = 'dart/0.4.0';
+
+/// The close code for a socket that is given up. With 1000, the peer would leave the room.
+const _givenUp = 4000;
+const _attemptTimeout = 10000;
+const _responseTimeout = 3000;
+const _pingTimeout = 2000;
+const _finalCodes = {
+  4100: 'unauthenticated',
+  4101: 'forbidden',
+  4102: 'forbidden',
+  4103: 'session_ended',
+  4104: 'bad_request',
+  4105: 'conflict',
+};
+
+/// One client of a room, over all of its sockets. It announces its status under [Topic.status].
+final class Connection {
+  Connection(this.urls, this._connect, this._token, this._identity, this._hub, this._replica);
+
+  final List<Uri> urls;
+  final ConclaveConnector _connect;
+  final FutureOr<String> Function()? _token;
+
+  /// The fields of `hello` that the application has chosen.
+  final Json _identity;
+  final Hub _hub;
+  final Replica _replica;
+  final _client = randomId();
+  late final requests = Requests(_retry);
+  late int _server = random.nextInt(urls.length);
+
+  ConclaveStatus status = ConclaveStatus.connecting;
+  ConclaveException? lastError;
+
+  /// The response to the last successful `hello`, and the time at which that `hello` was sent.
+  Json welcome = const {};
+  int helloSentAt = 0;
+
+  /// Called when the session turns out to have ended, before the next one is joined.
+  void Function(ConclaveException error)? onSessionLost;
+
+  ConclaveSocket? _socket;
+
+  /// Grows whenever a socket or an attempt is given up, so that its late callbacks do nothing.
+  int _attempt = 0;
+  int _failures = 0;
+  bool _pausing = false;
+
+  /// The time limit of the current attempt, or the pause before the next one.
+  Timer? _step;
+  Timer? _ticker;
+  Timer? _ping;
+
+  /// A `hello` without a response keeps its id, so that the client joins only once.
+  Json? _hello;
+  Json? _resume;
+  bool _needsToken = true;
+  bool _tokenRefused = false;
+  bool _newSession = false;
+  bool _leaving = false;
+  int _heardAt = 0;
+  int _checkedAt = now();
+
+  bool get isConnected => status == ConclaveStatus.connected;
+
+  String? get peer => welcome['peer'] as String?;
+
+  void start() {
+    _ticker = Timer.periodic(const Duration(seconds: 1), (_) => _check());
+    _dial();
+  }
+
+  void _dial() {
+    _drop();
+    _step = after(_attemptTimeout, () => _retry(unavailable("the application's token function has not returned")));
+    unawaited(_open(_attempt));
+  }
+
+  Future<void> _open(int attempt) async {
+    bool isCurrent() => attempt == _attempt;
+    String? token;
+    try {
+      if (_needsToken || _resume == null) token = (await _token?.call())?.trim();
+    } catch (e) {
+      final message = "the application's token function has failed: $e";
+      if (isCurrent()) _retry(ConclaveException('unauthenticated', message, retry: ConclaveRetry.safe));
+      return;
+    }
+    if (!isCurrent()) return;
+    final url = urls[_server++ % urls.length];
+    _step?.cancel();
+    _step = after(_attemptTimeout, () => _retry(unavailable('${url.authority} has not responded')));
+    try {
+      final socket = _socket = _connect(url);
+      await socket.ready;
+      socket.frames.listen(
+        (text) => isCurrent() ? _receive(text) : null,
+        onError: (Object e) => isCurrent() ? _retry(unavailable('the connection has failed: $e')) : null,
+        onDone: () => isCurrent() ? _ended(socket.closeCode ?? 1006, socket.closeReason ?? '') : null,
+      );
+    } catch (e) {
+      final cause = e is ConclaveException ? e.message : '$e';
+      if (isCurrent()) _retry(unavailable('cannot connect to ${url.authority}: $cause'));
+      return;
+    }
+    if (!isCurrent()) return;
+    _hello ??= {
+      'id': requests.nextId(),
+      if (_resume case final resume?) 'resume': {...resume, 'rev': ?_replica.rev},
+    };
+    helloSentAt = now();
+    _send(
+      encodeJson({
+        ...?_hello,
+        'do': 'hello',
+        'v': 1,
+        'agent': _agent,
+        'client': _client,
+        ..._identity,
+        'token': ?token,
+      }),
+    );
+  }
+
+  void _send(String text) {
+    final attempt = _attempt;
+    try {
+      _socket?.send(text);
+    } catch (e) {
+      scheduleMicrotask(() => attempt == _attempt ? _retry(unavailable('the connection has failed: $e')) : null);
+    }
+  }
+
+  void _receive(String text) {
+    _heardAt = now();
+    _ping?.cancel();
+    try {
+      final frame = decodeJson(text) as Json;
+      if (frame['id'] == null) return _replica.apply(frame);
+      if (frame['id'] != _hello?['id']) return requests.receive(frame);
+      if (frame['error'] case final Json error) return _turnedAway(errorFromWire(error));
+      _greeted(frame['ok'] as Json);
+    } catch (e) {
+      _retry(unavailable('the server has sent an unreadable frame: $e'));
+    }
+  }
+
+  void _greeted(Json ok) {
+    final newPeer = peer != null && ok['peer_resumed'] != true;
+    final newSession = _newSession;
+    _resume = {'session': ok['session'] as String, 'peer': ok['peer'], 'key': ok['resume_key'] ?? _resume?['key']};
+    _step?.cancel();
+    welcome = ok;
+    _hello = lastError = null;
+    _needsToken = _tokenRefused = _newSession = false;
+    _failures = 0;
+    if (ok['stream_resumed'] != true) _replica.reset();
+    status = ConclaveStatus.connected;
+    requests.connected(_send, newPeer: newPeer);
+    _hub.emit(Topic.status, ConclaveStatusChange(status, newPeer: newPeer, newSession: newSession));
+  }
+
+  void _turnedAway(ConclaveException e) {
+    if (e.code == 'unauthenticated' && _token != null && !_tokenRefused) {
+      _tokenRefused = _needsToken || _resume == null;
+      _needsToken = true;
+      return _dial();
+    }
+    if (e.retry != ConclaveRetry.never) return _retry(e, retryAfter(e));
+    _hello = null;
+    if (_resume != null && (e.code == 'session_ended' || (e.code == 'forbidden' && e.details['reason'] != 'barred'))) {
+      const ended = ConclaveException('session_ended', 'the session of the room has ended');
+      _resume = null;
+      _newSession = true;
+      _replica.reset();
+      requests.failAll(ended);
+      onSessionLost?.call(ended);
+      return _dial();
+    }
+    // A user who is back in a LiveKit call may arrive before the webhook that says so. Seven attempts take about 10 s.
+    e.details['action'] == 'call' && _resume == null && _failures < 7 ? _retry(e) : close(e);
+  }
+
+  void _ended(int code, String reason) {
+    final message = reason.isEmpty ? 'the connection has ended with code $code' : reason;
+    if (_leaving || code < 4100 || code > 4199) return _retry(unavailable(message));
+    close(ConclaveException(_finalCodes[code] ?? 'unavailable', message));
+  }
+
+  void _retry(ConclaveException why, [int atLeast = 0]) {
+    if (_leaving) return close();
+    _drop();
+    // The first attempt comes almost at once. The jitter spreads out the clients of a node that has failed.
+    final pause = _failures == 0 ? 0 : min(1650, 50 << min(_failures, 6));
+    _failures++;
+    _pausing = true;
+    _step = after(max(atLeast, pause + random.nextInt(2 * pause + 50)), _dial);
+    lastError = why;
+    requests.disconnected(why);
+    if (!isConnected) return;
+    status = ConclaveStatus.reconnecting;
+    _hub.emit(Topic.status, ConclaveStatusChange(status, error: why));
+  }
+
+  void _drop([int code = _givenUp]) {
+    _attempt++;
+    _pausing = false;
+    _step?.cancel();
+    _ping?.cancel();
+    _socket?.close(code);
+    _socket = null;
+  }
+
+  /// Checks the connection now, or ends the pause before the next attempt.
+  void wake() {
+    if (_pausing) return _dial();
+    if (!isConnected || (_ping?.isActive ?? false)) return;
+    _ping = after(_pingTimeout, () => _retry(unavailable('the server has not responded to a ping')));
+    _send('{"id":${requests.nextId()},"do":"ping"}');
+  }
+
+  void _check() {
+    final late = now() - _responseTimeout;
+    final slept = _checkedAt < late;
+    _checkedAt = now();
+    if (!isConnected) return;
+    if (now() - _heardAt > 2 * (welcome['ping_ms'] as int? ?? 20000) + 1000) {
+      return _retry(unavailable('the server has gone silent'));
+    }
+    if (slept || (_heardAt < late && requests.waitsSince(late))) wake();
+  }
+
+  /// Asks the servers to remove the peer, and closes the connection within a second.
+  Future<void> leave() async {
+    _leaving = true;
+    try {
+      await requests.add('{"do":"leave"}', Delivery.once).response.timeout(const Duration(seconds: 1));
+    } on Exception {
+      // The close code 1000 removes the peer too. Without a connection, the end of the grace period does.
+    }
+    close();
+  }
+
+  /// Ends the connection for good. Without an error, the application has left.
+  void close([ConclaveException? error]) {
+    if (status == ConclaveStatus.closed) return;
+    status = ConclaveStatus.closed;
+    lastError = error;
+    _ticker?.cancel();
+    _drop(1000);
+    requests.failAll(error ?? roomLeft, forGood: true);
+    _hub.emit(Topic.status, ConclaveStatusChange(status, error: error));
+    _hub.close();
+  }
+}

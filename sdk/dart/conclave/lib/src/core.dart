@@ -1,0 +1,38 @@
+import 'dart:async';
+
+import 'connection.dart';
+import 'hub.dart';
+import 'lease.dart';
+import 'replica.dart';
+import 'writer.dart';
+
+/// The parts of a room that its stores, locks and claims share.
+final class Core {
+  Core(this.hub, this.replica, this.connection, this.timeout) : lease = Lease(connection, replica, hub) {
+    writer = Writer(connection, replica, lease, hub);
+    connection.onSessionLost = (error) {
+      writer.failWaiting(error);
+      lease.end();
+    };
+  }
+
+  final Hub hub;
+  final Replica replica;
+  final Connection connection;
+  final Lease lease;
+  late final Writer writer;
+
+  /// The default time limit of a write.
+  final Duration timeout;
+
+  /// The fences of the locks whose functions are running. A lost lock keeps its fence, so that its writes fail.
+  final fences = <Place, int>{};
+
+  /// Waits for [work], but only for as long as the connection lasts.
+  Future<void> whileConnected(Future<void> work) async {
+    if (!connection.isConnected) return;
+    final lost = Completer<void>();
+    final stop = hub.on(Topic.status, (_) => lost.isCompleted ? null : lost.complete());
+    await Future.any([work, lost.future]).whenComplete(stop);
+  }
+}

@@ -1,0 +1,188 @@
+import 'dart:async';
+import 'dart:math';
+
+import 'clock.dart';
+import 'core.dart';
+import 'exception.dart';
+import 'hub.dart';
+import 'json.dart';
+import 'replica.dart';
+import 'requests.dart';
+
+/// A grant of a lock, as the function that runs under it sees it.
+final class ConclaveLock {
+  ConclaveLock._(this.fence, this._isOver);
+
+  /// Grows with each grant of this lock. Other systems can refuse a smaller one than they have already seen.
+  final int fence;
+
+  final bool Function() _isOver;
+  final _lost = Completer<ConclaveException>();
+  bool _ended = false;
+
+  /// Completes with the reason if the lock is lost while the function runs. It never completes with an error.
+  Future<ConclaveException> get lost => _lost.future;
+
+  /// Whether the lock can still be trusted. It reads the clock, so it is also correct right after a suspension.
+  bool get isHeld => !_ended && !_isOver();
+}
+
+const _longestWait = 24 * 60 * 60 * 1000;
+const _waitOver = ConclaveException('lock_timeout', 'the wait for the lock is over');
+
+/// The locks of a room. The servers see one owner for each peer, so the callers of one room take turns here.
+final class Locks {
+  Locks(this._core);
+
+  final Core _core;
+
+  /// For each lock, the end of the last caller's turn.
+  final _turns = <Place, Future<void>>{};
+
+  Future<T> run<T>(Place at, FutureOr<T> Function(ConclaveLock) body, Duration? wait, Future<void>? cancel) async {
+    if (_core.writer.refusal case final error?) throw error;
+    final before = _turns[at];
+    if (before != null && wait != null && wait <= Duration.zero) {
+      throw const ConclaveException('locked', 'another caller of this room holds the lock or waits for it');
+    }
+    final turn = Completer<void>();
+    final last = _turns[at] = before?.then((_) => turn.future) ?? turn.future;
+    void endTurn() {
+      // Without an earlier caller, the entry goes at once, so that the next call sees a free lock.
+      void forget() => _turns.removeWhere((place, future) => place == at && future == last);
+      before == null ? forget() : unawaited(before.then((_) => forget()));
+      turn.complete();
+    }
+
+    final waiter = _Waiter(_core, at, wait);
+    cancel?.whenComplete(waiter.abandon).ignore();
+    final grant = waiter.acquire(before);
+    final int fence;
+    try {
+      fence = await Future.any([grant, waiter.abandoned]);
+    } on ConclaveException {
+      // The grant may still arrive. The turn lasts until it has been released.
+      unawaited(grant.then((fence) => _release(at, fence), onError: (Object _) {}).whenComplete(endTurn));
+      rethrow;
+    } finally {
+      waiter.stopTimers();
+    }
+    return _hold(at, fence, body, endTurn);
+  }
+
+  Future<T> _hold<T>(Place at, int fence, FutureOr<T> Function(ConclaveLock) body, void Function() endTurn) async {
+    final Core(:lease, :replica, :hub) = _core;
+    final lock = ConclaveLock._(fence, () => lease.isOver);
+    Future<void>? released;
+    Future<void> release() {
+      lock._ended = true;
+      lease.drop(lock);
+      return released ??= _release(at, fence);
+    }
+
+    void lose(String why) {
+      if (lock._ended) return;
+      lock._lost.complete(ConclaveException('stale_fence', why));
+      unawaited(release()); // the servers still have the lock if only this client's clock has run out
+    }
+
+    // The local copy never has the lock of a key that this peer may not read.
+    var seen = false;
+    void gone() => lose('the servers have ended this grant of the lock');
+    void check(Object? _) {
+      if (lease.isOver) lose('this peer has left the room, or was without a connection for too long');
+      if (replica.hasGrant(at, fence)) {
+        seen = true;
+      } else if (seen) {
+        gone();
+      }
+    }
+
+    final stops = [hub.on(Topic.locks, check), hub.on(Topic.lease, check)];
+    _core.fences[at] = fence;
+    try {
+      lease.hold(lock, _request('validate', at, fence), gone);
+      check(null);
+      if (lock._ended) throw await lock.lost;
+      return await body(lock);
+    } finally {
+      _core.fences.remove(at);
+      for (final stop in stops) {
+        stop();
+      }
+      await _core.whileConnected(release().whenComplete(endTurn));
+    }
+  }
+
+  /// Releases a grant after the writes that were made under it. An error means that it had already ended.
+  Future<void> _release(Place at, int fence) =>
+      _core.writer.add(() => encodeJson(_request('release', at, fence)), null).then((_) {}, onError: (Object _) {});
+}
+
+Json _request(String verb, Place at, int fence) => {'do': verb, 'store': at.store, 'key': at.key, 'fence': fence};
+
+/// One caller's wait for a lock.
+final class _Waiter {
+  _Waiter(this._core, this._at, Duration? wait) : _until = wait == null ? null : now() + wait.inMilliseconds {
+    // The servers end a wait that has reached them. The extra time lets their response arrive first.
+    if (wait != null) _timer = after(wait.inMilliseconds + 2000, abandon);
+  }
+
+  final Core _core;
+  final Place _at;
+  final int? _until;
+  final _abandoned = Completer<int>();
+  Timer? _timer;
+  Timer? _turnTimer;
+  Request? _acquire;
+
+  /// Fails when the caller stops waiting.
+  Future<int> get abandoned => _abandoned.future;
+
+  void abandon() {
+    if (_abandoned.isCompleted) return;
+    _abandoned.completeError(_waitOver);
+    if (_acquire case final request?) _core.connection.requests.cancel(request);
+  }
+
+  void stopTimers() {
+    _timer?.cancel();
+    _turnTimer?.cancel();
+  }
+
+  /// Returns the fence of a grant, which can arrive after the wait was abandoned.
+  Future<int> acquire(Future<void>? turn) async {
+    if (turn != null) {
+      if (_until != null) _turnTimer = after(_until - now(), abandon);
+      await turn;
+      _turnTimer?.cancel();
+    }
+    await _core.writer.flushed;
+    while (!_abandoned.isCompleted) {
+      if (_core.writer.refusal case final error?) throw error;
+      final wait = _until == null ? _longestWait : min(_longestWait, max(0, _until - now()));
+      final sentAt = now();
+      final body = encodeRequest({'do': 'acquire', 'store': _at.store, 'key': _at.key, 'wait_ms': wait});
+      final request = _acquire = _core.connection.requests.add(body, Delivery.peer);
+      final fence = (await request.response)['fence'] as int;
+      if (await _isCurrent(fence, request.waited || !_core.replica.hasGrant(_at, fence) ? null : sentAt)) return fence;
+    }
+    throw _waitOver;
+  }
+
+  /// Validates a grant whose age is unknown, because a response does not say how long it has travelled.
+  Future<bool> _isCurrent(int fence, int? confirmedAt) async {
+    while (confirmedAt == null || !_core.lease.covers(confirmedAt)) {
+      if (_abandoned.isCompleted) return true; // it is released in any case
+      confirmedAt = now();
+      try {
+        final request = _core.connection.requests.add(encodeJson(_request('validate', _at, fence)), Delivery.peer);
+        if ((await request.response)['valid'] != true) return false;
+      } on ConclaveException catch (e) {
+        if (e.code != 'forbidden') rethrow;
+      }
+    }
+    _core.lease.confirm(confirmedAt);
+    return true;
+  }
+}

@@ -1,0 +1,114 @@
+import 'hub.dart';
+import 'json.dart';
+import 'model.dart';
+
+/// A key in a store. It is also the topic under which the key's changes are announced.
+typedef Place = ({String store, String key});
+
+final class _State {
+  final stores = <String, Map<String, ConclaveEntry>>{};
+  final peers = <String, ConclavePeer>{};
+  final grants = <(Place, int)>{};
+
+  Iterable<Place> get places => stores.entries.expand((s) => s.value.keys.map((key) => (store: s.key, key: key)));
+
+  void put(String store, Json entry) => (stores[store] ??= {})[entry['key'] as String] = ConclaveEntry.fromJson(entry);
+
+  void putPeer(Json peer) => peers[peer['peer'] as String] = ConclavePeer.fromJson(peer);
+}
+
+/// The local copy of a room. It always shows one whole revision.
+final class Replica {
+  Replica(this._hub);
+
+  final Hub _hub;
+  _State _state = _State();
+  _State? _pages;
+
+  /// The revision to resume from. It is null until a snapshot is complete, and again after a reset.
+  int? rev;
+
+  Map<String, ConclavePeer> get peers => _state.peers;
+
+  Map<String, ConclaveEntry> store(String name) => _state.stores[name] ?? const {};
+
+  ConclaveEntry? entry(Place at) => _state.stores[at.store]?[at.key];
+
+  bool hasGrant(Place at, int fence) => _state.grants.contains((at, fence));
+
+  /// Discards an incomplete snapshot. The old state stays readable until the next snapshot is complete.
+  void reset() {
+    rev = null;
+    _pages = null;
+  }
+
+  /// Applies a frame, and only then notifies the listeners.
+  void apply(Json frame) {
+    final changed = <Object>{};
+    final notices = <(Object, Object)>[];
+    if (frame['reset'] != null) return reset();
+    if (frame['snapshot'] case final Json page) {
+      final next = _addPage(page);
+      if (frame['more'] == true) return;
+      rev = frame['rev'] as int;
+      changed.addAll([..._state.places, ...next.places, Topic.peers, Topic.locks, Topic.snapshot]);
+      _state = next;
+      _pages = null;
+    }
+    for (final event in _objects(frame['events'])) {
+      _applyEvent(event, changed, notices);
+    }
+    notices.addAll(_objects(frame['ephemeral']).map(_message));
+    if (rev != null) rev = frame['rev'] as int? ?? rev;
+    changed.addAll({for (final at in changed.whereType<Place>()) (store: at.store)});
+    changed.forEach(_hub.emit);
+    for (final (topic, event) in notices) {
+      _hub.emit(topic, event);
+    }
+  }
+
+  _State _addPage(Json page) {
+    final next = _pages ??= _State();
+    for (final MapEntry(key: store, value: entries) in (page['stores'] as Json).entries) {
+      for (final entry in _objects(entries)) {
+        next.put(store, entry);
+      }
+    }
+    _objects(page['peers']).forEach(next.putPeer);
+    for (final lock in _objects(page['locks'])) {
+      next.grants.addAll(_objects(lock['holders']).map((holder) => (_place(lock), holder['fence'] as int)));
+    }
+    return next;
+  }
+
+  void _applyEvent(Json event, Set<Object> changed, List<(Object, Object)> notices) {
+    switch (event) {
+      case {'type': 'put'}:
+        _state.put(event['store'] as String, event);
+        changed.add(_place(event));
+      case {'type': 'delete'}:
+        final at = _place(event);
+        _state.stores[at.store]?.remove(at.key);
+        if (store(at.store).isEmpty) _state.stores.remove(at.store);
+        changed.add(at);
+      case {'type': 'lock', 'state': 'acquired', 'fence': final int fence}:
+        _state.grants.add((_place(event), fence));
+        changed.add(Topic.locks);
+      case {'type': 'lock', 'state': 'released' || 'expired' || 'broken', 'fence': final int fence}:
+        _state.grants.remove((_place(event), fence));
+        changed.add(Topic.locks);
+      case {'type': 'peer', 'state': final String state, 'peer': final Json peer}:
+        state == 'left' ? peers.remove(peer['peer']) : _state.putPeer(peer);
+        changed.add(Topic.peers);
+        if (state == 'joined' || state == 'attached') notices.add((Topic.peerArrived, peer['peer'] as String));
+      case {'type': 'message'}:
+        notices.add(_message(event));
+    }
+  }
+}
+
+Iterable<Json> _objects(Object? list) => (list as List<Object?>? ?? const []).cast();
+
+Place _place(Json json) => (store: json['store'] as String, key: json['key'] as String);
+
+(Object, Object) _message(Json json) => ((topic: json['topic'] as String), ConclaveMessage.fromJson(json));

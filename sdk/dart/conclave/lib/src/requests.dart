@@ -1,0 +1,152 @@
+import 'dart:async';
+
+import 'clock.dart';
+import 'exception.dart';
+import 'json.dart';
+
+/// What happens to a request when it is refused or its connection breaks.
+enum Delivery {
+  /// It is repeated under its id. A safe refusal of its first copy goes to the caller, who decides what is next.
+  write,
+
+  /// It is repeated and retried for as long as this client is the same peer.
+  peer,
+
+  /// It is sent at most once, and fails without a connection.
+  once,
+}
+
+/// A request that has no response yet.
+final class Request {
+  Request._(this._body, this._delivery);
+
+  final String _body;
+  final Delivery _delivery;
+  final _response = Completer<Json>();
+
+  /// Assigned when the request is first sent, so that ids grow on the wire.
+  int? _id;
+  int _repeats = 0;
+  bool _cancelled = false;
+  Timer? _pause;
+
+  /// Null while no response is due.
+  int? _sentAt;
+
+  /// Whether the servers have queued this `acquire`.
+  bool waited = false;
+
+  Future<Json> get response => _response.future;
+}
+
+/// The open requests of a room. Each takes effect at most once, over any number of sockets.
+final class Requests {
+  Requests(this._redial);
+
+  final void Function(ConclaveException why, int pause) _redial;
+  final _open = <Request>{};
+  void Function(String text)? _send;
+  ConclaveException? _ended;
+  int _lastId = 0;
+
+  int nextId() => ++_lastId;
+
+  /// Sends [body], a JSON object without an id, as soon as there is a connection.
+  Request add(String body, Delivery delivery) {
+    final request = Request._(body, delivery);
+    _open.add(request);
+    if (_ended case final error?) {
+      _fail(request, error);
+    } else if (_send != null) {
+      _transmit(request);
+    } else if (delivery == Delivery.once) {
+      _fail(request, unavailable('there is no connection'));
+    }
+    return request;
+  }
+
+  /// Withdraws an `acquire`. Its response can still be a grant, which the caller must release.
+  void cancel(Request request) {
+    if (!_open.contains(request)) return;
+    request._cancelled = true;
+    if (request._id == null) return _fail(request, unavailable('the request was cancelled'));
+    add(encodeJson({'do': 'cancel', 'request': request._id}), Delivery.peer).response.ignore();
+  }
+
+  /// Repeats the open requests on a new socket.
+  void connected(void Function(String text) send, {required bool newPeer}) {
+    if (newPeer) {
+      const error = ConclaveException('lock_timeout', 'this peer was away for longer than its grace period');
+      _drop(error, only: Delivery.peer);
+    }
+    _send = send;
+    _open.where((request) => request._pause == null).toList().forEach(_transmit);
+  }
+
+  void disconnected(ConclaveException why) {
+    _send = null;
+    _drop(unavailable(why.message), only: Delivery.once);
+  }
+
+  /// Fails all open requests, and with [forGood] also all later ones.
+  void failAll(ConclaveException error, {bool forGood = false}) {
+    if (forGood) _ended = error;
+    _drop(error);
+  }
+
+  /// Reports whether a request that was sent before [time] still lacks its response.
+  bool waitsSince(int time) => _open.any((request) => (request._sentAt ?? time) < time);
+
+  void receive(Json frame) {
+    final request = _open.where((request) => request._id == frame['id']).firstOrNull;
+    if (request == null) return;
+    if (frame['waiting'] != null) {
+      request._sentAt = null;
+      request.waited = true;
+    } else if (frame['error'] case final Json error) {
+      _refused(request, errorFromWire(error));
+    } else if (frame['ok'] case final Json ok) {
+      _open.remove(request);
+      request._response.complete(ok);
+    }
+  }
+
+  void _transmit(Request request) {
+    if (request._id != null) request._repeats++;
+    request._id ??= nextId();
+    request._sentAt = now();
+    _send!('{"id":${request._id},${request._body.substring(1)}');
+  }
+
+  void _refused(Request request, ConclaveException e) {
+    if (request._delivery == Delivery.once) return _fail(request, e);
+    final isRepeat = request._repeats > 0;
+    final safe = e.retry == ConclaveRetry.safe;
+    // `safe` describes only this copy, and an earlier one may have been applied. Only a repeat under the same id finds
+    // that out, and a socket answers each id once.
+    if (safe ? isRepeat : e.retry == ConclaveRetry.unknown && e.code == 'unknown_outcome') {
+      return _redial(e, retryAfter(e) + backoff(request._repeats, base: 50, limit: 2000));
+    }
+    if (!safe || request._delivery == Delivery.write || request._cancelled) {
+      // The servers check rights before they look for an earlier copy, and the rights may have changed since.
+      return _fail(request, isRepeat && e.code == 'forbidden' ? mayBeApplied(e) : e);
+    }
+    request._id = request._sentAt = null;
+    request._pause = after(retryAfter(e) + 50 + random.nextInt(100), () {
+      request._pause = null;
+      if (_send != null) _transmit(request);
+    });
+  }
+
+  void _drop(ConclaveException error, {Delivery? only}) {
+    for (final request in _open.where((request) => only == null || request._delivery == only).toList()) {
+      _fail(request, request._delivery == Delivery.write && request._id != null ? mayBeApplied(error) : error);
+    }
+  }
+
+  void _fail(Request request, ConclaveException error) {
+    _open.remove(request);
+    request._pause?.cancel();
+    request._response.completeError(error);
+  }
+}

@@ -1,0 +1,187 @@
+import 'dart:async';
+
+import 'address.dart';
+import 'clock.dart';
+import 'connection.dart';
+import 'core.dart';
+import 'exception.dart';
+import 'hub.dart';
+import 'json.dart';
+import 'model.dart';
+import 'presence.dart';
+import 'replica.dart';
+import 'requests.dart';
+import 'socket.dart';
+import 'socket_io.dart' if (dart.library.js_interop) 'socket_web.dart';
+import 'store.dart';
+
+/// A room that this client has joined, with a live copy of its state. It reconnects by itself until [leave].
+///
+/// ```dart
+/// final room = await ConclaveRoom.join('standup', servers: ['http://127.0.0.1:7400']);
+/// room.watch('slide').listen(print);
+/// await room.change<int>('slide', (n) => (n ?? 0) + 1);
+/// ```
+final class ConclaveRoom extends ConclaveStore {
+  ConclaveRoom._(this._core) : _presence = Presence(_core), super.internal(_core, 'default');
+
+  final Core _core;
+  final Presence _presence;
+  final _stores = <String, ConclaveStore>{};
+  Future<void>? _left;
+
+  /// Joins [room], and completes when the local copy is complete.
+  ///
+  /// [servers] are the `http:` or `https:` addresses of the nodes. [token] is called whenever the servers need a
+  /// token, and must return a fresh one. The other peers see [name], [ref] (your own id for this peer) and [data].
+  ///
+  /// [profile], [grace], [linger] and [lasting] apply if this client starts the session. They choose its limits, how
+  /// long a disconnected peer stays, how long an empty room keeps its data, and whether the room is persistent.
+  ///
+  /// [timeout] limits the join, and is the default for each write. [connector] replaces the platform's WebSocket.
+  static Future<ConclaveRoom> join(
+    String room, {
+    required List<String> servers,
+    FutureOr<String> Function()? token,
+    String? name,
+    String? ref,
+    Object? data,
+    String? profile,
+    Duration? grace,
+    Duration? linger,
+    bool lasting = false,
+    Duration timeout = const Duration(seconds: 10),
+    ConclaveConnector? connector,
+  }) async {
+    final identity = encodeRequest({
+      'name': ?name,
+      'ref': ?ref,
+      'data': ?data,
+      'profile': ?profile,
+      'grace_ms': ?grace?.inMilliseconds,
+      'linger_ms': ?linger?.inMilliseconds,
+      if (lasting) 'lasting': true,
+      'watch': [<String, Object?>{}],
+    });
+    final hub = Hub();
+    final replica = Replica(hub);
+    final urls = socketUrls(room, servers);
+    final connection = Connection(
+      urls,
+      connector ?? PlatformSocket.new,
+      token,
+      decodeJson(identity) as Json,
+      hub,
+      replica,
+    );
+    final joined = ConclaveRoom._(Core(hub, replica, connection, timeout));
+    await joined._start(timeout);
+    return joined;
+  }
+
+  Future<void> _start(Duration timeout) async {
+    final Core(:hub, :connection) = _core;
+    final settled = Completer<void>();
+    void settle(Object? _) => settled.isCompleted ? null : settled.complete();
+    hub.on(Topic.snapshot, settle);
+    hub.on(Topic.status, (_) => status == ConclaveStatus.closed ? settle(null) : null);
+    final timer = after(timeout.inMilliseconds, () {
+      final servers = connection.urls.map((url) => url.authority).join(', ');
+      connection.close(
+        connection.lastError ?? unavailable('no response from $servers within ${timeout.inMilliseconds} ms'),
+      );
+    });
+    connection.start();
+    await settled.future;
+    timer.cancel();
+    if (status == ConclaveStatus.closed) throw connection.lastError!;
+    // An older node ignores `lasting`, and going on without it would lose the room's data.
+    final ignored = connection.welcome['ignored'] as List<Object?>? ?? const [];
+    if (ignored.contains('lasting')) {
+      await leave();
+      throw badRequest('node ${connection.welcome['node']} is too old for persistent rooms');
+    }
+  }
+
+  /// The state of the connection.
+  ConclaveStatus get status => _core.connection.status;
+
+  /// Every change of [status]. The last one is [ConclaveStatus.closed].
+  Stream<ConclaveStatusChange> get statusChanges => _core.hub.events(Topic.status);
+
+  /// Errors that no call waits for: refusals of presence values and of ephemeral messages.
+  Stream<ConclaveException> get errors => _core.hub.events(Topic.errors);
+
+  /// The id of this client's peer. It changes after an outage that is longer than the grace period.
+  String get peerId => _core.connection.peer!;
+
+  /// The peers in the room, including this one.
+  List<ConclavePeer> get peers => List.unmodifiable(_core.replica.peers.values);
+
+  /// The current [peers], and then every change.
+  Stream<List<ConclavePeer>> watchPeers() => _core.hub.state(Topic.peers, [Topic.peers], () => peers);
+
+  /// Returns another store of this room. It exists on the servers once it has a key.
+  ConclaveStore store(String name) => name == 'default' ? this : _stores[name] ??= ConclaveStore.internal(_core, name);
+
+  /// Sends a message to the other peers, or only to the peers whose ids are in [to]. With [echo], this one gets it too.
+  ///
+  /// A message is ordered with this room's writes, and is sent exactly once. An [ephemeral] one is faster, but is
+  /// dropped without a connection. Its future completes at once, and a refusal goes to [errors].
+  Future<void> send(
+    String topic,
+    Object? data, {
+    List<String>? to,
+    bool echo = false,
+    bool ephemeral = false,
+    Duration? timeout,
+  }) async {
+    if (_core.writer.refusal case final error?) throw error;
+    final request = encodeRequest({
+      'do': 'send',
+      'topic': topic,
+      'data': data,
+      if (to != null) 'to': {'peers': to},
+      if (echo) 'echo': true,
+      if (ephemeral) 'ephemeral': true,
+    });
+    if (ephemeral) return unawaited(_cast(request));
+    await _core.writer.add(() => request, timeout ?? _core.timeout);
+  }
+
+  Future<void> _cast(String request) async {
+    try {
+      await _core.connection.requests.add(request, Delivery.once).response;
+    } on ConclaveException catch (e) {
+      if (e.retry == ConclaveRetry.never) _core.hub.emit(Topic.errors, e);
+    }
+  }
+
+  /// The messages on [topic] that arrive from now on.
+  Stream<ConclaveMessage> messages(String topic) => _core.hub.events((topic: topic));
+
+  /// Shows the others a value that changes often, such as a cursor. It is sent at most 20 times a second.
+  void setPresence(Object? value) => _presence.set(value);
+
+  /// The presence values of the other peers, by peer id.
+  Map<String, Object?> get presence => _presence.others;
+
+  /// The current [presence], and then every change.
+  Stream<Map<String, Object?>> watchPresence() =>
+      _core.hub.state(Topic.presence, [Topic.presence], () => presence, jsonEquals);
+
+  /// Checks the connection now. Call it when the app returns to the foreground, and when the network changes.
+  void wake() => _core.connection.wake();
+
+  /// Leaves the room, which frees this peer's locks and claims, and ends all streams.
+  ///
+  /// Earlier writes are completed first, unless the connection is lost. Later writes fail.
+  Future<void> leave() => _left ??= _leave();
+
+  Future<void> _leave() async {
+    _core.writer.refusal ??= roomLeft;
+    await _core.whileConnected(_core.writer.flushed);
+    _core.lease.end(forGood: true); // before the servers can grant this peer's locks to others
+    await _core.connection.leave();
+  }
+}

@@ -1,0 +1,17 @@
+// The conformance suite in sdk/scenarios covers the protocol's rules. These tests cover what is particular to Dart.
+import 'bad_input.dart';
+import 'docs.dart';
+import 'harness.dart';
+import 'install.dart';
+import 'json.dart';
+import 'room.dart';
+import 'web.dart';
+
+Future<void> main() => withNode((node) async {
+  await testJson();
+  await testRoom(node);
+  await testBadInput(node);
+  await testDocs(node);
+  await testWeb(node);
+  await testInstall(node);
+});
