@@ -23,6 +23,10 @@ type socket struct {
 	mute     bool // nothing reaches the client any more
 	skipping bool // the stream is dropped until the next reset
 
+	// unwelcome means that the response to hello was masked. Pings and pongs no longer pass, because the node takes a
+	// pong as proof that the client has its response, and would then refuse the repeat.
+	unwelcome bool
+
 	heldRequests  [][]byte // while there are some, later requests queue behind them
 	heldResponses [][]byte
 	heldStream    [][]byte
@@ -56,7 +60,7 @@ func (s *socket) read(who string, from, to *end, handle func([]byte)) {
 	control := func(opcode int) func(string) error {
 		return func(data string) error {
 			locked(func() {
-				if !s.silent {
+				if !s.silent && !s.unwelcome {
 					to.send(opcode, []byte(data))
 				}
 			})
@@ -157,6 +161,7 @@ func (s *socket) response(frame object, data []byte) {
 	case f.name == "hold_response":
 		s.heldResponses = append(s.heldResponses, data)
 	case f.Mask != "":
+		s.unwelcome = s.unwelcome || request.kind == "hello"
 		s.respond(id, f.refusal(id))
 	case s.p.pingMs != 0 && ok.has("ping_ms"):
 		ok["ping_ms"] = encode(s.p.pingMs)
