@@ -59,7 +59,7 @@ final class Writer {
 
   /// Queues a request. [build] makes it when its turn comes, and returns null if there is nothing to send.
   ///
-  /// A [conditional] write is built again after a conflict. Of neighbours with equal [collapses], only the last is sent.
+  /// A [conditional] write is built again after a conflict. Of neighbours with equal [collapses], the last is sent.
   Future<Json> add(String? Function() build, Duration? timeout, {Object? collapses, bool conditional = false}) {
     if (refusal case final error?) return Future.error(error);
     final write = _Write(build, collapses, conditional);
