@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// The README's program builds with the module from a git URL, and an empty module cache. git finds the URL in a local
+// The manual's program builds with the module from a git URL, and an empty module cache. git finds the URL in a local
 // repository, and the other modules come from what this machine has downloaded, so the test needs no network.
 func TestReadme_the_module_comes_from_a_git_URL(t *testing.T) {
 	if err := exec.Command("git", "ls-files", "--error-unmatch", "go.mod").Run(); err != nil {
@@ -28,13 +28,13 @@ func TestReadme_the_module_comes_from_a_git_URL(t *testing.T) {
 		}
 		return strings.TrimSpace(string(out))
 	}
-	readme, err := os.ReadFile("README.md")
+	readme, err := os.ReadFile("docs/getting-started.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	lines := regexp.MustCompile("(?ms)^(export GOPRIVATE=.*?)^```.*?^(package main\n.*?)^```").FindSubmatch(readme)
 	if lines == nil {
-		t.Fatal("the README does not say how to use a git repository")
+		t.Fatal("the page does not say how to use a git repository")
 	}
 
 	host, app := t.TempDir(), t.TempDir()

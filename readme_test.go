@@ -8,17 +8,17 @@ import (
 	"testing"
 )
 
-// The program that the README shows builds in a module of its own, which uses the client from this
-// checkout as the README says.
+// The program that the manual shows builds in a module of its own, which uses the client from this
+// checkout as the manual says.
 func TestReadme_the_program_builds_outside_of_the_module(t *testing.T) {
-	readme, err := os.ReadFile("README.md")
+	readme, err := os.ReadFile("docs/getting-started.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	program := regexp.MustCompile("(?ms)^```go\n(package main\n.*?)^```$").FindSubmatch(readme)
 	sums, err := os.ReadFile("go.sum")
 	if err != nil || program == nil {
-		t.Fatalf("no program in the README, or no go.sum: %v", err)
+		t.Fatalf("no program on the page, or no go.sum: %v", err)
 	}
 	root, err := os.Getwd()
 	if err != nil {

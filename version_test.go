@@ -14,23 +14,25 @@ import (
 
 var update = flag.Bool("update", false, "write the number in VERSION into the files that repeat it")
 
-// Package managers want the version as a literal in each manifest. In each pattern, V stands for it.
+// Package managers want the version as a literal in each manifest. In each pattern, <V> stands for it.
 var versionIn = map[string][]string{
-	`(?m)^  "version": "V"`: {
+	`(?m)^  "version": "<V>"`: {
 		"package.json", "sdk/cli/package.json", "sdk/client/package.json", "sdk/compat/package.json",
 		"sdk/livekit/package.json", "sdk/react/package.json", "sdk/built/packages/*/package.json",
 	},
-	`"@conclave/\w+": "V"`: {
+	`"@conclave/\w+": "<V>"`: {
 		"sdk/compat/package.json", "sdk/demo/package.json", "sdk/livekit/package.json", "sdk/react/package.json",
 		"sdk/package-lock.json",
 	},
-	`"name": "@conclave/\w+",\s+"version": "V"`: {"sdk/package-lock.json"},
-	`agent = 'js/V'`: {"sdk/client/src/connection.ts"},
+	`"name": "@conclave/\w+",\s+"version": "<V>"`: {"sdk/package-lock.json"},
+	`(?m)^version = "<V>"`:                        {"sdk/python/pyproject.toml"},
+	`(?m)^VERSION = "<V>"`:                        {"sdk/python/src/conclave/_connection.py"},
+	`agent = 'js/<V>'`:                            {"sdk/client/src/connection.ts"},
 }
 
 func TestVersion_is_in_every_package(t *testing.T) {
 	for pattern, globs := range versionIn {
-		before, after, _ := strings.Cut(pattern, "V")
+		before, after, _ := strings.Cut(pattern, "<V>")
 		re := regexp.MustCompile("(" + before + `)\d+\.\d+\.\d+(` + after + ")")
 		for _, glob := range globs {
 			paths, _ := filepath.Glob(glob)

@@ -42,7 +42,8 @@ type Config struct {
 	// s; with a negative value it tries once. The context of the call ends it too. The calls of a
 	// Room have no such limit: only their contexts end them.
 	Patience time.Duration
-	// Agent names the program in the servers' logs; "" means "conclave-go".
+	// Agent names the program in its requests, for proxies and for people who read the traffic. The servers do not
+	// log it; "" means "conclave-go".
 	Agent string
 	// Logger gets messages about connections that are lost and opened again, and a warning about
 	// the first TTL below a second; nil discards them.

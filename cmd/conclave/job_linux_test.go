@@ -112,7 +112,7 @@ func TestLock_the_whole_job(t *testing.T) {
 	})
 	t.Run("ignores a hangup under nohup", func(t *testing.T) {
 		t.Parallel()
-		r := &lockRun{t: t, cmd: exec.Command("nohup", binary, "lock", "jobs", "hangup", "--",
+		r := &lockRun{t: t, cmd: exec.CommandContext(t.Context(), "nohup", binary, "lock", "jobs", "hangup", "--",
 			"sh", "-c", "kill -HUP $PPID $$; echo survived")}
 		r.cmd.Stdout, r.cmd.Stderr, r.cmd.SysProcAttr = &r.out, &r.out, &syscall.SysProcAttr{Setsid: true}
 		r.start(n)

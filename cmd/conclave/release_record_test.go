@@ -119,7 +119,8 @@ func runManual(t *testing.T, sources, program string) (commands []byte) {
 	wanted := regexp.MustCompile(
 		`(?m)^conclave (get|put|update|delete|lock|room|peers|send|health|cluster status|cluster limits)\b.*`)
 	unwanted := regexp.MustCompile(`--server|\$rev|sleep|\./|\\$`)
-	for _, line := range wanted.FindAllString(fileText(t, sources, "README.md")+fileText(t, sources, "docs/cli.md"), -1) {
+	manual := fileText(t, sources, "docs/getting-started.md") + fileText(t, sources, "docs/cli.md")
+	for _, line := range wanted.FindAllString(manual, -1) {
 		if line, _, _ = strings.Cut(line, "  "); !unwanted.MatchString(line) {
 			_, code := n.shell(program, line)
 			commands = fmt.Appendf(commands, "%d %s\n", code, line)

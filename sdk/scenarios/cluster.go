@@ -98,7 +98,7 @@ func (c *cluster) restore(ctx context.Context) error {
 
 func (c *cluster) start(i int) error {
 	id := fmt.Sprint("n", i)
-	cmd := exec.Command(c.binary, "serve", "--id", id, "--data", filepath.Join(c.dir, id),
+	cmd := exec.CommandContext(context.Background(), c.binary, "serve", "--id", id, "--data", filepath.Join(c.dir, id),
 		"--http", c.http[i], "--peer", c.peers[i], "--join", strings.Join(c.peers, ","), "--bootstrap-expect", "3",
 		"--auth", "jwt", "--keys", filepath.Join(c.dir, "keys.yaml"), "--timeout", c.timeout.String(),
 		"--address-share", "100", "--log-level", "warn", "--until-stdin-ends")

@@ -52,7 +52,7 @@ func (d *driverSpec) runs(s *scenario) bool {
 }
 
 func (d *driverSpec) shell(command string) *exec.Cmd {
-	cmd := exec.Command("sh", "-c", command)
+	cmd := exec.CommandContext(context.Background(), "sh", "-c", command)
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "OUT="+d.out, "COMMIT="+d.Commit)
 	return cmd
 }

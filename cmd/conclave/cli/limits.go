@@ -31,7 +31,7 @@ func (o *LimitOptions) Flags(cmd *cobra.Command) {
 	f.Var(&o.Profiles, "profiles",
 		"your own profiles as `YAML`, best in the --config file: {name: {base: standard, peers: 500, grace: 30s}}")
 	f.IntVar(&o.tokenPerS, "token-writes-per-s", 1_000,
-		"writes per second of all callers with the same token, for each room, through this node")
+		"writes per second of all callers whose tokens name the same user, for each room, through this node")
 	f.IntVar(&o.tokenMost, "token-writes-burst", 2_000, "how many writes of --token-writes-per-s may come at once")
 	f.IntVar(&o.connections, "max-connections", 15_000,
 		"connections of clients that a node accepts at the same time; two thirds of them may be sockets and event streams")

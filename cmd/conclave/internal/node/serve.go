@@ -131,7 +131,7 @@ Start it again after 3. After 2 and 4 somebody has to change something first.`,
 		"begin a new cluster with the backup in this `file`, if the data folder is empty and no node in --join has a cluster")
 	o.backups.flags(cmd)
 	f.StringVar(&o.auth, "auth", "",
-		"jwt: callers need tokens; `none`: every caller may do everything (default, if only this machine can connect)")
+		"the `mode`: jwt (callers need tokens) or none (all may do everything; the default on loopback)")
 	f.StringVar(&o.keys, "keys", "",
 		"the `file` with the keys of tokens, for --auth jwt, and of webhooks; read again when it changes")
 	f.StringVar(&o.monitorFile, cli.MonitorSecretFlag, "",

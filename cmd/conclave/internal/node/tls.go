@@ -38,9 +38,9 @@ func (o *tlsOptions) flags(cmd *cobra.Command) {
 	f.StringVar(&o.cert, "cert", "",
 		"the `file` that conclave cert new has made for this node: for TLS with other nodes, and with clients")
 	f.StringVar(&o.peer, "peer-tls", "",
-		"TLS with other nodes: `on` (default with --cert), optional (while the nodes change to it), off")
+		"the `mode` of mTLS between nodes: on (default with --cert), optional (while the nodes change to it) or off")
 	f.StringVar(&o.http, "tls", "",
-		"TLS with clients: `on` (default with a certificate), optional (while they change to it), off")
+		"the `mode` of TLS with clients: on (default with a certificate), optional (while they change to it) or off")
 	f.StringVar(&o.httpCert, "tls-cert", "", "a `file` with the certificate for clients, in place of --cert")
 	f.StringVar(&o.httpKey, "tls-key", "", "the `file` with its private key; default: --tls-cert has it, too")
 	f.StringVar(&o.minVersion, "tls-min", "1.3", "the oldest `version` of TLS that clients may use: 1.3 or 1.2")
