@@ -27,6 +27,9 @@ var versionIn = map[string][]string{
 	`"name": "@conclave/\w+",\s+"version": "<V>"`: {"sdk/package-lock.json"},
 	`(?m)^version = "<V>"`:                        {"sdk/python/pyproject.toml"},
 	`(?m)^VERSION = "<V>"`:                        {"sdk/python/src/conclave/_connection.py"},
+	`agent = "swift/<V>"`:                         {"sdk/swift/Sources/Conclave/Connection.swift"},
+	`'dart/<V>'`:                                  {"sdk/dart/conclave/lib/src/connection.dart"},
+	`(?m)^version: <V>`:                           {"sdk/dart/*/pubspec.yaml"},
 	`agent = 'js/<V>'`:                            {"sdk/client/src/connection.ts"},
 }
 
