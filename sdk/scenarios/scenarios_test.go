@@ -77,7 +77,8 @@ func newSuite(t *testing.T) *suite {
 			return path, nil
 		}
 		path := filepath.Join(t.TempDir(), "conclave")
-		if text, err := exec.CommandContext(t.Context(), "go", "build", "-o", path, root+"/cmd/conclave").CombinedOutput(); err != nil {
+		build := exec.CommandContext(t.Context(), "go", "build", "-o", path, root+"/cmd/conclave")
+		if text, err := build.CombinedOutput(); err != nil {
 			return "", fmt.Errorf("build the binary: %w\n%s", err, text)
 		}
 		return path, nil
@@ -128,7 +129,8 @@ func startedDriver(t *testing.T, spec *driverSpec) (*driver, error) {
 
 // runGroup runs the scenarios of one driver, or the mixed ones. t.Parallel would allow only one for each CPU.
 func (s *suite) runGroup(t *testing.T, scenarios []*scenario, specs []*driverSpec, mixed bool) {
-	if commit := specs[0].Commit; commit != "" && exec.CommandContext(t.Context(), "git", "cat-file", "-e", commit).Run() != nil {
+	commit := specs[0].Commit
+	if commit != "" && exec.CommandContext(t.Context(), "git", "cat-file", "-e", commit).Run() != nil {
 		fmt.Fprintf(os.Stderr, "NOT TESTED: %s, because the git history lacks %s\n", specs[0].Name, commit)
 		t.Skip("the git history is incomplete")
 	}
