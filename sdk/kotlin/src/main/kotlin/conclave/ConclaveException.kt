@@ -1,0 +1,56 @@
+package conclave
+
+import kotlinx.serialization.json.JsonObject
+
+/** Whether a failed call may be made again. */
+public enum class Retry {
+    /** The same call would fail in the same way. */
+    NEVER,
+
+    /** The call was not applied, so it is safe to make it again. */
+    SAFE,
+
+    /** The call may have been applied. */
+    UNKNOWN,
+}
+
+/**
+ * The error of every call in this package.
+ *
+ * @property code the server's error code, such as `forbidden` or `limit_exceeded`. Newer servers may add codes.
+ * @property details more about the cause, for example `limit`, `max` and `actual`.
+ */
+public open class ConclaveException(
+    public val code: String,
+    override val message: String,
+    public val retry: Retry = Retry.NEVER,
+    public val details: JsonObject = JsonObject(emptyMap()),
+    cause: Throwable? = null,
+) : Exception(message, cause) {
+    internal val retryAfter: Long get() = details.long("retry_after_ms") ?: 0
+
+    /** Returns the same error for a write that the servers may have applied before. */
+    internal fun mayBeApplied() = ConclaveException(code, message, Retry.UNKNOWN, details, cause)
+
+    override fun toString(): String = "ConclaveException($code): $message"
+}
+
+/** Thrown by [ConclaveStore.lock] if the lock is lost before its block has ended. Its code is `stale_fence`. */
+public class LockLost internal constructor(key: String, reason: String) :
+    ConclaveException("stale_fence", "the lock \"$key\" was lost: $reason")
+
+internal fun serverError(error: JsonObject): ConclaveException {
+    val code = error.string("code") ?: "internal"
+    val details = error.obj("details") ?: JsonObject(emptyMap())
+    val limit = details.long("max")?.let { " (at most $it)" }.orEmpty()
+    val retry = Retry.entries.find { it.name.equals(error.string("retry"), ignoreCase = true) } ?: Retry.NEVER
+    return ConclaveException(code, (error.string("message") ?: code) + limit, retry, details)
+}
+
+internal fun badRequest(message: String, cause: Throwable? = null) =
+    ConclaveException("bad_request", message, cause = cause)
+
+internal fun unavailable(message: String, cause: Throwable? = null) =
+    ConclaveException("unavailable", message, Retry.SAFE, cause = cause)
+
+internal fun roomLeft() = ConclaveException("unavailable", "the room was left")

@@ -1,0 +1,144 @@
+package conclave
+
+import kotlinx.coroutines.CancellationException
+import kotlinx.coroutines.flow.Flow
+import kotlinx.coroutines.flow.StateFlow
+import kotlinx.coroutines.flow.asStateFlow
+import kotlinx.coroutines.flow.mapNotNull
+import kotlinx.coroutines.launch
+import kotlinx.serialization.KSerializer
+import kotlinx.serialization.json.JsonElement
+import kotlinx.serialization.serializer
+import kotlin.time.Duration
+
+/**
+ * Joins a room, and returns when the local copy is complete. Call [ConclaveRoom.leave] when you no longer need it.
+ *
+ * ```
+ * val room = joinRoom("standup") {
+ *     servers("https://n1.example.com", "https://n2.example.com")
+ *     token { api.token() }
+ * }
+ * ```
+ *
+ * @throws ConclaveException if the servers refuse the client, or if [RoomOptions.joinTimeout] passes.
+ */
+public suspend fun joinRoom(room: String, configure: RoomOptions.() -> Unit): ConclaveRoom {
+    val options = RoomOptions().apply(configure)
+    val core = Core(room, options)
+    core.start()
+    val timer = core.later(options.joinTimeout.inWholeMilliseconds) {
+        if (core.joined.isActive) {
+            val cause = core.connection.obstacle()
+            val message = "could not join within ${options.joinTimeout}: ${cause.message}"
+            core.close(ConclaveException(cause.code, message, Retry.SAFE, cause.details, cause))
+        }
+    }
+    try {
+        core.joined.await()
+    } catch (e: CancellationException) {
+        core.scope.launch { core.close(null) }
+        throw e
+    }
+    timer.cancel()
+    return ConclaveRoom(core, options.writeTimeout)
+}
+
+/** One client in a room. It is also the room's store `default`. Get one from [joinRoom]; any thread may use it. */
+public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duration) :
+    ConclaveStore(core, "default", writeTimeout) {
+    /** The id of this client's peer. It changes when [status] reports a new peer. */
+    public val peerId: String get() = checkNotNull(core.state.value.self)
+
+    /** Everybody in the room, including this client, in the order in which they joined. */
+    public val peers: StateFlow<List<Peer>> = View(core.state, "peers", { it.peers }) {
+        it.values.sortedWith(compareBy(Peer::joinedRev, Peer::id))
+    }
+
+    /** The current state of the connection. */
+    public val status: StateFlow<Status> = core.status.asStateFlow()
+
+    /** Each later change of [status]. Unlike a `StateFlow`, it skips none, so no new peer or session goes unnoticed. */
+    public val statusChanges: Flow<Status> = core.statusChanges.flow()
+
+    /** Errors that no caller waits for, such as a value of the wrong type. Without a collector, they are logged. */
+    public val errors: Flow<ConclaveException> = core.errors.flow()
+
+    /** The presence values of the other peers, by peer id. */
+    public val presence: StateFlow<Map<String, JsonElement>> = core.presence.others.asStateFlow()
+
+    /** Returns a handle for a store, optionally with its own timeout for writes. Stores need not be created. */
+    public fun store(name: String, writeTimeout: Duration = this.writeTimeout): ConclaveStore =
+        ConclaveStore(core, name, writeTimeout)
+
+    /** Sets a value that the others see while this peer is in the room, such as a cursor. It is not stored. */
+    public inline fun <reified T> setPresence(value: T): Unit = setPresence(serializer<T>(), value)
+
+    /** Like the other `setPresence`, with an explicit serializer. */
+    public fun <T> setPresence(serializer: KSerializer<T>, value: T): Unit =
+        core.presence.set(core.values.encode("presence", serializer, value))
+
+    /** Sends a message once, in order with the writes. The sender receives it only with [echo]. */
+    public suspend inline fun <reified T> send(
+        topic: String,
+        data: T,
+        to: Recipients? = null,
+        echo: Boolean = false,
+    ): Unit = send(topic, serializer<T>(), data, to, echo)
+
+    /** Like the other `send`, with an explicit serializer. */
+    public suspend fun <T> send(
+        topic: String,
+        serializer: KSerializer<T>,
+        data: T,
+        to: Recipients? = null,
+        echo: Boolean = false,
+    ) {
+        val body = message(topic, core.values.encode(topic, serializer, data), to, "echo" to echo)
+        core.perform(Write(writeTimeout) { body })
+    }
+
+    /** Sends a message that may be lost, such as a reaction. It is dropped if there is no connection. */
+    public inline fun <reified T> sendEphemeral(topic: String, data: T, to: Recipients? = null): Unit =
+        sendEphemeral(topic, serializer<T>(), data, to)
+
+    /** Like the other `sendEphemeral`, with an explicit serializer. */
+    public fun <T> sendEphemeral(topic: String, serializer: KSerializer<T>, data: T, to: Recipients? = null) {
+        val body = message(topic, core.values.encode(topic, serializer, data), to, "ephemeral" to true)
+        core.scope.launch {
+            try {
+                core.requests.once(body)
+            } catch (e: ConclaveException) {
+                if (e.retry == Retry.NEVER && status.value is Status.Connected) core.report(e)
+            }
+        }
+    }
+
+    /**
+     * Emits the later messages on a topic, and completes when the room ends. A message that is not a [T] is skipped,
+     * and reported to [errors]. A collector that falls 10,000 messages behind fails with `limit_exceeded`.
+     */
+    public inline fun <reified T> messages(topic: String): Flow<Message<T>> = messages(topic, serializer<T>())
+
+    /** Like the other `messages`, with an explicit serializer. */
+    public fun <T> messages(topic: String, serializer: KSerializer<T>): Flow<Message<T>> =
+        core.messages.flow { it.topic == topic }.mapNotNull {
+            try {
+                Message(topic, core.values.decodeValue(topic, serializer, it.data), it.from)
+            } catch (e: ConclaveException) {
+                core.report(e)
+                null
+            }
+        }
+
+    /** Checks the connection now. Call it when the app comes to the foreground, and when the network changes. */
+    public fun wake() {
+        core.scope.launch { core.connection.wake() }
+    }
+
+    /**
+     * Waits for earlier writes, refuses later ones, and leaves the room, which frees this peer's locks and claims.
+     * The client leaves even if the caller is cancelled. Calling this again does nothing.
+     */
+    public suspend fun leave(): Unit = core.leave()
+}

@@ -1,0 +1,162 @@
+package conclave
+
+import kotlinx.coroutines.CancellationException
+import kotlinx.coroutines.channels.Channel
+import kotlinx.coroutines.coroutineScope
+import kotlinx.coroutines.delay
+import kotlinx.coroutines.launch
+import kotlinx.coroutines.withTimeoutOrNull
+import kotlinx.serialization.json.JsonObject
+import okhttp3.Dispatcher
+import okhttp3.HttpUrl
+import okhttp3.OkHttpClient
+import java.util.UUID
+import kotlin.random.Random
+
+private const val ATTEMPT_TIMEOUT = 10_000L
+private const val LATE_AFTER = 3_000L
+private const val PING_TIMEOUT = 2_000L
+
+/** About 10 s of attempts, for a user who is back in a LiveKit call before its webhook has arrived. */
+private const val CALL_ATTEMPTS = 7
+
+private val defaultHttp by lazy { OkHttpClient() }
+
+/** Keeps one client connected to its room, over as many sockets as that takes. */
+internal class Connection(private val core: Core, private val urls: List<HttpUrl>, options: RoomOptions) {
+    private val hello = options.hello() + fields("client" to UUID.randomUUID().toString())
+    private val tokens = Tokens(core.scope, options)
+    private val factory = options.webSocketFactory
+
+    // An open socket occupies a slot of OkHttp's dispatcher, so each room has its own.
+    private val threads = Dispatcher()
+    private val sockets by lazy {
+        val given = factory ?: defaultHttp
+        (given as? OkHttpClient)?.newBuilder()?.dispatcher(threads)?.followRedirects(false)?.build() ?: given
+    }
+    private val wakeups = Channel<Unit>(Channel.CONFLATED)
+    private var nextUrl = Random.nextInt(urls.size)
+    private var socket: Socket? = null
+    private var isWelcomed = false
+    private var failures = 0
+    private var lastError: ConclaveException? = null
+
+    /** The session, the peer and its resume key. */
+    private var resume: JsonObject? = null
+
+    /** The id of a `hello` that may have been applied. Only the same id gets the same peer. */
+    private var helloId: Long? = null
+
+    /** Connects and reconnects until it is cancelled, or until it returns an error that ends the room. */
+    suspend fun run(): ConclaveException {
+        while (true) {
+            val error = try {
+                attempt()
+            } catch (e: CancellationException) {
+                throw e
+            } catch (e: ConclaveException) {
+                e
+            } catch (e: Exception) {
+                unavailable("the connection failed on an unreadable frame or an unexpected error: $e", e)
+            }
+            socket?.abort()
+            socket = null
+            isWelcomed = false
+            if (error.retry == Retry.NEVER) return error
+            lastError = error
+            wakeups.tryReceive()
+            core.disconnected(error)
+            withTimeoutOrNull(backoff(failures++)) { wakeups.receive() }
+            delay(error.retryAfter)
+        }
+    }
+
+    private suspend fun attempt(): Nothing {
+        val token = tokens.get(resumes = resume != null)
+        val url = urls[nextUrl]
+        nextUrl = (nextUrl + 1) % urls.size
+        val socket = Socket(sockets, url, isFirstJoin = !core.joined.isCompleted).also { socket = it }
+        val sentAt = Clock.now()
+        val welcome = withTimeoutOrNull(ATTEMPT_TIMEOUT) { greet(socket, token) }
+            ?: throw unavailable("${url.host}:${url.port} has not responded within 10 s")
+        val key = welcome.string("resume_key") ?: resume?.string("key")
+        resume = fields("session" to welcome.string("session"), "peer" to welcome.string("peer"), "key" to key)
+        helloId = null
+        failures = 0
+        isWelcomed = true
+        tokens.accepted()
+        core.connected(socket, welcome, sentAt)
+        coroutineScope<Nothing> {
+            launch { watchLiveness(socket, welcome.long("ping_ms") ?: 20_000) }
+            readFrames(socket)
+        }
+    }
+
+    private suspend fun readFrames(socket: Socket): Nothing {
+        while (true) core.receive(socket.receive())
+    }
+
+    private suspend fun greet(socket: Socket, token: String?): JsonObject {
+        val id = helloId ?: core.requests.nextId().also { helloId = it }
+        val position = resume?.let { it + fields("rev" to core.replica.rev) }
+        socket.send(JsonObject(hello + fields("id" to id, "token" to token, "resume" to position)).toText())
+        while (true) {
+            val frame = socket.receive()
+            if (frame.long("id") != id) continue
+            return frame.obj("ok") ?: throw refused(serverError(requireNotNull(frame.obj("error"))))
+        }
+    }
+
+    /** Returns the error of a refused `hello`, with the retry class [Retry.NEVER] only if it ends the room. */
+    private fun refused(error: ConclaveException): ConclaveException {
+        if (error.retry == Retry.NEVER && error.code != "unauthenticated") helloId = null
+        val isForbidden = error.code == "forbidden" && error.details.string("reason") != "barred"
+        val tryAgain = when {
+            resume != null && (error.code == "session_ended" || isForbidden) -> {
+                resume = null
+                core.sessionLost()
+                true
+            }
+
+            error.code == "unauthenticated" -> tokens.refused()
+
+            else -> error.details.string("action") == "call" && resume == null && failures < CALL_ATTEMPTS
+        }
+        return if (tryAgain) ConclaveException(error.code, error.message, Retry.SAFE, error.details) else error
+    }
+
+    private suspend fun watchLiveness(socket: Socket, pingInterval: Long) {
+        while (true) {
+            val before = Clock.now()
+            delay(1_000)
+            val now = Clock.now()
+            val late = now - LATE_AFTER
+            if (now - (socket.pingedAt ?: now) > PING_TIMEOUT || now - socket.heardAt > 2 * pingInterval + 1_000) {
+                socket.fail(unavailable("the server has stopped responding"))
+            } else if (before < late || (socket.heardAt < late && core.requests.hasOverdue(late))) {
+                wake()
+            }
+        }
+    }
+
+    /** Checks the connection with a ping, or ends the pause before the next attempt. */
+    fun wake() {
+        val socket = socket
+        if (socket == null) {
+            wakeups.trySend(Unit)
+        } else if (isWelcomed && socket.pingedAt == null) {
+            socket.pingedAt = Clock.now()
+            core.requests.start(fields("do" to "ping"), Lifetime.SOCKET)
+        }
+    }
+
+    /** Says why the client has not joined yet. */
+    fun obstacle(): ConclaveException = lastError
+        ?: unavailable(if (tokens.isFetching) "the token function has not returned" else "no server has responded")
+
+    /** Leaves the room, after [run] has ended. */
+    suspend fun close() {
+        socket?.leave()
+        threads.executorService.shutdown()
+    }
+}

@@ -1,0 +1,82 @@
+package conclave
+
+import kotlinx.coroutines.ExperimentalForInheritanceCoroutinesApi
+import kotlinx.coroutines.awaitCancellation
+import kotlinx.coroutines.channels.Channel
+import kotlinx.coroutines.flow.Flow
+import kotlinx.coroutines.flow.FlowCollector
+import kotlinx.coroutines.flow.StateFlow
+import kotlinx.coroutines.flow.distinctUntilChanged
+import kotlinx.coroutines.flow.flow
+import kotlinx.coroutines.flow.map
+import java.util.concurrent.CopyOnWriteArrayList
+
+private const val MAX_BACKLOG = 10_000
+
+/** Delivers items to any number of collectors. Each has its own buffer, so none can delay the room or the others. */
+internal class Broadcast<T> {
+    private class Collector<T>(val wants: (T) -> Boolean) {
+        val items = Channel<T>(MAX_BACKLOG)
+    }
+
+    private val collectors = CopyOnWriteArrayList<Collector<T>>()
+
+    @Volatile private var closed = false
+
+    val hasCollectors get() = collectors.isNotEmpty()
+
+    fun flow(wants: (T) -> Boolean = { true }): Flow<T> = flow<T> {
+        val collector = Collector(wants)
+        collectors += collector
+        try {
+            if (closed) collector.items.close()
+            for (item in collector.items) emit(item)
+        } finally {
+            collectors -= collector
+        }
+    }
+
+    fun send(item: T) {
+        for (collector in collectors) {
+            if (!collector.wants(item) || collector.items.trySend(item).isSuccess) continue
+            collectors -= collector
+            collector.items.close(ConclaveException("limit_exceeded", "the collector is $MAX_BACKLOG items behind"))
+        }
+    }
+
+    fun close() {
+        closed = true
+        for (collector in collectors) collector.items.close()
+    }
+}
+
+/**
+ * A part of the room's state. It is computed on demand, so all views show the same revision, and an unused view costs
+ * nothing. Views with the same [id] are equal, which keeps Compose from restarting its collection at each composition.
+ */
+@OptIn(ExperimentalForInheritanceCoroutinesApi::class)
+internal class View<P, T>(
+    private val source: StateFlow<State>,
+    private val id: Any,
+    private val select: (State) -> P,
+    private val convert: (P) -> T,
+) : StateFlow<T> {
+    @Volatile private var last: Pair<P, T>? = null
+
+    override val value: T
+        get() {
+            val part = select(source.value)
+            return (last?.takeIf { it.first === part } ?: (part to convert(part)).also { last = it }).second
+        }
+
+    override val replayCache: List<T> get() = listOf(value)
+
+    override suspend fun collect(collector: FlowCollector<T>): Nothing {
+        source.map { value }.distinctUntilChanged().collect(collector)
+        awaitCancellation()
+    }
+
+    override fun equals(other: Any?) = other is View<*, *> && other.source === source && other.id == id
+
+    override fun hashCode() = id.hashCode()
+}

@@ -1,0 +1,98 @@
+package conclave
+
+import kotlinx.coroutines.Job
+import kotlinx.coroutines.launch
+import kotlinx.serialization.json.JsonObject
+
+/**
+ * How long this peer may trust its locks and claims. The servers keep them for one grace period after they have seen
+ * the connection end, which may be long before this client notices. So trust counts from when the last confirmed
+ * request was sent. While the peer holds something, linearizable reads renew the lease after each third of its term.
+ */
+internal class Lease(private val core: Core) {
+    private var grace = 15_000L
+    private var confirmedAt = 0L
+    private var askedAt = 0L
+    private var timer: Job? = null
+
+    @Volatile private var until = 0L
+
+    /** The keys that the application uses as claims. */
+    val claims = HashSet<Place>()
+
+    /** Reads cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
+    private val term get() = if (grace < 1_000) 3_000 else grace * 9 / 10
+
+    val isOver get() = Clock.now() >= until
+
+    /** Reports whether a request that was sent at this time says enough about the present. */
+    fun covers(sentAt: Long) = Clock.now() - sentAt < term / 2
+
+    /** The servers have served a request of this peer that was sent at this time or later. */
+    fun confirm(sentAt: Long) {
+        val state = core.state.value
+        if (state.peers[state.self]?.attached != false) extend(sentAt)
+    }
+
+    private fun extend(sentAt: Long) {
+        confirmedAt = maxOf(confirmedAt, sentAt)
+        until = maxOf(until, sentAt + term)
+        check()
+    }
+
+    fun connected(helloSentAt: Long, grace: Long?) {
+        this.grace = grace ?: this.grace
+        extend(helloSentAt)
+        ask()
+    }
+
+    fun disconnected() {
+        until = minOf(until, Clock.now() + grace)
+        check()
+    }
+
+    /** Ends the lease now, because this client is no longer the peer that had it. */
+    fun end() {
+        core.locks.loseAll("this peer is no longer in the room")
+        until = 0
+        check()
+    }
+
+    /** Acts on the current time and on what the peer holds, and sets the timer for the next step. */
+    fun check() {
+        timer?.cancel()
+        val over = isOver
+        if (over) core.locks.loseAll("the servers have not confirmed it within the grace period")
+        if (core.state.value.trusted == over) core.state.value = core.state.value.copy(trusted = !over)
+        if (core.locks.active().isEmpty() && ownClaim() == null) return
+        val now = Clock.now()
+        if (now >= maxOf(askedAt, confirmedAt) + term / 3) ask()
+        val next = minOf(if (over) Long.MAX_VALUE else until, maxOf(askedAt, confirmedAt) + term / 3)
+        // Timers stand still while the device sleeps, so a long one would be late.
+        timer = core.later(minOf(next - now, 1_000)) { check() }
+    }
+
+    private fun ownClaim() = core.state.value.let { state -> claims.find { state[it]?.boundTo == state.self } }
+
+    private fun ask() {
+        val grants = core.locks.active()
+        val claim = ownClaim()
+        if (grants.isEmpty() && claim == null) return
+        askedAt = Clock.now()
+        for (grant in grants) {
+            probe(grant.place.request("validate", "fence" to grant.fence)) { if (!it.flag("valid")) grant.lose(GONE) }
+        }
+        if (claim != null) probe(claim.request("locks")) {}
+    }
+
+    private fun probe(body: JsonObject, onResponse: (JsonObject) -> Unit) = core.scope.launch {
+        val sentAt = Clock.now()
+        try {
+            onResponse(core.requests.once(body))
+            confirm(sentAt)
+        } catch (e: ConclaveException) {
+            // A peer may hold a key that it may not read. The servers decide that on their current state, too.
+            if (e.code == "forbidden") confirm(sentAt)
+        }
+    }
+}

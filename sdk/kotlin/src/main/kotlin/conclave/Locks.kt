@@ -1,0 +1,194 @@
+package conclave
+
+import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.Job
+import kotlinx.coroutines.NonCancellable
+import kotlinx.coroutines.coroutineScope
+import kotlinx.coroutines.delay
+import kotlinx.coroutines.flow.first
+import kotlinx.coroutines.launch
+import kotlinx.coroutines.selects.select
+import kotlinx.coroutines.withContext
+import java.util.concurrent.ConcurrentHashMap
+import kotlin.time.Duration
+
+internal const val GONE = "the servers no longer have this grant"
+private const val LONGEST_WAIT = 24 * 60 * 60 * 1000L
+
+/** How long after the end of a wait the servers' response may arrive. */
+private const val RESPONSE_MARGIN = 5_000L
+
+/** One caller's use of a lock, from its wait to its release. */
+internal class Grant(val place: Place, val wait: Duration) {
+    private val begun = Clock.now()
+
+    /** The fence, or why there is none. If this fails before the servers respond, the wait is abandoned. */
+    val granted = CompletableDeferred<Long>()
+    val lost = CompletableDeferred<LockLost>()
+
+    /** The caller has left its block, or has stopped waiting. */
+    val finished = Job()
+
+    /** The lock is released, so the next caller of this handle can ask for it. */
+    val turnOver = Job()
+    var fence: Long? = null
+    var isHeld = false
+
+    /** False if this peer may not read the key. Then neither events nor snapshots have its lock. */
+    var isVisible = true
+
+    val waitLeft get() = maxOf(0, wait.inWholeMilliseconds.coerceIn(0, Long.MAX_VALUE / 4) - (Clock.now() - begun))
+
+    fun lose(reason: String) = lost.complete(LockLost(place.key, reason))
+
+    fun giveUp() = granted.completeExceptionally(
+        ConclaveException(
+            if (wait.isPositive()) "lock_timeout" else "locked",
+            "the lock \"${place.key}\" was not free in time",
+        ),
+    )
+}
+
+/** The locks of a room handle. The servers see one owner, so the callers of one handle take turns here first. */
+internal class Locks(private val core: Core) {
+    private val grants = mutableListOf<Grant>()
+
+    /** The fences that writes carry. A lost lock stays here until its block has ended, so that late writes fail. */
+    val fences: MutableMap<Place, Long> = ConcurrentHashMap()
+
+    /** Runs in the caller's context. Everything else in this class runs on the room's dispatcher. */
+    suspend fun <T> use(place: Place, wait: Duration, block: suspend CoroutineScope.(Long) -> T): T {
+        val grant = Grant(place, wait)
+        core.scope.launch { serve(grant) }.invokeOnCompletion {
+            grant.granted.completeExceptionally(core.endError())
+            grant.lose("the room has ended")
+            grant.turnOver.complete()
+        }
+        try {
+            val fence = grant.granted.await()
+            fences[place] = fence
+            try {
+                return coroutineScope {
+                    val watcher = launch { throw grant.lost.await() }
+                    block(fence).also { watcher.cancel() }
+                }.also { if (grant.lost.isCompleted) throw grant.lost.await() }
+            } finally {
+                fences.remove(place)
+                grant.finished.complete()
+                withContext(NonCancellable) { awaitRelease(grant) }
+            }
+        } finally {
+            grant.granted.cancel()
+            grant.finished.complete()
+        }
+    }
+
+    /** Without a connection, the release is sent later, and nobody waits for it. */
+    private suspend fun awaitRelease(grant: Grant) = coroutineScope {
+        val outage = launch { core.status.first { it !is Status.Connected } }
+        either(grant.turnOver, outage)
+        outage.cancel()
+    }
+
+    private suspend fun serve(grant: Grant) {
+        val before = grants.filter { it.place == grant.place }
+        grants += grant
+        try {
+            if (before.isNotEmpty()) {
+                val timer = core.later(grant.waitLeft) { grant.giveUp() }
+                for (other in before) either(other.turnOver, grant.granted)
+                timer.cancel()
+                if (grant.granted.isCompleted) return
+            }
+            val timer = core.later(grant.waitLeft + RESPONSE_MARGIN) { grant.giveUp() }
+            try {
+                while (grant.granted.isActive) acquire(grant)
+            } catch (e: ConclaveException) {
+                grant.granted.completeExceptionally(e)
+            }
+            timer.cancel()
+            if (grant.isHeld) either(grant.finished, grant.lost)
+            grant.isHeld = false
+            // This also releases a grant that came too late, and one that only this client's clock has declared lost.
+            (grant.fence ?: core.replica.grants[grant.place])?.let { fence ->
+                val release = Write(Duration.INFINITE, isForLock = true) {
+                    grant.place.request(
+                        "release",
+                        "fence" to fence,
+                    )
+                }
+                core.writer.add(release)
+                release.done.join()
+            }
+            if (!grant.granted.isCancelled) grant.finished.join()
+        } finally {
+            grants -= grant
+        }
+    }
+
+    /** Asks once. It returns without completing the grant if it is worth asking again. */
+    private suspend fun acquire(grant: Grant) {
+        var started: Request? = null
+        var sentAt = 0L
+        // The request passes through the queue of writes to keep its order, but does not block that queue.
+        val inOrder = Write(Duration.INFINITE, isForLock = true) {
+            val body = grant.place.request("acquire", "wait_ms" to minOf(grant.waitLeft, LONGEST_WAIT))
+            sentAt = Clock.now()
+            if (grant.granted.isActive) started = core.requests.start(body, Lifetime.PEER)
+            null
+        }
+        core.writer.add(inOrder)
+        inOrder.done.await()
+        val request = started ?: return
+        either(request.response, grant.granted)
+        if (request.response.isActive) core.requests.persist(fields("do" to "cancel", "request" to request.id))
+        val fence = try {
+            request.response.await().long("fence") ?: throw unavailable("the grant has no fence")
+        } catch (e: ConclaveException) {
+            val waitsLonger = e.code == "lock_timeout" && Clock.now() - sentAt > LONGEST_WAIT - 60_000
+            if (e.retry != Retry.SAFE && !(waitsLonger && grant.waitLeft > 0)) throw e
+            return delay(e.retryAfter + backoff(1))
+        }
+        grant.fence = fence
+        var isUnsure = request.hasWaited || core.replica.grants[grant.place] != fence
+        // The response to an old request does not say how old the grant is.
+        while (grant.granted.isActive && (isUnsure || !core.lease.covers(sentAt))) {
+            sentAt = Clock.now()
+            if (!validate(grant, fence)) return
+            isUnsure = false
+        }
+        if (grant.fence == null) return
+        core.lease.confirm(sentAt)
+        grant.isHeld = grant.granted.complete(fence)
+        core.lease.check()
+    }
+
+    private suspend fun validate(grant: Grant, fence: Long): Boolean = try {
+        core.requests.persist(grant.place.request("validate", "fence" to fence)).flag("valid")
+    } catch (e: ConclaveException) {
+        if (e.code != "forbidden") throw e
+        grant.isVisible = false
+        true
+    }
+
+    fun active() = grants.filter { it.isHeld && it.lost.isActive }
+
+    fun loseAll(reason: String) = active().forEach { it.lose(reason) }
+
+    /** A grant that ends before its caller has got it is forgotten, so that [acquire] asks again. */
+    fun ended(place: Place, fence: Long, reason: String) {
+        val grant = grants.find { it.place == place && it.fence == fence } ?: return
+        if (grant.isHeld) grant.lose(reason) else grant.fence = null
+    }
+
+    /** A fence is the revision of its grant, so only a snapshot of that revision or a later one must have the lock. */
+    fun replaced(rev: Long) = active()
+        .filter { it.isVisible && (it.fence ?: 0) <= rev && core.replica.grants[it.place] != it.fence }
+        .forEach { it.lose(GONE) }
+}
+
+private suspend fun either(a: Job, b: Job) = select<Unit> {
+    a.onJoin {}
+    b.onJoin {}
+}

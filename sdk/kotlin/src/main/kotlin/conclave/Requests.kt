@@ -1,0 +1,138 @@
+package conclave
+
+import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.delay
+import kotlinx.serialization.json.JsonObject
+import kotlinx.serialization.json.JsonPrimitive
+import okio.utf8Size
+import kotlin.random.Random
+
+private const val MAX_REQUEST_BYTES = 2 shl 20
+
+/** How long a request without a response is repeated on new sockets. */
+internal enum class Lifetime { SOCKET, PEER, SESSION }
+
+internal class Request(val id: Long, val text: String, val lifetime: Lifetime) {
+    val response = CompletableDeferred<JsonObject>()
+    var repeats = 0
+
+    /** When the last copy was sent; `null` while an `acquire` waits for its turn. */
+    var dueSince: Long? = Clock.now()
+    var hasWaited = false
+}
+
+/** The requests that have no response yet. Each takes effect at most once, over any number of sockets. */
+internal class Requests {
+    private var lastId = 0L
+    private val open = LinkedHashMap<Long, Request>()
+    private var socket: Socket? = null
+
+    fun nextId() = ++lastId
+
+    /** Sends a request. Its response fails with [Retry.SAFE] only if no copy of it can have been applied. */
+    fun start(body: JsonObject, lifetime: Lifetime): Request {
+        val id = nextId()
+        val request = Request(id, JsonObject(mapOf("id" to JsonPrimitive(id)) + body).toText(), lifetime)
+        val size = request.text.utf8Size()
+        if (size > MAX_REQUEST_BYTES) {
+            val details = fields("max" to MAX_REQUEST_BYTES, "actual" to size)
+            throw ConclaveException(
+                "limit_exceeded",
+                "a request can have at most 2 MiB, not $size bytes",
+                details = details,
+            )
+        }
+        if (socket == null && lifetime == Lifetime.SOCKET) throw unavailable("there is no connection")
+        open[id] = request
+        socket?.send(request.text)
+        return request
+    }
+
+    suspend fun once(body: JsonObject) = start(body, Lifetime.SOCKET).response.await()
+
+    /** Sends a request of this peer, and sends it again with a new id after each safe refusal. */
+    suspend fun persist(body: JsonObject): JsonObject {
+        while (true) {
+            try {
+                return start(body, Lifetime.PEER).response.await()
+            } catch (e: ConclaveException) {
+                if (e.retry != Retry.SAFE) throw e
+                delay(e.retryAfter + Random.nextLong(50, 250))
+            }
+        }
+    }
+
+    fun connected(socket: Socket) {
+        this.socket = socket
+        for (request in open.values) {
+            request.repeats++
+            request.dueSince = Clock.now()
+            socket.send(request.text)
+        }
+    }
+
+    fun disconnected(error: ConclaveException) {
+        socket = null
+        drop(Lifetime.SOCKET, unavailable(error.message))
+    }
+
+    /** Fails the requests that do not outlive this lifetime. */
+    fun drop(lifetime: Lifetime, error: ConclaveException) {
+        for (request in open.values.filter { it.lifetime <= lifetime }) {
+            open.remove(request.id)
+            request.response.completeExceptionally(error)
+        }
+    }
+
+    fun hasOverdue(time: Long) = open.values.any { (it.dueSince ?: time) < time }
+
+    fun receive(id: Long, frame: JsonObject) {
+        val request = open[id] ?: return
+        val ok = frame.obj("ok")
+        val error = frame.obj("error")
+        if (ok != null) {
+            open.remove(id)
+            request.response.complete(ok)
+        } else if (error != null) {
+            refused(request, serverError(error))
+        } else if ("waiting" in frame) {
+            request.dueSince = null
+            request.hasWaited = true
+        }
+    }
+
+    private fun refused(request: Request, error: ConclaveException) {
+        // A safe refusal describes only this copy. Only a repeat of the same id reveals whether an earlier copy was
+        // applied, and a socket answers each id once.
+        val isRepeat = request.repeats > 0
+        val undecided = if (error.retry ==
+            Retry.SAFE
+        ) {
+            isRepeat
+        } else {
+            error.retry == Retry.UNKNOWN && error.code == "unknown_outcome"
+        }
+        if (undecided && request.lifetime != Lifetime.SOCKET) {
+            val pause = fields("retry_after_ms" to error.retryAfter + backoff(request.repeats))
+            socket?.fail(ConclaveException(error.code, error.message, Retry.SAFE, pause))
+            return
+        }
+        open.remove(request.id)
+        // The servers check permissions before they look for an earlier copy, and those may have changed since.
+        request.response.completeExceptionally(
+            if (isRepeat &&
+                error.code == "forbidden"
+            ) {
+                error.mayBeApplied()
+            } else {
+                error
+            },
+        )
+    }
+}
+
+/** Returns a random pause in milliseconds, which grows with the number of failures to at most 5 s. */
+internal fun backoff(failures: Int): Long {
+    val mean = minOf(3_300L, 50L shl minOf(failures, 10))
+    return if (failures == 0) Random.nextLong(50) else mean / 2 + Random.nextLong(mean)
+}

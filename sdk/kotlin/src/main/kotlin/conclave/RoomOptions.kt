@@ -1,0 +1,88 @@
+package conclave
+
+import kotlinx.serialization.json.Json
+import kotlinx.serialization.json.JsonElement
+import okhttp3.HttpUrl
+import okhttp3.HttpUrl.Companion.toHttpUrlOrNull
+import okhttp3.WebSocket
+import kotlin.time.Duration
+import kotlin.time.Duration.Companion.seconds
+
+/** The options of [joinRoom]. Only [servers] is required. */
+public class RoomOptions internal constructor() {
+    private var addresses = emptyList<String>()
+    internal var fixedToken: String? = null
+    internal var fetchToken: (suspend () -> String)? = null
+
+    /** The name that the other peers see. */
+    public var name: String? = null
+
+    /** The application's own id for this peer. */
+    public var ref: String? = null
+
+    /** Data that the other peers see, such as the URL of an avatar. */
+    public var data: JsonElement? = null
+
+    /** The profile that sets the room's limits. It applies only if this client starts the session. */
+    public var profile: String? = null
+
+    /** How long a disconnected peer stays. It applies only if this client starts the session and may `open` rooms. */
+    public var grace: Duration? = null
+
+    /** How long [joinRoom] keeps trying. Once the client has joined, it reconnects indefinitely. */
+    public var joinTimeout: Duration = 15.seconds
+
+    /** How long a write may take, including the time that it waits for a connection. */
+    public var writeTimeout: Duration = 10.seconds
+
+    /** Converts typed values. The default ignores unknown fields and writes default values. */
+    public var json: Json = Json {
+        ignoreUnknownKeys = true
+        encodeDefaults = true
+    }
+
+    /** Opens the sockets. Pass an `OkHttpClient` to use its proxy, certificate pins or certificate authority. */
+    public var webSocketFactory: WebSocket.Factory? = null
+
+    /** Sets the URLs of the nodes, such as `https://n1.example.com`. */
+    public fun servers(urls: Iterable<String>) {
+        addresses = urls.toList()
+    }
+
+    /** Sets the URLs of the nodes, such as `https://n1.example.com`. */
+    public fun servers(vararg urls: String): Unit = servers(urls.asList())
+
+    /** Sets a token that never changes. */
+    public fun token(token: String) {
+        fixedToken = token.trim()
+        fetchToken = null
+    }
+
+    /** Sets a function that gets a fresh token. It is called when the servers need one, not at each reconnect. */
+    public fun token(fetch: suspend () -> String) {
+        fixedToken = null
+        fetchToken = fetch
+    }
+
+    internal fun socketUrls(room: String): List<HttpUrl> {
+        if (room in setOf("", ".", "..")) throw badRequest("\"$room\" cannot be the name of a room")
+        if (addresses.isEmpty()) throw badRequest("servers: give the URL of at least one node")
+        return addresses.map { address ->
+            val url = address.replace(Regex("^ws"), "http").toHttpUrlOrNull()
+                ?: throw badRequest("servers: \"$address\" is not a URL like https://n1.example.com")
+            url.newBuilder().addPathSegments("v1/rooms").addPathSegment(room).addPathSegment("socket").build()
+        }
+    }
+
+    internal fun hello() = fields(
+        "do" to "hello",
+        "v" to 1,
+        "agent" to "kotlin/0.4.0",
+        "name" to name,
+        "ref" to ref,
+        "data" to data,
+        "profile" to profile,
+        "grace_ms" to grace?.inWholeMilliseconds,
+        "watch" to listOf(fields()),
+    )
+}

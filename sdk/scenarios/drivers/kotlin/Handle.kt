@@ -1,0 +1,195 @@
+package driver
+
+import conclave.ConclaveRoom
+import conclave.LockLost
+import conclave.Status
+import conclave.fields
+import conclave.flag
+import conclave.joinRoom
+import conclave.long
+import conclave.string
+import conclave.toText
+import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.CoroutineStart
+import kotlinx.coroutines.Job
+import kotlinx.coroutines.awaitCancellation
+import kotlinx.coroutines.launch
+import kotlinx.serialization.json.Json
+import kotlinx.serialization.json.JsonElement
+import kotlinx.serialization.json.JsonObject
+import kotlinx.serialization.json.JsonPrimitive
+import kotlinx.serialization.json.jsonArray
+import kotlinx.serialization.json.jsonPrimitive
+import kotlinx.serialization.json.long
+import java.util.concurrent.atomic.AtomicInteger
+import kotlin.time.Duration
+import kotlin.time.Duration.Companion.milliseconds
+import kotlin.time.Duration.Companion.seconds
+import kotlin.time.measureTime
+
+/** One client of the runner. It uses the room's public API, and the package's internal helpers only for JSON. */
+internal class Handle(private val client: String, private val scope: CoroutineScope) {
+    private class Held(val unlock: Job, val call: Job)
+
+    private var joined: ConclaveRoom? = null
+    private val room get() = checkNotNull(joined) { "the client has not joined" }
+    private val newestLocks = HashMap<String, Job>()
+    private val held = HashMap<String, Held>()
+
+    suspend fun leave() = joined?.leave()
+
+    suspend fun perform(call: JsonObject): JsonObject {
+        val key = call.string("key").orEmpty()
+        val topic = call.string("topic").orEmpty()
+        when (call.text("do")) {
+            "join" -> return fields("took_us" to measureTime { join(call) }.inWholeMicroseconds)
+
+            "leave" -> leave()
+
+            "wake" -> room.wake()
+
+            "peers" -> return fields("names" to room.peers.value.mapNotNull { it.name }.sorted())
+
+            "subscribe" -> subscribe(key, call.string("other"), call.string("listener"))
+
+            "listen" -> background {
+                room.messages<JsonElement>(topic).collect {
+                    tell(
+                        "message",
+                        "topic" to topic,
+                        "value" to it.data.toText(),
+                    )
+                }
+            }
+
+            "send" -> if (call.flag(
+                    "ephemeral",
+                )
+            ) {
+                room.sendEphemeral(topic, call.value)
+            } else {
+                room.send(topic, call.value)
+            }
+
+            "set_presence" -> room.setPresence(call.value)
+
+            "presence" -> {
+                val peer = room.peers.value.find { it.name == call.text("name") }
+                return fields("value" to room.presence.value[peer?.id]?.toText())
+            }
+
+            "lock" -> return fields("fence" to lock(key, call.long("wait_ms")?.milliseconds ?: Duration.INFINITE))
+
+            "unlock" -> held.remove(key)?.apply { unlock.cancel() }?.call?.join()
+
+            "cancel" -> newestLocks[key]?.cancel()
+
+            "claim" -> return fields("mine" to room.claim(key).take())
+
+            "unclaim" -> room.claim(key).release()
+
+            "mine" -> return fields("mine" to room.claim(key).isMine)
+
+            "time_writes" -> {
+                val times = List(call.long("count")!!.toInt()) { measureTime { room.set(key, it) } }.sorted()
+                return fields("p50_us" to times[times.size / 2].inWholeMicroseconds)
+            }
+
+            "memory" -> {
+                System.gc()
+                return fields("bytes" to Runtime.getRuntime().run { totalMemory() - freeMemory() })
+            }
+
+            else -> return access(call, key)
+        }
+        return fields()
+    }
+
+    private suspend fun access(call: JsonObject, key: String): JsonObject {
+        val store = room.store(call.string("store") ?: "default", call.long("deadline_ms")?.milliseconds ?: 120.seconds)
+        when (val verb = call.text("do")) {
+            "read" -> Unit
+            "set" -> store.set(key, call.value)
+            "delete" -> store.delete(key)
+            "update" -> store.update(key, call.value)
+            "append" -> store.append(key, *call.value.jsonArray.toTypedArray())
+            "remove" -> store.remove(key, *call.value.jsonArray.toTypedArray())
+            "add" -> store.add(key, call.text("value").toBigDecimal())
+            "change" -> store.change<JsonElement>(key) { increased(it, call.string("field"), call.long("plus")!!) }
+            else -> error("unknown call $verb")
+        }
+        return fields("value" to store.entry(key)?.value?.toText())
+    }
+
+    private fun increased(old: JsonElement?, field: String?, amount: Long): JsonElement {
+        if (field == null) return JsonPrimitive((old?.jsonPrimitive?.long ?: 0) + amount)
+        val others = (old as JsonObject?).orEmpty()
+        return JsonObject(others + (field to increased(others[field], null, amount)))
+    }
+
+    private suspend fun join(call: JsonObject) {
+        val tokens = call.getValue("tokens").jsonArray.map { it.jsonPrimitive.content }
+        val asked = AtomicInteger()
+        joined = joinRoom(call.text("room")) {
+            servers(call.getValue("servers").jsonArray.map { it.jsonPrimitive.content })
+            name = call.string("name")
+            joinTimeout = 120.seconds
+            writeTimeout = 120.seconds
+            token {
+                tell("token")
+                tokens.getOrElse(asked.getAndIncrement()) { tokens.last() }.ifEmpty { error("the backend is down") }
+            }
+        }
+        background { room.statusChanges.collect { report(it) } }
+    }
+
+    private fun report(status: Status) {
+        val (name, error) = when (status) {
+            is Status.Connected -> "connected" to null
+            is Status.Reconnecting -> "reconnecting" to status.error
+            is Status.Closed -> "closed" to status.error
+        }
+        val connected = status as? Status.Connected ?: Status.Connected()
+        val news = arrayOf("new_peer" to connected.newPeer, "new_session" to connected.newSession)
+        tell("status", "status" to name, "code" to error?.code, *news)
+    }
+
+    private fun subscribe(key: String, other: String?, listener: String?) = background {
+        room.value<JsonElement>(key).collect { value ->
+            tell("value", "key" to key, "value" to value?.toText(), "other" to other?.let(room::entry)?.value?.toText())
+            check(listener != "throws") { "the listener throws, as the scenario asks" }
+            if (listener == "stalls") awaitCancellation()
+        }
+    }
+
+    private suspend fun lock(key: String, wait: Duration): Long {
+        val entered = CompletableDeferred<Long>()
+        val call = Job()
+        newestLocks[key] = background {
+            try {
+                room.lock(key, wait) { fence ->
+                    val unlock = Job()
+                    held[key] = Held(unlock, call)
+                    entered.complete(fence)
+                    unlock.join()
+                }
+            } catch (e: Exception) {
+                if (!entered.completeExceptionally(e) && e is LockLost) tell("lost", "key" to key)
+            } finally {
+                call.complete()
+            }
+        }
+        return entered.await()
+    }
+
+    private fun background(work: suspend () -> Unit) = scope.launch(start = CoroutineStart.UNDISPATCHED) {
+        runCatching { work() }.onFailure { System.err.println("$client: $it") }
+    }
+
+    private fun tell(event: String, vararg more: Pair<String, Any?>) =
+        output("client" to client, "event" to event, *more)
+
+    private val JsonObject.value: JsonElement
+        get() = text("value").let { if (it == "NaN") JsonPrimitive(Double.NaN) else Json.parseToJsonElement(it) }
+}
