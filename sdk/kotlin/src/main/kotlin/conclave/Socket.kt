@@ -97,6 +97,7 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
                 details = error.details,
             )
 
+            isFirstJoin && response.code == 404 -> ConclaveException("not_found", message)
             else -> unavailable(message)
         }
     }
