@@ -98,6 +98,7 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
             )
 
             isFirstJoin && response.code == 404 -> ConclaveException("not_found", message)
+
             else -> unavailable(message)
         }
     }
