@@ -52,6 +52,11 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
         const controller = new AbortController()
         let free!: () => void
         const released = new Promise<void>(done => (free = done))
+        const forget = () => {
+          if (current.current !== mine) return
+          current.current = undefined
+          setTaken(undefined)
+        }
         setTaken({ room, key, state: 'waiting' })
         const granted = new Promise<boolean>((resolve, reject) => {
           room
@@ -62,6 +67,7 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
                 if (current.current === mine) setTaken({ room, key, state: 'mine' })
                 const lost = new Promise(done => held.signal.addEventListener('abort', done, { once: true }))
                 await Promise.race([released, lost])
+                forget() // `room.lock` still waits for the release, which takes seconds on a dead connection
               },
               { wait, signal: controller.signal },
             )
@@ -69,11 +75,7 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
               if (e.code === 'locked' || e.code === 'lock_timeout') resolve(false)
               else reject(e)
             })
-            .finally(() => {
-              if (current.current !== mine) return
-              current.current = undefined
-              setTaken(undefined)
-            })
+            .finally(forget)
         })
         granted.catch(() => undefined) // many callers only look at the state
         const mine = (current.current = { controller, release: free, granted })

@@ -165,7 +165,7 @@ export class ManagedRoom {
   private async checkToken() {
     const check = ++this.tokenChecks
     this.checkingToken = true
-    const isCurrent = () => check === this.tokenChecks && !this.left && this.room.status !== 'closed'
+    const isCurrent = () => check === this.tokenChecks && !this.left
     while (isCurrent()) {
       const token = await callWithTimeout(this.request.options.token as () => unknown)
       if (!isCurrent()) return
@@ -211,8 +211,10 @@ export class ManagedRoom {
         const error = e as ConclaveError
         if (this.left || this.room.status === 'closed') return
         if (error.retry === 'never') {
-          // The token is another user's, or its role may not be a peer. Do not go on with the rights of the old one.
-          const mustRejoin = error.code === 'forbidden' && /^(auth|join)$/.test(String(error.details.action))
+          // The token is invalid or another user's, or its role may not be a peer. Do not keep the old token's rights.
+          const mustRejoin =
+            error.code === 'unauthenticated' ||
+            (error.code === 'forbidden' && /^(auth|join)$/.test(String(error.details.action)))
           return mustRejoin ? this.leave() : console.error(error)
         }
       }

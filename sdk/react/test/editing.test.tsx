@@ -8,7 +8,7 @@ import { Network } from '../../test/flaky.js'
 import { createRoomHooks, DELETE } from '../src/index.js'
 import { until } from './support.js'
 
-const { RoomProvider, useEditLock, useRoom, useSelect, useValue } = createRoomHooks()
+const { RoomProvider, useEditLock, useLock, useRoom, useSelect, useValue } = createRoomHooks()
 
 let cluster: Cluster
 beforeAll(async () => {
@@ -148,4 +148,28 @@ test.each<[string, (n: number) => any, (selected: any) => number, boolean]>([
   await bob.set('other', true)
   await until(() => room.get('other'))
   if (comparable) expect(selected.size).toBe(before)
+})
+
+test('useLock reports a lost lock without waiting for the response to its release', async () => {
+  let stage!: ReturnType<typeof useLock>
+  function Stage() {
+    stage = useLock('stage')
+    return null
+  }
+  const { network } = await start('lost-lock', <Stage />)
+  // The connection stays healthy, but the release never reaches the servers.
+  const { send } = network.WebSocket.prototype
+  network.WebSocket.prototype.send = function (text: string) {
+    if (!text.includes('"release"')) send.call(this, text)
+  }
+  onTestFinished(() => {
+    network.WebSocket.prototype.send = send
+    network.cut()
+  })
+  await act(() => stage.take())
+  await until(() => stage.mine)
+  const url = `${cluster.servers[0]}/v1/rooms/lost-lock/locks/default/stage?break=true`
+  expect((await act(() => fetch(url, { method: 'DELETE' }))).ok).toBe(true)
+  await until(() => !stage.mine)
+  expect(await act(() => stage.take({ wait: 0 }))).toBe(false)
 })

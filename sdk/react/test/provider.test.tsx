@@ -31,6 +31,7 @@ afterEach(() => {
 
 const page = () => document.body.textContent
 const sent = (verb: string) => network.sent.filter(frame => frame.do === verb)
+const withWrongSignature = (token: string) => token.replace(/[^.]+$/, 'A'.repeat(43))
 
 function Who() {
   room = useRoom()
@@ -133,6 +134,34 @@ test('a token function is called again when tokenKey changes, and not when it is
   expect([room === first, backend.mock.calls.length]).toEqual([true, 2])
   rerender(as('bob', 'guest'))
   await until(() => page() === 'bob guest')
+})
+
+test('a demotion whose token is refused does not keep the rights of the old token', async () => {
+  const { rerender } = render(app({ room: 'refused', token: sign('ada', 'host') }))
+  await until(() => page() === 'ada host')
+  errors.mockImplementation(() => undefined) // React reports what a boundary has caught
+  rerender(app({ room: 'refused', token: withWrongSignature(sign('ada')) }))
+  await until(() => page()?.startsWith('failed') && room.status === 'closed')
+  errors.mockClear()
+})
+
+test('a token function is called again if the token for a new tokenKey is refused', async () => {
+  const token = vi.fn(() => sign('ada', 'host'))
+  const { rerender } = render(app({ room: 'refused-once', token, tokenKey: 'host' }))
+  await until(() => page() === 'ada host')
+  token.mockImplementation(() => sign('ada')).mockReturnValueOnce(withWrongSignature(sign('ada')))
+  rerender(app({ room: 'refused-once', token, tokenKey: 'guest' }))
+  await until(() => page() === 'ada guest')
+})
+
+test('the tokenKey of another user joins anew, also after the room has closed', async () => {
+  const as = (user: string) => app({ room: 'ended', tokenKey: user, token: () => sign(user) })
+  const { rerender } = render(as('ada'))
+  await until(() => page() === 'ada guest')
+  await act(() => read(cluster, 'ended', '', 'DELETE'))
+  await until(() => room.status === 'closed')
+  rerender(as('bob'))
+  await until(() => page() === 'bob guest' && room.status === 'connected')
 })
 
 test('a token that arrives after a logout is not used', async () => {

@@ -186,6 +186,11 @@ function createLockHooks(useRoom) {
         const controller = new AbortController();
         let free;
         const released = new Promise((done) => free = done);
+        const forget = () => {
+          if (current.current !== mine) return;
+          current.current = void 0;
+          setTaken(void 0);
+        };
         setTaken({ room, key, state: "waiting" });
         const granted = new Promise((resolve, reject) => {
           room.lock(
@@ -195,16 +200,13 @@ function createLockHooks(useRoom) {
               if (current.current === mine) setTaken({ room, key, state: "mine" });
               const lost = new Promise((done) => held.signal.addEventListener("abort", done, { once: true }));
               await Promise.race([released, lost]);
+              forget();
             },
             { wait, signal: controller.signal }
           ).catch((e) => {
             if (e.code === "locked" || e.code === "lock_timeout") resolve(false);
             else reject(e);
-          }).finally(() => {
-            if (current.current !== mine) return;
-            current.current = void 0;
-            setTaken(void 0);
-          });
+          }).finally(forget);
         });
         granted.catch(() => void 0);
         const mine = current.current = { controller, release: free, granted };
@@ -505,7 +507,7 @@ var ManagedRoom = class {
   async checkToken() {
     const check = ++this.tokenChecks;
     this.checkingToken = true;
-    const isCurrent = () => check === this.tokenChecks && !this.left && this.room.status !== "closed";
+    const isCurrent = () => check === this.tokenChecks && !this.left;
     while (isCurrent()) {
       const token = await callWithTimeout(this.request.options.token);
       if (!isCurrent()) return;
@@ -549,7 +551,7 @@ var ManagedRoom = class {
         const error = e;
         if (this.left || this.room.status === "closed") return;
         if (error.retry === "never") {
-          const mustRejoin = error.code === "forbidden" && /^(auth|join)$/.test(String(error.details.action));
+          const mustRejoin = error.code === "unauthenticated" || error.code === "forbidden" && /^(auth|join)$/.test(String(error.details.action));
           return mustRejoin ? this.leave() : console.error(error);
         }
       }
