@@ -39,7 +39,7 @@ func withoutBookkeeping(record any) any {
 		p.Key, p.Address, p.Since = "", "", 0
 		return &p
 	case *noticeRecord:
-		r.Notice.Holder = ""
+		r.Notice.Holder, r.Notice.Tenant = "", ""
 	case *entryRecord:
 		r.Entry.Address = ""
 	case *lockRecord:

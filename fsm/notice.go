@@ -37,6 +37,7 @@ type Notice struct {
 	KeptAt    int64      `cbor:"10,keyasint,omitempty"` // wall time of its delivery, if it is kept: see FateKept
 	Restored  bool       `cbor:"11,keyasint,omitempty"` // the session has come from a backup or a recovery
 	Holder    string     `cbor:"12,keyasint,omitempty"` // for whom it counts in a full outbox: see holderOf
+	Tenant    string     `cbor:"13,keyasint,omitempty"` // likewise: see tenantOf
 
 	attendance attendance
 	stores     []*store // sorted by name
@@ -64,7 +65,7 @@ func (n *Notice) Entries(f func(store string, e *Entry) bool) {
 func (n *Notice) bytes() int {
 	sum := noticeHead + len(n.Room) + n.attendance.bytes
 	if n.Holder != "" {
-		sum += noticeHead + 5*(len(n.Holder)+len(n.Room)) // the indices of the outbox
+		sum += noticeHead + 7*len(n.Holder) + 5*(len(n.Room)+len(n.Tenant)) // the indices of the outbox
 	}
 	for _, st := range n.stores {
 		sum += st.bytes + entryHead*st.entries.len()
@@ -101,9 +102,9 @@ func (c *change) tellWebhooks(ses *Session) {
 	if hooks == nil {
 		return
 	}
-	attendance, holder := c.attend(ses, left), ""
+	attendance, holder, tenant := c.attend(ses, left), "", ""
 	if types != nil && c.has(outboxesAreFair) {
-		holder = c.holderOf(ses)
+		holder, tenant = c.holderOf(ses), c.tenantOf(ses)
 	}
 	for _, w := range hooks {
 		for _, t := range types {
@@ -113,7 +114,7 @@ func (c *change) tellWebhooks(ses *Session) {
 			n := &Notice{
 				Number: c.rev*uint64(len(NoticeTypes)) + uint64(slices.Index(NoticeTypes[:], t)), Type: t, At: c.wall,
 				Room: c.room, Session: ses.ID, StartedAt: ses.StartedAt, Present: ses.peers.len(),
-				Restored: ses.StartedRev <= c.s.restored, Holder: holder,
+				Restored: ses.StartedRev <= c.s.restored, Holder: holder, Tenant: tenant,
 			}
 			if t == NoticeEnded {
 				n.Reason = reason

@@ -8,6 +8,7 @@ type outbox struct {
 
 	// These are computed from the notices, to find whoever holds the most: see outbox.victim.
 	usage    ranking       // of holders in the group "", and of each holder's rooms in the group of its name
+	tenants  ranking       // of tenants in the group "", and of each tenant's holders in the group of its name
 	byHolder tree[*Notice] // by holder and room; then those that are kept before those that wait, the oldest first
 }
 
@@ -66,6 +67,8 @@ func (o *outbox) count(gen uint64, n *Notice, bytes int) {
 	}
 	o.usage.add(gen, "", n.holder(), bytes)
 	o.usage.add(gen, n.holder(), n.Room, bytes)
+	o.tenants.add(gen, "", n.tenant(), bytes)
+	o.tenants.add(gen, n.tenant(), n.holder(), bytes)
 }
 
 // post adds a notice to a copy of a webhook, and drops notices until the outbox is within its limit. A state that could

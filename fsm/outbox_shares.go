@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"math"
 	"strings"
 )
@@ -84,22 +85,31 @@ func (s *State) largestOutbox(size func(*outbox) int) Webhook {
 // victim returns the notice that is dropped next from an outbox that is too full.
 //
 // Normally a delivered state goes first, the oldest one, since the receiver has most likely fetched it. But whoever has
-// piled up more than a quarter of the outbox loses first, and so does whoever holds the most when nothing is delivered.
-// Of that holder's rooms, the one with the most bytes loses its oldest notice.
+// piled up more than a quarter of the outbox loses first. When nothing is delivered, the tenant that holds the most
+// loses, and of its holders the one that holds the most: otherwise many small rooms would push out a few larger ones.
 func (o *outbox) victim() *Notice {
 	holder, bytes := o.usage.top("")
-	room, _ := o.usage.top(holder)
-	var theirs *Notice
-	o.byHolder.scan(place(holder, place(room, "")), "", func(_ string, n *Notice) bool {
-		theirs = n
-		return false
-	})
 	// One large result that waits is no pile: it is worth more than states that were delivered long ago.
-	if piled := bytes > o.bytes/callerShare && bytes > theirs.bytes(); piled || o.kept.len() == 0 {
+	if theirs := o.firstOf(holder); bytes > o.bytes/callerShare && bytes > theirs.bytes() {
 		return theirs
 	}
-	_, oldest, _ := o.kept.m.Min()
-	return oldest
+	if o.kept.len() > 0 {
+		_, oldest, _ := o.kept.m.Min()
+		return oldest
+	}
+	tenant, _ := o.tenants.top("")
+	holder, _ = o.tenants.top(tenant)
+	return o.firstOf(holder)
+}
+
+// firstOf returns the notice that a holder loses first: the oldest one of its room with the most bytes.
+func (o *outbox) firstOf(holder string) (first *Notice) {
+	room, _ := o.usage.top(holder)
+	o.byHolder.scan(place(holder, place(room, "")), "", func(_ string, n *Notice) bool {
+		first = n
+		return false
+	})
+	return first
 }
 
 // dropNotice drops a notice from a copy of a webhook to free space, and counts that.
@@ -138,6 +148,17 @@ func (n *Notice) holder() string {
 	}
 	return n.Holder
 }
+
+// tenantOf returns the pattern of a session's policy, "" if it has none. The rooms under one policy are one tenant.
+func (c *change) tenantOf(ses *Session) string {
+	if r := c.s.policyFor(ses.Room, ses); r != nil {
+		return r.rooms
+	}
+	return ""
+}
+
+// tenant returns the name of a notice's tenant in outbox.tenants, which is never empty.
+func (n *Notice) tenant() string { return cmp.Or(n.Tenant, "*") }
 
 // holderKey is the key of a notice in outbox.byHolder.
 func (n *Notice) holderKey() string {

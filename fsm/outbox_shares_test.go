@@ -232,3 +232,30 @@ func TestWebhook_MaxBodyNeedsTheNewRules(t *testing.T) {
 		t.Error("max_body must be refused under rules 3, and only there")
 	}
 }
+
+// No single user or room of the busy tenant holds as much as one result of the quiet one.
+func TestOutbox_ATenantPushesOutNoOtherTenant(t *testing.T) {
+	for name, writer := range map[string]func(i int) Caller{
+		"rooms that its backend has filled": func(int) Caller { return Caller{} },
+		"many users":                        func(i int) Caller { return guestOf(fmt.Sprint("user-", i)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			for _, rooms := range []string{"quiet-*", "busy-*"} {
+				w.setPolicy(rooms, `{"roles":{"guest":{"all":true}}}`)
+			}
+			w.setWebhook("h", WebhookSettings{MaxBytes: 1 << 20, Events: emptyAndEnded})
+			for i := range 10 {
+				w.finish(fmt.Sprint("quiet-", i), 20_000)
+			}
+			for i := range 100 {
+				w.fill(fmt.Sprint("busy-", i), writer(i), 15_000)
+				w.visit(fmt.Sprint("busy-", i), guestOf("mallory"))
+			}
+			v := w.s.Publish()
+			if got := holding(v, "h", "quiet-"); got != 10 || v.Webhook("h").Counts.Full == 0 {
+				t.Errorf("%d of 10 results of the quiet tenant are left; %+v", got, v.Webhook("h").Counts)
+			}
+		})
+	}
+}
