@@ -49,6 +49,9 @@ func ParseYAML(text []byte, scalars Scalars) (document ast.Node, value any, err 
 	if strings.HasPrefix(source, `{\rtf`) {
 		return nil, nil, errors.New("this is rich text (RTF): save it as plain text")
 	}
+	if err := checkScan(source); err != nil {
+		return nil, nil, err
+	}
 	tokens := lexer.Tokenize(source)
 	if err := checkTokens(tokens); err != nil {
 		return nil, nil, err

@@ -42,6 +42,9 @@ func TestParseYAML_refuses_expensive_texts_cheaply(t *testing.T) {
 		"many empty items":     {strings.Repeat("-\n", 30_000), "have no value"},
 		"many documents":       {strings.Repeat("---\n-\n", 10_000), "documents"},
 		"a long wrong line":    {strings.Repeat("]", 30_000), "not YAML"},
+		"many <":               {strings.Repeat("<", 40_000), "too long to read"},
+		"many tabs in quotes":  {`a: "` + strings.Repeat("\t", 40_000) + `x"`, "too long to read"},
+		"many empty lines":     {"a: |\n x" + strings.Repeat("\n", 10_000) + "b: 1", "too long to read"},
 		"merged aliases":       {merges, "aliases"},
 		"an alias as a name":   {lists + "*a24 : 1\n", "aliases"},
 		"an alias in itself":   {"a: &a {<<: *a}", "aliases"},
@@ -60,6 +63,7 @@ func TestParseYAML_accepts_large_ordinary_texts(t *testing.T) {
 			numbered("- id: k%d\n  secret_file: k%d.secret\n  roles:\n  - guest\n  rooms: &r [a, b]\n", 5000),
 		"64 roles with anchors": "roles:\n" +
 			numbered("  r%[1]d: &r%[1]d\n    read: &l%[1]d\n    - a\n    write: *l%[1]d\n", 64),
+		"500 merges":   "a: &a {x: 1}\nb: |\n  text\nc:\n" + numbered("- <<: *a\n  k: k%[1]d\t# a tab\n\n\n", 500),
 		"1,024 fields": numbered("k%d: {a: %d}\n", 1024),
 	} {
 		if _, _, err := ParseYAML([]byte(text), Typed); err != nil {
