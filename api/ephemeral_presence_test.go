@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -136,4 +137,42 @@ func TestPresence_MemoryIsBoundedAndFreed(t *testing.T) {
 	if n, records := used(); n != 0 || records != 0 {
 		t.Errorf("%d bytes and %d records are left", n, records)
 	}
+}
+
+func TestPresence_OneUserLeavesRoomForOthers(t *testing.T) {
+	guarded, keys := newGuarded(t)
+	s := guarded.sockets()
+	guarded.do("PUT", "/v1/rooms/r", `{"profile":"large"}`, keys.as("backend", "server")...).want(201)
+	for range 70 {
+		s.join("r", keys.hello("mallory", "guest")).shows(strings.Repeat("x", 60<<10))
+	}
+	before, _ := s.hub.Presence.Usage()
+	s.join("r", keys.hello("ada", "guest")).shows(strings.Repeat("x", 60<<10))
+	if after, _ := s.hub.Presence.Usage(); after <= before || before > watch.MaxPresenceSessionBytes/4 {
+		t.Errorf("one user's values take %d bytes, and %d together with that of another user", before, after)
+	}
+}
+
+func TestPresence_CurrentValuesCountAsBytesRead(t *testing.T) {
+	cfg := Config{Profile: "large", BytesOutPerS: 16 << 10}
+	cfg.clock = func() time.Duration { return time.Hour }
+	s := newSocketServer(t, cfg)
+	s.join("r", "").shows(strings.Repeat("x", 60<<10))
+	c := s.join("r", "")
+	for range 10 { // each is sent 60 KiB, and 256 KiB may be read at once
+		if f := c.do("watch", `"watch":[{"topics":["~presence"]}]`); f.Error != nil {
+			if f.Error.Details["limit"] != "bytes_out_per_s" {
+				t.Fatalf("%s", f.raw)
+			}
+			return
+		}
+	}
+	t.Error("the values can be read again and again at no charge")
+}
+
+// Otherwise a message for a few would be taken for a node's copy of a value, and reach everybody at the other nodes.
+func TestPresence_NoClientCanAddressTheNodes(t *testing.T) {
+	s := newSocketServer(t, Config{})
+	s.join("r", "").fails("bad_request", "send",
+		`"topic":"~presence","ephemeral":true,"data":1,"to":{"peers":["`+watch.ToNodes+`"],"users":["bob"]}`)
 }

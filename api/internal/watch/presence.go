@@ -22,6 +22,7 @@ const (
 	maxPresenceBytes        = 64 << 20 // on this node
 	maxPresenceCallerBytes  = 16 << 20 // of one user or address
 	MaxPresenceSessionBytes = 8 << 20
+	maxPresenceUserBytes    = MaxPresenceSessionBytes / 4 // of one user with a token in one session
 )
 
 const (
@@ -55,6 +56,7 @@ type sessionPresence struct {
 	rev      uint64                    // the session existed at this revision
 	values   map[string]*presenceValue // by peer
 	bytes    int
+	byUser   map[string]int
 	askedAt  time.Time
 	askAgain bool // the relay may lose a message, so the next sweep repeats the question once
 }
@@ -92,7 +94,7 @@ func PresenceMessage(room, session string, rev uint64, by fsm.By, data []byte, t
 func (p *presence) session(room, id string, rev uint64) *sessionPresence {
 	s := p.sessions[id]
 	if s == nil {
-		s = &sessionPresence{room: room, rev: rev, values: make(map[string]*presenceValue)}
+		s = &sessionPresence{room: room, rev: rev, values: map[string]*presenceValue{}, byUser: map[string]int{}}
 		p.sessions[id] = s
 	}
 	return s
@@ -108,27 +110,34 @@ func (p *presence) remember(e *cluster.Ephemeral, local bool) {
 	}
 	n := v.size()
 	if p.bytes+n > maxPresenceBytes || s.bytes+n > MaxPresenceSessionBytes ||
-		p.byCaller[v.caller]+n > maxPresenceCallerBytes {
+		p.byCaller[v.caller]+n > maxPresenceCallerBytes ||
+		v.by.User != "" && s.byUser[v.by.User]+n > maxPresenceUserBytes {
 		return
 	}
 	v.data = bytes.Clone(v.data) // it is part of a larger buffer
 	s.values[e.By.Peer] = v
-	p.charge(s, v.caller, n)
+	p.charge(s, v, n)
 }
 
 // forget removes the value of a peer, if it has one. Callers hold mu.
 func (p *presence) forget(s *sessionPresence, peer string) {
 	if v := s.values[peer]; v != nil {
 		delete(s.values, peer)
-		p.charge(s, v.caller, -v.size())
+		p.charge(s, v, -v.size())
 	}
 }
 
-func (p *presence) charge(s *sessionPresence, caller string, n int) {
+func (p *presence) charge(s *sessionPresence, v *presenceValue, n int) {
 	p.bytes += n
 	s.bytes += n
-	if p.byCaller[caller] += n; p.byCaller[caller] == 0 {
-		delete(p.byCaller, caller)
+	addBytes(p.byCaller, v.caller, n)
+	addBytes(s.byUser, v.by.User, n)
+}
+
+// addBytes adds to the sum of a name. A sum of zero is not kept.
+func addBytes(sums map[string]int, name string, n int) {
+	if sums[name] += n; sums[name] == 0 {
+		delete(sums, name)
 	}
 }
 
@@ -208,10 +217,11 @@ func (s *Stream) sendPresence(v *fsm.View, session *fsm.Session, match *protocol
 	values, early := s.presence.current(v, session)
 	s.earlyPresence = nil
 	for len(values) > 0 {
-		n := 0
-		for size := 0; n < len(values) && size < presenceFrameBytes; n++ {
+		n, size := 0, 0
+		for ; n < len(values) && size < presenceFrameBytes; n++ {
 			size += values[n].Size()
 		}
+		s.remote.Charge(size) // like a snapshot, a client can ask for them again and again
 		if _, err := s.SendEphemeral(values[:n], v, session); err != nil {
 			return err
 		}

@@ -9,9 +9,12 @@ import (
 	"conclave/fsm"
 )
 
-// toNodes addresses a message to the other nodes. No peer has this id, so a node of an earlier release delivers the
-// message to nobody. From a peer, such a message is a copy of its last value. From the system, it asks for the copies.
-var toNodes = []string{"~nodes"}
+// ToNodes addresses a message to the other nodes. It is not a valid peer id, so no client can name it, and a node of an
+// earlier release delivers the message to nobody. From a peer, such a message is a copy of its last value. From the
+// system, it asks for the copies.
+const ToNodes = "@nodes"
+
+var toNodes = []string{ToNodes}
 
 // publish delivers and relays a message of one of this node's clients.
 func (p *presence) publish(e *cluster.Ephemeral) {
