@@ -45,6 +45,7 @@ def use(request):
         (lambda r: r.set("k", 1, ttl=-1), "bad_request: ttl"),
         (lambda r: r.set("k", 1, timeout=float("nan")), "bad_request: timeout"),
         (lambda r: r.set("k", 1, under=r.lock("never entered")), "bad_request: under"),
+        (lambda r: r.set("k", 1, under="a key"), "bad_request: under"),
         (lambda r: r.store("no spaces").set("k", 1), "bad_request: .*store"),
     ],
 )

@@ -143,6 +143,13 @@ async def test_cancelling_the_holder_releases_the_lock(room, backend):
     backend.set("stage", "free")
 
 
+async def test_a_task_cannot_wait_for_its_own_lock(room):
+    async with room.lock("stage") as lock:
+        with pytest.raises(ConclaveError, match="not reentrant"):
+            await room.lock("stage", wait=1).__aenter__()
+        await room.set("k", 1, under=lock)
+
+
 async def test_under_protects_other_keys(room):
     async with room.lock("worker") as old:
         assert await room.store("notes").append("log", [1], under=old) == [1]

@@ -54,6 +54,9 @@ class Lock:
         if self._turn:
             raise bad_request("a Lock can be entered only once; call lock() again")
         locks = self._core.locks
+        outer = locks.held.get(self.place)
+        if outer and outer._task is asyncio.current_task():
+            raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and this task already holds it")
         self._turn = locks.take_turn(self.place)
         try:
             await self._acquire(self._turn)

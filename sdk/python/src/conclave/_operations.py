@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Protocol, TypedDict
+from typing import Protocol, TypedDict, runtime_checkable
 
 from ._arguments import millis, present
 from ._errors import bad_request, lock_lost
@@ -11,6 +11,7 @@ from ._json import Object
 from ._model import Place
 
 
+@runtime_checkable
 class Grant(Protocol):
     """A lock that was acquired."""
 
@@ -44,6 +45,8 @@ def operation(do: str, place: Place, options: WriteOptions, fence: int | None, f
     if not isinstance(place[1], str):
         raise bad_request(f"key: must be a string, not {type(place[1]).__name__}")
     under = options.get("under")
+    if under and not isinstance(under, Grant):
+        raise bad_request(f"under: must be a lock, not {type(under).__name__}")
     if under and under.place == place:
         fence = under.fence
     optional = present(fence=fence, ttl_ms=millis("ttl", options.get("ttl")))

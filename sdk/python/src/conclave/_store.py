@@ -131,7 +131,7 @@ class Store:
         """Return a lock for `async with`. While it is held, only this client can write the key.
 
         If the lock is lost, the block is cancelled and `async with` raises `LockLost`. To protect other keys, pass the
-        lock to their writes as `under`. Like `asyncio.Lock`, it is not reentrant.
+        lock to their writes as `under`. It is not reentrant: a task that already holds it gets `bad_request`.
 
         Args:
             key: The key to lock. It need not exist.
