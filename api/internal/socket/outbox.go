@@ -77,7 +77,7 @@ func (o *Outbox) Flush() error {
 
 // write writes bytes in pieces. A whole piece written means that the client is alive: the kernel's buffers hold only a
 // few pieces. Pings cannot show that during a snapshot: on a slow link they wait behind those buffers, even between the
-// parts of a message. The connection itself ends when the client reads nothing for Pace.Stall; see clientConn.
+// parts of a message. The connection itself ends when the client reads nothing for Pace.Stall; see package limit.
 func (o *Outbox) write(rest []byte) error {
 	for len(rest) > 0 {
 		piece := rest[:min(len(rest), limit.OutboxBytes)]
