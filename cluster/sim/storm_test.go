@@ -127,7 +127,9 @@ func TestStorm_Lossy(t *testing.T) { storms(t, 1, Storm{}, Lossy, 3*time.Millise
 
 // TestStorm_Wipes_NoRace has nodes lose their disks as well, and come back as members
 // that were never there before.
-func TestStorm_Wipes_NoRace(t *testing.T) { storms(t, 1, Storm{Wipes: true}, Rough, time.Millisecond, 0.01) }
+func TestStorm_Wipes_NoRace(t *testing.T) {
+	storms(t, 1, Storm{Wipes: true}, Rough, time.Millisecond, 0.01)
+}
 
 // TestStorm_Moves_NoRace has nodes leave for good and new ones take their places, which
 // may lose their disks in turn.
