@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,7 +31,7 @@ func (h *History) checkLocks(l *Log) (errs []error) {
 	for _, g := range grants {
 		errs = append(errs, h.checkLease(l, g)...)
 	}
-	return append(errs, h.checkQueue()...)
+	return append(errs, h.checkQueue(grants)...)
 }
 
 // mode is how an owner asks for a lock. Events do not contain it. But each owner of the workload always uses the same
@@ -143,30 +144,55 @@ func (h *History) checkLease(l *Log, g *grant) (errs []error) {
 	return errs
 }
 
-// checkQueue: waiters get a lock in the order in which they queued. A waiter's number is the revision at which it
+// turn is when the owner of a grant queued. If earlier waits of the owner have ended without the lock, it may have kept
+// its place since the first of them.
+type turn struct{ queued, keptSince uint64 }
+
+// turns returns the turn of each grant that was waited for, by fence. A waiter's number is the revision at which it
 // queued. An owner that has queued twice gets the lock in its first place, and that answers both.
-func (h *History) checkQueue() (errs []error) {
-	queues := map[place]map[uint64]uint64{} // the first waiter, by fence
-	for _, g := range h.Grants {
+func (h *History) turns(grants []*grant) map[place]map[uint64]turn {
+	type granted struct {
+		at    place
+		fence uint64
+	}
+	owners := map[granted]lock.Owner{}
+	for _, g := range grants {
+		owners[granted{g.at, g.fence}] = g.owner
+	}
+	turns := map[place]map[uint64]turn{}
+	kept := map[ownership]uint64{}
+	for _, waiter := range slices.Sorted(maps.Keys(h.Grants)) {
+		g := h.Grants[waiter]
+		at := place{g.Room, g.Key}
 		if g.Refusal != nil {
+			if owner, ok := h.Owners[waiter]; ok {
+				by := ownership{at, owner}
+				kept[by] = cmp.Or(kept[by], waiter)
+			}
 			continue
 		}
-		at := place{g.Room, g.Key}
-		if queues[at] == nil {
-			queues[at] = map[uint64]uint64{}
+		if turns[at] == nil {
+			turns[at] = map[uint64]turn{}
 		}
-		if first, ok := queues[at][g.Fence]; !ok || g.Waiter < first {
-			queues[at][g.Fence] = g.Waiter
+		by := ownership{at, owners[granted{at, g.Fence}]}
+		if _, ok := turns[at][g.Fence]; !ok {
+			turns[at][g.Fence] = turn{waiter, cmp.Or(kept[by], waiter)}
 		}
+		delete(kept, by)
 	}
-	for at, queue := range queues {
+	return turns
+}
+
+// checkQueue: waiters get a lock in the order in which they queued.
+func (h *History) checkQueue(grants []*grant) (errs []error) {
+	for at, turns := range h.turns(grants) {
 		last := uint64(0)
-		for _, fence := range slices.Sorted(maps.Keys(queue)) {
-			if queue[fence] < last {
+		for _, fence := range slices.Sorted(maps.Keys(turns)) {
+			if turns[fence].queued < last {
 				errs = append(errs, fmt.Errorf("%s: fence %d went to who queued at rev %d, after who queued at rev %d",
-					at.key, fence, queue[fence], last))
+					at.key, fence, turns[fence].queued, last))
 			}
-			last = max(last, queue[fence])
+			last = max(last, turns[fence].keptSince)
 		}
 	}
 	return errs

@@ -376,7 +376,7 @@ func TestCheck_Fails_NoRace(t *testing.T) {
 // clone copies a history as deep as the tests spoil it.
 func (h *History) clone() *History {
 	c := &History{
-		start: h.start, Renewals: slices.Clone(h.Renewals), Grants: maps.Clone(h.Grants),
+		start: h.start, Renewals: slices.Clone(h.Renewals), Grants: maps.Clone(h.Grants), Owners: h.Owners,
 		Hashes: map[uint64]map[string][32]byte{},
 	}
 	for _, op := range h.Ops {

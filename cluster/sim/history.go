@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"conclave/fsm"
+	"conclave/lock"
 )
 
 // History is everything that happened in a simulation, with times: what clients asked and were told, what watchers
@@ -22,6 +23,7 @@ type History struct {
 	Watches  []*Watch
 	Renewals []Renewal
 	Grants   map[uint64]fsm.WaitEnd         // of waits for locks, by waiter
+	Owners   map[uint64]lock.Owner          // of those that ended without the lock, by waiter
 	Hashes   map[uint64]map[string][32]byte // of states, by raft index and node
 
 	Installed int // snapshots that replaced a running node's state
@@ -29,7 +31,10 @@ type History struct {
 
 // NewHistory returns a history that begins now.
 func NewHistory() *History {
-	return &History{start: time.Now(), Grants: map[uint64]fsm.WaitEnd{}, Hashes: map[uint64]map[string][32]byte{}}
+	return &History{
+		start: time.Now(), Grants: map[uint64]fsm.WaitEnd{}, Owners: map[uint64]lock.Owner{},
+		Hashes: map[uint64]map[string][32]byte{},
+	}
 }
 
 // Now returns the time since the history began.
@@ -153,10 +158,11 @@ const hashEvery = 32
 
 // recorder records what one process publishes, on the process's publishing goroutine.
 type recorder struct {
-	h    *History
-	node string
-	p    *process
-	open map[string]*following // by room
+	before *fsm.View // the state that was published last
+	h      *History
+	node   string
+	p      *process
+	open   map[string]*following // by room
 }
 
 type following struct {
@@ -166,7 +172,7 @@ type following struct {
 
 // record makes the history record everything that a process publishes.
 func (h *History) record(node string, p *process) {
-	r := &recorder{h: h, node: node, p: p, open: map[string]*following{}}
+	r := &recorder{h: h, node: node, p: p, open: map[string]*following{}, before: p.node.View()}
 	r.followAll(p.node.View())
 	p.node.Observe(r.published)
 }
@@ -189,7 +195,13 @@ func (r *recorder) published(p *fsm.Published) {
 	r.h.mu.Lock()
 	for _, g := range p.WaitEnds {
 		r.h.Grants[g.Waiter] = g
+		if s := r.before.Session(g.Room); s != nil && g.Refusal != nil {
+			if w := s.Lock(g.Store, g.Key).Waiter(g.Waiter); w != nil {
+				r.h.Owners[g.Waiter] = w.Owner
+			}
+		}
 	}
+	r.before = p.View
 	r.h.mu.Unlock()
 	if p.Restored { // a snapshot has replaced the rings: start again
 		r.h.mu.Lock()
