@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"conclave/access"
 	"conclave/cluster"
 	"conclave/fsm"
 )
@@ -56,13 +57,12 @@ func (p *programs) upgraded() bool {
 	return p.allNew
 }
 
-// Upgrades asks again and again for what old and new rules answer differently: as many stores as the limit names,
-// besides the default one. Once the last nodes are being upgraded, it also tries to finish the upgrade.
+// Upgrades keeps making a write that the last release's rules and the newest ones apply differently: only the newest
+// store the role of its author. Once the last nodes are being upgraded, it also tries to finish the upgrade.
 func (k *Client) Upgrades(stop <-chan struct{}) {
+	k.caller.Token = &fsm.Token{Role: access.Server, Opens: true}
 	for i := 0; !stopped(stop); i++ {
-		cmd := single(fmt.Sprint("annex", i/2), fsm.Operation{Kind: fsm.OpPut, Key: fmt.Sprint(i), Value: k.value()})
-		cmd.Open.Limits.Stores, cmd.Txn.Then[0].Store = 2, fmt.Sprint("store", i)
-		k.Do(cmd)
+		k.Do(single(fmt.Sprint("annex", i/2), fsm.Operation{Kind: fsm.OpPut, Key: fmt.Sprint(i), Value: k.value()}))
 		if _, p := k.anyServer(); p != nil && k.c.programs.upgraded() && k.rng.IntN(3) == 0 {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			_ = p.node.FinishUpgrade(ctx) // refused while a member is old
