@@ -139,6 +139,7 @@ extension JSONValue: ExpressibleByBooleanLiteral, ExpressibleByIntegerLiteral, E
 {
   public init(booleanLiteral value: Bool) { self.init(value) }
   public init(integerLiteral value: Int) { self.init(value) }
+  /// For literals only. Convert a variable with ``init(encoding:)``, which throws for NaN instead of storing `null`.
   public init(floatLiteral value: Double) { storage = value.isFinite ? .number(String(value)) : .null }
   public init(stringLiteral value: String) { self.init(value) }
   public init(arrayLiteral items: JSONValue...) { self.init(items) }

@@ -14,12 +14,14 @@ final class Writer {
     var overwrites: (place: Place, fence: Int?)?
     /// The write is the client's own, so `leave` does not wait for it.
     var isInternal = false
+    fileprivate let hasValidTimeout: Bool
     fileprivate var attempts = 0
     fileprivate var lastRefusal: ConclaveError?
 
     init(_ call: Call<JSONValue>, timeout: TimeInterval, request: @escaping () throws -> JSONValue?) {
       self.call = call
       self.request = request
+      hasValidTimeout = timeout >= 0
       deadline = now() + (timeout > 0 ? timeout : 0)
     }
   }
@@ -40,6 +42,9 @@ final class Writer {
 
   func add(_ write: Write) {
     if let refusal { return write.call.fail(refusal) }
+    guard write.hasValidTimeout else {
+      return write.call.fail(ConclaveError(.badRequest, "timeout must not be negative or NaN"))
+    }
     write.call.onCancel = { [self] in
       giveUp(write, because: "the task was cancelled", unsent: CancellationError())
       advance()

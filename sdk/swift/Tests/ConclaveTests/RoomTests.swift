@@ -24,6 +24,7 @@ final class RoomTests: XCTestCase {
     await assertThrows(.badRequest, "nan at x") { try await room.set("k", ["x": Double.nan]) }
     await assertThrows(.badRequest, "inf") { try await room.add("k", Double.infinity) }
     await assertThrows(.badRequest, "key") { try await room.set("", 1) }
+    await assertThrows(.badRequest, "timeout") { try await room.set("k", 1, timeout: .nan) }
     await assertThrows(.badRequest, "wait") { try await room.withLock("k", wait: .nan) { _ in } }
     await assertThrows(.limitExceeded, "value_bytes") {
       try await room.set("k", String(repeating: "x", count: 600_000))
