@@ -133,7 +133,9 @@ internal class Locks(private val core: Core) {
         var sentAt = 0L
         // The request passes through the queue of writes to keep its order, but does not block that queue.
         val inOrder = Write(Duration.INFINITE, isForLock = true) {
-            val body = grant.place.request("acquire", "wait_ms" to minOf(grant.waitLeft, LONGEST_WAIT))
+            // Without any wait, the servers would answer `locked` instead of `lock_timeout`.
+            val shortest = if (grant.wait.isPositive()) 1L else 0L
+            val body = grant.place.request("acquire", "wait_ms" to grant.waitLeft.coerceIn(shortest, LONGEST_WAIT))
             sentAt = Clock.now()
             if (grant.granted.isActive) started = core.requests.start(body, Lifetime.PEER)
             null

@@ -1,6 +1,8 @@
 package conclave
 
+import kotlinx.serialization.ExperimentalSerializationApi
 import kotlinx.serialization.KSerializer
+import kotlinx.serialization.descriptors.PrimitiveKind
 import kotlinx.serialization.json.Json
 import kotlinx.serialization.json.JsonArray
 import kotlinx.serialization.json.JsonElement
@@ -23,7 +25,12 @@ internal class Values(private val json: Json) {
         return if (value == null || isNull) null else decodeValue(name, serializer, value)
     }
 
+    @OptIn(ExperimentalSerializationApi::class)
     fun <T> decodeValue(name: String, serializer: KSerializer<T>, value: JsonElement): T = try {
+        // The library would read the string "12" as a number, and "true" as a Boolean.
+        val kind = serializer.descriptor.kind
+        val wantsUnquoted = kind is PrimitiveKind && kind != PrimitiveKind.STRING && kind != PrimitiveKind.CHAR
+        require(!(wantsUnquoted && value is JsonPrimitive && value.isString)) { "it is a string" }
         json.decodeFromJsonElement(serializer, value)
     } catch (e: RuntimeException) {
         throw ConclaveException("wrong_type", "the value of \"$name\" has another type: ${e.message}", cause = e)

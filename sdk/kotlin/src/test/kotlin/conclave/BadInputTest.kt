@@ -7,6 +7,7 @@ import org.junit.jupiter.api.Assertions.assertNull
 import org.junit.jupiter.api.Test
 import java.net.InetAddress
 import java.net.ServerSocket
+import kotlin.time.Duration.Companion.milliseconds
 import kotlin.time.Duration.Companion.seconds
 
 class BadInputTest {
@@ -23,6 +24,14 @@ class BadInputTest {
         room.set("k", "text")
         assertRefused("wrong_type", "\"k\"") { room.get<Int>("k") }
         assertRefused("wrong_type", "\"k\"") { room.change<Int>("k") { 1 } }
+        room.set("k", "12")
+        assertRefused("wrong_type", "it is a string") { room.get<Int>("k") }
+    }
+
+    @Test
+    fun `the shortest wait for a held lock ends with lock_timeout`() = roomTest {
+        val (holder, other) = join() to join()
+        holder.lock("k") { assertRefused("lock_timeout", "") { other.lock("k", 1.milliseconds) { } } }
     }
 
     @Test
