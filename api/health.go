@@ -40,6 +40,9 @@ func (s *Server) viewOfFeatures(ctx context.Context) (*fsm.View, error) {
 	if v, err := s.node.Stale(); err == nil {
 		return v, nil
 	}
+	if s.node.OwnStatus().AwaitsOperator {
+		return s.node.View(), nil // it has no cluster to catch up with, and scripts wait for this response to add it
+	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
 	return s.svc.CurrentRules(ctx)

@@ -26,6 +26,8 @@ type Status struct {
 	FailureTolerance *int `cbor:"12,keyasint,omitempty"`
 	// Upgrade is nil if the cluster has the rules of this program. Each node knows it by itself.
 	Upgrade *Upgrade `cbor:"-"`
+	// AwaitsOperator says that this node is in no cluster, and will neither found nor join one by itself.
+	AwaitsOperator bool `cbor:"-"`
 }
 
 // Member is one node of the configuration.
@@ -109,6 +111,7 @@ func (n *Node) ownStatus() Status {
 		s.Members = append(s.Members, m)
 	}
 	n.settings.addTo(s.Members)
+	s.AwaitsOperator = len(s.Members) == 0 && n.cfg.BootstrapExpect == 0 && len(n.cfg.Join) == 0
 	return s
 }
 
