@@ -7,5 +7,5 @@ import "net"
 // limitUnsent does nothing: only Linux has this option.
 func limitUnsent(net.Conn) {}
 
-// isClosed is always false: only Linux tells.
-func isClosed(net.Conn) bool { return false }
+// IsClosed is always false: only Linux tells.
+func IsClosed(net.Conn) bool { return false }
