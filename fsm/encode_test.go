@@ -93,7 +93,11 @@ func TestEncodeCommand_GivesTheBytesOfTheLibrary(t *testing.T) {
 	for range 10 {
 		rapid.Check(t, check)
 	}
-	if byHand < 1000 {
+	least := 1000
+	if testing.Short() { // rapid then runs a fifth of its cases
+		least /= 5
+	}
+	if byHand < least {
 		t.Errorf("only %d commands were encoded by hand", byHand)
 	}
 }
