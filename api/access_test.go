@@ -262,6 +262,8 @@ var verbRules = map[string]struct {
 	"send":        {`"topic":"t","data":1`, participants},
 	"set_self":    {`"data":1`, peersOnly},
 	"remove_peer": {`"peer":"PEER"`, hosts},
+	"set_role":    {`"peer":"PEER","role":"guest"`, hosts},
+	"end":         {"", hosts},
 	"leave":       {"", everybody},
 	"ping":        {"", everybody},
 	"auth":        {"", peersOnly}, // with a token

@@ -2537,6 +2537,8 @@ components:
         - {$ref: "#/components/schemas/SendRequest"}
         - {$ref: "#/components/schemas/SetSelfRequest"}
         - {$ref: "#/components/schemas/RemovePeerRequest"}
+        - {$ref: "#/components/schemas/SetRoleRequest"}
+        - {$ref: "#/components/schemas/EndRequest"}
         - {$ref: "#/components/schemas/LeaveRequest"}
         - {$ref: "#/components/schemas/PingRequest"}
         - {$ref: "#/components/schemas/AuthRequest"}
@@ -2607,6 +2609,8 @@ components:
         send: {$ref: "#/components/schemas/Done"}
         set_self: {$ref: "#/components/schemas/Done"}
         remove_peer: {$ref: "#/components/schemas/Done"}
+        set_role: {$ref: "#/components/schemas/Done"}
+        end: {$ref: "#/components/schemas/Done"}
         leave: {$ref: "#/components/schemas/Empty"}
         ping: {$ref: "#/components/schemas/Pong"}
         auth: {$ref: "#/components/schemas/AuthResult"}
@@ -2900,6 +2904,24 @@ components:
         peer: {$ref: "#/components/schemas/ID"}
         bar: {type: boolean, default: true, description: Ban the user of the peer.}
       required: [id, do, peer]
+      additionalProperties: false
+    SetRoleRequest:
+      description: Gives a peer another role.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: set_role}
+        peer: {$ref: "#/components/schemas/ID"}
+        role: {type: string}
+      required: [id, do, peer, role]
+      additionalProperties: false
+    EndRequest:
+      description: Ends the session and deletes its data. The server responds and then closes a peer's socket with 4103.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: end}
+      required: [id, do]
       additionalProperties: false
     LeaveRequest:
       description: Leaves the room. The server responds and then closes the socket with 1000.

@@ -55,6 +55,10 @@ type (
 	removed struct {
 		Peer string `json:"peer"`
 	}
+	promoted struct {
+		Peer string `json:"peer"`
+		Role string `json:"role,omitempty"`
+	}
 	shown struct {
 		Token string `json:"token"`
 	}
@@ -105,6 +109,8 @@ var verbShapes = map[string]verbShape{
 	"send":        shapeOf[wire.Op, wire.Done](),
 	"set_self":    shapeOf[self, wire.Done](),
 	"remove_peer": shapeOf[removed, wire.Done](),
+	"set_role":    shapeOf[promoted, wire.Done](),
+	"end":         shapeOf[alone, wire.Done](),
 	"leave":       shapeOf[alone, alone](),
 	"ping":        shapeOf[alone, wire.Pong](),
 	"auth":        shapeOf[shown, role](),

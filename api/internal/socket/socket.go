@@ -92,6 +92,7 @@ type Socket struct {
 	known        bool      // a hello came with a valid token, or needed none
 	stranger     bool      // the token of a hello was refused
 	joined       bool      // hello has been answered
+	ending       bool      // the client has asked to end the session; the response must precede the close
 	leaving      bool      // the client has asked to leave; the writer does not check the peer any more
 	left         bool      // the log has removed the peer
 	closeCode    int       // close code to send, 0 while the socket stays open

@@ -2,7 +2,6 @@ package socket
 
 import (
 	"encoding/binary"
-	"fmt"
 	"hash/crc32"
 	"net/http"
 	"strconv"
@@ -62,6 +61,8 @@ var Verbs = withComputingVerbs(map[string]func(*Socket, *Request){
 	"send":        (*Socket).sendVerb,
 	"set_self":    (*Socket).setSelf,
 	"remove_peer": (*Socket).removePeer,
+	"set_role":    (*Socket).setRole,
+	"end":         (*Socket).end,
 	"leave":       (*Socket).leave,
 	"ping":        (*Socket).pingVerb,
 	"auth":        (*Socket).auth,
@@ -261,23 +262,6 @@ func (k *Socket) setSelf(r *Request) {
 		r.O.Refuse("do", "set_self needs at least one of data, name, ref")
 	}
 	k.submit(r, c, func(res *fsm.Result) { k.answer(r, protocol.RevBody(res.Rev)) })
-}
-
-// removePeer removes a peer from the room, and keeps its user out until the session ends, unless bar is false. The
-// peer's socket is closed with 4102.
-func (k *Socket) removePeer(r *Request) {
-	c := k.command(r, fsm.CommandLeave)
-	c.Target, _ = r.O.Str("peer")
-	c.Bar = !r.O.Has("bar") || r.O.Flag("bar")
-	if c.Reason = "removed"; protocol.BadID(c.Target) {
-		r.O.Refuse("peer", "is not the id of a peer")
-	}
-	k.submit(r, c, func(res *fsm.Result) {
-		k.Start(func() { // a log may block
-			k.handler.svc.AuditOverSocket(fmt.Sprintf("%s/%d", k.caller.Peer, r.ID), k.remote, c, res)
-		})
-		k.answer(r, protocol.RevBody(res.Rev))
-	})
 }
 
 // auth gives the caller's peer the role and the variables of another token of its user. On a server without tokens it

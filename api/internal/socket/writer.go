@@ -201,7 +201,7 @@ func (k *Socket) stopWriting(err error) {
 // the close code and its text.
 func (k *Socket) checkPeer(v *fsm.View, session *fsm.Session) (code int, text string) {
 	k.mu.Lock()
-	left := k.leaving
+	left := k.leaving || k.ending
 	k.mu.Unlock()
 	if left || k.caller.Kind != fsm.CallerPeer {
 		return 0, ""
