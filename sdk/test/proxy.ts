@@ -2,7 +2,7 @@ import WebSocket from 'ws'
 
 type Frame = Record<string, any>
 
-/** What happens to a write. Each fault applies to one `txn` frame, whether that is a first copy or a repeat. */
+/** What happens to a write. Each fault applies to one `txn` or `end`, whether that is a first copy or a repeat. */
 export type WriteFault =
   /** The servers get it, and the connection breaks in place of its response. */
   | 'lose response'
@@ -102,7 +102,7 @@ class Link {
       proxy.compacted = false
       text = JSON.stringify({ ...frame, resume: { ...frame.resume, rev: undefined } })
     }
-    const fault = frame.do === 'txn' ? proxy.writeFaults.shift() : undefined
+    const fault = /^(txn|end)$/.test(frame.do) ? proxy.writeFaults.shift() : undefined
     if (fault === 'unavailable' || fault === 'rate_limited') {
       return this.carry('down', () => this.refuse(frame.id, fault, 'safe'))
     }

@@ -1,28 +1,29 @@
 import type { Core } from './core.js'
 import { badRequest } from './errors.js'
 import { copy, equal } from './json.js'
-import { type Entry, isSamePerson, type Peer } from './replica.js'
+import { type Entry, isSamePerson } from './replica.js'
+import type { PeerOf } from './room-type.js'
 import { type KeyDraft, type Place, placeId } from './transaction.js'
 
 /** Who has a claim, as the servers have confirmed it. */
-export interface ClaimState {
+export interface ClaimState<S = object> {
   /** This client has the claim. */
   readonly mine: boolean
   /**
    * Who has it; `undefined` while it is free. Without the right `peers` it has only ids. It is empty if the key was
    * written without a peer, for example by a backend that blocks a seat.
    */
-  readonly holder: Partial<Peer> | undefined
+  readonly holder: Partial<PeerOf<S>> | undefined
 }
 
-const free: ClaimState = { mine: false, holder: undefined }
+const free: ClaimState<any> = { mine: false, holder: undefined }
 
 /**
  * A key that only one person has at a time: a seat, a turn, a role. It is an entry that is bound to its holder. So it
  * stays through a reload, and is free when the holder has left the room.
  */
-export class Claim implements ClaimState {
-  private last = free
+export class Claim<S = object> implements ClaimState<S> {
+  private last: ClaimState<any> = free
   private recovered = false
 
   /** @internal Use `room.claim`. */
@@ -49,19 +50,19 @@ export class Claim implements ClaimState {
   }
 
   /** Returns `mine` and `holder`. It is the same object until one of them changes. */
-  getState = (): ClaimState => {
+  getState = (): ClaimState<S> => {
     const holder = this.holderOf(this.core.entry(this.at))
     const mine = !!holder?.peer && holder.peer === this.core.self
     const now = mine && this.core.lease.over ? free : { mine, holder }
     if (!equal(now, this.last)) this.last = now
-    return this.last
+    return this.last as ClaimState<S>
   }
 
   /**
    * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
    * no error. `value` is stored under the key. Default: the token's user, or `true`.
    */
-  take = (value?: unknown): Promise<ClaimState> =>
+  take = (value?: unknown): Promise<ClaimState<S>> =>
     this.attempt(async () => {
       // `onClick={take}` passes an event, which is not meant as the value.
       const isEvent = typeof (value as Event | undefined)?.preventDefault === 'function'
@@ -77,7 +78,8 @@ export class Claim implements ClaimState {
         return { mine: true, holder: self }
       })
       // The response may have taken longer than the grace period.
-      return taken.mine && (this.core.lease.over || taken.holder?.peer !== this.core.self) ? this.getState() : taken
+      const lost = taken.mine && (this.core.lease.over || taken.holder?.peer !== this.core.self)
+      return lost ? this.getState() : (taken as ClaimState<S>)
     })
 
   /** Gives the claim back. Does nothing if this client does not have it. */
@@ -87,13 +89,13 @@ export class Claim implements ClaimState {
     })
 
   /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
-  subscribe = (listener: (state: ClaimState) => void): (() => void) => {
-    let told: ClaimState | undefined
+  subscribe = (listener: (state: ClaimState<S>) => void): (() => void) => {
+    let told: ClaimState<S> | undefined
     const tell = () => {
       if (!stops.length) return
       this.recover()
       if (told === this.getState()) return
-      told = this.last
+      told = this.getState()
       listener(told)
     }
     const stops = [`entry ${placeId(this.at)}`, 'peers', 'status', 'lease'].map(topic => this.core.on(topic, tell))

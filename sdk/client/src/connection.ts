@@ -1,5 +1,5 @@
 import { now } from './clock.js'
-import { badRequest, ConclaveError, fromWire, roomLeft } from './errors.js'
+import { badRequest, ConclaveError, fromWire, roomLeft, sessionEnded } from './errors.js'
 import { type Obj, parse } from './json.js'
 import type { RequestOf, ResultOf, Schemas, Verb } from './protocol.js'
 import { probe, unavailable, unreachable } from './reach.js'
@@ -32,7 +32,7 @@ export interface ConnectionOptions {
   recall?: (token?: string) => Connection['resume']
 }
 
-/** What the connection tells the room. */
+/** What the connection tells the room. @inMemory */
 export interface Handler {
   /** `anew`: this is another peer or another session than before, or the first. */
   welcome(answer: Welcome, anew: boolean): void
@@ -242,9 +242,8 @@ export class Connection {
     if (e.retry === 'never' && e.code !== 'unauthenticated') this.hello = undefined
     if (resume && (e.code === 'session_ended' || (e.code === 'forbidden' && e.details.reason !== 'barred'))) {
       this.resume = undefined
-      const ended = new ConclaveError('session_ended', 'the session of the room has ended')
-      this.requests.drop(() => true, ended)
-      this.handler.sessionLost(ended)
+      this.requests.drop(() => true, sessionEnded)
+      this.handler.sessionLost(sessionEnded)
       return this.reconnect()
     }
     const error = e.code === 'unauthenticated' ? this.tokens.refused(e) : e

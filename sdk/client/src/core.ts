@@ -179,6 +179,11 @@ export class Core extends Emitter implements Base, Handler {
     return Promise.race([what, disconnected]).then(stop)
   }
 
+  /** The error for a feature that the node lacks. */
+  tooOld(feature: string) {
+    return badRequest(`node ${this.node} is too old for ${feature}`)
+  }
+
   report(e: ConclaveError) {
     if (this.listeners.has('error')) this.emit('error', e)
     else console.error(e)
@@ -197,7 +202,7 @@ export class Core extends Emitter implements Base, Handler {
     this.features = ok.features ?? []
     this.peersVersion++
     if (ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.report(badRequest(`node ${ok.node} is too old for lasting, grace and linger`))
+      this.report(this.tooOld('lasting, grace and linger'))
     if (anew && before) {
       this.detail.newPeer = true
       this.emit('locks lost')

@@ -4,7 +4,7 @@ import { copy, equal, getOrMake, has, isInexact, isObject, type Obj, put } from 
 /** One operation of a JSON patch. */
 export type PatchOp = { op: 'test' | 'add'; path: string; value: unknown } | { op: 'remove'; path: string }
 
-/** What a draft sends. */
+/** What a draft sends. @inMemory */
 export interface Patch {
   tests: PatchOp[]
   writes: PatchOp[]

@@ -59,3 +59,6 @@ export const badRequest = (message: string) => new ConclaveError('bad_request', 
 
 /** @internal */
 export const roomLeft = new ConclaveError('unavailable', 'the room was left')
+
+/** @internal */
+export const sessionEnded = new ConclaveError('session_ended', 'the session of the room has ended')

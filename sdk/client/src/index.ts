@@ -10,17 +10,27 @@ export type { Sender, StatusDetail } from './core.js'
 export { ConclaveError, type ErrorCode, type Retry } from './errors.js'
 export { exactNumber, parse as parseJSON } from './json.js'
 export type { HeldLock, LockOptions } from './lock.js'
+export type { BaseOptions, Defaults, RoomOptions, SendOptions } from './options.js'
 export type { By, Entry, Lock, Peer, RoomEvent } from './replica.js'
-export {
-  type BaseOptions,
-  type Defaults,
-  joinRoom,
-  openRoom,
-  type Room,
-  type RoomOptions,
-  type SendOptions,
-} from './room.js'
-export { type Changer, DELETE, type Item, type Store, type Tx } from './store.js'
+export { joinRoom, openRoom, type Room } from './room.js'
+export type {
+  ClaimOf,
+  Described,
+  KeyOf,
+  LockOf,
+  MessageOf,
+  PeerDataOf,
+  PeerOf,
+  PrefixOf,
+  PresenceOf,
+  QueueOf,
+  RoleOf,
+  RoomDescription,
+  RoomType,
+  TopicOf,
+  UntypedTopicOf,
+} from './room-type.js'
+export { type Changer, DELETE, type Item, type Items, type Store, type Tx } from './store.js'
 export { type Token, tokenUser } from './token.js'
 export type { SetOptions } from './transaction.js'
 export type { CallOptions } from './writer.js'

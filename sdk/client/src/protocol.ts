@@ -11,7 +11,7 @@ type WithoutId<R> = R extends unknown ? Omit<R, "id"> : never;
 export interface components {
     schemas: {
         /** @description A frame that a client sends. */
-        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
+        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["SetRoleRequest"] | components["schemas"]["EndRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
         /** @description The first request on a socket. The server ignores unknown fields and lists them in `ignored`. */
         HelloRequest: {
             id: components["schemas"]["RequestID"];
@@ -548,6 +548,20 @@ export interface components {
              */
             bar?: boolean;
         };
+        /** @description Gives a peer another role. */
+        SetRoleRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "set_role";
+            peer: components["schemas"]["ID"];
+            role: string;
+        };
+        /** @description Ends the session and deletes its data. The server responds and then closes a peer's socket with 4103. */
+        EndRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "end";
+        };
         /** @description Leaves the room. The server responds and then closes the socket with 1000. */
         LeaveRequest: {
             id: components["schemas"]["RequestID"];
@@ -871,6 +885,8 @@ export interface components {
             send?: components["schemas"]["Done"];
             set_self?: components["schemas"]["Done"];
             remove_peer?: components["schemas"]["Done"];
+            set_role?: components["schemas"]["Done"];
+            end?: components["schemas"]["Done"];
             leave?: components["schemas"]["Empty"];
             ping?: components["schemas"]["Pong"];
             auth?: components["schemas"]["AuthResult"];

@@ -26,11 +26,11 @@ export interface Entry<V = unknown> {
 }
 
 /** Somebody in the room. */
-export interface Peer<D = unknown> {
+export interface Peer<D = unknown, R extends string = string> {
   peer: string
   user?: string
   ref?: string
-  role: string
+  role: R
   name?: string
   data?: D
   /** `detached`: the connection is lost, and the peer may come back within its grace. */

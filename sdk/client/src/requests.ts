@@ -4,6 +4,7 @@ import { byteLength, type Obj } from './json.js'
 import type { RequestOf } from './protocol.js'
 import type { Reply } from './wire.js'
 
+/** @inMemory */
 export interface RequestOptions {
   /** The request ends with its peer: the next peer of this client does not repeat it. */
   ofPeer?: boolean
@@ -15,6 +16,7 @@ export interface RequestOptions {
   stop?: { signal: AbortSignal; error: ConclaveError }
 }
 
+/** @inMemory */
 interface Request extends RequestOptions {
   body: RequestOf
   /** Given when it is first sent, so that ids grow on the wire. A repeat has the same id and the same text. */
@@ -24,7 +26,7 @@ interface Request extends RequestOptions {
   reject(e: ConclaveError): void
 }
 
-/** What the requests need of their connection. */
+/** What the requests need of their connection. @inMemory */
 export interface Line {
   isConnected(): boolean
   send(text: string): void

@@ -1,78 +1,23 @@
 import { now } from './clock.js'
 import type { Status, WebSocketClass } from './connection.js'
 import { Core, type Sender, type StatusDetail } from './core.js'
-import { badRequest, ConclaveError, roomLeft } from './errors.js'
-import { byteLength, checkOptions, copy, equal, freeze, getOrMake, type Obj } from './json.js'
+import { badRequest, ConclaveError, roomLeft, sessionEnded } from './errors.js'
+import { checkOptions, copy, equal, freeze, getOrMake, type Obj } from './json.js'
 import { Locks } from './lock.js'
+import { type BaseOptions, checkName, type RoomOptions, type SendOptions, warnOfUnknown } from './options.js'
 import { watchPage } from './page.js'
 import { Presence } from './presence.js'
 import type { RequestOf, Verb } from './protocol.js'
 import { serverList, unreachable } from './reach.js'
 import type { Entry, Peer, RoomEvent } from './replica.js'
+import type { MessageOf, PeerDataOf, PeerOf, PresenceOf, RoleOf, TopicOf, UntypedTopicOf } from './room-type.js'
 import { recall } from './saved.js'
 import { Store } from './store.js'
-import type { Token } from './token.js'
-import type { CallOptions } from './writer.js'
-
-/** The keys of a state whose types do not allow `undefined`. */
-type Required<S> = { [K in keyof S]-?: object extends Pick<S, K> ? never : undefined extends S[K] ? never : K }[keyof S]
-
-/** What an absent key reads as. Keys that are never `undefined` need a default. */
-export type Defaults<S> = Partial<S> & Pick<S, Required<S>>
-
-/** `defaults` may be left out if every key may be absent. */
-export type RoomOptions<S extends object> = BaseOptions &
-  ([Required<S>] extends [never] ? { defaults?: Defaults<S> } : { defaults: Defaults<S> })
-
-export interface BaseOptions {
-  /** Addresses of the nodes, like `https://n1.example`: a list, or a text with commas. Default: the page's origin. */
-  servers?: string | string[]
-  /**
-   * Tells the servers who this is: a token, or a function that gets one. The function is called to join, and again when
-   * the servers refuse its token. A peer that comes back after a lost connection needs none.
-   */
-  token?: Token
-  /** The name that others see. */
-  name?: string
-  /** Your own id of this person or device. */
-  ref?: string
-  /** Anything about this peer that others may see. */
-  data?: unknown
-  /** Watch the room without being in it, for dashboards and bots. */
-  observe?: boolean
-  /** The limits of the room, if this client is the first one in it. */
-  profile?: string
-  /**
-   * The room keeps its data when everybody has left, until somebody ends it or nobody has used it for 90 days. With
-   * tokens this needs the right `open`, which hosts have, unless the room lasts already.
-   */
-  lasting?: boolean
-  /**
-   * How long somebody without a connection stays in the room, in milliseconds. Default: 15 seconds, at most 10 minutes.
-   * It counts if this client is the first one in the room, and then needs the right `open`.
-   */
-  grace?: number
-  /** Like `grace`: how long the data stays after the last person has left. Default: 5 minutes, at most 24 hours. */
-  linger?: number
-  /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
-  timeout?: number
-  /** Where there is no global WebSocket, as in Node 20: the class of the package `ws`. */
-  WebSocket?: WebSocketClass
-}
-
-export interface SendOptions extends CallOptions {
-  /** Only for these peers. */
-  to?: { peers?: string[]; refs?: string[]; roles?: string[]; users?: string[] }
-  /** The sender gets the message too. */
-  echo?: boolean
-  /** Fast and not stored: it may be lost, and has no order with other writes. */
-  ephemeral?: boolean
-}
 
 /** A room, with its default store. */
 export class Room<S extends object = Record<string, any>> extends Store<S> {
   private readonly stores = new Map<string, Store<any>>()
-  private people?: { version: number; peers: Peer[]; others: Peer[] }
+  private people?: { version: number; peers: Peer<any, any>[]; others: Peer<any, any>[] }
   private readonly presences: Presence
   private readonly stopPage: () => void
   /** What `hello` says of this peer. */
@@ -86,7 +31,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   /** @internal Use `joinRoom` or `openRoom`. */
   constructor(
     readonly name: string,
-    options: BaseOptions & { defaults?: Partial<S> },
+    options: BaseOptions<S> & { defaults?: Partial<S> },
   ) {
     const servers = serverList(options.servers ?? globalThis.location?.origin)
     const WebSocket = options.WebSocket ?? (globalThis.WebSocket as unknown as WebSocketClass | undefined)
@@ -123,7 +68,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     })
     this.ready.catch(() => undefined)
     this.stopPage = watchPage(name, core, self)
-    core.on('self differs', () => this.setSelf({ name: '', data: null, ...this.wanted }).catch(() => undefined))
+    core.on('self differs', () => this.changeSelf({ name: '', data: null, ...this.wanted }).catch(() => undefined))
   }
 
   /** How the connection is. */
@@ -172,12 +117,12 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   }
 
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
-  get peers(): readonly Peer[] {
+  get peers(): readonly PeerOf<S>[] {
     return this.listPeers().peers
   }
 
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
-  get others(): readonly Peer[] {
+  get others(): readonly PeerOf<S>[] {
     return this.listPeers().others
   }
 
@@ -191,8 +136,8 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   }
 
   /** This peer; `undefined` for an observer. */
-  get self(): Peer | undefined {
-    return this.core.self === undefined ? undefined : this.core.replica.peers.get(this.core.self)
+  get self(): PeerOf<S> | undefined {
+    return this.core.replica.peers.get(this.core.self!) as PeerOf<S> | undefined
   }
 
   /** Calls the listener when somebody joins, leaves or changes. */
@@ -227,7 +172,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   }
 
   /** Changes what others see of this peer. */
-  setSelf(self: { name?: string; ref?: string; data?: unknown }): Promise<void> {
+  setSelf(self: { name?: string; ref?: string; data?: PeerDataOf<S> }): Promise<void> {
     return this.attempt(() => this.changeSelf(self))
   }
 
@@ -242,13 +187,58 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
    * Gives the servers a new token of the same user, for one whose rights have changed. This peer keeps its locks and
    * entries. Returns the role that it has now. Nobody needs a new token to stay.
    */
-  auth(token: string): Promise<string> {
+  auth(token: string): Promise<RoleOf<S>> {
     return this.attempt(async () => {
       if (typeof token !== 'string') throw badRequest('token: must be a string')
       const { role } = await this.ask({ do: 'auth', token: token.trim() })
       const { tokens } = this.core.connection
       if (typeof tokens.source === 'string') tokens.source = token
-      return role
+      return role as RoleOf<S>
+    })
+  }
+
+  /**
+   * Ends the room's session for everybody, and deletes its data. Earlier writes of this client are applied first.
+   * Afterwards the status of every peer is `closed`, with the error `session_ended`. It needs the right `end`, which
+   * hosts have.
+   */
+  end(): Promise<void> {
+    return this.attempt(async () => {
+      // If the response is lost, the client learns from its next connection that the session is over.
+      await this.moderate({ do: 'end' }).catch((e: ConclaveError) => {
+        if (e.code !== 'session_ended') throw e
+      })
+      if (this.core.self) this.core.connection.close(sessionEnded)
+    })
+  }
+
+  /**
+   * Removes a peer from the room. It needs the right `remove_peer`, which hosts have. If the servers check tokens, the
+   * peer's user is banned until the session ends, and all of that user's peers are removed.
+   *
+   * @param peer The peer's id, such as `room.others[0].peer`.
+   * @param options Pass `{ bar: false }` to disconnect only this peer, without a ban.
+   */
+  removePeer(peer: string, options: { bar?: boolean } = {}): Promise<void> {
+    return this.attempt(() => this.moderate({ ...options, do: 'remove_peer', peer }))
+  }
+
+  /**
+   * Gives a peer another role, whose rights apply immediately. It needs the right `set_role`, which hosts have.
+   *
+   * @param peer The peer's id, such as `room.others[0].peer`.
+   */
+  setRole(peer: string, role: RoleOf<S>): Promise<void> {
+    return this.attempt(() => this.moderate({ do: 'set_role', peer, role }))
+  }
+
+  /** Sends a request of a host, which must not overtake the writes that were made before it. */
+  private async moderate(body: RequestOf) {
+    const { core } = this
+    checkOptions(body)
+    await core.writer.call(() => undefined)
+    await this.ask(body).catch((e: ConclaveError) => {
+      throw e.message.includes('unknown verb') ? core.tooOld(body.do) : e
     })
   }
 
@@ -265,28 +255,35 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   }
 
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
-  send(topic: string, data: unknown, { to, echo, ephemeral, ...options }: SendOptions = {}): Promise<void> {
+  send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options: SendOptions<S> = {}): Promise<void> {
+    const { to, echo, ephemeral, ...rest } = options
     return this.attempt(async () => {
       checkOptions({ topic, to, echo })
       const op = { do: 'send' as const, topic, data: copy(data, 'data'), to, echo }
       if (ephemeral) this.core.connection.cast({ ...op, ephemeral })
-      else await this.core.writer.call(tx => tx.add(op), options)
+      else await this.core.writer.call(tx => tx.add(op), rest)
     })
   }
 
   /** Calls the listener for each message with this topic. */
-  onMessage<T = any>(topic: string, listener: (data: T, from: Sender) => void): () => void {
+  onMessage<T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): () => void
+  /** Calls the listener for each message with this topic. The room's type determines the type of `data`. */
+  onMessage<T extends TopicOf<S>>(
+    topic: T,
+    listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void,
+  ): () => void
+  onMessage(topic: string, listener: (data: any, from: any) => void): () => void {
     return this.core.on(`message ${topic}`, listener)
   }
 
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
-  setPresence(value: unknown) {
+  setPresence(value: PresenceOf<S>) {
     this.presences.set(value)
   }
 
   /** The presence of the others, by peer. It is the same map until something changes. */
-  get presence(): ReadonlyMap<string, unknown> {
-    return this.presences.others
+  get presence(): ReadonlyMap<string, PresenceOf<S>> {
+    return this.presences.others as ReadonlyMap<string, PresenceOf<S>>
   }
 
   /** Calls the listener when somebody's presence changes. */
@@ -308,27 +305,6 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     this.core.lease.end(true) // before the servers can grant this peer's locks to others
     this.stopPage()
     await this.core.connection.leave()
-  }
-}
-
-/** A misspelt `lasting` would lose the data. It is no error, because apps may pass an object that has more in it. */
-function warnOfUnknown(options: object) {
-  const known = 'servers, token, name, ref, data, observe, profile, lasting, grace, linger, timeout, defaults, WebSocket'
-  for (const option of Object.keys(options)) {
-    if (!known.split(', ').includes(option))
-      console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`)
-  }
-}
-
-function checkName(name: string) {
-  const refuse = (why: string) => badRequest(`${JSON.stringify(name)} is not the name of a room: ${why}`)
-  if (typeof name !== 'string' || /^\.{0,2}$|\*|[^ -~\u00a0-\uffff]/.test(name) || byteLength(name) > 256) {
-    throw refuse('1 to 256 bytes without control characters and *, and not . or ..')
-  }
-  try {
-    encodeURIComponent(name)
-  } catch {
-    throw refuse('it has half of a character, as when a text is cut inside an emoji')
   }
 }
 

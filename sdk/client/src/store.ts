@@ -5,11 +5,9 @@ import { badRequest } from './errors.js'
 import { checkOptions, copy, equal, freeze, getOrMake, kind, type Obj, put } from './json.js'
 import type { HeldLock, LockOptions, Locks } from './lock.js'
 import type { By } from './replica.js'
+import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
 import { keyExists, type Place, placeId, type SetOptions, stateDraft, type Transaction } from './transaction.js'
 import type { CallOptions } from './writer.js'
-
-/** The keys of a state that have a name, without patterns like `hand/${string}`. */
-type Key<S> = keyof S & string
 
 /** Return this from the function of `change` to delete the key. Returning `undefined` changes nothing. */
 export const DELETE: unique symbol = Symbol.for('conclave.delete')
@@ -21,7 +19,7 @@ export type Changer<V> = (value: V) => V | typeof DELETE | void
 /** What the function of `transact` can do besides changing its draft. */
 export interface Tx<S> {
   /** Writes a value that is bound to a peer, or has a time to live. */
-  set<K extends Key<S>>(key: K, value: S[K], options: Pick<SetOptions, 'bind' | 'ttl'>): void
+  set<K extends KeyOf<S>>(key: K, value: S[K], options: Pick<SetOptions, 'bind' | 'ttl'>): void
 }
 
 /** An entry in a list. */
@@ -36,17 +34,17 @@ export interface Item<V = unknown, K extends string = string> {
 
 /** The keys of a state that begin with a prefix. */
 type Under<S, P extends string> = {
-  [K in Key<S>]: K extends `${P}${string}` ? K : P extends K ? K : never
-}[Key<S>]
+  [K in KeyOf<S>]: K extends `${P}${string}` ? K : P extends K ? K : never
+}[KeyOf<S>]
 
 /** The entries of a state whose keys begin with a prefix. */
-type Items<S, P extends string> = readonly Item<S[Under<S, P>], Under<S, P>>[]
+export type Items<S, P extends string> = readonly Item<S[Under<S, P>], Under<S, P>>[]
 
 /** One store of a room: named values that everybody in the room shares. */
 export class Store<S extends object> {
   private state?: { version: number; value: Readonly<S> }
   private readonly lists = new Map<string, { version: number; items: readonly Item[] }>()
-  private readonly claims = new Map<string, Claim>()
+  private readonly claims = new Map<string, Claim<any>>()
 
   /** @internal */
   constructor(
@@ -63,7 +61,7 @@ export class Store<S extends object> {
   }
 
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
-  get<K extends Key<S>>(key: K): S[K] {
+  get<K extends KeyOf<S>>(key: K): S[K] {
     const { running } = this.core.writer
     const value = running ? running.peek(this.at(key)) : this.core.value(placeId(this.at(key)))
     return (value === undefined ? this.defaults?.[key] : value) as S[K]
@@ -94,7 +92,7 @@ export class Store<S extends object> {
   }
 
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
-  entries<P extends string>(prefix: P): Items<S, P> {
+  entries<P extends PrefixOf<S>>(prefix: P): Items<S, P> {
     if (this.core.writer.running) {
       return this.list(prefix).map(item => this.lazily(item, 'value', item.key)) as readonly Item[] as Items<S, P>
     }
@@ -136,13 +134,13 @@ export class Store<S extends object> {
     const value = tx.valueBefore(at)
     const get = () => {
       if (writer.running === tx) tx.peek(at)
-      return value === undefined ? this.defaults?.[key as Key<S>] : freeze(value)
+      return value === undefined ? this.defaults?.[key as KeyOf<S>] : freeze(value)
     }
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true })
   }
 
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
-  subscribe<K extends Key<S>>(key: K, listener: (value: S[K]) => void): () => void {
+  subscribe<K extends KeyOf<S>>(key: K, listener: (value: S[K]) => void): () => void {
     const place = placeId(this.at(key))
     return this.listen(`key ${place}`, () => listener(this.get(key)))
   }
@@ -174,7 +172,7 @@ export class Store<S extends object> {
   }
 
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
-  set<K extends Key<S>>(key: K, value: S[K], options: SetOptions & CallOptions = {}): Promise<void> {
+  set<K extends KeyOf<S>>(key: K, value: S[K], options: SetOptions & CallOptions = {}): Promise<void> {
     return this.attempt(async () => {
       const own = copy(value, key)
       checkOptions(options)
@@ -184,7 +182,7 @@ export class Store<S extends object> {
   }
 
   /** Deletes a key. */
-  delete<K extends Key<S>>(key: K, options?: CallOptions): Promise<void> {
+  delete<K extends KeyOf<S>>(key: K, options?: CallOptions): Promise<void> {
     return this.write(key, tx => tx.delete(), options)
   }
 
@@ -193,7 +191,7 @@ export class Store<S extends object> {
    * lost: if somebody else has changed what the function has read, it runs again. So it must not have other effects.
    * To delete the key, return `DELETE`.
    */
-  change<K extends Key<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void> {
+  change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void> {
     return this.write(
       key,
       tx => {
@@ -253,7 +251,7 @@ export class Store<S extends object> {
   }
 
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
-  claim(key: Key<S> | (string & {})): Claim {
+  claim(key: ClaimOf<S>): Claim<S> {
     return getOrMake(this.claims, key, () => new Claim(this.core, this.at(key), make => this.attempt(make)))
   }
 
@@ -263,7 +261,7 @@ export class Store<S extends object> {
    * itself.
    */
   lock<T>(
-    key: Key<S> | (string & {}),
+    key: LockOf<S>,
     work: (lock: HeldLock) => T | Promise<T>,
     options: LockOptions = {},
   ): Promise<T> {
@@ -271,7 +269,7 @@ export class Store<S extends object> {
   }
 
   /** Who holds the lock of a key, and how many wait. */
-  lockOf(key: Key<S> | (string & {})) {
+  lockOf(key: LockOf<S>) {
     return this.core.replica.locks.get(placeId(this.at(key)))
   }
 }

@@ -5,6 +5,7 @@ import { mayBeApplied } from './requests.js'
 import { type Base, maxConditions, Transaction } from './transaction.js'
 
 /** A write of the app: a function that makes its operations on the newest state, each time that this state changes. */
+/** @inMemory */
 interface Call {
   run(tx: Transaction): unknown
   optimistic: boolean
@@ -15,7 +16,7 @@ interface Call {
   timer?: ReturnType<typeof setTimeout>
 }
 
-/** A transaction that was sent. */
+/** A transaction that was sent. @inMemory */
 interface Flight {
   calls: Call[]
   tx: Transaction
@@ -31,6 +32,7 @@ export interface CallOptions {
   optimistic?: boolean
 }
 
+/** @inMemory */
 export interface Link {
   /** Sends a transaction. It is sent again after a reconnect, under the same id. */
   send(body: Obj): Promise<Obj>

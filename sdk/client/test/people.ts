@@ -7,12 +7,12 @@ export const until = (what: () => unknown) => vi.waitUntil(what, { timeout: 60_0
 export const patient = { deadline: 120_000 }
 
 /** Gives the tests of a file a cluster, and a new room each. Everybody leaves after a test. */
-export function stage() {
+export function stage(start = () => Cluster.start()) {
   let cluster: Cluster
   let number = 0
   const rooms: Room[] = []
   beforeAll(async () => {
-    cluster = await Cluster.start()
+    cluster = await start()
   })
   afterAll(() => cluster?.stop())
   afterEach(async () => {

@@ -197,7 +197,7 @@ test('a connection that is given up does not make the person leave', async () =>
   network.down = true
   network.goSilent()
   const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60_000)
-  ;(a as any).core.connection.check()
+  await until(() => a.status === 'reconnecting')
   clock.mockRestore()
   await until(() => b.others[0]?.state !== 'attached')
   expect(b.others[0]?.state).toBe('detached')

@@ -13,7 +13,7 @@ import { useMove } from './move.js'
 import type { TokenProps } from './source.js'
 import { useToken } from './token.js'
 
-export { DELETE } from '@conclave/client'
+export { DELETE, type RoomType } from '@conclave/client'
 
 export type ConclaveRoomProps<S extends object> = TokenProps &
   Omit<RoomProviderProps<S>, 'room' | 'token' | 'name' | 'peerRef' | 'observe'>

@@ -3,17 +3,22 @@
  *
  * @packageDocumentation
  */
+import { createClockHooks } from './clock-hooks.js'
 import { createLockHooks } from './lock-hooks.js'
 import { createPeerHooks } from './peer-hooks.js'
 import { createProvider } from './provider.js'
 import { createStateHooks } from './state-hooks.js'
 
-export { DELETE } from '@conclave/client'
+export { DELETE, type RoomType } from '@conclave/client'
 export type { LockState } from './lock-hooks.js'
 export type { RoomProviderProps } from './provider.js'
 export type { SetValue } from './state-hooks.js'
 
-/** Makes the hooks for one kind of room. Call it once, and export what it returns. */
+/**
+ * Makes the hooks for one kind of room. Call it once, and export what it returns.
+ *
+ * @typeParam S - The type of the state, or a `RoomType`, which also describes messages, presence, peer data and roles.
+ */
 export function createRoomHooks<S extends object = Record<string, any>>() {
   const { RoomProvider, useRoom } = createProvider<S>()
   return {
@@ -22,5 +27,6 @@ export function createRoomHooks<S extends object = Record<string, any>>() {
     ...createStateHooks(useRoom),
     ...createPeerHooks(useRoom),
     ...createLockHooks(useRoom),
+    ...createClockHooks(useRoom),
   }
 }

@@ -1,18 +1,16 @@
-import type { Claim, Peer, Room } from '@conclave/client'
+import type { Claim, ClaimOf, KeyOf, LockOf, PeerOf, Room } from '@conclave/client'
 import { type ChangeEvent, useCallback, useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react'
 import { asText, Editor } from './editor.js'
 import { usePeers, useWatched } from './watch.js'
 
-// Not exported, so that an app's declaration files need no import for it.
-type Key<S> = keyof S & string
-
-export interface LockState {
+/** What `useLock` returns. */
+export interface LockState<S = object> {
   /** This client holds the lock. */
   mine: boolean
   /** This client waits for the lock. */
   waiting: boolean
   /** Who holds it, if that is a peer. */
-  holder: Peer | undefined
+  holder: PeerOf<S> | undefined
   /** Waits for the lock. Resolves to whether it was granted. */
   take(options?: { wait?: number }): Promise<boolean>
   /** Releases the lock, or ends the wait. */
@@ -25,13 +23,13 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
    * Something that only one person has at a time, like a seat. It stays when the component is unmounted and through a
    * reload, until `release` or until the person leaves the room.
    */
-  function useClaim(key: Key<S> | (string & {})): Pick<Claim, 'mine' | 'holder' | 'take' | 'release'> {
+  function useClaim(key: ClaimOf<S>): Pick<Claim<S>, 'mine' | 'holder' | 'take' | 'release'> {
     const { subscribe, getState, take, release } = useRoom().claim(key)
     return { ...useSyncExternalStore(subscribe, getState, getState), take, release }
   }
 
   /** The lock of a key. It is released when the component is unmounted. */
-  function useLock(key: Key<S> | (string & {})): LockState {
+  function useLock(key: LockOf<S>): LockState<S> {
     const room = useRoom()
     const [taken, setTaken] = useState<{ room: Room<S>; key: string; state: 'waiting' | 'mine' }>()
     // The effect that releases the lock of an earlier room or key runs only after this render.
@@ -100,7 +98,7 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
    * the field gets the focus. It is released when the field has lost the focus, or after a minute without input, but
    * not before the text is saved.
    */
-  function useEditLock(key: Key<S>) {
+  function useEditLock(key: KeyOf<S>) {
     const room = useRoom()
     const shared = useWatched(
       room,
@@ -135,7 +133,7 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
 }
 
 /** The peer that holds the lock of a key. */
-function useHolder<S extends object>(room: Room<S>, key: string): Peer | undefined {
+function useHolder<S extends object>(room: Room<S>, key: string): PeerOf<S> | undefined {
   const owner = useWatched(
     room,
     changed => room.onLocks(changed),

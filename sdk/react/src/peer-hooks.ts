@@ -1,11 +1,21 @@
-import type { Peer, Room, Sender, Status } from '@conclave/client'
+import type {
+  MessageOf,
+  PeerDataOf,
+  PeerOf,
+  PresenceOf,
+  Room,
+  Sender,
+  Status,
+  TopicOf,
+  UntypedTopicOf,
+} from '@conclave/client'
 import { useCallback, useEffect, useRef, useSyncExternalStore } from 'react'
 import { useReason, useWatched } from './watch.js'
 
 /** The hooks for the people in a room, their messages, and this client's connection. */
 export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
   /** This peer, and how to change what others see of it. */
-  function useSelf(): [Peer | undefined, Room<S>['setSelf']] {
+  function useSelf(): [PeerOf<S> | undefined, Room<S>['setSelf']] {
     const room = useRoom()
     return [
       useWatched(
@@ -18,7 +28,7 @@ export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** Everybody else in the room. */
-  function useOthers(): readonly Peer[] {
+  function useOthers(): readonly PeerOf<S>[] {
     const room = useRoom()
     return useWatched(
       room,
@@ -28,7 +38,7 @@ export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** The presence of the others by peer, and how to change one's own. */
-  function usePresence<T = unknown>(): [ReadonlyMap<string, T>, (value: T) => void] {
+  function usePresence<T extends PresenceOf<S> = PresenceOf<S>>(): [ReadonlyMap<string, T>, (value: T) => void] {
     const room = useRoom()
     const others = useWatched(
       room,
@@ -39,13 +49,19 @@ export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** Calls a function for each message with a topic. */
-  function useMessage<T = any>(topic: string, listener: (data: T, from: Sender) => void) {
+  function useMessage<T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): void
+  /** Calls a function for each message with a topic. The room's type determines the type of `data`. */
+  function useMessage<T extends TopicOf<S>>(
+    topic: T,
+    listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void,
+  ): void
+  function useMessage(topic: string, listener: (data: any, from: any) => void) {
     const room = useRoom()
     const latest = useRef(listener)
     useEffect(() => {
       latest.current = listener
     })
-    useEffect(() => room.onMessage<T>(topic, (data, from) => latest.current(data, from)), [room, topic])
+    useEffect(() => room.onMessage(topic, (data, from) => latest.current(data, from)), [room, topic])
   }
 
   /** How the connection is. On the server it is always `connecting`. */

@@ -1,10 +1,7 @@
-import type { Changer, Item, Room } from '@conclave/client'
+import type { Changer, Item, Items, KeyOf, PrefixOf, QueueOf, Room } from '@conclave/client'
 import { useCallback, useMemo, useRef, useSyncExternalStore } from 'react'
 import { sameSelection } from './same-selection.js'
 import { usePeers, useWatched } from './watch.js'
-
-// Not exported, so that an app's declaration files need no import for it.
-type Key<S> = keyof S & string
 
 /**
  * Writes a value, or changes it by a function that gets a draft. Passing `undefined` deletes the key. A function that
@@ -15,7 +12,7 @@ export type SetValue<V> = (value: V | undefined | Changer<V>) => Promise<void>
 /** The hooks that read and write the keys of a room. */
 export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
   /** A shared value and how to change it, like `useState`. */
-  function useValue<K extends Key<S>>(key: K): [S[K], SetValue<S[K]>] {
+  function useValue<K extends KeyOf<S>>(key: K): [S[K], SetValue<S[K]>] {
     const room = useRoom()
     const value = useWatched(
       room,
@@ -59,7 +56,7 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** The entries whose keys begin with a prefix, in the order of their creation. */
-  function useEntries<P extends string>(prefix: P) {
+  function useEntries<P extends PrefixOf<S>>(prefix: P): Items<S, P> {
     const room = useRoom()
     return useWatched(
       room,
@@ -70,7 +67,7 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** A line in which people stand once each, like raised hands. Everybody sees the same order. */
-  function useQueue<D = true>(name: string) {
+  function useQueue<D = true>(name: QueueOf<S>) {
     const room = useRoom()
     const items = useEntries(`${name}/`) as readonly Item<D>[]
     const peers = usePeers(room)
@@ -87,7 +84,7 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
         }),
       [items, peers, name],
     )
-    const key = (peer: string) => `${name}/${peer}` as Key<S>
+    const key = (peer: string) => `${name}/${peer}` as KeyOf<S>
     return {
       /** Who stands in the line, the first one first. */
       list,
@@ -97,7 +94,7 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
       join: (data?: D): Promise<void> => {
         const { self } = room
         if (!self || room.get(key(self.peer)) !== undefined) return Promise.resolve()
-        return room.set(key(self.peer), (data ?? true) as S[Key<S>], { absent: true, bind: true })
+        return room.set(key(self.peer), (data ?? true) as S[KeyOf<S>], { absent: true, bind: true })
       },
       /** Leaves the line, or takes somebody else out of it. */
       leave: (peer = room.self?.peer): Promise<void> => (peer ? room.delete(key(peer)) : Promise.resolve()),

@@ -1,0 +1,24 @@
+// Builds the client: one module whose internal members have short names, and one file with the public types.
+import { readFileSync, rmSync } from 'node:fs'
+import { gzipSync } from 'node:zlib'
+import { build, transform } from 'esbuild'
+import { internalNames } from '../internals.mjs'
+import { writePublicTypes } from '../public-types.mjs'
+
+const target = 'es2020' // Metro's Babel preset cannot read static blocks
+
+rmSync('dist', { recursive: true, force: true })
+await build({
+  entryPoints: ['src/index.ts'],
+  bundle: true,
+  format: 'esm',
+  target,
+  outdir: 'dist',
+  sourcemap: true,
+  // An app's minifier cannot shorten the names of members. They would take a twentieth of the size.
+  mangleProps: new RegExp(`^(${internalNames('src/index.ts').join('|')})$`),
+})
+writePublicTypes()
+
+const { code } = await transform(readFileSync('dist/index.js', 'utf8'), { minify: true, format: 'esm', target })
+console.log(`@conclave/client: ${(gzipSync(code, { level: 9 }).length / 1000).toFixed(2)} kB minified and gzipped`)

@@ -1,0 +1,86 @@
+import type { WebSocketClass } from './connection.js'
+import { badRequest } from './errors.js'
+import { byteLength } from './json.js'
+import type { PeerDataOf, RoleOf } from './room-type.js'
+import type { Token } from './token.js'
+import type { CallOptions } from './writer.js'
+
+/** The keys of a state whose types do not allow `undefined`. */
+type RequiredKeys<S> = {
+  [K in keyof S]-?: object extends Pick<S, K> ? never : undefined extends S[K] ? never : K
+}[keyof S]
+
+/** What an absent key reads as. Keys that are never `undefined` need a default. */
+export type Defaults<S> = Partial<S> & Pick<S, RequiredKeys<S>>
+
+/** `defaults` may be left out if every key may be absent. */
+export type RoomOptions<S extends object> = BaseOptions<S> &
+  ([RequiredKeys<S>] extends [never] ? { defaults?: Defaults<S> } : { defaults: Defaults<S> })
+
+/** The options of `joinRoom` and `openRoom`, except for `defaults`. */
+export interface BaseOptions<S = object> {
+  /** Addresses of the nodes, like `https://n1.example`: a list, or a text with commas. Default: the page's origin. */
+  servers?: string | string[]
+  /**
+   * Tells the servers who this is: a token, or a function that gets one. The function is called to join, and again when
+   * the servers refuse its token. A peer that comes back after a lost connection needs none.
+   */
+  token?: Token
+  /** The name that others see. */
+  name?: string
+  /** Your own id of this person or device. */
+  ref?: string
+  /** Anything about this peer that others may see. */
+  data?: PeerDataOf<S>
+  /** Watch the room without being in it, for dashboards and bots. */
+  observe?: boolean
+  /** The limits of the room, if this client is the first one in it. */
+  profile?: string
+  /**
+   * The room keeps its data when everybody has left, until somebody ends it or nobody has used it for 90 days. With
+   * tokens this needs the right `open`, which hosts have, unless the room lasts already.
+   */
+  lasting?: boolean
+  /**
+   * How long somebody without a connection stays in the room, in milliseconds. Default: 15 seconds, at most 10 minutes.
+   * It counts if this client is the first one in the room, and then needs the right `open`.
+   */
+  grace?: number
+  /** Like `grace`: how long the data stays after the last person has left. Default: 5 minutes, at most 24 hours. */
+  linger?: number
+  /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
+  timeout?: number
+  /** Where there is no global WebSocket, as in Node 20: the class of the package `ws`. */
+  WebSocket?: WebSocketClass
+}
+
+/** The options of `send`. */
+export interface SendOptions<S = object> extends CallOptions {
+  /** Only for these peers. */
+  to?: { peers?: string[]; refs?: string[]; roles?: RoleOf<S>[]; users?: string[] }
+  /** The sender gets the message too. */
+  echo?: boolean
+  /** Fast and not stored: it may be lost, and has no order with other writes. */
+  ephemeral?: boolean
+}
+
+/** A misspelt `lasting` would lose the data. It is no error, because apps may pass an object that has more in it. */
+export function warnOfUnknown(options: object) {
+  const known = 'servers, token, name, ref, data, observe, profile, lasting, grace, linger, timeout, defaults, WebSocket'
+  for (const option of Object.keys(options)) {
+    if (!known.split(', ').includes(option))
+      console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`)
+  }
+}
+
+export function checkName(name: string) {
+  const refuse = (why: string) => badRequest(`${JSON.stringify(name)} is not the name of a room: ${why}`)
+  if (typeof name !== 'string' || /^\.{0,2}$|\*|[^ -~\u00a0-\uffff]/.test(name) || byteLength(name) > 256) {
+    throw refuse('1 to 256 bytes without control characters and *, and not . or ..')
+  }
+  try {
+    encodeURIComponent(name)
+  } catch {
+    throw refuse('it has half of a character, as when a text is cut inside an emoji')
+  }
+}

@@ -1,0 +1,55 @@
+// What a host does, against real servers that check tokens.
+import { expect, test } from 'vitest'
+import { clusterWithTokens, sign } from '../../test/tokens.js'
+import { stage, until } from './people.js'
+
+const { enter } = stage(clusterWithTokens)
+const as = (user: string, role = 'guest') => enter({ token: sign(user, role) })
+
+test('end closes the room for everybody, after the earlier writes of the host', async () => {
+  const [[host], [guest]] = [await as('eve', 'host'), await as('ada')]
+  const results: unknown[] = []
+  guest.onEvent(e => e.type === 'put' && results.push(e.value))
+  await Promise.all([host.set('result', 5), host.end()])
+  expect([host.status, host.error?.code]).toEqual(['closed', 'session_ended'])
+  await until(() => guest.status === 'closed')
+  expect([guest.error?.code, results]).toEqual(['session_ended', [5]])
+  const [next] = await as('eve', 'host')
+  expect(next.get('result')).toBeUndefined()
+})
+
+test('an end whose response is lost succeeds, and starts no new session', async () => {
+  const [host, proxy] = await as('eve', 'host')
+  const [observer] = await enter({ token: sign('bot', 'viewer'), observe: true })
+  proxy.writeFaults.push('lose response')
+  await host.end()
+  expect([host.status, host.error?.code]).toEqual(['closed', 'session_ended'])
+  expect(proxy.sent.filter(frame => frame.do === 'hello' && !frame.resume)).toHaveLength(1)
+  await until(() => observer.session === null)
+})
+
+test('removePeer bans the user, unless bar is false', async () => {
+  const [[host], [ada]] = [await as('eve', 'host'), await as('ada')]
+  await host.removePeer(ada.self!.peer, { bar: false })
+  expect(host.others).toEqual([])
+  await until(() => ada.status === 'closed')
+  const [again] = await as('ada')
+  await host.removePeer(again.self!.peer)
+  await expect(as('ada')).rejects.toMatchObject({ code: 'forbidden', details: { reason: 'barred' } })
+  await expect(host.removePeer('pnobody')).rejects.toMatchObject({ code: 'not_found' })
+})
+
+test('a guest can do none of this until setRole makes it a host', async () => {
+  const [[host], [ada]] = [await as('eve', 'host'), await as('ada')]
+  const [eve, own] = [host.self!.peer, ada.self!.peer]
+  for (const call of [() => ada.end(), () => ada.removePeer(eve), () => ada.setRole(own, 'host')]) {
+    await expect(call()).rejects.toMatchObject({ code: 'forbidden' })
+  }
+  expect(ada.status).toBe('connected')
+  await host.setRole(own, 'host')
+  await until(() => ada.self?.role === 'host')
+  await ada.setRole(eve, 'guest')
+  await expect(host.end()).rejects.toMatchObject({ code: 'forbidden' })
+  await expect(ada.setRole(eve, 'hots')).rejects.toThrow(/role/)
+  await ada.end()
+})

@@ -1,0 +1,29 @@
+import { createHmac } from 'node:crypto'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Cluster } from './cluster.js'
+
+const secret = 'a secret of the test, 32 bytes or more'
+
+/** Starts a cluster that checks the tokens of `sign`. */
+export async function clusterWithTokens(): Promise<Cluster> {
+  const dir = mkdtempSync(join(tmpdir(), 'conclave-keys-'))
+  writeFileSync(join(dir, 'secret'), secret)
+  const roles = '[host, guest, viewer, server, operator]'
+  writeFileSync(join(dir, 'keys.yaml'), `keys: [{id: app, secret_file: secret, roles: ${roles}}]`)
+  const cluster = await Cluster.start(['--auth', 'jwt', '--keys', join(dir, 'keys.yaml')])
+  const stop = cluster.stop.bind(cluster)
+  cluster.stop = () => stop().finally(() => rmSync(dir, { recursive: true, force: true }))
+  return cluster
+}
+
+let issued = 0
+
+/** Each call returns another token, as a backend does. */
+export function sign(sub: string, role = 'guest', room = '*'): string {
+  const claims = { sub, role, room, jti: String(issued++), exp: Math.floor(Date.now() / 1000) + 3600 }
+  const parts = [{ alg: 'HS256', kid: 'app' }, claims]
+  const text = parts.map(part => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
+  return `${text}.${createHmac('sha256', secret).update(text).digest('base64url')}`
+}
