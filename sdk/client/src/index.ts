@@ -26,6 +26,7 @@ export type {
   QueueOf,
   RoleOf,
   RoomDescription,
+  RoomParts,
   RoomType,
   TopicOf,
   UntypedTopicOf,

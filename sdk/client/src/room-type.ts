@@ -47,41 +47,43 @@ export type RoomType<D extends RoomDescription & Record<Exclude<keyof D, keyof R
 export type KeyOf<S> = keyof S & string
 
 /** The keys that can be claimed: those of the state for a {@link RoomType}, and any string for a plain state type. */
-export type ClaimOf<S> = Parts<S>['claim'] & string
+export type ClaimOf<S> = RoomParts<S>['claim'] & string
 
 /** The keys that can be locked: those of the state and `locks` for a {@link RoomType}, and otherwise any string. */
-export type LockOf<S> = Parts<S>['lock'] & string
+export type LockOf<S> = RoomParts<S>['lock'] & string
 
 /** The prefixes that can be listed. For a {@link RoomType}, these are `''`, a key, or a key up to one of its slashes. */
-export type PrefixOf<S> = Parts<S>['prefix'] & string
+export type PrefixOf<S> = RoomParts<S>['prefix'] & string
 
 /** The names of the key families of the form `name/${string}`, which can hold a queue of people. */
-export type QueueOf<S> = Parts<S>['queue'] & string
+export type QueueOf<S> = RoomParts<S>['queue'] & string
 
 /** The topics of a room's messages. */
-export type TopicOf<S> = Parts<S>['topic'] & string
+export type TopicOf<S> = RoomParts<S>['topic'] & string
 
 /** Any string if the room's type does not describe its messages, and otherwise `never`. */
-export type UntypedTopicOf<S> = Parts<S>['untypedTopic'] & string
+export type UntypedTopicOf<S> = RoomParts<S>['untypedTopic'] & string
 
 /** The data of the messages with a topic. */
-export type MessageOf<S, T> = Parts<S, T>['message']
+export type MessageOf<S, T> = RoomParts<S, T>['message']
 
 /** The value that peers share with `setPresence`. */
-export type PresenceOf<S> = Parts<S>['presence']
+export type PresenceOf<S> = RoomParts<S>['presence']
 
 /** The `data` of a room's peers. */
-export type PeerDataOf<S> = Parts<S>['peerData']
+export type PeerDataOf<S> = RoomParts<S>['peerData']
 
 /** The roles of a room's peers. */
-export type RoleOf<S> = Parts<S>['role'] & string
+export type RoleOf<S> = RoomParts<S>['role'] & string
 
 /** A peer with the data and the roles of a room's type. */
 export type PeerOf<S> = Peer<PeerDataOf<S>, RoleOf<S>>
 
-// Each public type is a field of this one distributive type. In code that is generic in `S`, the compiler then falls
-// back to the constraint of `S`, so such code can pass any topic or prefix, as it can for a plain state type.
-type Parts<S, T = string> = S extends unknown
+/**
+ * The source of {@link TopicOf} and its relatives, which you should use instead. Because they are fields of one
+ * distributive type, code that is generic in `S` can pass any topic or prefix, as it can for a plain state type.
+ */
+export type RoomParts<S, T = string> = S extends unknown
   ? symbol extends keyof S
     ? Unchecked<string>
     : typeof description extends keyof S

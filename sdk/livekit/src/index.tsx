@@ -3,11 +3,11 @@
  *
  * @packageDocumentation
  */
-import type { Peer } from '@conclave/client'
-import { createRoomHooks, type RoomProviderProps } from '@conclave/react'
+import type { Peer, PeerOf } from '@conclave/client'
+import { createRoomHooks, type RoomHooks, type RoomProviderProps } from '@conclave/react'
 import { useMaybeRoomContext, useParticipants } from '@livekit/components-react'
 import type { Participant } from 'livekit-client'
-import { useMemo } from 'react'
+import { type JSX, useMemo } from 'react'
 import { grantsOf, readToken } from './claims.js'
 import { useMove } from './move.js'
 import type { TokenProps } from './source.js'
@@ -18,8 +18,21 @@ export { DELETE, type RoomType } from '@conclave/client'
 export type ConclaveRoomProps<S extends object> = TokenProps &
   Omit<RoomProviderProps<S>, 'room' | 'token' | 'name' | 'peerRef' | 'observe'>
 
+/** The hooks of `createRoomHooks`, with a provider that follows a LiveKit call. */
+export interface LiveKitHooks<S extends object> extends Omit<RoomHooks<S>, 'RoomProvider'> {
+  /** Joins the room that the token names, for its children. It belongs inside of `LiveKitRoom`. */
+  ConclaveRoom: (props: ConclaveRoomProps<S>) => JSX.Element
+  /** Maps the room's peers to the call's participants, and back. */
+  useLiveKit: () => {
+    /** Returns the participant of a peer or of its id, or `undefined` if this person is not in the call. */
+    participantOf: (peer: Peer | string | undefined) => Participant | undefined
+    /** Returns the peer of a participant, or `undefined` if this person is not in the room. */
+    peerOf: (participant: Pick<Participant, 'identity'> | undefined) => PeerOf<S> | undefined
+  }
+}
+
 /** Makes the hooks for one kind of room. Call it once, and export what it returns. */
-export function createLiveKitHooks<S extends object = Record<string, any>>() {
+export function createLiveKitHooks<S extends object = Record<string, any>>(): LiveKitHooks<S> {
   const { RoomProvider, ...hooks } = createRoomHooks<S>()
 
   /** Joins the room that the token names, for its children. It belongs inside of `LiveKitRoom`. */
@@ -63,7 +76,7 @@ export function createLiveKitHooks<S extends object = Record<string, any>>() {
           return participants.find(p => p.identity === ref)
         },
         /** The peer of a participant; `undefined` if this person is not in the room. */
-        peerOf: (participant: Pick<Participant, 'identity'> | undefined): Peer | undefined =>
+        peerOf: (participant: Pick<Participant, 'identity'> | undefined): PeerOf<S> | undefined =>
           participant && peers.find(p => p.ref === participant.identity),
       }
     }, [room, participants, self, others])

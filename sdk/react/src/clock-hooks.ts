@@ -3,14 +3,6 @@ import { useCallback, useMemo, useSyncExternalStore } from 'react'
 
 /** The hooks that follow the servers' clock. */
 export function createClockHooks<S extends object>(useRoom: () => Room<S>) {
-  /**
-   * Returns the milliseconds until a deadline on the servers' clock, so the countdown ends for everybody at once,
-   * whatever their devices' clocks show. The result is 0 after the deadline, without one, and during server rendering.
-   *
-   * @param endsAt The deadline in milliseconds since 1970, such as a shared value set to `room.time + 30_000`.
-   * @param step The result is rounded up to a multiple of this many milliseconds, and the component renders once per
-   * step. Default: 1,000.
-   */
   function useCountdown(endsAt: number | null | undefined, step = 1000): number {
     const room = useRoom()
     if (!(step >= 1 && step < 2 ** 31)) throw new RangeError(`useCountdown: step must be at least 1 ms, not ${step}`)

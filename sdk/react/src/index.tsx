@@ -4,12 +4,14 @@
  * @packageDocumentation
  */
 import { createClockHooks } from './clock-hooks.js'
+import type { RoomHooks } from './hooks.js'
 import { createLockHooks } from './lock-hooks.js'
 import { createPeerHooks } from './peer-hooks.js'
 import { createProvider } from './provider.js'
 import { createStateHooks } from './state-hooks.js'
 
 export { DELETE, type RoomType } from '@conclave/client'
+export type { EditLock, Queue, RoomHooks } from './hooks.js'
 export type { LockState } from './lock-hooks.js'
 export type { RoomProviderProps } from './provider.js'
 export type { SetValue } from './state-hooks.js'
@@ -19,7 +21,7 @@ export type { SetValue } from './state-hooks.js'
  *
  * @typeParam S - The type of the state, or a `RoomType`, which also describes messages, presence, peer data and roles.
  */
-export function createRoomHooks<S extends object = Record<string, any>>() {
+export function createRoomHooks<S extends object = Record<string, any>>(): RoomHooks<S> {
   const { RoomProvider, useRoom } = createProvider<S>()
   return {
     RoomProvider,

@@ -1,14 +1,4 @@
-import type {
-  MessageOf,
-  PeerDataOf,
-  PeerOf,
-  PresenceOf,
-  Room,
-  Sender,
-  Status,
-  TopicOf,
-  UntypedTopicOf,
-} from '@conclave/client'
+import type { PeerOf, PresenceOf, Room, Status } from '@conclave/client'
 import { useCallback, useEffect, useRef, useSyncExternalStore } from 'react'
 import { useReason, useWatched } from './watch.js'
 
@@ -49,12 +39,6 @@ export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** Calls a function for each message with a topic. */
-  function useMessage<T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): void
-  /** Calls a function for each message with a topic. The room's type determines the type of `data`. */
-  function useMessage<T extends TopicOf<S>>(
-    topic: T,
-    listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void,
-  ): void
   function useMessage(topic: string, listener: (data: any, from: any) => void) {
     const room = useRoom()
     const latest = useRef(listener)

@@ -4,15 +4,526 @@
  *
  * @packageDocumentation
  */
-export type { Claim, ClaimState } from './claim.js';
-export type { Status, WebSocketClass, WebSocketLike } from './connection.js';
-export type { Sender, StatusDetail } from './core.js';
-export { ConclaveError, type ErrorCode, type Retry } from './errors.js';
-export { exactNumber, parse as parseJSON } from './json.js';
-export type { HeldLock, LockOptions } from './lock.js';
-export type { By, Entry, Lock, Peer, RoomEvent } from './replica.js';
-export { type BaseOptions, type Defaults, joinRoom, openRoom, type Room, type RoomOptions, type SendOptions, } from './room.js';
-export { type Changer, DELETE, type Item, type Store, type Tx } from './store.js';
-export { type Token, tokenUser } from './token.js';
-export type { SetOptions } from './transaction.js';
-export type { CallOptions } from './writer.js';
+/**
+ * A key that only one person has at a time: a seat, a turn, a role. It is an entry that is bound to its holder. So it
+ * stays through a reload, and is free when the holder has left the room.
+ */
+declare class Claim<S = object> implements ClaimState<S> {
+    get mine(): boolean;
+    get holder(): Partial<PeerOf<S>> | undefined;
+    /** Returns `mine` and `holder`. It is the same object until one of them changes. */
+    getState: () => ClaimState<S>;
+    /**
+     * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
+     * no error. `value` is stored under the key. Default: the token's user, or `true`.
+     */
+    take: (value?: unknown) => Promise<ClaimState<S>>;
+    /** Gives the claim back. Does nothing if this client does not have it. */
+    release: () => Promise<void>;
+    /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
+    subscribe: (listener: (state: ClaimState<S>) => void) => (() => void);
+}
+/** Who has a claim, as the servers have confirmed it. */
+export interface ClaimState<S = object> {
+    /** This client has the claim. */
+    readonly mine: boolean;
+    /**
+     * Who has it; `undefined` while it is free. Without the right `peers` it has only ids. It is empty if the key was
+     * written without a peer, for example by a backend that blocks a seat.
+     */
+    readonly holder: Partial<PeerOf<S>> | undefined;
+}
+/** A peer with the data and the roles of a room's type. */
+export type PeerOf<S> = Peer<PeerDataOf<S>, RoleOf<S>>;
+/** Somebody in the room. */
+export interface Peer<D = unknown, R extends string = string> {
+    peer: string;
+    user?: string;
+    ref?: string;
+    role: R;
+    name?: string;
+    data?: D;
+    /** `detached`: the connection is lost, and the peer may come back within its grace. */
+    state: 'attached' | 'detached';
+    joined_at: string;
+    joined_rev: number;
+}
+/** The `data` of a room's peers. */
+export type PeerDataOf<S> = Parts<S>['peerData'];
+type Parts<S, T = string> = S extends unknown ? symbol extends keyof S ? Unchecked<string> : typeof description extends keyof S ? Checked<KeyOf<S>, NonNullable<S[typeof description]>, T> : Unchecked<KeyOf<S>> : never;
+interface Unchecked<K> {
+    claim: K | (string & {});
+    lock: K | (string & {});
+    prefix: string;
+    queue: string;
+    topic: string;
+    untypedTopic: string;
+    message: any;
+    presence: unknown;
+    peerData: unknown;
+    role: string;
+}
+declare const description: unique symbol;
+interface Checked<K, D, T> {
+    claim: K;
+    lock: K | (D extends {
+        locks: infer L extends string;
+    } ? L : never);
+    prefix: '' | Prefixes<K>;
+    queue: string extends K ? string : Families<K>;
+    topic: D extends {
+        messages: infer M;
+    } ? keyof M : string;
+    untypedTopic: D extends {
+        messages: object;
+    } ? never : string;
+    message: D extends {
+        messages: infer M;
+    } ? M[T & keyof M] : any;
+    presence: D extends {
+        presence: infer P;
+    } ? P : unknown;
+    peerData: D extends {
+        peerData: infer P;
+    } ? P : unknown;
+    role: D extends {
+        roles: infer R;
+    } ? R : string;
+}
+type Prefixes<K> = K | `${Families<K>}/`;
+/** Everything before one of the slashes in a key. */
+type Families<K> = K extends `${infer Head}/${infer Rest}` ? Head | `${Head}/${Families<Rest>}` : never;
+/** The keys of a room's state, including its key families. */
+export type KeyOf<S> = keyof S & string;
+/** The roles of a room's peers. */
+export type RoleOf<S> = Parts<S>['role'] & string;
+/** `reconnecting`: the connection is lost, and the room comes back by itself. `closed`: it does not. */
+export type Status = 'connecting' | 'connected' | 'reconnecting' | 'closed';
+export type WebSocketClass = new (url: string) => WebSocketLike;
+/** What the SDK uses of a WebSocket. Node 20 has none: pass that of the package `ws`. */
+export interface WebSocketLike {
+    onopen: ((e: any) => void) | null;
+    onmessage: ((e: any) => void) | null;
+    onclose: ((e: any) => void) | null;
+    onerror: ((e: any) => void) | null;
+    send(text: string): void;
+    close(code?: number, reason?: string): void;
+}
+/** Who has sent a message. */
+export interface Sender<D = unknown> extends By {
+    name?: string;
+    data?: D;
+}
+/** Who has written something. */
+export interface By {
+    kind: 'peer' | 'server' | 'system';
+    peer?: string;
+    ref?: string;
+    user?: string;
+    /** The author's role at that time. Servers of earlier releases do not tell it. */
+    role?: string;
+}
+/** What has happened to the connection. */
+export interface StatusDetail {
+    /** Why the connection was lost or closed, or cannot be made. */
+    error?: ConclaveError;
+    /**
+     * This client is another peer than before, because it was away for too long. Its locks and bound entries are gone.
+     */
+    newPeer?: boolean;
+    /** The session has ended while this client was away. The room begins anew. */
+    newSession?: boolean;
+}
+/** The only class of errors that this package rejects with. */
+export declare class ConclaveError extends Error {
+    readonly code: ErrorCode;
+    readonly retry: Retry;
+    /** More about the error, for example `{ limit, max, actual }`. */
+    readonly details: Readonly<Record<string, unknown>>;
+    readonly name = "ConclaveError";
+    constructor(code: ErrorCode, message: string, retry?: Retry, 
+    /** More about the error, for example `{ limit, max, actual }`. */
+    details?: Readonly<Record<string, unknown>>);
+}
+/** What went wrong, for programs. The server's documentation lists when each is used. */
+export type ErrorCode = 'bad_request' | 'unauthenticated' | 'forbidden' | 'not_found' | 'no_session' | 'conflict' | 'locked' | 'stale_fence' | 'not_holder' | 'lock_timeout' | 'wrong_type' | 'limit_exceeded' | 'rate_limited' | 'session_ended' | 'unavailable' | 'unknown_outcome' | 'internal';
+/** `never`: the same request gets the same error. `safe`: it was not applied. `unknown`: it may have been applied. */
+export type Retry = 'never' | 'safe' | 'unknown';
+/**
+ * Returns the digits that the servers have for a member of an object or array, if JavaScript has rounded that number.
+ * Otherwise it returns `undefined`. The object must be one of a room, such as an entry, or of `parseJSON`.
+ */
+export declare const exactNumber: (holder: object, member: string) => string | undefined;
+/** Parses an object in JSON, such as an answer over HTTP, and notes the numbers that it has to round. */
+declare function parse(text: string): Obj;
+/** An object of JSON, not an array. */
+type Obj = Record<string, unknown>;
+/** A lock that is held. */
+export interface HeldLock {
+    /** Grows with each grant of this lock. Other systems can refuse a smaller one than they have seen. */
+    readonly fence: number;
+    /** Aborts if the lock is lost before it was released. */
+    readonly signal: AbortSignal;
+}
+export interface LockOptions {
+    /** How long to wait, in ms. Default: until it is granted. With 0, a lock that is held rejects with `locked`. */
+    wait?: number;
+    /** Ends the wait. */
+    signal?: AbortSignal;
+}
+/** The options of `joinRoom` and `openRoom`, except for `defaults`. */
+export interface BaseOptions<S = object> {
+    /** Addresses of the nodes, like `https://n1.example`: a list, or a text with commas. Default: the page's origin. */
+    servers?: string | string[];
+    /**
+     * Tells the servers who this is: a token, or a function that gets one. The function is called to join, and again when
+     * the servers refuse its token. A peer that comes back after a lost connection needs none.
+     */
+    token?: Token;
+    /** The name that others see. */
+    name?: string;
+    /** Your own id of this person or device. */
+    ref?: string;
+    /** Anything about this peer that others may see. */
+    data?: PeerDataOf<S>;
+    /** Watch the room without being in it, for dashboards and bots. */
+    observe?: boolean;
+    /** The limits of the room, if this client is the first one in it. */
+    profile?: string;
+    /**
+     * The room keeps its data when everybody has left, until somebody ends it or nobody has used it for 90 days. With
+     * tokens this needs the right `open`, which hosts have, unless the room lasts already.
+     */
+    lasting?: boolean;
+    /**
+     * How long somebody without a connection stays in the room, in milliseconds. Default: 15 seconds, at most 10 minutes.
+     * It counts if this client is the first one in the room, and then needs the right `open`.
+     */
+    grace?: number;
+    /** Like `grace`: how long the data stays after the last person has left. Default: 5 minutes, at most 24 hours. */
+    linger?: number;
+    /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
+    timeout?: number;
+    /** Where there is no global WebSocket, as in Node 20: the class of the package `ws`. */
+    WebSocket?: WebSocketClass;
+}
+/** A token, or a function that gets a fresh one. It is called when the servers need a token, not on each reconnect. */
+export type Token = string | (() => string | Promise<string>);
+/** What an absent key reads as. Keys that are never `undefined` need a default. */
+export type Defaults<S> = Partial<S> & Pick<S, RequiredKeys<S>>;
+/** The keys of a state whose types do not allow `undefined`. */
+type RequiredKeys<S> = {
+    [K in keyof S]-?: object extends Pick<S, K> ? never : undefined extends S[K] ? never : K;
+}[keyof S];
+/** `defaults` may be left out if every key may be absent. */
+export type RoomOptions<S extends object> = BaseOptions<S> & ([RequiredKeys<S>] extends [never] ? {
+    defaults?: Defaults<S>;
+} : {
+    defaults: Defaults<S>;
+});
+/** The options of `send`. */
+export interface SendOptions<S = object> extends CallOptions {
+    /** Only for these peers. */
+    to?: {
+        peers?: string[];
+        refs?: string[];
+        roles?: RoleOf<S>[];
+        users?: string[];
+    };
+    /** The sender gets the message too. */
+    echo?: boolean;
+    /** Fast and not stored: it may be lost, and has no order with other writes. */
+    ephemeral?: boolean;
+}
+export interface CallOptions {
+    /** How long the write may take, in milliseconds. Default: 10,000. */
+    deadline?: number;
+    /** `false`: the local copy shows the write only when the servers have applied it. */
+    optimistic?: boolean;
+}
+/** A key with its value. */
+export interface Entry<V = unknown> {
+    store: string;
+    key: string;
+    value: V;
+    version: number;
+    rev: number;
+    created_rev: number;
+    by: By;
+    at: string;
+    expires_at?: string;
+    bound_to?: string;
+}
+/** A lock that is held or waited for. */
+export interface Lock {
+    holders: {
+        owner: string;
+        fence: number;
+    }[];
+    /** How many wait for it. */
+    waiting: number;
+    /** The first of those, if the server tells them. */
+    next: string[];
+}
+/** Something that has happened in a room. The servers' documentation has all members. */
+export type RoomEvent = {
+    rev: number;
+} & (({
+    type: 'put';
+} & Entry) | {
+    type: 'delete';
+    store: string;
+    key: string;
+    by: By;
+    at: string;
+    reason: string;
+} | {
+    type: 'lock';
+    store: string;
+    key: string;
+    state: string;
+    waiting: number;
+    owner?: string;
+    next?: string[];
+} | {
+    type: 'peer';
+    state: string;
+    peer: Peer;
+    reason?: string;
+} | {
+    type: 'message';
+    topic: string;
+    data: unknown;
+    from: By;
+    at: string;
+} | {
+    type: 'session';
+    state: 'started' | 'ended';
+    session: string;
+    reason?: string;
+});
+/** Joins a room, and resolves when its first copy is there. */
+export declare function joinRoom<S extends object = Record<string, any>>(name: string, options: RoomOptions<S>): Promise<Room<S>>;
+/** A room, with its default store. */
+declare class Room<S extends object = Record<string, any>> extends Store<S> {
+    readonly name: string;
+    /** Resolves when the first copy of the room is there, and rejects if the servers refuse this client. */
+    readonly ready: Promise<this>;
+    /** How the connection is. */
+    get status(): Status;
+    /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
+    get error(): ConclaveError | undefined;
+    /** The node that this client is connected to, or was last. */
+    get node(): string;
+    /** The newest revision of the cluster that this client knows. */
+    get rev(): number;
+    /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
+    get time(): number;
+    /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
+    onStatus(listener: (status: Status, detail: StatusDetail) => void): () => void;
+    /** Gets the errors of writes that nobody waits for. Without a listener they go to `console.error`. */
+    onError(listener: (e: ConclaveError) => void): () => void;
+    /** Looks at once whether the connection works. Call it when an app on a phone comes to the front. */
+    wake(): void;
+    /** Another store of the room. */
+    store<T extends object = Record<string, any>>(name: string): Store<T>;
+    /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
+    get peers(): readonly PeerOf<S>[];
+    /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
+    get others(): readonly PeerOf<S>[];
+    /** This peer; `undefined` for an observer. */
+    get self(): PeerOf<S> | undefined;
+    /** Calls the listener when somebody joins, leaves or changes. */
+    onPeers(listener: () => void): () => void;
+    /** Calls the listener when a lock is taken, released or waited for. */
+    onLocks(listener: () => void): () => void;
+    /** The id of the room's session. An observer has `null` while the room has none. */
+    get session(): string | null;
+    /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
+    allEntries(): Entry[];
+    /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
+    onEvent(listener: (event: RoomEvent, before?: Entry) => void): () => void;
+    /** Calls the listener when the room gets a whole new copy. The events that lead to it do not come. */
+    onSnapshot(listener: () => void): () => void;
+    /** Changes what others see of this peer. */
+    setSelf(self: {
+        name?: string;
+        ref?: string;
+        data?: PeerDataOf<S>;
+    }): Promise<void>;
+    /**
+     * Gives the servers a new token of the same user, for one whose rights have changed. This peer keeps its locks and
+     * entries. Returns the role that it has now. Nobody needs a new token to stay.
+     */
+    auth(token: string): Promise<RoleOf<S>>;
+    /**
+     * Ends the room's session for everybody, and deletes its data. Earlier writes of this client are applied first.
+     * Afterwards the status of every peer is `closed`, with the error `session_ended`. It needs the right `end`, which
+     * hosts have.
+     */
+    end(): Promise<void>;
+    /**
+     * Removes a peer from the room. It needs the right `remove_peer`, which hosts have. If the servers check tokens, the
+     * peer's user is banned until the session ends, and all of that user's peers are removed.
+     *
+     * @param peer The peer's id, such as `room.others[0].peer`.
+     * @param options Pass `{ bar: false }` to disconnect only this peer, without a ban.
+     */
+    removePeer(peer: string, options?: {
+        bar?: boolean;
+    }): Promise<void>;
+    /**
+     * Gives a peer another role, whose rights apply immediately. It needs the right `set_role`, which hosts have.
+     *
+     * @param peer The peer's id, such as `room.others[0].peer`.
+     */
+    setRole(peer: string, role: RoleOf<S>): Promise<void>;
+    /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
+    send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: SendOptions<S>): Promise<void>;
+    /** Calls the listener for each message with this topic. */
+    onMessage<T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): () => void;
+    /** Calls the listener for each message with this topic. The room's type determines the type of `data`. */
+    onMessage<T extends TopicOf<S>>(topic: T, listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void): () => void;
+    /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
+    setPresence(value: PresenceOf<S>): void;
+    /** The presence of the others, by peer. It is the same map until something changes. */
+    get presence(): ReadonlyMap<string, PresenceOf<S>>;
+    /** Calls the listener when somebody's presence changes. */
+    onPresence(listener: () => void): () => void;
+    /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
+    leave(): Promise<void>;
+}
+/** One store of a room: named values that everybody in the room shares. */
+declare class Store<S extends object> {
+    /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
+    get<K extends KeyOf<S>>(key: K): S[K];
+    /** Returns the whole store as an object, with the defaults. It is the same object until something changes. */
+    getState(): Readonly<S>;
+    /** `JSON.stringify` writes the state, for example when an app keeps this object in Redux. */
+    toJSON(): Readonly<S>;
+    /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
+    entries<P extends PrefixOf<S>>(prefix: P): Items<S, P>;
+    /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
+    subscribe<K extends KeyOf<S>>(key: K, listener: (value: S[K]) => void): () => void;
+    /**
+     * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
+     * count as well.
+     */
+    subscribeAll(listener: () => void): () => void;
+    /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
+    set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions & CallOptions): Promise<void>;
+    /** Deletes a key. */
+    delete<K extends KeyOf<S>>(key: K, options?: CallOptions): Promise<void>;
+    /**
+     * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
+     * lost: if somebody else has changed what the function has read, it runs again. So it must not have other effects.
+     * To delete the key, return `DELETE`.
+     */
+    change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void>;
+    /**
+     * Changes several keys together, or none. The function gets a draft of the store and runs again if somebody else has
+     * changed what it has read. The promise has what it returned. `tx.set` writes with `bind` or `ttl`.
+     */
+    transact<T>(change: (state: S, tx: Tx<S>) => T, options?: CallOptions): Promise<T>;
+    /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
+    claim(key: ClaimOf<S>): Claim<S>;
+    /**
+     * Waits for the lock of a key, runs the function, and releases the lock. Nobody else can write the key meanwhile. The
+     * servers keep the lock while this peer is in the room. Do not ask for it again inside of `work`: that would wait for
+     * itself.
+     */
+    lock<T>(key: LockOf<S>, work: (lock: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T>;
+    /** Who holds the lock of a key, and how many wait. */
+    lockOf(key: LockOf<S>): Lock | undefined;
+}
+/** The prefixes that can be listed. For a {@link RoomType}, these are `''`, a key, or a key up to one of its slashes. */
+export type PrefixOf<S> = Parts<S>['prefix'] & string;
+/** The entries of a state whose keys begin with a prefix. */
+export type Items<S, P extends string> = readonly Item<S[Under<S, P>], Under<S, P>>[];
+/** An entry in a list. */
+export interface Item<V = unknown, K extends string = string> {
+    key: K;
+    value: V;
+    /** Who has written it last. */
+    by: By;
+    /** When it was written; absent until the servers have it. */
+    at?: string;
+}
+/** The keys of a state that begin with a prefix. */
+type Under<S, P extends string> = {
+    [K in KeyOf<S>]: K extends `${P}${string}` ? K : P extends K ? K : never;
+}[KeyOf<S>];
+/** How an entry is written. */
+export interface SetOptions {
+    /** The entry is deleted after so many milliseconds. */
+    ttl?: number;
+    /** The entry is deleted when this peer leaves the room, or the one with this id. */
+    bind?: boolean | string;
+    /** Write only if the key is absent; otherwise the call rejects with `conflict`. */
+    absent?: boolean;
+}
+/** What the function of `change` gets: a draft that it may change, or a value like a number that it replaces. */
+export type Changer<V> = (value: V) => V | typeof DELETE | void;
+/** Return this from the function of `change` to delete the key. Returning `undefined` changes nothing. */
+export declare const DELETE: unique symbol;
+/** What the function of `transact` can do besides changing its draft. */
+export interface Tx<S> {
+    /** Writes a value that is bound to a peer, or has a time to live. */
+    set<K extends KeyOf<S>>(key: K, value: S[K], options: Pick<SetOptions, 'bind' | 'ttl'>): void;
+}
+/** The keys that can be claimed: those of the state for a {@link RoomType}, and any string for a plain state type. */
+export type ClaimOf<S> = Parts<S>['claim'] & string;
+/** The keys that can be locked: those of the state and `locks` for a {@link RoomType}, and otherwise any string. */
+export type LockOf<S> = Parts<S>['lock'] & string;
+/** The topics of a room's messages. */
+export type TopicOf<S> = Parts<S>['topic'] & string;
+/** The data of the messages with a topic. */
+export type MessageOf<S, T> = Parts<S, T>['message'];
+/** Any string if the room's type does not describe its messages, and otherwise `never`. */
+export type UntypedTopicOf<S> = Parts<S>['untypedTopic'] & string;
+/** The value that peers share with `setPresence`. */
+export type PresenceOf<S> = Parts<S>['presence'];
+/** Returns a room at once, while it connects. Until `ready` it is empty. */
+export declare const openRoom: <S extends object = Record<string, any>>(name: string, options: RoomOptions<S>) => Room<S>;
+/** Attaches a description to a state type. The field exists only for the compiler. */
+export interface Described<D> {
+    readonly [description]?: D;
+}
+/** The names of the key families of the form `name/${string}`, which can hold a queue of people. */
+export type QueueOf<S> = Parts<S>['queue'] & string;
+/** The parts of a {@link RoomType}. Only `state` is required. A part that you leave out is not checked. */
+export interface RoomDescription {
+    /** The keys and their values. An index signature such as ``[key: `vote/${string}`]: string`` is a key family. */
+    state: object;
+    /** The value that each peer shares with `setPresence`, such as a cursor position. */
+    presence?: unknown;
+    /** The data of messages, by topic. */
+    messages?: object;
+    /** The `data` of each peer. */
+    peerData?: unknown;
+    /** The names of the roles, as a union of strings. */
+    roles?: string;
+    /** The names of locks that are not keys of the state, as a union of strings. */
+    locks?: string;
+}
+/**
+ * One type for a whole room. Pass it wherever a state type is accepted. The compiler then also checks claims, locks,
+ * prefixes, messages, presence, peer data and roles. The servers do not check these types at run time.
+ *
+ * @example
+ * ```ts
+ * type Poker = RoomType<{
+ *   state: { open: boolean; [vote: `vote/${string}`]: number; [seat: `seat/${number}`]: string }
+ *   presence: { x: number; y: number }
+ *   messages: { chat: { text: string } }
+ *   peerData: { color: string }
+ *   roles: 'host' | 'guest'
+ * }>
+ *
+ * const room = await joinRoom<Poker>('table-1', { servers, defaults: { open: true } })
+ * ```
+ */
+export type RoomType<D extends RoomDescription & Record<Exclude<keyof D, keyof RoomDescription>, never>> = D['state'] & Described<D>;
+/** Returns the user that a token names, or `undefined`. Only the servers check whether the token is genuine. */
+export declare function tokenUser(token?: string): string | undefined;
+export { type Claim, parse as parseJSON, type Room, type Store };

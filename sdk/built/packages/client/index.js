@@ -1,7 +1,3 @@
-var __defProp = Object.defineProperty;
-var __defNormalProp = (obj, key, value) => key in obj ? __defProp(obj, key, { enumerable: true, configurable: true, writable: true, value }) : obj[key] = value;
-var __publicField = (obj, key, value) => __defNormalProp(obj, typeof key !== "symbol" ? key + "" : key, value);
-
 // src/errors.ts
 var ConclaveError = class extends Error {
   constructor(code, message, retry = "never", details = {}) {
@@ -9,7 +5,7 @@ var ConclaveError = class extends Error {
     this.code = code;
     this.retry = retry;
     this.details = details;
-    __publicField(this, "name", "ConclaveError");
+    this.name = "ConclaveError";
   }
 };
 function fromWire({ code, message = code, retry, details }) {
@@ -21,6 +17,7 @@ function fromWire({ code, message = code, retry, details }) {
 }
 var badRequest = (message) => new ConclaveError("bad_request", message);
 var roomLeft = new ConclaveError("unavailable", "the room was left");
+var sessionEnded = new ConclaveError("session_ended", "the session of the room has ended");
 
 // src/json.ts
 var isObject = (v) => typeof v === "object" && v !== null && !Array.isArray(v);
@@ -208,87 +205,87 @@ async function probe(url, servers, signal) {
 // src/requests.ts
 var Requests = class {
   constructor(line) {
-    this.line = line;
-    __publicField(this, "lastId", 0);
-    __publicField(this, "open", /* @__PURE__ */ new Set());
+    this.E = line;
+    this.Zb = 0;
+    this.m = /* @__PURE__ */ new Set();
   }
-  nextId() {
-    return ++this.lastId;
+  Na() {
+    return ++this.Zb;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
-      const r = { ...options, body, sentAt: 0, resolve, reject };
+      const r = { ...options, body, I: 0, resolve, reject };
       const { stop } = options;
-      this.open.add(r);
-      if (this.line.isConnected()) this.transmit(r);
+      this.m.add(r);
+      if (this.E.Oa()) this._(r);
       const abandon = () => {
-        if (!this.open.delete(r)) return;
+        if (!this.m.delete(r)) return;
         reject(stop.error);
-        if (r.sent && body.do === "acquire")
-          this.add({ do: "cancel", request: r.sent.id }, { ofPeer: true }).catch(() => void 0);
+        if (r.l && body.do === "acquire")
+          this.add({ do: "cancel", request: r.l.id }, { ofPeer: true }).catch(() => void 0);
       };
       stop?.signal.addEventListener("abort", abandon, { once: true });
     });
   }
   /** Sends something that is lost if there is no connection. */
-  cast(body) {
-    if (this.line.isConnected()) this.write(JSON.stringify({ id: this.nextId(), ...body }), (e) => this.line.report(e));
+  ra(body) {
+    if (this.E.Oa()) this.t(JSON.stringify({ id: this.Na(), ...body }), (e) => this.E.u(e));
   }
   /** Sends all open requests over a new socket. */
-  resend() {
-    for (const r of [...this.open]) this.transmit(r);
+  _b() {
+    for (const r of [...this.m]) this._(r);
   }
-  transmit(r) {
-    if (r.sent) r.sent.repeats++;
+  _(r) {
+    if (r.l) r.l.repeats++;
     else {
-      const id = this.nextId();
-      r.sent = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
+      const id = this.Na();
+      r.l = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
     }
-    r.sentAt = now();
-    this.write(r.sent.text, (e) => this.open.delete(r) && r.reject(e));
+    r.I = now();
+    this.t(r.l.text, (e) => this.m.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
-  write(text, refuse) {
+  t(text, refuse) {
     if (byteLength(text) > 2 << 20) refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB"));
-    else this.line.send(text);
+    else this.E.send(text);
   }
   /** Takes a frame that has an id. */
-  answer(frame) {
-    const r = [...this.open].find((r2) => r2.sent?.id === frame.id);
+  $b(frame) {
+    const r = [...this.m].find((r2) => r2.l?.id === frame.id);
     if (!r) {
-      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.line.report(fromWire(frame.error));
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.E.u(fromWire(frame.error));
     } else if (frame.waiting) {
-      r.sentAt = Infinity;
+      r.I = Infinity;
       r.waiting?.();
     } else if (frame.error) {
-      this.refused(r, fromWire(frame.error));
+      this.$(r, fromWire(frame.error));
     } else {
-      this.open.delete(r);
+      this.m.delete(r);
       r.resolve(frame.ok);
     }
   }
-  refused(r, e) {
-    const { repeats } = r.sent;
+  $(r, e) {
+    const { repeats } = r.l;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.line.redial(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.E.ac(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
-      r.sent = void 0;
-      r.sentAt = Infinity;
-      const again = () => this.line.isConnected() && this.open.has(r) && !r.sent && this.transmit(r);
-      return this.line.later(again, (50 + wait) * (1 + Math.random()));
+      r.l = void 0;
+      r.I = Infinity;
+      const again = () => this.E.Oa() && this.m.has(r) && !r.l && this._(r);
+      return this.E.aa(again, (50 + wait) * (1 + Math.random()));
     }
-    this.open.delete(r);
+    this.m.delete(r);
     r.reject(repeats && r.body.do === "txn" && e.code === "forbidden" ? mayBeApplied(e) : e);
   }
   /** Reports whether a request that was sent before this time still waits for its response. */
-  waitsSince(time) {
-    return [...this.open].some((r) => r.sentAt < time);
+  bc(time) {
+    return [...this.m].some((r) => r.I < time);
   }
-  drop(which, e) {
-    for (const r of this.open) {
-      if (which(r) && this.open.delete(r)) r.reject(e);
+  n(which, e) {
+    for (const r of this.m) {
+      if (which(r) && this.m.delete(r)) r.reject(e);
     }
   }
 };
@@ -299,47 +296,46 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.source = source;
+    this.sa = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    __publicField(this, "needed", true);
+    this.ba = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    __publicField(this, "refusedOnce", false);
+    this.Pa = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    __publicField(this, "returned", false);
-    /** The calls that have not finished. The result of a slow one still serves a later attempt. */
-    __publicField(this, "pending");
+    this.rb = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
-    const { source } = this;
+    var _a;
+    const { sa: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this.needed) return void 0;
+      if (resumes && !this.ba) return void 0;
       try {
-        token = await (this.pending = Promise.race(this.pending ? [this.pending, source()] : [source()]));
+        token = await (this.J = Promise.race(this.J ? [this.J, source()] : [source()]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.pending = void 0;
+        this.J = void 0;
       }
-      this.returned || (this.returned = token != null);
+      this[_a = "rb"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  accepted() {
-    this.needed = this.refusedOnce = false;
+  cc() {
+    this.ba = this.Pa = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  refused(e) {
-    if (typeof this.source !== "function") return e;
-    if (this.needed && this.returned && /^(missing|malformed)$/.test(String(e.details.reason))) {
+  $(e) {
+    if (typeof this.sa !== "function") return e;
+    if (this.ba && this.rb && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.refusedOnce) return e;
-    this.refusedOnce = this.needed;
-    this.needed = true;
+    if (this.Pa) return e;
+    this.Pa = this.ba;
+    this.ba = true;
   }
 };
 function tokenUser(token = "") {
@@ -361,95 +357,81 @@ var pingTimeout = 2e3;
 var helloTimeout = 1e4;
 var Connection = class {
   constructor(options, handler) {
-    this.options = options;
-    this.handler = handler;
-    __publicField(this, "status", "connecting");
-    __publicField(this, "resume");
-    __publicField(this, "client", randomId());
-    __publicField(this, "tokens");
-    __publicField(this, "requests");
+    this.M = options;
+    this.F = handler;
+    this.status = "connecting";
+    this.client = randomId();
     /** When the last `hello` was sent. */
-    __publicField(this, "helloSentAt", 0);
+    this.sb = 0;
     /** How far the servers' clock is ahead of `now`. */
-    __publicField(this, "ahead", Date.now() - now());
-    __publicField(this, "socket");
-    /** The `hello` without an answer. It is sent again under its id, so that it joins only once. */
-    __publicField(this, "hello");
-    __publicField(this, "server");
-    __publicField(this, "failures", 0);
+    this.tb = Date.now() - now();
+    this.ta = 0;
     /** The attempts since a socket has last opened. */
-    __publicField(this, "unopened", 0);
-    /** Aborts when the present attempt to connect is given up. */
-    __publicField(this, "attempt");
+    this.da = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    __publicField(this, "trustsProbe", true);
-    __publicField(this, "pingEvery", 2e4);
-    __publicField(this, "heardAt", 0);
-    __publicField(this, "checkedAt", now());
-    __publicField(this, "ping");
-    __publicField(this, "timers", /* @__PURE__ */ new Set());
-    __publicField(this, "stepTimer");
-    __publicField(this, "leaving", false);
-    /** Why there is no connection. */
-    __publicField(this, "lastError");
-    __publicField(this, "ticker");
+    this.vb = true;
+    this.ua = 2e4;
+    this.va = 0;
+    this.wb = now();
+    this.Qa = /* @__PURE__ */ new Set();
+    this.Ra = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    __publicField(this, "offline", () => {
-      if (this.status === "connected") this.lost(1006, "the browser is offline");
-    });
+    this.jc = () => {
+      if (this.status === "connected") this.xa(1006, "the browser is offline");
+    };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
-    __publicField(this, "wake", () => {
+    this.wake = () => {
       if (this.status === "connected" && !this.ping) {
         this.ping = { until: now() + pingTimeout };
-        this.cast({ do: "ping" });
-        this.later(() => this.check(), pingTimeout + 50);
-      } else if (this.status === "reconnecting" ? !this.socket : this.status === "connecting" && this.isPausing) {
-        this.reconnect();
+        this.ra({ do: "ping" });
+        this.aa(() => this.r(), pingTimeout + 50);
+      } else if (this.status === "reconnecting" ? !this.K : this.status === "connecting" && this.lc) {
+        this.Ua();
       }
-    });
-    this.tokens = new Tokens(options.token);
-    this.requests = new Requests({
-      isConnected: () => this.status === "connected",
+    };
+    this.ca = new Tokens(options.token);
+    this.q = new Requests({
+      Oa: () => this.status === "connected",
       send: (text) => this.send(text),
-      redial: (e, pause) => this.leaving || this.retry(e, pause),
-      later: (f, ms) => this.later(f, ms),
-      report: (e) => handler.report(e)
+      ac: (e, pause) => this.Ra || this.retry(e, pause),
+      aa: (f, ms) => this.aa(f, ms),
+      u: (e) => handler.u(e)
     });
-    this.server = Math.floor(Math.random() * options.servers.length);
-    this.ticker = setInterval(() => this.check(), 1e3);
-    queueMicrotask(() => void this.connect());
+    this.ub = Math.floor(Math.random() * options.servers.length);
+    this.xb = setInterval(() => this.r(), 1e3);
+    queueMicrotask(() => void this.Sa());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
-      return Promise.reject(this.lastError ?? roomLeft);
-    return this.requests.add(body, options);
+      return Promise.reject(this.L ?? roomLeft);
+    return this.q.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  cast(body) {
-    this.requests.cast(body);
+  ra(body) {
+    this.q.ra(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get isLively() {
-    return this.status === "connected" && now() - this.heardAt < 1.25 * this.pingEvery;
+  get dc() {
+    return this.status === "connected" && now() - this.va < 1.25 * this.ua;
   }
   send(text) {
-    const { socket } = this;
+    const { K: socket } = this;
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.socket === socket && this.lost());
+      queueMicrotask(() => this.K === socket && this.xa());
     }
   }
-  async connect() {
+  async Sa() {
     if (this.status === "closed") return;
-    const { options } = this;
+    const { M: options } = this;
     const { room, servers } = options;
-    const url = `${servers[this.server++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
-    this.attempt = new AbortController();
-    const { signal } = this.attempt;
+    const url = `${servers[this.ub++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
+    this.i = new AbortController();
+    const { signal } = this.i;
     let found = { answers: true, error: unreachable(servers) };
-    if (this.unopened >= 3) {
+    if (this.da >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -457,56 +439,56 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.unopened;
-    if (!found.answers && this.trustsProbe && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.da;
+    if (!found.answers && this.vb && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.unopened--;
+      this.da--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not answered")));
     try {
-      token = await this.tokens.get(!!this.resume?.key);
+      token = await this.ca.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
     this.resume ?? (this.resume = options.recall?.(token));
     options.recall = void 0;
-    this.open(url, token, found.error);
+    this.m(url, token, found.error);
   }
   /** Opens a socket and says hello. `failure` is the error if it does not open. */
-  open(url, token, failure) {
-    const { options, client } = this;
+  m(url, token, failure) {
+    const { M: options, client } = this;
     let socket;
     try {
       socket = new options.WebSocket(url.replace(/^http/, "ws"));
     } catch (e) {
       return this.close(badRequest(`cannot connect to ${url}: ${e}`));
     }
-    this.socket = socket;
-    const isCurrent = () => this.socket === socket;
-    const end = (code, reason) => this.unopened ? this.retry(failure) : this.lost(code, reason);
+    this.K = socket;
+    const isCurrent = () => this.K === socket;
+    const end = (code, reason) => this.da ? this.retry(failure) : this.xa(code, reason);
     this.after(helloTimeout, () => end());
     socket.onopen = () => {
       if (!isCurrent()) return socket.close(givenUp);
-      this.unopened = 0;
+      this.da = 0;
       const { resume } = this;
-      this.hello ?? (this.hello = { id: this.requests.nextId(), ...resume && { resume: { ...resume, rev: this.handler.rev() } } });
-      this.helloSentAt = now();
+      this.hello ?? (this.hello = { id: this.q.Na(), ...resume && { resume: { ...resume, rev: this.F.rev() } } });
+      this.sb = now();
       this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
     };
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.handler.tick();
-      this.heardAt = now();
+      this.F.Ta();
+      this.va = now();
       this.ping = void 0;
       try {
         const frame = parse(String(e.data));
-        if (frame.ok?.now) this.ahead = Date.parse(String(frame.ok.now)) - now();
-        if (frame.id === void 0) this.handler.frame(frame);
-        else if (frame.id === this.hello?.id) this.greeted(frame);
-        else this.requests.answer(frame);
+        if (frame.ok?.now) this.tb = Date.parse(String(frame.ok.now)) - now();
+        if (frame.id === void 0) this.F.ec(frame);
+        else if (frame.id === this.hello?.id) this.fc(frame);
+        else this.q.$b(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
@@ -516,47 +498,46 @@ var Connection = class {
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.stepTimer);
-    this.stepTimer = setTimeout(f, ms);
+    clearTimeout(this.wa);
+    this.wa = setTimeout(f, ms);
   }
-  greeted(frame) {
-    clearTimeout(this.stepTimer);
-    if (frame.error) return this.turnedAway(fromWire(frame.error));
+  fc(frame) {
+    clearTimeout(this.wa);
+    if (frame.error) return this.gc(fromWire(frame.error));
     this.hello = void 0;
-    this.tokens.accepted();
+    this.ca.cc();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
-      this.requests.drop((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
+      this.q.n((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.pingEvery = ok.ping_ms ?? this.pingEvery;
-    this.failures = 0;
-    this.lastError = void 0;
+    this.ua = ok.ping_ms ?? this.ua;
+    this.ta = 0;
+    this.L = void 0;
     this.status = "connected";
-    this.requests.resend();
-    this.handler.welcome(ok, anew);
-    this.handler.status("connected");
+    this.q._b();
+    this.F.hc(ok, anew);
+    this.F.status("connected");
   }
-  turnedAway(e) {
+  gc(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
-      const ended = new ConclaveError("session_ended", "the session of the room has ended");
-      this.requests.drop(() => true, ended);
-      this.handler.sessionLost(ended);
-      return this.reconnect();
+      this.q.n(() => true, sessionEnded);
+      this.F.ic(sessionEnded);
+      return this.Ua();
     }
-    const error = e.code === "unauthenticated" ? this.tokens.refused(e) : e;
-    if (!error) return this.reconnect();
-    const mayBeBack = e.details.action === "call" && !resume && this.failures < 7;
+    const error = e.code === "unauthenticated" ? this.ca.$(e) : e;
+    if (!error) return this.Ua();
+    const mayBeBack = e.details.action === "call" && !resume && this.ta < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  lost(code = 1006, reason = "") {
-    if (this.status === "closed" || this.leaving) return;
+  xa(code = 1006, reason = "") {
+    if (this.status === "closed" || this.Ra) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -569,59 +550,59 @@ var Connection = class {
     this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
-    this.drop();
+    this.n();
     if (this.status === "closed") return;
-    const pause = this.failures++ ? Math.min(3300, 50 * 2 ** this.failures) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.connect());
-    this.tell(e);
+    const pause = this.ta++ ? Math.min(3300, 50 * 2 ** this.ta) * (0.5 + Math.random()) : Math.random() * 50;
+    this.after(Math.max(pause, atLeast), () => void this.Sa());
+    this.kc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  tell(e) {
-    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.lastError?.message;
-    this.lastError = e;
+  kc(e) {
+    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.L?.message;
+    this.L = e;
     if (this.status === "connected") this.status = "reconnecting";
-    this.requests.drop((r) => r.once, unavailable(e.message));
-    if (isNew) this.handler.status(this.status, e);
+    this.q.n((r) => r.once, unavailable(e.message));
+    if (isNew) this.F.status(this.status, e);
   }
-  drop(code = givenUp) {
-    const { socket } = this;
-    this.socket = void 0;
+  n(code = givenUp) {
+    const { K: socket } = this;
+    this.K = void 0;
     this.ping = void 0;
-    this.attempt?.abort();
-    clearTimeout(this.stepTimer);
+    this.i?.abort();
+    clearTimeout(this.wa);
     socket?.close(code);
   }
-  reconnect() {
-    this.drop();
-    void this.connect();
+  Ua() {
+    this.n();
+    void this.Sa();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get isPausing() {
-    return !!this.attempt?.signal.aborted;
+  get lc() {
+    return !!this.i?.signal.aborted;
   }
-  check() {
+  r() {
     const time = now();
-    const slept2 = time > this.checkedAt + answerTimeout;
-    this.checkedAt = time;
+    const slept2 = time > this.wb + answerTimeout;
+    this.wb = time;
     if (this.status !== "connected") return;
-    if (this.ping && time > this.ping.until || time - this.heardAt > 2 * this.pingEvery + 1e3) return this.lost();
+    if (this.ping && time > this.ping.until || time - this.va > 2 * this.ua + 1e3) return this.xa();
     const late = time - answerTimeout;
-    if (slept2 || this.heardAt < late && this.requests.waitsSince(late)) this.wake();
+    if (slept2 || this.va < late && this.q.bc(late)) this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  later(f, ms) {
+  aa(f, ms) {
     const timer = setTimeout(() => {
-      this.timers.delete(timer);
+      this.Qa.delete(timer);
       f();
     }, ms);
-    this.timers.add(timer);
+    this.Qa.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.leaving = true;
+    this.Ra = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this.later(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this.aa(done, 1e3))]);
     }
     this.close();
   }
@@ -629,12 +610,12 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.ticker);
-    this.timers.forEach(clearTimeout);
-    this.drop(1e3);
-    this.lastError = error;
-    this.requests.drop(() => true, error ?? roomLeft);
-    this.handler.status("closed", error);
+    clearInterval(this.xb);
+    this.Qa.forEach(clearTimeout);
+    this.n(1e3);
+    this.L = error;
+    this.q.n(() => true, error ?? roomLeft);
+    this.F.status("closed", error);
   }
 };
 var closeCodes = {
@@ -649,18 +630,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    __publicField(this, "listeners", /* @__PURE__ */ new Map());
+    this.ea = /* @__PURE__ */ new Map();
   }
-  on(topic2, f) {
-    const set = getOrMake(this.listeners, topic2, () => /* @__PURE__ */ new Set());
+  c(topic2, f) {
+    const set = getOrMake(this.ea, topic2, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.listeners.get(topic2) === set) this.listeners.delete(topic2);
+      if (!set.size && this.ea.get(topic2) === set) this.ea.delete(topic2);
     };
   }
-  emit(topic2, ...args) {
-    for (const f of [...this.listeners.get(topic2) ?? []]) {
+  g(topic2, ...args) {
+    for (const f of [...this.ea.get(topic2) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -675,107 +656,107 @@ var Emitter = class {
 // src/lease.ts
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.connection = connection;
-    this.changed = changed;
-    this.isDetached = isDetached;
+    this.d = connection;
+    this.s = changed;
+    this.oc = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
-    __publicField(this, "lapsed", false);
-    __publicField(this, "grace", 15e3);
-    __publicField(this, "until", 0);
-    __publicField(this, "confirmedAt", -Infinity);
-    __publicField(this, "askedAt", -Infinity);
-    __publicField(this, "dueAt", Infinity);
-    __publicField(this, "timer");
-    __publicField(this, "probes", /* @__PURE__ */ new Map());
-    __publicField(this, "ended", false);
+    this.R = false;
+    this.grace = 15e3;
+    this.until = 0;
+    this.ya = -Infinity;
+    this.Va = -Infinity;
+    this.fa = Infinity;
+    this.S = /* @__PURE__ */ new Map();
+    this.w = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
-  get term() {
+  get za() {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
-  get over() {
-    return this.lapsed || now() >= this.until && !this.excused;
+  get ga() {
+    return this.R || now() >= this.until && !this.mc;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get excused() {
-    return this.askedAt <= this.confirmedAt && this.connection.isLively;
+  get mc() {
+    return this.Va <= this.ya && this.d.dc;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  covers(sentAt) {
-    return now() - sentAt < this.term / 2;
+  nc(sentAt) {
+    return now() - sentAt < this.za / 2;
   }
-  hold(name, probe2) {
-    this.probes.set(name, probe2);
-    this.check();
+  Aa(name, probe2) {
+    this.S.set(name, probe2);
+    this.r();
   }
-  drop(name) {
-    if (this.probes.delete(name)) this.check();
+  n(name) {
+    if (this.S.delete(name)) this.r();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  confirm(sentAt) {
-    if (this.ended || sentAt <= this.confirmedAt || this.isDetached()) return;
-    this.confirmedAt = sentAt;
-    this.until = Math.max(this.until, sentAt + this.term);
-    this.setLapsed(this.lapsed && now() >= this.until);
-    this.check();
+  ha(sentAt) {
+    if (this.w || sentAt <= this.ya || this.oc()) return;
+    this.ya = sentAt;
+    this.until = Math.max(this.until, sentAt + this.za);
+    this.Wa(this.R && now() >= this.until);
+    this.r();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  connected(helloSentAt, grace = this.grace) {
+  pc(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.lapsed || !this.probes.size) this.confirm(helloSentAt);
-    this.ask();
-    this.check();
+    if (!this.R || !this.S.size) this.ha(helloSentAt);
+    this.T();
+    this.r();
   }
-  disconnected() {
+  qc() {
     this.until = Math.min(this.until, now() + this.grace);
-    this.check();
+    this.r();
   }
   /** Ends the lease now, because this client is no longer the peer that had it. With `forGood` it is never renewed. */
   end(forGood = false) {
-    this.ended || (this.ended = forGood);
+    var _a;
+    this[_a = "w"] || (this[_a] = forGood);
     this.until = 0;
-    this.setLapsed(true);
-    this.check();
+    this.Wa(true);
+    this.r();
   }
   /** Frames arrive on time even where timers do not. */
-  tick() {
-    if (now() >= this.dueAt) this.check();
+  Ta() {
+    if (now() >= this.fa) this.r();
   }
-  check() {
-    clearTimeout(this.timer);
-    this.dueAt = Infinity;
-    if (this.ended || !this.probes.size) return;
+  r() {
+    clearTimeout(this.z);
+    this.fa = Infinity;
+    if (this.w || !this.S.size) return;
     const time = now();
-    if (this.over) this.setLapsed(true);
-    else if (time >= this.until) this.until = time + Math.min(2e3, this.term);
-    const askAt = () => Math.max(this.askedAt, this.confirmedAt) + this.term / 3;
-    if (time >= askAt()) this.ask();
-    this.dueAt = Math.min(this.lapsed ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
-    clearTimeout(this.timer);
-    if (this.dueAt < Infinity && !this.ended) this.timer = setTimeout(() => this.check(), this.dueAt - time);
+    if (this.ga) this.Wa(true);
+    else if (time >= this.until) this.until = time + Math.min(2e3, this.za);
+    const askAt = () => Math.max(this.Va, this.ya) + this.za / 3;
+    if (time >= askAt()) this.T();
+    this.fa = Math.min(this.R ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
+    clearTimeout(this.z);
+    if (this.fa < Infinity && !this.w) this.z = setTimeout(() => this.r(), this.fa - time);
   }
-  ask() {
-    if (this.connection.status !== "connected" || !this.probes.size) return;
-    const sentAt = this.askedAt = now();
-    for (const probe2 of this.probes.values()) {
-      this.connection.request(probe2.body, { once: true }).then(
+  T() {
+    if (this.d.status !== "connected" || !this.S.size) return;
+    const sentAt = this.Va = now();
+    for (const probe2 of this.S.values()) {
+      this.d.request(probe2.body, { once: true }).then(
         (ok) => {
           if ("valid" in ok && !ok.valid) probe2.invalid?.();
-          this.confirm(sentAt);
+          this.ha(sentAt);
         },
         // A peer may hold a key that it may not read. The servers decide that on their present state, too.
-        (e) => e.code === "forbidden" && this.confirm(sentAt)
+        (e) => e.code === "forbidden" && this.ha(sentAt)
       );
     }
   }
-  setLapsed(lapsed) {
-    if (lapsed === this.lapsed) return;
-    this.lapsed = lapsed;
-    this.changed();
+  Wa(lapsed) {
+    if (lapsed === this.R) return;
+    this.R = lapsed;
+    this.s();
   }
 };
 
@@ -783,18 +764,18 @@ var Lease = class {
 var isSamePerson = (a, b) => a?.user ? a.user === b?.user : !!a?.ref && a.ref === b?.ref;
 var Replica = class {
   constructor() {
-    __publicField(this, "session", null);
-    __publicField(this, "entries", /* @__PURE__ */ new Map());
-    __publicField(this, "peers", /* @__PURE__ */ new Map());
-    __publicField(this, "locks", /* @__PURE__ */ new Map());
+    this.session = null;
+    this.entries = /* @__PURE__ */ new Map();
+    this.peers = /* @__PURE__ */ new Map();
+    this.locks = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    __publicField(this, "byAge", (a, b) => {
+    this.yb = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
-    });
+    };
   }
   /** Adds a page of a snapshot. */
   add(page) {
@@ -811,7 +792,7 @@ var Replica = class {
       });
     }
   }
-  apply(e) {
+  Xa(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
@@ -819,7 +800,7 @@ var Replica = class {
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.applyLock(at, e);
+        return this.rc(at, e);
       case "session":
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
@@ -827,7 +808,7 @@ var Replica = class {
         else this.peers.set(e.peer.peer, e.peer);
     }
   }
-  applyLock(at, e) {
+  rc(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -840,22 +821,20 @@ var Replica = class {
 // src/draft.ts
 var Assigned = class {
   constructor(own, name) {
-    this.own = own;
+    this.x = own;
     this.name = name;
-    __publicField(this, "value");
-    __publicField(this, "before");
     this.value = copy(own, name);
-    this.before = copy(own, name);
+    this.A = copy(own, name);
   }
   /** The function is over: what it has changed counts, and what it still holds is cut off. */
-  settle() {
-    const own = copy(this.own, this.name);
-    const changed = !equal(own, this.before);
-    if (changed && !equal(this.value, this.before)) {
+  B() {
+    const own = copy(this.x, this.name);
+    const changed = !equal(own, this.A);
+    if (changed && !equal(this.value, this.A)) {
       throw badRequest(`${this.name} was changed both in the draft and outside`);
     }
     this.value = changed ? own : copy(this.value, this.name);
-    this.own = this.before = 0;
+    this.x = this.A = 0;
   }
 };
 function refuseInexact(o, member) {
@@ -865,16 +844,15 @@ function refuseInexact(o, member) {
 }
 var Draft = class _Draft {
   constructor(base) {
-    this.base = base;
-    __publicField(this, "proxy");
+    this.h = base;
     /** What was assigned; `undefined` if the member was deleted. */
-    __publicField(this, "written", /* @__PURE__ */ new Map());
-    __publicField(this, "read", /* @__PURE__ */ new Set());
-    __publicField(this, "drafts", /* @__PURE__ */ new Map());
-    __publicField(this, "arrays", /* @__PURE__ */ new Map());
+    this.f = /* @__PURE__ */ new Map();
+    this.y = /* @__PURE__ */ new Set();
+    this.ia = /* @__PURE__ */ new Map();
+    this.Za = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    __publicField(this, "dependsOnAll", false);
-    this.proxy = new Proxy(
+    this.ja = false;
+    this.Ya = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -884,25 +862,25 @@ var Draft = class _Draft {
         defineProperty: (_, k, d) => this.set(k, d.value),
         ownKeys: () => this.keys(),
         getOwnPropertyDescriptor: (_, k) => {
-          const value = typeof k === "string" && (has(base, k) || this.written.has(k)) ? this.get(k) : void 0;
+          const value = typeof k === "string" && (has(base, k) || this.f.has(k)) ? this.get(k) : void 0;
           return value === void 0 ? void 0 : { value, writable: true, enumerable: true, configurable: true };
         }
       }
     );
   }
   get(k) {
-    if (this.written.has(k)) return this.written.get(k)?.value;
-    if (!has(this.base, k)) {
+    if (this.f.has(k)) return this.f.get(k)?.value;
+    if (!has(this.h, k)) {
       if (k in Object.prototype) return Object.prototype[k];
-      this.dependsOnAll = true;
+      this.ja = true;
       return void 0;
     }
-    const v = this.base[k];
-    if (isObject(v)) return getOrMake(this.drafts, k, () => new _Draft(v)).proxy;
-    refuseInexact(this.base, k);
-    this.read.add(k);
+    const v = this.h[k];
+    if (isObject(v)) return getOrMake(this.ia, k, () => new _Draft(v)).Ya;
+    refuseInexact(this.h, k);
+    this.y.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.arrays, k, () => {
+    return getOrMake(this.Za, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -910,72 +888,72 @@ var Draft = class _Draft {
   set(k, v) {
     if (typeof k === "symbol") throw badRequest("a key cannot be a symbol");
     if (v === void 0) return this.delete(k);
-    this.written.set(k, new Assigned(v, k));
+    this.f.set(k, new Assigned(v, k));
     return true;
   }
   delete(k) {
     if (typeof k === "symbol") return true;
-    if (has(this.base, k)) this.written.set(k, void 0);
+    if (has(this.h, k)) this.f.set(k, void 0);
     else {
-      this.written.delete(k);
-      this.dependsOnAll = true;
+      this.f.delete(k);
+      this.ja = true;
     }
     return true;
   }
   keys() {
-    refuseInexact(this.base);
-    this.dependsOnAll = true;
-    const all = /* @__PURE__ */ new Set([...Object.keys(this.base), ...this.written.keys()]);
-    return [...all].filter((k) => !this.written.has(k) || this.written.get(k));
+    refuseInexact(this.h);
+    this.ja = true;
+    const all = /* @__PURE__ */ new Set([...Object.keys(this.h), ...this.f.keys()]);
+    return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  changes() {
-    const all = new Map([...this.written].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.arrays) if (!all.has(k) && !equal(value, this.base[k])) all.set(k, value);
+  _a() {
+    const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
+    for (const [k, { value }] of this.Za) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
-  settle() {
-    for (const part of [this.drafts, this.arrays, this.written]) part.forEach((v) => v?.settle());
+  B() {
+    for (const part of [this.ia, this.Za, this.f]) part.forEach((v) => v?.B());
   }
-  get changed() {
-    return this.changes().size > 0 || [...this.drafts].some(([k, d]) => !this.written.has(k) && d.changed);
+  get s() {
+    return this._a().size > 0 || [...this.ia].some(([k, d]) => !this.f.has(k) && d.s);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
-    if (!this.changed) return this.base;
-    const result = { ...this.base };
-    for (const [k, d] of this.drafts) put(result, k, d.value());
-    for (const [k, v] of this.changes()) {
+    if (!this.s) return this.h;
+    const result = { ...this.h };
+    for (const [k, d] of this.ia) put(result, k, d.value());
+    for (const [k, v] of this._a()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  addTo(patch, path, tested = false) {
+  zb(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
-        patch.dependsOnRevision = true;
-      else patch.tests.push({ op: "test", path: path2, value });
+        patch.Ba = true;
+      else patch.Ca.push({ op: "test", path: path2, value });
     };
-    if (this.dependsOnAll) {
-      test(path, this.base);
+    if (this.ja) {
+      test(path, this.h);
       tested = true;
     }
-    for (const k of this.read) test(pointer(path, k), this.base[k]);
-    for (const [k, d] of this.drafts) {
-      const { length } = patch.writes;
-      const size = () => patch.tests.length + patch.writes.length + Number(patch.dependsOnRevision);
+    for (const k of this.y) test(pointer(path, k), this.h[k]);
+    for (const [k, d] of this.ia) {
+      const { length } = patch.ka;
+      const size = () => patch.Ca.length + patch.ka.length + Number(patch.Ba);
       const before2 = size();
-      d.addTo(patch, pointer(path, k), tested);
-      if (size() === before2) test(pointer(path, k), this.base[k]);
-      if (this.written.has(k)) patch.writes.length = length;
+      d.zb(patch, pointer(path, k), tested);
+      if (size() === before2) test(pointer(path, k), this.h[k]);
+      if (this.f.has(k)) patch.ka.length = length;
     }
-    for (const [k, v] of this.changes()) {
+    for (const [k, v] of this._a()) {
       const at = pointer(path, k);
-      patch.writes.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
+      patch.ka.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
   }
 };
@@ -994,106 +972,103 @@ var placeId = (p) => `${p.store}\0${p.key}`;
 var keyExists = (key) => new ConclaveError("conflict", `the key ${key} exists`, "never", { key, exists: true });
 var KeyDraft = class {
   constructor(place, entry, absent) {
-    this.place = place;
+    this.o = place;
     this.entry = entry;
     this.absent = absent;
-    /** The fence of the lock under which the key is written. */
-    __publicField(this, "fence");
-    __publicField(this, "written");
-    __publicField(this, "options", {});
-    __publicField(this, "read", false);
+    this.M = {};
+    this.y = false;
     /** A function has read the key through the room, not through its draft. */
-    __publicField(this, "peeked", false);
+    this.Da = false;
     /** A function depends on the entry being there, whatever its value. */
-    __publicField(this, "foundTaken", false);
-    __publicField(this, "draft");
-    /** What was written, or read of a value that is not an object. */
-    __publicField(this, "value");
+    this.Ea = false;
   }
   /** The value before the transaction. */
-  get old() {
+  get Ab() {
     return this.entry ? this.entry.value : this.absent;
   }
   get() {
-    const { entry, old } = this;
-    if (!this.written) {
-      if (entry && isObject(old)) return (this.draft ?? (this.draft = new Draft(old))).proxy;
-      this.read = true;
+    var _a;
+    const { entry, Ab: old } = this;
+    if (!this.f) {
+      if (entry && isObject(old)) return (this[_a = "N"] ?? (this[_a] = new Draft(old))).Ya;
+      this.y = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
-      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.place.key));
+      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.o.key));
     }
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  isTaken() {
-    if (this.entry && !this.written) this.foundTaken = true;
+  sc() {
+    if (this.entry && !this.f) this.Ea = true;
     return this.exists;
   }
   set(value, options) {
     if (options.absent) {
-      if (this.exists) throw keyExists(this.place.key);
-      this.read = true;
+      if (this.exists) throw keyExists(this.o.key);
+      this.y = true;
     }
-    this.written = "set";
-    this.value = new Assigned(value, this.place.key);
-    this.options = options;
+    this.f = "set";
+    this.value = new Assigned(value, this.o.key);
+    this.M = options;
   }
   /** Writes another value. An entry that exists keeps its time to live and its binding. */
   assign(value, dependOnAll = false) {
-    this.read || (this.read = dependOnAll);
-    if (this.written !== "set") this.written = this.entry && this.written !== "deleted" ? "changed" : "set";
-    this.value = new Assigned(value, this.place.key);
+    var _a;
+    this[_a = "y"] || (this[_a] = dependOnAll);
+    if (this.f !== "set") this.f = this.entry && this.f !== "deleted" ? "changed" : "set";
+    this.value = new Assigned(value, this.o.key);
   }
   delete(dependOnAll = false) {
-    this.read || (this.read = dependOnAll);
-    this.written = "deleted";
+    var _a;
+    this[_a = "y"] || (this[_a] = dependOnAll);
+    this.f = "deleted";
     this.value = void 0;
   }
   /** The function is over: see `Assigned`. */
-  settle() {
-    this.draft?.settle();
-    this.value?.settle();
+  B() {
+    this.N?.B();
+    this.value?.B();
   }
   get exists() {
-    return this.result() !== void 0;
+    return this.G() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  isBoundTo(peer, self = peer) {
-    this.read = true;
-    const bound = this.written === "set" ? this.options.bind : this.entry?.bound_to;
+  $a(peer, self = peer) {
+    this.y = true;
+    const bound = this.f === "set" ? this.M.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get changedInPlace() {
-    if (this.written) return false;
-    return this.draft ? this.draft.changed : !!this.value && !equal(this.value.value, this.old);
+  get Bb() {
+    if (this.f) return false;
+    return this.N ? this.N.s : !!this.value && !equal(this.value.value, this.Ab);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
-  result() {
-    if (this.draft && !this.written) return this.draft.value();
-    const value = this.written || this.changedInPlace ? this.value?.value : this.entry?.value;
+  G() {
+    if (this.N && !this.f) return this.N.value();
+    const value = this.f || this.Bb ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  encode(ifs, then, peeks) {
-    const { entry, draft, options, fence, written, changedInPlace } = this;
+  ab(ifs, then, peeks) {
+    const { entry, N: draft, M: options, fence, f: written, Bb: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked || !!draft?.dependsOnAll };
-    draft?.addTo(patch, "", patch.dependsOnRevision);
+    const patch = { Ca: [], ka: [], Ba: this.y || this.Da || !!draft?.ja };
+    draft?.zb(patch, "", patch.Ba);
     if (!written && !changedInPlace) {
-      if (this.read || draft) ifs.push({ ...this.place, ...unchanged });
-      else if (this.foundTaken && !this.peeked) ifs.push({ ...this.place, exists: true });
-      else if (this.peeked) (this.foundTaken ? ifs : peeks).push({ ...this.place, ...unchanged });
+      if (this.y || draft) ifs.push({ ...this.o, ...unchanged });
+      else if (this.Ea && !this.Da) ifs.push({ ...this.o, exists: true });
+      else if (this.Da) (this.Ea ? ifs : peeks).push({ ...this.o, ...unchanged });
       return;
     }
-    if (this.foundTaken) ifs.push({ ...this.place, exists: true });
+    if (this.Ea) ifs.push({ ...this.o, exists: true });
     const patches = !written && draft;
-    const depends = patch.dependsOnRevision || !patches && patch.tests.length;
-    const rest = { ...this.place, if: depends ? unchanged : void 0, fence };
+    const depends = patch.Ba || !patches && patch.Ca.length;
+    const rest = { ...this.o, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.tests, ...patch.writes], ...rest });
+      then.push({ do: "patch", ops: [...patch.Ca, ...patch.ka], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1108,75 +1083,76 @@ var KeyDraft = class {
 var maxConditions = 128;
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.base = base;
-    __publicField(this, "keys", /* @__PURE__ */ new Map());
+    this.h = base;
+    this.keys = /* @__PURE__ */ new Map();
     /** The keys that were used by the last function. */
-    __publicField(this, "touched", /* @__PURE__ */ new Set());
-    __publicField(this, "others", []);
+    this.O = /* @__PURE__ */ new Set();
+    this.others = [];
     /** The values that the touched keys had before the last function. */
-    __publicField(this, "before", /* @__PURE__ */ new Map());
+    this.A = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    __publicField(this, "created", /* @__PURE__ */ new Map());
+    this.tc = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    __publicField(this, "reorders", false);
+    this.bb = false;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.touched.has(id)) this.before.set(id, this.valueBefore(at));
-    this.touched.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.base.entry(at), this.base.absent(at)));
+    if (!this.O.has(id)) this.A.set(id, this.Fa(at));
+    this.O.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.entry(at), this.h.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  valueBefore(at) {
+  Fa(at) {
     const id = placeId(at);
-    if (this.touched.has(id)) return this.before.get(id);
+    if (this.O.has(id)) return this.A.get(id);
     const key = this.keys.get(id);
-    return key ? key.result() : this.base.entry(at)?.value;
+    return key ? key.G() : this.h.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  peek(at) {
-    this.key(at).peeked = true;
-    return freeze(this.valueBefore(at));
+  Cb(at) {
+    this.key(at).Da = true;
+    return freeze(this.Fa(at));
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
-  run(call) {
-    this.touched.clear();
-    this.before.clear();
-    _Transaction.running = true;
+  U(call) {
+    this.O.clear();
+    this.A.clear();
+    _Transaction.p = true;
     try {
       const result = call(this);
-      for (const id of this.touched) this.keys.get(id).settle();
-      this.noteCreated();
+      for (const id of this.O) this.keys.get(id).B();
+      this.uc();
       return result;
     } finally {
-      _Transaction.running = false;
+      _Transaction.p = false;
     }
   }
-  noteCreated() {
-    const { created } = this;
-    const made = [...this.touched].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
+  uc() {
+    var _a;
+    const { tc: created } = this;
+    const made = [...this.O].filter((id) => this.A.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this.reorders || (this.reorders = keys.some((k) => k.entry || k.place.key < (created.get(k.place.store) ?? "")));
-    for (const { place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
+    this[_a = "bb"] || (this[_a] = keys.some((k) => k.entry || k.o.key < (created.get(k.o.store) ?? "")));
+    for (const { o: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
   add(op) {
     this.others.push(op);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  expected() {
-    const { base, keys } = this;
+  vc() {
+    const { h: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
       entry: (at) => {
         const key = keys.get(placeId(at));
         if (!key) return base.entry(at);
-        const value = key.result();
+        const value = key.G();
         return value === void 0 ? void 0 : { value };
       }
     };
@@ -1184,18 +1160,18 @@ var _Transaction = class _Transaction {
   get size() {
     return this.keys.size + this.others.length;
   }
-  encode() {
+  ab() {
     const ifs = [];
     const then = [];
     const peeks = [];
-    for (const k of this.keys.values()) k.encode(ifs, then, peeks);
+    for (const k of this.keys.values()) k.ab(ifs, then, peeks);
     ifs.push(...peeks.slice(0, Math.max(0, maxConditions - ifs.length)));
     then.push(...this.others);
     return ifs.length ? { if: ifs, then } : { then };
   }
 };
 /** A function of the app runs. It may run again, so it must not write in any other way. */
-__publicField(_Transaction, "running", false);
+_Transaction.p = false;
 var Transaction = _Transaction;
 function stateDraft(tx, store2, fence) {
   const at = (key) => {
@@ -1232,21 +1208,21 @@ function stateDraft(tx, store2, fence) {
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    __publicField(this, "awaited", false);
+    this.Db = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.awaited = true;
+    this.Db = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.awaited || report(e));
+      setTimeout(() => answer.Db || report(e));
     });
     return answer;
   }
@@ -1258,245 +1234,238 @@ var maxBytes = 1 << 20;
 var maxSplits = 10;
 var Writer = class {
   constructor(base, link) {
-    this.base = base;
-    this.link = link;
-    __publicField(this, "waiting", []);
+    this.h = base;
+    this.Q = link;
+    this.waiting = [];
     /** They end together, when the last answer is there. */
-    __publicField(this, "flights", []);
-    __publicField(this, "hurried", false);
-    /** The unanswered writes, run on the newest state of the servers: what the local copy shows above it. */
-    __publicField(this, "shown");
-    __publicField(this, "busy", false);
+    this.Ga = [];
+    this.Ha = false;
+    this.P = false;
     /** So many calls are sent one by one, because one of them was refused. */
-    __publicField(this, "alone", 0);
-    __publicField(this, "attempts", 0);
-    __publicField(this, "splits", 0);
-    /** The transaction in which a function of the app runs at this moment. */
-    __publicField(this, "running");
-    __publicField(this, "pause");
-    __publicField(this, "idlers", []);
-    /** Why no more writes are accepted. */
-    __publicField(this, "ended");
-    this.shown = new Transaction(base);
+    this.V = 0;
+    this.W = 0;
+    this.cb = 0;
+    this.Eb = [];
+    this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get underWay() {
-    return this.busy;
+  get Fb() {
+    return this.P;
   }
   /** Reports whether any write has no answer yet. */
-  get pending() {
-    return this.busy || this.waiting.length > 0;
+  get J() {
+    return this.P || this.waiting.length > 0;
   }
-  get sent() {
-    return this.flights.flatMap((f) => f.calls);
+  get l() {
+    return this.Ga.flatMap((f) => f.db);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  overlay(place) {
-    return this.shown.keys.get(place);
+  Gb(place) {
+    return this.j.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}) {
     return Answer.of(
       (resolve, reject) => {
-        const refused = Transaction.running ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.ended;
+        const refused = Transaction.p ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.w;
         if (refused) return reject(refused);
         const call = {
-          run,
+          U: run,
           optimistic,
-          settled: false,
+          la: false,
           until: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.timer = setTimeout(() => this.expire(), deadline);
-        if (!this.pending) this.splits = 0;
+        if (deadline < 2 ** 31) call.z = setTimeout(() => this.wc(), deadline);
+        if (!this.J) this.cb = 0;
         this.waiting.push(call);
-        if (optimistic) this.show(call);
-        if (!call.settled) this.flush();
+        if (optimistic) this.eb(call);
+        if (!call.la) this.Y();
       },
-      (e) => this.link.report(e)
+      (e) => this.Q.u(e)
     );
   }
-  run(tx, call) {
-    this.running = tx;
+  U(tx, call) {
+    this.p = tx;
     try {
-      return tx.run(call.run);
+      return tx.U(call.U);
     } finally {
-      this.running = void 0;
+      this.p = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  show(call) {
+  eb(call) {
     try {
-      this.run(this.shown, call);
+      this.U(this.j, call);
     } catch (e) {
-      this.fail([call], e);
-      return this.refresh();
+      this.C([call], e);
+      return this.Z();
     }
-    this.link.changed(this.shown.touched);
+    this.Q.s(this.j.O);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
-  refresh() {
-    const before2 = this.shown;
-    this.shown = this.runAll([...this.sent, ...this.waiting].filter((c) => c.optimistic)).tx;
-    this.link.changed(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.shown.keys.keys()]));
+  Z() {
+    const before2 = this.j;
+    this.j = this.Hb([...this.l, ...this.waiting].filter((c) => c.optimistic)).tx;
+    this.Q.s(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  runAll(calls, enough = Infinity, base = this.base) {
+  Hb(calls, enough = Infinity, base = this.h) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       try {
-        const splits = enough < Infinity && this.splits < maxSplits;
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.reorders))
-          results.push(this.run(tx, calls[results.length]));
+        const splits = enough < Infinity && this.cb < maxSplits;
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.bb))
+          results.push(this.U(tx, calls[results.length]));
         calls.length = results.length;
-        if (!splits || !tx.reorders || calls.length < 2) return { tx, results };
-        this.splits++;
+        if (!splits || !tx.bb || calls.length < 2) return { tx, results };
+        this.cb++;
         calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
-        if (!this.sent.includes(bad)) this.fail([bad], e);
+        if (!this.l.includes(bad)) this.C([bad], e);
       }
     }
   }
   /** Sends what waits, if nothing is under way. */
-  flush() {
-    if (!this.link.isReady() || !this.waiting.length) return;
-    if (this.hurried) return queueMicrotask(() => this.hurry(this.hurried));
-    if (this.busy || this.pause) return;
-    this.busy = true;
-    queueMicrotask(() => this.flights.length || this.sendNext());
+  Y() {
+    if (!this.Q.Ib() || !this.waiting.length) return;
+    if (this.Ha) return queueMicrotask(() => this.fb(this.Ha));
+    if (this.P || this.X) return;
+    this.P = true;
+    queueMicrotask(() => this.Ga.length || this.Jb());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  hurry(on) {
-    this.hurried = on;
-    while (on && this.link.isReady() && this.waiting.length) void this.sendNext();
-    this.checkIdle();
-    this.flush();
+  fb(on) {
+    this.Ha = on;
+    while (on && this.Q.Ib() && this.waiting.length) void this.Jb();
+    this.Ia();
+    this.Y();
   }
-  async sendNext() {
-    const { flights } = this;
-    const base = flights[flights.length - 1]?.tx.expected();
-    let calls = this.waiting.slice(0, this.alone > flights.length ? 1 : void 0);
+  async Jb() {
+    const { Ga: flights } = this;
+    const base = flights[flights.length - 1]?.tx.vc();
+    let calls = this.waiting.slice(0, this.V > flights.length ? 1 : void 0);
     let body;
     let flight;
     for (; ; ) {
-      flight = { calls, ...this.runAll(calls, maxOperations, base) };
-      body = flight.tx.encode();
+      flight = { db: calls, ...this.Hb(calls, maxOperations, base) };
+      body = flight.tx.ab();
       if (calls.length < 2 || flight.tx.size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
       calls = calls.slice(0, calls.length >> 1);
     }
-    this.busy = true;
+    this.P = true;
     flights.push(flight);
     const sent = new Set(calls);
     this.waiting = this.waiting.filter((c) => !sent.has(c));
     try {
       if (body.then.length || body.if) {
-        const answer = await this.link.send({ do: "txn", ...body });
+        const answer = await this.Q.send({ do: "txn", ...body });
         if (answer.applied === false)
           throw new ConclaveError("conflict", "others have changed what this write depends on");
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.answered = true;
-    if (flights.every((f) => f.answered)) this.done();
+    flight.gb = true;
+    if (flights.every((f) => f.gb)) this.xc();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  done() {
-    const flights = this.flights.splice(0);
-    for (const { calls, results } of flights.filter((f) => !f.error)) {
-      this.attempts = 0;
-      this.alone = Math.max(0, this.alone - 1);
-      for (const [i, c] of calls.entries()) this.settle(c, () => c.resolve(results[i]));
+  xc() {
+    const flights = this.Ga.splice(0);
+    for (const { db: calls, results } of flights.filter((f) => !f.error)) {
+      this.W = 0;
+      this.V = Math.max(0, this.V - 1);
+      for (const [i, c] of calls.entries()) this.B(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
-    for (const { calls, error } of flights.reverse()) {
-      if (error && overtaken) this.fail(calls, error);
-      else if (error) this.refused(calls, error);
+    for (const { db: calls, error } of flights.reverse()) {
+      if (error && overtaken) this.C(calls, error);
+      else if (error) this.$(calls, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
-    this.busy = false;
-    this.link.answered();
-    this.flush();
-    this.checkIdle();
+    this.P = false;
+    this.Q.gb();
+    this.Y();
+    this.Ia();
   }
-  refused(calls, e) {
-    const open = calls.filter((c) => !c.settled);
-    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.attempts < 3) {
+  $(calls, e) {
+    const open = calls.filter((c) => !c.la);
+    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.W < 3) {
       this.waiting.unshift(...open);
-      this.attempts++;
+      this.W++;
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.attempts > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.attempts) : 0;
+      const more = this.W > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.W) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.pause);
-      this.pause = setTimeout(() => {
-        this.pause = void 0;
-        this.flush();
+      clearTimeout(this.X);
+      this.X = setTimeout(() => {
+        this.X = void 0;
+        this.Y();
       }, wait + more);
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
-      this.alone = open.length;
+      this.V = open.length;
     } else {
-      this.alone = Math.max(0, this.alone - 1);
-      this.fail(open, e);
+      this.V = Math.max(0, this.V - 1);
+      this.C(open, e);
     }
   }
-  settle(call, how) {
-    if (call.settled) return;
-    call.settled = true;
-    clearTimeout(call.timer);
+  B(call, how) {
+    if (call.la) return;
+    call.la = true;
+    clearTimeout(call.z);
     how();
   }
-  fail(calls, e) {
-    for (const c of calls) this.settle(c, () => c.reject(e));
-    this.waiting = this.waiting.filter((c) => !c.settled);
-    this.checkIdle();
+  C(calls, e) {
+    for (const c of calls) this.B(c, () => c.reject(e));
+    this.waiting = this.waiting.filter((c) => !c.la);
+    this.Ia();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  expire() {
+  wc() {
     const due = (c) => performance.now() + 5 >= c.until;
-    this.fail(
-      this.sent.filter(due),
+    this.C(
+      this.l.filter(due),
       new ConclaveError("unknown_outcome", "no server has answered in time; the write may be applied", "unknown")
     );
     const waiting = this.waiting.filter(due);
     if (!waiting.length) return;
-    this.fail(
+    this.C(
       waiting,
-      this.attempts > 3 ? new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe") : new ConclaveError("unavailable", "no server has answered in time; the write was not sent", "safe")
+      this.W > 3 ? new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe") : new ConclaveError("unavailable", "no server has answered in time; the write was not sent", "safe")
     );
-    this.refresh();
+    this.Z();
   }
   /** Rejects the writes that were not sent. */
-  drop(e) {
-    this.fail(this.waiting, e);
-    this.refresh();
+  n(e) {
+    this.C(this.waiting, e);
+    this.Z();
   }
   /** Rejects everything that has no answer, also in the future. */
   end(e) {
-    this.ended = e;
-    clearTimeout(this.pause);
-    this.pause = void 0;
-    this.fail(this.sent, e.code === "session_ended" ? e : mayBeApplied(e));
-    this.fail(this.waiting, e);
-    this.refresh();
+    this.w = e;
+    clearTimeout(this.X);
+    this.X = void 0;
+    this.C(this.l, e.code === "session_ended" ? e : mayBeApplied(e));
+    this.C(this.waiting, e);
+    this.Z();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  idle() {
+  yc() {
     return new Promise((done) => {
-      this.idlers.push(done);
-      this.checkIdle();
+      this.Eb.push(done);
+      this.Ia();
     });
   }
-  checkIdle() {
-    if ((this.hurried || !this.busy) && !this.waiting.length) this.idlers.splice(0).forEach((done) => done());
+  Ia() {
+    if ((this.Ha || !this.P) && !this.waiting.length) this.Eb.splice(0).forEach((done) => done());
   }
 };
 
@@ -1505,210 +1474,208 @@ var Core = class extends Emitter {
   constructor(options, absent) {
     super();
     this.absent = absent;
-    __publicField(this, "connection");
-    __publicField(this, "writer");
-    __publicField(this, "lease");
-    __publicField(this, "replica", new Replica());
-    __publicField(this, "self");
+    this.b = new Replica();
     /** The fences of the locks that are held, by place. */
-    __publicField(this, "fences", /* @__PURE__ */ new Map());
+    this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    __publicField(this, "versions", /* @__PURE__ */ new Map());
+    this.Ja = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
-    __publicField(this, "node", "");
-    __publicField(this, "features", []);
+    this.node = "";
+    this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    __publicField(this, "peersVersion", 0);
+    this.Ka = 0;
     /** What the unanswered writes show. */
-    __publicField(this, "shown", /* @__PURE__ */ new Map());
+    this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
-    __publicField(this, "dirty", /* @__PURE__ */ new Map());
-    __publicField(this, "updating", 0);
+    this.ma = /* @__PURE__ */ new Map();
+    this.Kb = 0;
     /** Frames that wait for the answer of the transaction under way. */
-    __publicField(this, "inbox", []);
-    __publicField(this, "holdAll", false);
-    __publicField(this, "snapshot");
-    __publicField(this, "receivedRev");
+    this.na = [];
+    this.La = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    __publicField(this, "complete", false);
-    __publicField(this, "detail", {});
-    this.writer = new Writer(this, {
+    this.H = false;
+    this.detail = {};
+    this.e = new Writer(this, {
       send: async (body) => {
         try {
           const sentAt = now();
-          const ok = await this.connection.request(body);
-          this.lease.confirm(sentAt);
+          const ok = await this.d.request(body);
+          this.k.ha(sentAt);
           return ok;
         } finally {
-          if (!this.complete) {
+          if (!this.H) {
             await new Promise((done) => {
-              const stop = this.on("complete", () => done(stop()));
+              const stop = this.c("complete", () => done(stop()));
             });
           }
         }
       },
-      isReady: () => this.connection?.status === "connected" && this.complete,
-      report: (e) => this.report(e),
-      changed: (places) => this.update(() => {
-        for (const p of places) this.show(p);
+      Ib: () => this.d?.status === "connected" && this.H,
+      u: (e) => this.u(e),
+      s: (places) => this.update(() => {
+        for (const p of places) this.eb(p);
       }),
-      answered: () => this.update(() => {
-        this.holdAll = false;
-        this.applyFrames();
-        this.writer.refresh();
+      gb: () => this.update(() => {
+        this.La = false;
+        this.Lb();
+        this.e.Z();
       })
     });
-    this.connection = new Connection(options, this);
-    this.lease = new Lease(
-      this.connection,
-      () => this.emit("lease"),
-      () => this.replica.peers.get(this.self)?.state === "detached"
+    this.d = new Connection(options, this);
+    this.k = new Lease(
+      this.d,
+      () => this.g("lease"),
+      () => this.b.peers.get(this.self)?.state === "detached"
     );
   }
   // The state
   entry(at) {
-    return this.replica.entries.get(placeId(at));
+    return this.b.entries.get(placeId(at));
   }
   /** The value that the app sees: the servers' state with the unanswered writes. */
   value(place) {
-    return this.shown.has(place) ? this.shown.get(place) : this.replica.entries.get(place)?.value;
+    return this.j.has(place) ? this.j.get(place) : this.b.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  isOther(peer) {
-    const self = this.replica.peers.get(this.self);
+  Mb(peer) {
+    const self = this.b.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  show(place) {
-    this.touch(place);
-    const written = this.writer.overlay(place);
-    if (written) this.shown.set(place, written.result());
-    else this.shown.delete(place);
+  eb(place) {
+    this.ib(place);
+    const written = this.e.Gb(place);
+    if (written) this.j.set(place, written.G());
+    else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  touch(place) {
-    if (!this.dirty.has(place)) this.dirty.set(place, [this.value(place), this.replica.entries.get(place)]);
-    this.outdate(place);
+  ib(place) {
+    if (!this.ma.has(place)) this.ma.set(place, [this.value(place), this.b.entries.get(place)]);
+    this.Nb(place);
   }
-  outdate(place) {
+  Nb(place) {
     const store2 = storeOf(place);
-    this.versions.set(store2, (this.versions.get(store2) ?? 0) + 1);
+    this.Ja.set(store2, (this.Ja.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.updating++;
+    this.Kb++;
     try {
       change();
     } finally {
-      if (!--this.updating) this.publish();
+      if (!--this.Kb) this.zc();
     }
   }
-  publish() {
+  zc() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
-    for (const [place, [old, entry]] of this.dirty) {
+    for (const [place, [old, entry]] of this.ma) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       if (value !== fresh) {
-        if (this.shown.has(place)) this.shown.set(place, value);
-        else this.replica.entries.get(place).value = value;
+        if (this.j.has(place)) this.j.set(place, value);
+        else this.b.entries.get(place).value = value;
       }
       freeze(value);
       if (value !== old) changed.push(place);
-      else if (entry?.rev !== this.replica.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.outdate(place);
+      else if (entry?.rev !== this.b.entries.get(place)?.rev) rewritten.add(storeOf(place));
+      this.Nb(place);
     }
-    const touched = [...this.dirty.keys()];
-    this.dirty.clear();
+    const touched = [...this.ma.keys()];
+    this.ma.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of changed) this.emit(`key ${p}`);
-    for (const p of touched) this.emit(`entry ${p}`);
-    for (const s of stores) this.emit(`store ${s}`);
-    for (const s of rewritten) if (!stores.has(s)) this.emit(`metadata ${s}`);
+    for (const p of changed) this.g(`key ${p}`);
+    for (const p of touched) this.g(`entry ${p}`);
+    for (const s of stores) this.g(`store ${s}`);
+    for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  whileConnected(what) {
-    if (this.connection.status !== "connected") return Promise.resolve();
+  Ob(what) {
+    if (this.d.status !== "connected") return Promise.resolve();
     let stop;
-    const disconnected = new Promise((done) => stop = this.on("status", done));
+    const disconnected = new Promise((done) => stop = this.c("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
-  report(e) {
-    if (this.listeners.has("error")) this.emit("error", e);
+  /** The error for a feature that the node lacks. */
+  Pb(feature) {
+    return badRequest(`node ${this.node} is too old for ${feature}`);
+  }
+  u(e) {
+    if (this.ea.has("error")) this.g("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.complete ? this.receivedRev : void 0;
+    return this.H ? this.hb : void 0;
   }
-  welcome(ok, anew) {
+  hc(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.peersVersion++;
+    this.Ka++;
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.report(badRequest(`node ${ok.node} is too old for lasting, grace and linger`));
+      this.u(this.Pb("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
-      this.emit("locks lost");
+      this.g("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.complete = false;
-      this.inbox.push({ reset: "reconnected" });
+      this.H = false;
+      this.na.push({ reset: "reconnected" });
     }
-    this.holdAll = this.writer.underWay;
-    this.lease.connected(this.connection.helloSentAt, ok.grace_ms);
+    this.La = this.e.Fb;
+    this.k.pc(this.d.sb, ok.grace_ms);
   }
-  tick() {
-    this.lease.tick();
+  Ta() {
+    this.k.Ta();
   }
-  sessionLost(e) {
+  ic(e) {
     this.detail.newSession = true;
-    this.lease.end();
-    this.writer.drop(e);
-    this.complete = false;
-    this.inbox = [];
-    this.holdAll = false;
+    this.k.end();
+    this.e.n(e);
+    this.H = false;
+    this.na = [];
+    this.La = false;
   }
   status(status, error) {
-    if (status === "closed" || !this.connection.resume?.peer) this.lease.end(status === "closed");
-    else if (status === "reconnecting") this.lease.disconnected();
-    if (status === "closed") this.writer.end(error ?? roomLeft);
+    if (status === "closed" || !this.d.resume?.peer) this.k.end(status === "closed");
+    else if (status === "reconnecting") this.k.qc();
+    if (status === "closed") this.e.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
-    this.emit("status", status, { ...detail, ...error && { error } });
-    this.writer.flush();
+    this.g("status", status, { ...detail, ...error && { error } });
+    this.e.Y();
   }
-  frame(frame) {
-    for (const e of frame.events ?? []) if (e.type === "lock") this.emit("lock received", e);
-    this.inbox.push(frame);
-    if (frame.reset) this.complete = false;
+  ec(frame) {
+    for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
+    this.na.push(frame);
+    if (frame.reset) this.H = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.receivedRev = frame.rev;
-      if (frame.snapshot) this.complete = true;
+      this.hb = frame.rev;
+      if (frame.snapshot) this.H = true;
     }
-    this.update(() => this.applyFrames());
-    if (frame.snapshot && this.complete) {
-      this.emit("complete");
-      this.writer.flush();
+    this.update(() => this.Lb());
+    if (frame.snapshot && this.H) {
+      this.g("complete");
+      this.e.Y();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  mustWait(frame) {
-    if (!this.writer.underWay) return false;
-    return this.holdAll || !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
+  Ac(frame) {
+    if (!this.e.Fb) return false;
+    return this.La || !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  applyFrames() {
+  Lb() {
     let frame;
     let below = false;
-    while ((frame = this.inbox[0]) && !this.mustWait(frame)) {
-      this.inbox.shift();
-      below = this.apply(frame) || below;
+    while ((frame = this.na[0]) && !this.Ac(frame)) {
+      this.na.shift();
+      below = this.Xa(frame) || below;
     }
-    if (below) this.writer.refresh();
+    if (below) this.e.Z();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  apply(frame) {
+  Xa(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -1716,13 +1683,13 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.replica.entries.keys(), ...next.entries.keys()]) this.touch(at);
-      this.replica = next;
-      this.peersVersion++;
-      this.emit("replaced", frame.rev);
-      this.emit("peers");
-      this.emit("locks");
-      this.emit("snapshot");
+      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.ib(at);
+      this.b = next;
+      this.Ka++;
+      this.g("replaced", frame.rev);
+      this.g("peers");
+      this.g("locks");
+      this.g("snapshot");
       return true;
     } else if (frame.ephemeral) {
       for (const m of frame.ephemeral) this.message(m);
@@ -1733,25 +1700,25 @@ var Core = class extends Emitter {
       let before2;
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
-        before2 = this.replica.entries.get(at);
-        this.touch(at);
-        below || (below = !!this.writer.overlay(at));
+        before2 = this.b.entries.get(at);
+        this.ib(at);
+        below || (below = !!this.e.Gb(at));
       }
-      if (e.type === "peer") this.peersVersion++;
-      this.replica.apply(e);
+      if (e.type === "peer") this.Ka++;
+      this.b.Xa(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
       if (e.type === "message") this.message(e);
-      if (e.type === "peer") this.emit("peers", e.state);
-      if (e.type === "lock") this.emit("locks", e);
-      this.emit("event", e, entriesBefore[i]);
+      if (e.type === "peer") this.g("peers", e.state);
+      if (e.type === "lock") this.g("locks", e);
+      this.g("event", e, entriesBefore[i]);
     }
     return below;
   }
   message(m) {
-    const peer = m.from.peer && this.replica.peers.get(m.from.peer);
-    this.emit(`message ${m.topic}`, m.data, {
+    const peer = m.from.peer && this.b.peers.get(m.from.peer);
+    this.g(`message ${m.topic}`, m.data, {
       ...m.from,
       ...peer && { name: peer.name, data: peer.data }
     });
@@ -1766,54 +1733,54 @@ var gone = "the servers no longer have this grant of the lock";
 var longest2 = 24 * 60 * 60 * 1e3;
 var Locks = class {
   constructor(core) {
-    this.core = core;
-    __publicField(this, "turns", /* @__PURE__ */ new Map());
-    __publicField(this, "held", /* @__PURE__ */ new Map());
-    core.on("locks lost", () => this.loseAll(notInRoom));
-    core.on("lease", () => {
-      const { status } = core.connection;
-      if (core.lease.over) this.loseAll(status === "closed" || core.writer.ended ? notInRoom : unconfirmed);
+    this.a = core;
+    this.oa = /* @__PURE__ */ new Map();
+    this.pa = /* @__PURE__ */ new Map();
+    core.c("locks lost", () => this.Qb(notInRoom));
+    core.c("lease", () => {
+      const { status } = core.d;
+      if (core.k.ga) this.Qb(status === "closed" || core.e.w ? notInRoom : unconfirmed);
     });
-    core.on("lock received", (e) => {
-      const held = this.held.get(placeId(e));
+    core.c("lock received", (e) => {
+      const held = this.pa.get(placeId(e));
       if (e.state !== "acquired" && e.state !== "queue" && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
-    core.on("replaced", (rev) => {
-      for (const [place, held] of this.held) {
-        if (held.visible && held.fence <= rev && !this.shows(place, held.fence)) held.lose(gone);
+    core.c("replaced", (rev) => {
+      for (const [place, held] of this.pa) {
+        if (held.visible && held.fence <= rev && !this.Rb(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.replica.locks.keys()) this.releaseStray(place);
+      for (const place of core.b.locks.keys()) this.jb(place);
     });
-    core.on("locks", (e) => e && this.releaseStray(placeId(e)));
+    core.c("locks", (e) => e && this.jb(placeId(e)));
   }
-  shows(place, fence) {
-    return !!this.core.replica.locks.get(place)?.holders.some((h) => h.fence === fence);
+  Rb(place, fence) {
+    return !!this.a.b.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  loseAll(why) {
-    for (const h of this.held.values()) h.lose(why);
+  Qb(why) {
+    for (const h of this.pa.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  releaseStray(place) {
-    const { replica, self } = this.core;
-    const stray = !this.turns.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.keepTurn(place, this.release(place, stray.fence));
+  jb(place) {
+    const { b: replica, self } = this.a;
+    const stray = !this.oa.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    if (stray) void this.Sb(place, this.release(place, stray.fence));
   }
-  async keepTurn(place, turn) {
-    this.turns.set(place, turn);
+  async Sb(place, turn) {
+    this.oa.set(place, turn);
     await turn;
-    if (this.turns.get(place) === turn) this.turns.delete(place);
+    if (this.oa.get(place) === turn) this.oa.delete(place);
   }
   release(place, fence) {
     const [store2, key] = place.split("\0");
-    return this.core.writer.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
+    return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
   }
-  async use(at, work, { wait = longest2, signal }) {
+  async Bc(at, work, { wait = longest2, signal }) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.turns.get(place);
+    const before2 = this.oa.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.keepTurn(
+    const turnOver = this.Sb(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -1823,12 +1790,12 @@ var Locks = class {
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise((done) => stop.signal.addEventListener("abort", () => done()));
-    const { writer } = this.core;
+    const { e: writer } = this.a;
     let grant;
     try {
       if (before2 && !signal?.aborted) await Promise.race([before2, aborted]);
       clearTimeout(timer);
-      if (writer.pending && !signal?.aborted) {
+      if (writer.J && !signal?.aborted) {
         await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
       }
       const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
@@ -1839,25 +1806,25 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.releaseStray(place));
+      void turnOver.then(() => this.jb(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.hold(at, grant, stop, work, release);
+    return this.Aa(at, grant, stop, work, release);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
-    const { connection, lease } = this.core;
+    const { d: connection, k: lease } = this.a;
     const options = { ofPeer: true, stop: { signal, error: timeout } };
     let sentAt = now();
     let visible = true;
     let unsure = false;
     const waiting = () => unsure = true;
     const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
-    unsure || (unsure = !this.shows(placeId(at), fence));
-    while (unsure || !lease.covers(sentAt)) {
+    unsure || (unsure = !this.Rb(placeId(at), fence));
+    while (unsure || !lease.nc(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
       try {
@@ -1868,18 +1835,18 @@ var Locks = class {
       }
       unsure = false;
     }
-    lease.confirm(sentAt);
+    lease.ha(sentAt);
     return { fence, visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async hold(at, grant, stop, work, endTurn) {
-    const { core } = this;
+  async Aa(at, grant, stop, work, endTurn) {
+    const { a: core } = this;
     const { fence } = grant;
     const place = placeId(at);
     let released;
     const release = () => {
-      this.held.delete(place);
-      core.lease.drop(place);
+      this.pa.delete(place);
+      core.k.n(place);
       return released ?? (released = this.release(place, fence));
     };
     const lose = (why) => {
@@ -1889,20 +1856,40 @@ var Locks = class {
       stop.abort(reason);
       void release();
     };
-    this.held.set(place, { ...grant, lose });
+    this.pa.set(place, { ...grant, lose });
     core.fences.set(place, fence);
-    core.lease.hold(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
-    if (core.lease.over) lose(unconfirmed);
+    core.k.Aa(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
+    if (core.k.ga) lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       return await work({ fence, signal: stop.signal });
     } finally {
       core.fences.delete(place);
-      await core.whileConnected(release().then(endTurn));
+      await core.Ob(release().then(endTurn));
     }
   }
 };
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
+
+// src/options.ts
+function warnOfUnknown(options) {
+  const known = "servers, token, name, ref, data, observe, profile, lasting, grace, linger, timeout, defaults, WebSocket";
+  for (const option of Object.keys(options)) {
+    if (!known.split(", ").includes(option))
+      console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`);
+  }
+}
+function checkName(name) {
+  const refuse = (why) => badRequest(`${JSON.stringify(name)} is not the name of a room: ${why}`);
+  if (typeof name !== "string" || /^\.{0,2}$|\*|[^ -~\u00a0-\uffff]/.test(name) || byteLength(name) > 256) {
+    throw refuse("1 to 256 bytes without control characters and *, and not . or ..");
+  }
+  try {
+    encodeURIComponent(name);
+  } catch {
+    throw refuse("it has half of a character, as when a text is cut inside an emoji");
+  }
+}
 
 // src/saved.ts
 var item = (room) => `conclave ${room}`;
@@ -1942,33 +1929,33 @@ function recall(room, self) {
 
 // src/page.ts
 function watchPage(room, core, self) {
-  const { connection, writer } = core;
+  const { d: connection, e: writer } = core;
   if (typeof globalThis.document === "undefined" || !globalThis.addEventListener) return () => void 0;
   const joinedAs = { ...self };
   const save = () => {
     const { resume } = connection;
-    const user = core.replica.peers.get(core.self)?.user;
-    if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.ended);
+    const user = core.b.peers.get(core.self)?.user;
+    if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.w);
   };
   const hide = () => {
-    writer.hurry(true);
+    writer.fb(true);
     save();
   };
   const back = () => {
-    writer.hurry(false);
+    writer.fb(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.trustsProbe = false;
+    if (e.effectiveDirective === "connect-src") connection.vb = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.offline, { signal });
+  addEventListener("offline", connection.jc, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -1982,81 +1969,80 @@ var topic = "~presence";
 var interval = 50;
 var Presence = class {
   constructor(core) {
-    this.core = core;
-    __publicField(this, "values", /* @__PURE__ */ new Map());
-    __publicField(this, "list");
-    __publicField(this, "own");
-    __publicField(this, "timer");
-    __publicField(this, "sentAt", -Infinity);
+    this.a = core;
+    this.values = /* @__PURE__ */ new Map();
+    this.I = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
-    __publicField(this, "audience", []);
+    this.qa = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    __publicField(this, "forbidden", false);
-    core.on(`message ${topic}`, (data, { peer }) => {
-      if (!peer || !core.replica.peers.has(peer)) return;
+    this.Ma = false;
+    core.c(`message ${topic}`, (data, { peer }) => {
+      if (!peer || !core.b.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
-      this.changed();
+      this.s();
     });
-    core.on("peers", () => {
-      for (const peer of this.values.keys()) if (!core.replica.peers.has(peer)) this.values.delete(peer);
+    core.c("peers", () => {
+      for (const peer of this.values.keys()) if (!core.b.peers.has(peer)) this.values.delete(peer);
       const { list } = this;
-      const shown = this.shown();
-      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.changed();
+      const shown = this.j();
+      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.s();
     });
-    core.on("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
-    core.on("snapshot", () => this.retry());
-    core.on("event", (e) => {
+    core.c("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
+    core.c("snapshot", () => this.retry());
+    core.c("event", (e) => {
       if (e.type !== "peer") return;
       if (e.peer.peer === core.self) this.retry();
       else if (/^(joined|attached)$/.test(e.state) && !core.features.includes("presence")) {
-        if (core.replica.peers.size <= 100) this.send([e.peer.peer]);
+        if (core.b.peers.size <= 100) this.send([e.peer.peer]);
       }
     });
   }
   /** The values of the others, by peer. It is the same map until something changes. */
   get others() {
-    return this.list ?? (this.list = this.shown());
+    return this.list ?? (this.list = this.j());
   }
-  shown() {
-    return new Map([...this.values].filter(([peer]) => this.core.isOther(this.core.replica.peers.get(peer))));
+  j() {
+    return new Map([...this.values].filter(([peer]) => this.a.Mb(this.a.b.peers.get(peer))));
   }
-  changed() {
+  s() {
     this.list = void 0;
-    this.core.emit("presence");
+    this.a.g("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    if (equal(own, this.own)) return;
-    this.own = own;
+    if (equal(own, this.x)) return;
+    this.x = own;
     this.send("all");
   }
   retry() {
-    if (this.forbidden) this.send("all");
+    if (this.Ma) this.send("all");
   }
-  send(to, pause = this.sentAt + interval - now()) {
-    if (this.own === void 0 || this.core.connection.status !== "connected") return;
-    this.audience = to === "all" || this.audience === "all" ? "all" : [...this.audience, ...to];
-    this.timer ?? (this.timer = setTimeout(() => this.transmit(), Math.max(0, pause)));
+  send(to, pause = this.I + interval - now()) {
+    var _a;
+    if (this.x === void 0 || this.a.d.status !== "connected") return;
+    this.qa = to === "all" || this.qa === "all" ? "all" : [...this.qa, ...to];
+    this[_a = "z"] ?? (this[_a] = setTimeout(() => this._(), Math.max(0, pause)));
   }
-  transmit() {
-    const { audience, core } = this;
+  _() {
+    const { qa: audience, a: core } = this;
     this.stop();
-    this.sentAt = now();
+    this.I = now();
     const to = audience === "all" ? void 0 : { peers: audience };
-    core.connection.request({ do: "send", topic, data: this.own, to, ephemeral: true }, { once: true }).then(
-      () => this.forbidden = false,
+    core.d.request({ do: "send", topic, data: this.x, to, ephemeral: true }, { once: true }).then(
+      () => this.Ma = false,
       (e) => {
+        var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
-        if (core.connection.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.forbidden) core.report(e);
-        this.forbidden || (this.forbidden = e.code === "forbidden");
+        if (core.d.status !== "connected") return;
+        if (e.code !== "forbidden" || !this.Ma) core.u(e);
+        this[_a = "Ma"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
   stop() {
-    clearTimeout(this.timer);
-    this.timer = void 0;
-    this.audience = [];
+    clearTimeout(this.z);
+    this.z = void 0;
+    this.qa = [];
   }
 };
 
@@ -2065,64 +2051,65 @@ var free = { mine: false, holder: void 0 };
 var Claim = class {
   /** @internal Use `room.claim`. */
   constructor(core, at, attempt) {
-    this.core = core;
+    this.a = core;
     this.at = at;
-    this.attempt = attempt;
-    __publicField(this, "last", free);
-    __publicField(this, "recovered", false);
+    this.i = attempt;
+    this.kb = free;
+    this.Tb = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
-    __publicField(this, "getState", () => {
-      const holder = this.holderOf(this.core.entry(this.at));
-      const mine = !!holder?.peer && holder.peer === this.core.self;
-      const now2 = mine && this.core.lease.over ? free : { mine, holder };
-      if (!equal(now2, this.last)) this.last = now2;
-      return this.last;
-    });
+    this.getState = () => {
+      const holder = this.Ub(this.a.entry(this.at));
+      const mine = !!holder?.peer && holder.peer === this.a.self;
+      const now2 = mine && this.a.k.ga ? free : { mine, holder };
+      if (!equal(now2, this.kb)) this.kb = now2;
+      return this.kb;
+    };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
      * no error. `value` is stored under the key. Default: the token's user, or `true`.
      */
-    __publicField(this, "take", (value) => this.attempt(async () => {
+    this.take = (value) => this.i(async () => {
       const isEvent = typeof value?.preventDefault === "function";
       const own = value === void 0 || isEvent ? void 0 : copy(value, this.at.key);
-      const taken = await this.write((key) => {
+      const taken = await this.t((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.isBoundTo(self.peer);
-        const holder = this.holderOf(key.entry);
+        const mine = key.$a(self.peer);
+        const holder = this.Ub(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
-        else if (!mine) key.set(key.exists ? key.result() : self.user ?? true, { bind: true });
+        else if (!mine) key.set(key.exists ? key.G() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       });
-      return taken.mine && (this.core.lease.over || taken.holder?.peer !== this.core.self) ? this.getState() : taken;
-    }));
+      const lost = taken.mine && (this.a.k.ga || taken.holder?.peer !== this.a.self);
+      return lost ? this.getState() : taken;
+    });
     /** Gives the claim back. Does nothing if this client does not have it. */
-    __publicField(this, "release", () => this.write((key) => {
-      if (key.isBoundTo(this.core.self)) key.delete();
-    }));
+    this.release = () => this.t((key) => {
+      if (key.$a(this.a.self)) key.delete();
+    });
     /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
-    __publicField(this, "subscribe", (listener) => {
+    this.subscribe = (listener) => {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.recover();
+        this.Cc();
         if (told === this.getState()) return;
-        told = this.last;
+        told = this.getState();
         listener(told);
       };
-      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic2) => this.core.on(topic2, tell));
+      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic2) => this.a.c(topic2, tell));
       queueMicrotask(tell);
       return () => {
         for (const stop of stops.splice(0)) stop();
       };
-    });
+    };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.lease.hold(name, { body: { do: "locks", ...at } });
-      else core.lease.drop(name);
+      if (core.self && core.entry(at)?.bound_to === core.self) core.k.Aa(name, { body: { do: "locks", ...at } });
+      else core.k.n(name);
     };
-    core.on(`entry ${placeId(at)}`, follow);
+    core.c(`entry ${placeId(at)}`, follow);
     queueMicrotask(follow);
   }
   get mine() {
@@ -2135,26 +2122,26 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  recover() {
-    if (this.recovered || !this.self) return;
-    this.recovered = true;
+  Cc() {
+    if (this.Tb || !this.self) return;
+    this.Tb = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.write((key) => key.isBoundTo(holder.peer, this.core.self) && key.set(key.result(), { bind: true }));
+    void this.t((key) => key.$a(holder.peer, this.a.self) && key.set(key.G(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
-  write(run) {
-    const fence = this.core.fences.get(placeId(this.at));
-    return this.core.writer.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
+  t(run) {
+    const fence = this.a.fences.get(placeId(this.at));
+    return this.a.e.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
   }
   get self() {
-    return this.core.replica.peers.get(this.core.self ?? "");
+    return this.a.b.peers.get(this.a.self ?? "");
   }
-  holderOf(entry) {
+  Ub(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
-    return this.core.replica.peers.get(peer) ?? (author.peer === peer ? author : { peer });
+    return this.a.b.peers.get(peer) ?? (author.peer === peer ? author : { peer });
   }
 };
 
@@ -2163,34 +2150,33 @@ var DELETE = Symbol.for("conclave.delete");
 var Store = class {
   /** @internal */
   constructor(core, locks, storeName, defaults) {
-    this.core = core;
+    this.a = core;
     this.locks = locks;
-    this.storeName = storeName;
+    this.D = storeName;
     this.defaults = defaults;
-    __publicField(this, "state");
-    __publicField(this, "lists", /* @__PURE__ */ new Map());
-    __publicField(this, "claims", /* @__PURE__ */ new Map());
+    this.lb = /* @__PURE__ */ new Map();
+    this.Dc = /* @__PURE__ */ new Map();
   }
   at(key) {
     if (typeof key !== "string" || !key || key.includes("*"))
       throw badRequest(`${JSON.stringify(key)} is not the name of a key`);
-    return { store: this.storeName, key };
+    return { store: this.D, key };
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
-    const { running } = this.core.writer;
-    const value = running ? running.peek(this.at(key)) : this.core.value(placeId(this.at(key)));
+    const { p: running } = this.a.e;
+    const value = running ? running.Cb(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /** Returns the whole store as an object, with the defaults. It is the same object until something changes. */
   getState() {
-    const { running } = this.core.writer;
-    const version = this.core.versions.get(this.storeName) ?? 0;
+    const { p: running } = this.a.e;
+    const version = this.a.Ja.get(this.D) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.lazily(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.Vb(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2206,11 +2192,11 @@ var Store = class {
   }
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
-    if (this.core.writer.running) {
-      return this.list(prefix).map((item2) => this.lazily(item2, "value", item2.key));
+    if (this.a.e.p) {
+      return this.list(prefix).map((item2) => this.Vb(item2, "value", item2.key));
     }
-    const version = this.core.versions.get(this.storeName) ?? 0;
-    const old = this.lists.get(prefix);
+    const version = this.a.Ja.get(this.D) ?? 0;
+    const old = this.lb.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2218,29 +2204,29 @@ var Store = class {
       return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.lists.set(prefix, { version, items: same ? old.items : items });
+    this.lb.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them as they are before its own call. */
   list(prefix) {
-    const { core, storeName: store2 } = this;
-    const { entries, byAge } = core.replica;
-    const { running } = core.writer;
+    const { a: core, D: store2 } = this;
+    const { entries, yb: byAge } = core.b;
+    const { p: running } = core.e;
     const start = placeId({ store: store2, key: prefix });
-    return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.shown.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
+    return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      return { key, value: running ? running.valueBefore({ store: store2, key }) : core.value(place), by, at };
+      return { key, value: running ? running.Fa({ store: store2, key }) : core.value(place), by, at };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  lazily(holder, field, key) {
-    const { writer } = this.core;
-    const tx = writer.running;
-    const at = { store: this.storeName, key };
-    const value = tx.valueBefore(at);
+  Vb(holder, field, key) {
+    const { e: writer } = this.a;
+    const tx = writer.p;
+    const at = { store: this.D, key };
+    const value = tx.Fa(at);
     const get = () => {
-      if (writer.running === tx) tx.peek(at);
+      if (writer.p === tx) tx.Cb(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2248,7 +2234,7 @@ var Store = class {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.listen(`key ${place}`, () => listener(this.get(key)));
+    return this.Wb(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2256,18 +2242,18 @@ var Store = class {
    */
   subscribeAll(listener) {
     const stops = [
-      this.listen(`store ${this.storeName}`, listener),
-      this.core.on(`metadata ${this.storeName}`, () => this.lists.size && listener())
+      this.Wb(`store ${this.D}`, listener),
+      this.a.c(`metadata ${this.D}`, () => this.lb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
-  listen(topic2, listener) {
+  Wb(topic2, listener) {
     let first = true;
     const call = () => {
       first = false;
       listener();
     };
-    const stop = this.core.on(topic2, call);
+    const stop = this.a.c(topic2, call);
     queueMicrotask(() => first && call());
     return () => {
       first = false;
@@ -2276,16 +2262,16 @@ var Store = class {
   }
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
   set(key, value, options = {}) {
-    return this.attempt(async () => {
+    return this.i(async () => {
       const own = copy(value, key);
       checkOptions(options);
-      const taken = await this.write(key, (tx) => options.absent && tx.isTaken() || tx.set(own, options), options);
+      const taken = await this.t(key, (tx) => options.absent && tx.sc() || tx.set(own, options), options);
       if (taken) throw keyExists(key);
     });
   }
   /** Deletes a key. */
   delete(key, options) {
-    return this.write(key, (tx) => tx.delete(), options);
+    return this.t(key, (tx) => tx.delete(), options);
   }
   /**
    * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
@@ -2293,15 +2279,15 @@ var Store = class {
    * To delete the key, return `DELETE`.
    */
   change(key, change, options) {
-    return this.write(
+    return this.t(
       key,
       (tx) => {
-        const before2 = tx.result();
+        const before2 = tx.G();
         const old = tx.get();
         const returned = refusePromise(change(old));
         if (returned === DELETE) return tx.delete(true);
         if (returned === void 0 || returned === old) return;
-        if (!equal(before2, tx.result()))
+        if (!equal(before2, tx.G()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (old != null && returned !== null && kind(old) !== kind(returned)) {
           throw badRequest(
@@ -2313,18 +2299,18 @@ var Store = class {
       options
     );
   }
-  write(key, run, options) {
-    return this.attempt(() => {
+  t(key, run, options) {
+    return this.i(() => {
       const at = this.at(key);
-      const fence = this.core.fences.get(placeId(at));
-      return this.core.writer.call((tx) => run(tx.key(at, fence)), options);
+      const fence = this.a.fences.get(placeId(at));
+      return this.a.e.call((tx) => run(tx.key(at, fence)), options);
     });
   }
   /** Every promise that the app gets is an Answer. What is thrown at once becomes its error. */
-  attempt(make) {
+  i(make) {
     return Answer.of(
       (resolve, reject) => void make().then(resolve, reject),
-      (e) => this.core.report(e)
+      (e) => this.a.u(e)
     );
   }
   /**
@@ -2332,10 +2318,10 @@ var Store = class {
    * changed what it has read. The promise has what it returned. `tx.set` writes with `bind` or `ttl`.
    */
   transact(change, options) {
-    const fences = new Map(this.core.fences);
-    return this.attempt(
-      () => this.core.writer.call((tx) => {
-        const draft = stateDraft(tx, this.storeName, (key) => fences.get(placeId({ store: this.storeName, key })));
+    const fences = new Map(this.a.fences);
+    return this.i(
+      () => this.a.e.call((tx) => {
+        const draft = stateDraft(tx, this.D, (key) => fences.get(placeId({ store: this.D, key })));
         const set = (key, value, how) => {
           const at = this.at(key);
           checkOptions(how);
@@ -2348,7 +2334,7 @@ var Store = class {
   }
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
-    return getOrMake(this.claims, key, () => new Claim(this.core, this.at(key), (make) => this.attempt(make)));
+    return getOrMake(this.Dc, key, () => new Claim(this.a, this.at(key), (make) => this.i(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. Nobody else can write the key meanwhile. The
@@ -2356,11 +2342,11 @@ var Store = class {
    * itself.
    */
   lock(key, work, options = {}) {
-    return this.attempt(() => this.locks.use(this.at(key), work, options));
+    return this.i(() => this.locks.Bc(this.at(key), work, options));
   }
   /** Who holds the lock of a key, and how many wait. */
   lockOf(key) {
-    return this.core.replica.locks.get(placeId(this.at(key)));
+    return this.a.b.locks.get(placeId(this.at(key)));
   }
 };
 function refusePromise(returned) {
@@ -2392,7 +2378,7 @@ var Room = class extends Store {
         hello: () => ({ ...self, ...lifetime, watch: [{}] }),
         recall: (token) => {
           const saved = savedFor(token);
-          if (saved && !equal(saved.self, self)) core.emit("self differs");
+          if (saved && !equal(saved.self, self)) core.g("self differs");
           return saved?.resume;
         }
       },
@@ -2400,200 +2386,213 @@ var Room = class extends Store {
     );
     super(core, new Locks(core), "default", defaults);
     this.name = name;
-    __publicField(this, "stores", /* @__PURE__ */ new Map());
-    __publicField(this, "people");
-    __publicField(this, "presences");
-    __publicField(this, "stopPage");
-    /** What `hello` says of this peer. */
-    __publicField(this, "own");
-    /** What the app wants others to see, with the changes that have no answer yet. */
-    __publicField(this, "wanted");
-    /** Resolves when the first copy of the room is there, and rejects if the servers refuse this client. */
-    __publicField(this, "ready");
-    this.own = self;
-    this.wanted = copy({ name: options.name, ref, data });
-    this.presences = new Presence(core);
+    this.stores = /* @__PURE__ */ new Map();
+    this.x = self;
+    this.pb = copy({ name: options.name, ref, data });
+    this.nb = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
-      core.on("complete", () => resolve(this));
-      core.on("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
+      core.c("complete", () => resolve(this));
+      core.c("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.stopPage = watchPage(name, core, self);
-    core.on("self differs", () => this.setSelf({ name: "", data: null, ...this.wanted }).catch(() => void 0));
+    this.ob = watchPage(name, core, self);
+    core.c("self differs", () => this.Xb({ name: "", data: null, ...this.pb }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
-    return this.core.connection.status;
+    return this.a.d.status;
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.core.connection.lastError;
+    return this.a.d.L;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
-    return this.core.node;
+    return this.a.node;
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.core.receivedRev ?? 0;
+    return this.a.hb ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.core.connection.ahead);
+    return Math.round(now() + this.a.d.tb);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
-    return this.core.on("status", listener);
+    return this.a.c("status", listener);
   }
   /** Gets the errors of writes that nobody waits for. Without a listener they go to `console.error`. */
   onError(listener) {
-    return this.core.on("error", listener);
+    return this.a.c("error", listener);
   }
   /** Looks at once whether the connection works. Call it when an app on a phone comes to the front. */
   wake() {
-    this.core.connection.wake();
+    this.a.d.wake();
   }
   /** Another store of the room. */
   store(name) {
-    return getOrMake(this.stores, name, () => new Store(this.core, this.locks, name));
+    return getOrMake(this.stores, name, () => new Store(this.a, this.locks, name));
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.listPeers().peers;
+    return this.Yb().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    return this.listPeers().others;
+    return this.Yb().others;
   }
-  listPeers() {
-    const { peersVersion: version, replica } = this.core;
-    if (this.people?.version !== version) {
+  Yb() {
+    const { Ka: version, b: replica } = this.a;
+    if (this.mb?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.people = { version, peers, others: peers.filter((p) => this.core.isOther(p)) };
+      this.mb = { version, peers, others: peers.filter((p) => this.a.Mb(p)) };
     }
-    return this.people;
+    return this.mb;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
-    return this.core.self === void 0 ? void 0 : this.core.replica.peers.get(this.core.self);
+    return this.a.b.peers.get(this.a.self);
   }
   /** Calls the listener when somebody joins, leaves or changes. */
   onPeers(listener) {
-    return this.core.on("peers", listener);
+    return this.a.c("peers", listener);
   }
   /** Calls the listener when a lock is taken, released or waited for. */
   onLocks(listener) {
-    return this.core.on("locks", listener);
+    return this.a.c("locks", listener);
   }
   /** The id of the room's session. An observer has `null` while the room has none. */
   get session() {
-    return this.core.replica.session;
+    return this.a.b.session;
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, byAge } = this.core.replica;
+    const { entries, yb: byAge } = this.a.b;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
   onEvent(listener) {
-    return this.core.on("event", listener);
+    return this.a.c("event", listener);
   }
   /** Calls the listener when the room gets a whole new copy. The events that lead to it do not come. */
   onSnapshot(listener) {
-    return this.core.on("snapshot", listener);
+    return this.a.c("snapshot", listener);
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.attempt(() => this.changeSelf(self));
+    return this.i(() => this.Xb(self));
   }
-  async changeSelf(self) {
+  async Xb(self) {
     const own = copy(self, "self");
-    Object.assign(this.wanted, own);
-    await this.ask({ ...own, do: "set_self" });
-    Object.assign(this.own, own);
+    Object.assign(this.pb, own);
+    await this.T({ ...own, do: "set_self" });
+    Object.assign(this.x, own);
   }
   /**
    * Gives the servers a new token of the same user, for one whose rights have changed. This peer keeps its locks and
    * entries. Returns the role that it has now. Nobody needs a new token to stay.
    */
   auth(token) {
-    return this.attempt(async () => {
+    return this.i(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
-      const { role } = await this.ask({ do: "auth", token: token.trim() });
-      const { tokens: tokens2 } = this.core.connection;
-      if (typeof tokens2.source === "string") tokens2.source = token;
+      const { role } = await this.T({ do: "auth", token: token.trim() });
+      const { ca: tokens2 } = this.a.d;
+      if (typeof tokens2.sa === "string") tokens2.sa = token;
       return role;
     });
   }
+  /**
+   * Ends the room's session for everybody, and deletes its data. Earlier writes of this client are applied first.
+   * Afterwards the status of every peer is `closed`, with the error `session_ended`. It needs the right `end`, which
+   * hosts have.
+   */
+  end() {
+    return this.i(async () => {
+      await this.qb({ do: "end" }).catch((e) => {
+        if (e.code !== "session_ended") throw e;
+      });
+      if (this.a.self) this.a.d.close(sessionEnded);
+    });
+  }
+  /**
+   * Removes a peer from the room. It needs the right `remove_peer`, which hosts have. If the servers check tokens, the
+   * peer's user is banned until the session ends, and all of that user's peers are removed.
+   *
+   * @param peer The peer's id, such as `room.others[0].peer`.
+   * @param options Pass `{ bar: false }` to disconnect only this peer, without a ban.
+   */
+  removePeer(peer, options = {}) {
+    return this.i(() => this.qb({ ...options, do: "remove_peer", peer }));
+  }
+  /**
+   * Gives a peer another role, whose rights apply immediately. It needs the right `set_role`, which hosts have.
+   *
+   * @param peer The peer's id, such as `room.others[0].peer`.
+   */
+  setRole(peer, role) {
+    return this.i(() => this.qb({ do: "set_role", peer, role }));
+  }
+  /** Sends a request of a host, which must not overtake the writes that were made before it. */
+  async qb(body) {
+    const { a: core } = this;
+    checkOptions(body);
+    await core.e.call(() => void 0);
+    await this.T(body).catch((e) => {
+      throw e.message.includes("unknown verb") ? core.Pb(body.do) : e;
+    });
+  }
   /** Sends a request that belongs to this peer, and waits for up to 10 s. */
-  async ask(body) {
+  async T(body) {
     const stop = new AbortController();
     const timer = setTimeout(() => stop.abort(), 1e4);
     const error = new ConclaveError("unavailable", "no server has answered in time", "unknown");
     try {
-      return await this.core.connection.request(body, { stop: { signal: stop.signal, error } });
+      return await this.a.d.request(body, { stop: { signal: stop.signal, error } });
     } finally {
       clearTimeout(timer);
     }
   }
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
-  send(topic2, data, { to, echo, ephemeral, ...options } = {}) {
-    return this.attempt(async () => {
+  send(topic2, data, options = {}) {
+    const { to, echo, ephemeral, ...rest } = options;
+    return this.i(async () => {
       checkOptions({ topic: topic2, to, echo });
       const op = { do: "send", topic: topic2, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.core.connection.cast({ ...op, ephemeral });
-      else await this.core.writer.call((tx) => tx.add(op), options);
+      if (ephemeral) this.a.d.ra({ ...op, ephemeral });
+      else await this.a.e.call((tx) => tx.add(op), rest);
     });
   }
-  /** Calls the listener for each message with this topic. */
   onMessage(topic2, listener) {
-    return this.core.on(`message ${topic2}`, listener);
+    return this.a.c(`message ${topic2}`, listener);
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.presences.set(value);
+    this.nb.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    return this.presences.others;
+    return this.nb.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
-    return this.core.on("presence", listener);
+    return this.a.c("presence", listener);
   }
   /** @internal Stops trying to join. */
   giveUp() {
-    const { connection } = this.core;
-    connection.close(connection.lastError ?? unreachable(connection.options.servers));
-    this.stopPage();
+    const { d: connection } = this.a;
+    connection.close(connection.L ?? unreachable(connection.M.servers));
+    this.ob();
   }
   /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
   async leave() {
-    this.core.writer.ended = roomLeft;
-    await this.core.whileConnected(this.core.writer.idle());
-    this.core.lease.end(true);
-    this.stopPage();
-    await this.core.connection.leave();
+    this.a.e.w = roomLeft;
+    await this.a.Ob(this.a.e.yc());
+    this.a.k.end(true);
+    this.ob();
+    await this.a.d.leave();
   }
 };
-function warnOfUnknown(options) {
-  const known = "servers, token, name, ref, data, observe, profile, lasting, grace, linger, timeout, defaults, WebSocket";
-  for (const option of Object.keys(options)) {
-    if (!known.split(", ").includes(option))
-      console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`);
-  }
-}
-function checkName(name) {
-  const refuse = (why) => badRequest(`${JSON.stringify(name)} is not the name of a room: ${why}`);
-  if (typeof name !== "string" || /^\.{0,2}$|\*|[^ -~\u00a0-\uffff]/.test(name) || byteLength(name) > 256) {
-    throw refuse("1 to 256 bytes without control characters and *, and not . or ..");
-  }
-  try {
-    encodeURIComponent(name);
-  } catch {
-    throw refuse("it has half of a character, as when a text is cut inside an emoji");
-  }
-}
 async function joinRoom(name, options) {
   const room = new Room(name, options);
   const { timeout: timeout2 = 1e4 } = options;

@@ -2,8 +2,43 @@ var __defProp = Object.defineProperty;
 var __defNormalProp = (obj, key, value) => key in obj ? __defProp(obj, key, { enumerable: true, configurable: true, writable: true, value }) : obj[key] = value;
 var __publicField = (obj, key, value) => __defNormalProp(obj, typeof key !== "symbol" ? key + "" : key, value);
 
+// src/clock-hooks.ts
+import { useCallback, useMemo, useSyncExternalStore } from "react";
+function createClockHooks(useRoom) {
+  function useCountdown(endsAt, step = 1e3) {
+    const room = useRoom();
+    if (!(step >= 1 && step < 2 ** 31)) throw new RangeError(`useCountdown: step must be at least 1 ms, not ${step}`);
+    const clock = useMemo(() => ({ left: timeLeft(room, endsAt) }), [room, endsAt]);
+    const subscribe = useCallback(
+      (changed) => {
+        let timer;
+        const tick = () => {
+          clearTimeout(timer);
+          clock.left = timeLeft(room, endsAt);
+          if (clock.left) timer = setTimeout(tick, clock.left % step || step);
+          changed();
+        };
+        const stop = room.onStatus(tick);
+        tick();
+        return () => {
+          stop();
+          clearTimeout(timer);
+        };
+      },
+      [room, endsAt, step, clock]
+    );
+    return useSyncExternalStore(
+      subscribe,
+      () => Math.ceil(clock.left / step) * step,
+      () => 0
+    );
+  }
+  return { useCountdown };
+}
+var timeLeft = (room, endsAt) => Math.max(0, (endsAt ?? 0) - room.time) || 0;
+
 // src/lock-hooks.ts
-import { useCallback as useCallback2, useEffect as useEffect2, useMemo, useRef, useState, useSyncExternalStore as useSyncExternalStore2 } from "react";
+import { useCallback as useCallback3, useEffect as useEffect2, useMemo as useMemo2, useRef, useState, useSyncExternalStore as useSyncExternalStore3 } from "react";
 
 // src/editor.ts
 var idleTimeout = 6e4;
@@ -139,10 +174,10 @@ function connectedOrClosed(room) {
 }
 
 // src/watch.ts
-import { useCallback, useEffect, useSyncExternalStore } from "react";
+import { useCallback as useCallback2, useEffect, useSyncExternalStore as useSyncExternalStore2 } from "react";
 function useWatched(room, subscribe, get, by) {
-  const start = useCallback(subscribe, [room, by]);
-  return useSyncExternalStore(start, get, get);
+  const start = useCallback2(subscribe, [room, by]);
+  return useSyncExternalStore2(start, get, get);
 }
 var usePeers = (room) => useWatched(
   room,
@@ -150,9 +185,9 @@ var usePeers = (room) => useWatched(
   () => room.peers
 );
 function useReason(room, warn) {
-  const start = useCallback((changed) => room?.onStatus(changed) ?? (() => void 0), [room]);
+  const start = useCallback2((changed) => room?.onStatus(changed) ?? (() => void 0), [room]);
   const get = () => room?.error;
-  const reason = useSyncExternalStore(start, get, get);
+  const reason = useSyncExternalStore2(start, get, get);
   const message = warn && reason?.message;
   useEffect(() => {
     if (!message) return;
@@ -166,7 +201,7 @@ function useReason(room, warn) {
 function createLockHooks(useRoom) {
   function useClaim(key) {
     const { subscribe, getState, take, release } = useRoom().claim(key);
-    return { ...useSyncExternalStore2(subscribe, getState, getState), take, release };
+    return { ...useSyncExternalStore3(subscribe, getState, getState), take, release };
   }
   function useLock(key) {
     const room = useRoom();
@@ -174,13 +209,13 @@ function createLockHooks(useRoom) {
     const state = taken?.room === room && taken.key === key ? taken.state : "free";
     const current = useRef(void 0);
     const holder = useHolder(room, key);
-    const release = useCallback2(() => {
+    const release = useCallback3(() => {
       current.current?.release();
       current.current?.controller.abort();
       current.current = void 0;
       setTaken(void 0);
     }, []);
-    const take = useCallback2(
+    const take = useCallback3(
       ({ wait } = {}) => {
         if (current.current) return current.current.granted;
         const controller = new AbortController();
@@ -231,8 +266,8 @@ function createLockHooks(useRoom) {
       () => room.get(key),
       key
     );
-    const editor = useMemo(() => new Editor(room, key), [room, key]);
-    const { phase, draft, rejected } = useSyncExternalStore2(editor.subscribe, editor.getState, editor.getState);
+    const editor = useMemo2(() => new Editor(room, key), [room, key]);
+    const { phase, draft, rejected } = useSyncExternalStore3(editor.subscribe, editor.getState, editor.getState);
     useEffect2(() => editor.blur, [editor]);
     const holder = useHolder(room, key);
     const other = holder?.peer === room.self?.peer ? void 0 : holder;
@@ -265,7 +300,7 @@ function useHolder(room, key) {
 }
 
 // src/peer-hooks.ts
-import { useCallback as useCallback3, useEffect as useEffect3, useRef as useRef2, useSyncExternalStore as useSyncExternalStore3 } from "react";
+import { useCallback as useCallback4, useEffect as useEffect3, useRef as useRef2, useSyncExternalStore as useSyncExternalStore4 } from "react";
 function createPeerHooks(useRoom) {
   function useSelf() {
     const room = useRoom();
@@ -275,7 +310,7 @@ function createPeerHooks(useRoom) {
         (changed) => room.onPeers(changed),
         () => room.self
       ),
-      useCallback3((self) => room.setSelf(self), [room])
+      useCallback4((self) => room.setSelf(self), [room])
     ];
   }
   function useOthers() {
@@ -293,7 +328,7 @@ function createPeerHooks(useRoom) {
       (changed) => room.onPresence(changed),
       () => room.presence
     );
-    return [others, useCallback3((value) => room.setPresence(value), [room])];
+    return [others, useCallback4((value) => room.setPresence(value), [room])];
   }
   function useMessage(topic, listener) {
     const room = useRoom();
@@ -305,8 +340,8 @@ function createPeerHooks(useRoom) {
   }
   function useStatus() {
     const room = useRoom();
-    const subscribe = useCallback3((changed) => room.onStatus(changed), [room]);
-    return useSyncExternalStore3(
+    const subscribe = useCallback4((changed) => room.onStatus(changed), [room]);
+    return useSyncExternalStore4(
       subscribe,
       () => room.status,
       () => "connecting"
@@ -326,7 +361,7 @@ import {
   useLayoutEffect,
   useReducer,
   useState as useState2,
-  useSyncExternalStore as useSyncExternalStore4
+  useSyncExternalStore as useSyncExternalStore5
 } from "react";
 
 // src/managed-room.ts
@@ -688,7 +723,7 @@ function createProvider() {
     let managed = slot.find(request);
     if (!managed && optional && !onServer && (prerendering || slot.used)) managed = slot.prepare(request);
     const find = () => slot.find(request);
-    useSyncExternalStore4(subscribeToNothing, find, find);
+    useSyncExternalStore5(subscribeToNothing, find, find);
     useInsertionEffect(() => slot.enterTree(), [slot]);
     useInsertionEffect(() => slot.retain(managed), [slot, managed]);
     useCommitEffect(() => slot.cancelLeave(managed), [slot, managed]);
@@ -712,7 +747,7 @@ function createProvider() {
 var subscribeToNothing = () => () => void 0;
 var useCommitEffect = typeof document === "undefined" ? useEffect4 : useLayoutEffect;
 function usePrerendering() {
-  return useSyncExternalStore4(
+  return useSyncExternalStore5(
     subscribeToNothing,
     () => false,
     () => true
@@ -731,7 +766,7 @@ function offlineRoom({ room: name, options }) {
 }
 
 // src/state-hooks.ts
-import { useCallback as useCallback4, useMemo as useMemo2, useRef as useRef3, useSyncExternalStore as useSyncExternalStore5 } from "react";
+import { useCallback as useCallback5, useMemo as useMemo3, useRef as useRef3, useSyncExternalStore as useSyncExternalStore6 } from "react";
 
 // src/same-selection.ts
 function sameSelection(a, b, stateChanged) {
@@ -758,7 +793,7 @@ function createStateHooks(useRoom) {
       () => room.get(key),
       key
     );
-    const set = useCallback4(
+    const set = useCallback5(
       (next) => {
         if (next === void 0) return room.delete(key);
         return typeof next === "function" ? room.change(key, next) : room.set(key, next);
@@ -770,7 +805,7 @@ function createStateHooks(useRoom) {
   function useSelect(select) {
     const room = useRoom();
     const last = useRef3(void 0);
-    const get = useMemo2(() => {
+    const get = useMemo3(() => {
       let seen;
       return () => {
         const state = room.getState();
@@ -784,8 +819,8 @@ function createStateHooks(useRoom) {
         return last.current.value;
       };
     }, [room, select]);
-    const start = useCallback4((changed) => room.subscribeAll(changed), [room]);
-    return useSyncExternalStore5(start, get, get);
+    const start = useCallback5((changed) => room.subscribeAll(changed), [room]);
+    return useSyncExternalStore6(start, get, get);
   }
   function useEntries(prefix) {
     const room = useRoom();
@@ -805,7 +840,7 @@ function createStateHooks(useRoom) {
       (changed) => room.onPeers(changed),
       () => room.self?.peer
     );
-    const list = useMemo2(
+    const list = useMemo3(
       () => items.map((i) => {
         const peer = i.key.slice(name.length + 1);
         return { peer, data: i.value, person: peers.find((p) => p.peer === peer) };
@@ -840,7 +875,8 @@ function createRoomHooks() {
     useRoom,
     ...createStateHooks(useRoom),
     ...createPeerHooks(useRoom),
-    ...createLockHooks(useRoom)
+    ...createLockHooks(useRoom),
+    ...createClockHooks(useRoom)
   };
 }
 export {

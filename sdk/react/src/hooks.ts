@@ -1,0 +1,125 @@
+import type {
+  Claim,
+  ClaimOf,
+  ConclaveError,
+  Items,
+  KeyOf,
+  LockOf,
+  MessageOf,
+  PeerDataOf,
+  PeerOf,
+  PrefixOf,
+  PresenceOf,
+  QueueOf,
+  Room,
+  Sender,
+  Status,
+  TopicOf,
+  UntypedTopicOf,
+} from '@conclave/client'
+import type { ChangeEvent, JSX } from 'react'
+import type { LockState } from './lock-hooks.js'
+import type { RoomProviderProps } from './provider.js'
+import type { SetValue } from './state-hooks.js'
+
+/** The provider and the hooks that {@link createRoomHooks} returns. The hooks work only inside of that provider. */
+export interface RoomHooks<S extends object> {
+  /**
+   * Joins a room for its children, and leaves it one second after it unmounts. It renders `fallback` until the state
+   * has loaded. If the servers refuse the client, it throws the error to the nearest error boundary.
+   */
+  RoomProvider: (props: RoomProviderProps<S>) => JSX.Element
+
+  /** Returns the room itself, for everything that has no hook, such as `transact`, `send` and `end`. */
+  useRoom: () => Room<S>
+
+  /** Returns a shared value and its setter, like `useState`. An absent key reads as its default. */
+  useValue: <K extends KeyOf<S>>(key: K) => [S[K], SetValue<S[K]>]
+
+  /** Returns a value that is derived from the state. The component renders only when that value changes. */
+  useSelect: <T>(select: (state: Readonly<S>) => T) => T
+
+  /** Returns the entries whose keys begin with a prefix, in the order of their creation. */
+  useEntries: <P extends PrefixOf<S>>(prefix: P) => Items<S, P>
+
+  /** Returns a queue of people, such as raised hands, which is stored under the keys `name/PEER`. */
+  useQueue: <D = true>(name: QueueOf<S>) => Queue<S, D>
+
+  /**
+   * Returns something that only one person has at a time, such as a seat. The claim survives unmounting and a reload.
+   * It ends with `release`, or when the person leaves the room.
+   */
+  useClaim: (key: ClaimOf<S>) => Pick<Claim<S>, 'mine' | 'holder' | 'take' | 'release'>
+
+  /** Returns the lock of a key. It is released when the component unmounts. */
+  useLock: (key: LockOf<S>) => LockState<S>
+
+  /**
+   * Returns a text field that one person edits at a time. The field acquires the key's lock when it gets the focus. It
+   * releases the lock when it loses the focus or after a minute without input, but only once the text is saved.
+   */
+  useEditLock: (key: KeyOf<S>) => EditLock<S>
+
+  /** Returns this peer, and a function that changes what others see of it. An observer has no peer. */
+  useSelf: () => [PeerOf<S> | undefined, Room<S>['setSelf']]
+
+  /** Returns everybody else in the room, in the order in which they joined. */
+  useOthers: () => readonly PeerOf<S>[]
+
+  /** Returns the presence of the others by peer id, and a function that sets this peer's presence. */
+  usePresence: <T extends PresenceOf<S> = PresenceOf<S>>() => [ReadonlyMap<string, T>, (value: T) => void]
+
+  /** Calls a function for each message with a topic that arrives while the component is mounted. */
+  useMessage: {
+    <T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): void
+    <T extends TopicOf<S>>(topic: T, listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void): void
+  }
+
+  /**
+   * Returns the milliseconds until a deadline on the servers' clock, so the countdown ends for everybody at once,
+   * whatever their devices' clocks show. The result is 0 after the deadline, without one, and during server rendering.
+   *
+   * @param endsAt - The deadline in milliseconds since 1970, such as a shared value set to `room.time + 30_000`.
+   * @param step - The result is rounded up to a multiple of this many milliseconds, and the component renders once per
+   * step. Default: 1,000.
+   */
+  useCountdown: (endsAt: number | null | undefined, step?: number) => number
+
+  /** Returns the state of the connection. During server rendering it is always `connecting`. */
+  useStatus: () => Status
+
+  /** Returns the reason why there is no connection, or `undefined`. */
+  useConnectionError: () => ConclaveError | undefined
+}
+
+/** What `useQueue` returns. */
+export interface Queue<S = object, D = true> {
+  /** The people in the queue, first in line first. Everybody sees the same order. */
+  list: { peer: string; data: D; person: PeerOf<S> | undefined }[]
+  /** This client's position, starting at 1, or 0 if it is not in the queue. */
+  place: number
+  /** Joins the queue, unless this client is in it already. */
+  join: (data?: D) => Promise<void>
+  /** Leaves the queue, or removes another peer from it. */
+  leave: (peer?: string) => Promise<void>
+}
+
+/** What `useEditLock` returns. */
+export interface EditLock<S = object> {
+  /** This client is editing the field. */
+  mine: boolean
+  /** Who else is editing the field. */
+  editor: PeerOf<S> | undefined
+  /** Text that could not be saved, because somebody else was editing or the servers refused it. */
+  rejected: string | undefined
+  /** Discards the rejected text. */
+  dismiss: () => void
+  /** The props to spread into an `input` or `textarea`. */
+  field: {
+    value: string
+    readOnly: boolean
+    onFocus: () => void
+    onChange: (e: ChangeEvent<HTMLInputElement | HTMLTextAreaElement>) => void
+    onBlur: () => void
+  }
+}
