@@ -49,8 +49,12 @@ export interface Peer<D = unknown, R extends string = string> {
     joined_rev: number;
 }
 /** The `data` of a room's peers. */
-export type PeerDataOf<S> = Parts<S>['peerData'];
-type Parts<S, T = string> = S extends unknown ? symbol extends keyof S ? Unchecked<string> : typeof description extends keyof S ? Checked<KeyOf<S>, NonNullable<S[typeof description]>, T> : Unchecked<KeyOf<S>> : never;
+export type PeerDataOf<S> = RoomParts<S>['peerData'];
+/**
+ * The source of {@link TopicOf} and its relatives, which you should use instead. Because they are fields of one
+ * distributive type, code that is generic in `S` can pass any topic or prefix, as it can for a plain state type.
+ */
+export type RoomParts<S, T = string> = S extends unknown ? symbol extends keyof S ? Unchecked<string> : typeof description extends keyof S ? Checked<KeyOf<S>, NonNullable<S[typeof description]>, T> : Unchecked<KeyOf<S>> : never;
 interface Unchecked<K> {
     claim: K | (string & {});
     lock: K | (string & {});
@@ -96,7 +100,7 @@ type Families<K> = K extends `${infer Head}/${infer Rest}` ? Head | `${Head}/${F
 /** The keys of a room's state, including its key families. */
 export type KeyOf<S> = keyof S & string;
 /** The roles of a room's peers. */
-export type RoleOf<S> = Parts<S>['role'] & string;
+export type RoleOf<S> = RoomParts<S>['role'] & string;
 /** `reconnecting`: the connection is lost, and the room comes back by itself. `closed`: it does not. */
 export type Status = 'connecting' | 'connected' | 'reconnecting' | 'closed';
 export type WebSocketClass = new (url: string) => WebSocketLike;
@@ -437,7 +441,7 @@ declare class Store<S extends object> {
     lockOf(key: LockOf<S>): Lock | undefined;
 }
 /** The prefixes that can be listed. For a {@link RoomType}, these are `''`, a key, or a key up to one of its slashes. */
-export type PrefixOf<S> = Parts<S>['prefix'] & string;
+export type PrefixOf<S> = RoomParts<S>['prefix'] & string;
 /** The entries of a state whose keys begin with a prefix. */
 export type Items<S, P extends string> = readonly Item<S[Under<S, P>], Under<S, P>>[];
 /** An entry in a list. */
@@ -472,17 +476,17 @@ export interface Tx<S> {
     set<K extends KeyOf<S>>(key: K, value: S[K], options: Pick<SetOptions, 'bind' | 'ttl'>): void;
 }
 /** The keys that can be claimed: those of the state for a {@link RoomType}, and any string for a plain state type. */
-export type ClaimOf<S> = Parts<S>['claim'] & string;
+export type ClaimOf<S> = RoomParts<S>['claim'] & string;
 /** The keys that can be locked: those of the state and `locks` for a {@link RoomType}, and otherwise any string. */
-export type LockOf<S> = Parts<S>['lock'] & string;
+export type LockOf<S> = RoomParts<S>['lock'] & string;
 /** The topics of a room's messages. */
-export type TopicOf<S> = Parts<S>['topic'] & string;
+export type TopicOf<S> = RoomParts<S>['topic'] & string;
 /** The data of the messages with a topic. */
-export type MessageOf<S, T> = Parts<S, T>['message'];
+export type MessageOf<S, T> = RoomParts<S, T>['message'];
 /** Any string if the room's type does not describe its messages, and otherwise `never`. */
-export type UntypedTopicOf<S> = Parts<S>['untypedTopic'] & string;
+export type UntypedTopicOf<S> = RoomParts<S>['untypedTopic'] & string;
 /** The value that peers share with `setPresence`. */
-export type PresenceOf<S> = Parts<S>['presence'];
+export type PresenceOf<S> = RoomParts<S>['presence'];
 /** Returns a room at once, while it connects. Until `ready` it is empty. */
 export declare const openRoom: <S extends object = Record<string, any>>(name: string, options: RoomOptions<S>) => Room<S>;
 /** Attaches a description to a state type. The field exists only for the compiler. */
@@ -490,7 +494,7 @@ export interface Described<D> {
     readonly [description]?: D;
 }
 /** The names of the key families of the form `name/${string}`, which can hold a queue of people. */
-export type QueueOf<S> = Parts<S>['queue'] & string;
+export type QueueOf<S> = RoomParts<S>['queue'] & string;
 /** The parts of a {@link RoomType}. Only `state` is required. A part that you leave out is not checked. */
 export interface RoomDescription {
     /** The keys and their values. An index signature such as ``[key: `vote/${string}`]: string`` is a key family. */

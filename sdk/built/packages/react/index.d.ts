@@ -1,80 +1,86 @@
 
-import type { PeerOf } from '../client/index.js';
-import type { Changer } from '../client/index.js';
 import type { RoomOptions } from '../client/index.js';
 import type { ReactNode } from 'react';
 import type { ConclaveError } from '../client/index.js';
+import type { JSX } from 'react';
+import type { Room } from '../client/index.js';
+import type { KeyOf } from '../client/index.js';
+import type { Changer } from '../client/index.js';
+import type { PrefixOf } from '../client/index.js';
+import type { Items } from '../client/index.js';
+import type { QueueOf } from '../client/index.js';
+import type { PeerOf } from '../client/index.js';
+import type { ClaimOf } from '../client/index.js';
+import type { Claim } from '../client/index.js';
+import type { LockOf } from '../client/index.js';
+import type { ChangeEvent } from 'react';
+import type { PresenceOf } from '../client/index.js';
+import type { UntypedTopicOf } from '../client/index.js';
+import type { Sender } from '../client/index.js';
+import type { PeerDataOf } from '../client/index.js';
+import type { TopicOf } from '../client/index.js';
+import type { MessageOf } from '../client/index.js';
+import type { Status } from '../client/index.js';
 /**
  * Makes the hooks for one kind of room. Call it once, and export what it returns.
  *
  * @typeParam S - The type of the state, or a `RoomType`, which also describes messages, presence, peer data and roles.
  */
-export declare function createRoomHooks<S extends object = Record<string, any>>(): {
-    useCountdown: (endsAt: number | null | undefined, step?: number) => number;
-    useClaim: (key: import("../client/index.js").ClaimOf<S>) => Pick<import("../client/index.js").Claim<S>, "mine" | "holder" | "take" | "release">;
-    useLock: (key: import("../client/index.js").LockOf<S>) => LockState<S>;
-    useEditLock: (key: import("../client/index.js").KeyOf<S>) => {
-        mine: boolean;
-        editor: import("../client/index.js").PeerOf<S> | undefined;
-        rejected: string | undefined;
-        dismiss: () => void;
-        field: {
-            value: string;
-            readOnly: boolean;
-            onFocus: () => void;
-            onChange: (e: import("react").ChangeEvent<HTMLInputElement | HTMLTextAreaElement>) => void;
-            onBlur: () => void;
-        };
-    };
-    useSelf: () => [import("../client/index.js").PeerOf<S> | undefined, (self: {
-        name?: string;
-        ref?: string;
-        data?: import("../client/index.js").PeerDataOf<S> | undefined;
-    }) => Promise<void>];
-    useOthers: () => readonly import("../client/index.js").PeerOf<S>[];
-    usePresence: <T extends import("../client/index.js").PresenceOf<S> = import("../client/index.js").PresenceOf<S>>() => [ReadonlyMap<string, T>, (value: T) => void];
-    useMessage: {
-        <T = any>(topic: import("../client/index.js").UntypedTopicOf<S>, listener: (data: T, from: import("../client/index.js").Sender<import("../client/index.js").PeerDataOf<S>>) => void): void;
-        <T extends import("../client/index.js").TopicOf<S>>(topic: T, listener: (data: import("../client/index.js").MessageOf<S, T>, from: import("../client/index.js").Sender<import("../client/index.js").PeerDataOf<S>>) => void): void;
-    };
-    useStatus: () => import("../client/index.js").Status;
-    useConnectionError: () => import("../client/index.js").ConclaveError | undefined;
-    useValue: <K extends import("../client/index.js").KeyOf<S>>(key: K) => [S[K], SetValue<S[K]>];
+export declare function createRoomHooks<S extends object = Record<string, any>>(): RoomHooks<S>;
+/** The provider and the hooks that {@link createRoomHooks} returns. The hooks work only inside of that provider. */
+export interface RoomHooks<S extends object> {
+    /**
+     * Joins a room for its children, and leaves it one second after it unmounts. It renders `fallback` until the state
+     * has loaded. If the servers refuse the client, it throws the error to the nearest error boundary.
+     */
+    RoomProvider: (props: RoomProviderProps<S>) => JSX.Element;
+    /** Returns the room itself, for everything that has no hook, such as `transact`, `send` and `end`. */
+    useRoom: () => Room<S>;
+    /** Returns a shared value and its setter, like `useState`. An absent key reads as its default. */
+    useValue: <K extends KeyOf<S>>(key: K) => [S[K], SetValue<S[K]>];
+    /** Returns a value that is derived from the state. The component renders only when that value changes. */
     useSelect: <T>(select: (state: Readonly<S>) => T) => T;
-    useEntries: <P extends import("../client/index.js").PrefixOf<S>>(prefix: P) => import("../client/index.js").Items<S, P>;
-    useQueue: <D = true>(name: import("../client/index.js").QueueOf<S>) => {
-        list: {
-            peer: string;
-            data: D;
-            person: import("../client/index.js").PeerOf<S> | undefined;
-        }[];
-        place: number;
-        join: (data?: D | undefined) => Promise<void>;
-        leave: (peer?: string | undefined) => Promise<void>;
+    /** Returns the entries whose keys begin with a prefix, in the order of their creation. */
+    useEntries: <P extends PrefixOf<S>>(prefix: P) => Items<S, P>;
+    /** Returns a queue of people, such as raised hands, which is stored under the keys `name/PEER`. */
+    useQueue: <D = true>(name: QueueOf<S>) => Queue<S, D>;
+    /**
+     * Returns something that only one person has at a time, such as a seat. The claim survives unmounting and a reload.
+     * It ends with `release`, or when the person leaves the room.
+     */
+    useClaim: (key: ClaimOf<S>) => Pick<Claim<S>, 'mine' | 'holder' | 'take' | 'release'>;
+    /** Returns the lock of a key. It is released when the component unmounts. */
+    useLock: (key: LockOf<S>) => LockState<S>;
+    /**
+     * Returns a text field that one person edits at a time. The field acquires the key's lock when it gets the focus. It
+     * releases the lock when it loses the focus or after a minute without input, but only once the text is saved.
+     */
+    useEditLock: (key: KeyOf<S>) => EditLock<S>;
+    /** Returns this peer, and a function that changes what others see of it. An observer has no peer. */
+    useSelf: () => [PeerOf<S> | undefined, Room<S>['setSelf']];
+    /** Returns everybody else in the room, in the order in which they joined. */
+    useOthers: () => readonly PeerOf<S>[];
+    /** Returns the presence of the others by peer id, and a function that sets this peer's presence. */
+    usePresence: <T extends PresenceOf<S> = PresenceOf<S>>() => [ReadonlyMap<string, T>, (value: T) => void];
+    /** Calls a function for each message with a topic that arrives while the component is mounted. */
+    useMessage: {
+        <T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): void;
+        <T extends TopicOf<S>>(topic: T, listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void): void;
     };
-    RoomProvider: (props: RoomProviderProps<S>) => import("react").JSX.Element;
-    useRoom: () => import("../client/index.js").Room<S>;
-};
-/** What `useLock` returns. */
-export interface LockState<S = object> {
-    /** This client holds the lock. */
-    mine: boolean;
-    /** This client waits for the lock. */
-    waiting: boolean;
-    /** Who holds it, if that is a peer. */
-    holder: PeerOf<S> | undefined;
-    /** Waits for the lock. Resolves to whether it was granted. */
-    take(options?: {
-        wait?: number;
-    }): Promise<boolean>;
-    /** Releases the lock, or ends the wait. */
-    release(): void;
+    /**
+     * Returns the milliseconds until a deadline on the servers' clock, so the countdown ends for everybody at once,
+     * whatever their devices' clocks show. The result is 0 after the deadline, without one, and during server rendering.
+     *
+     * @param endsAt - The deadline in milliseconds since 1970, such as a shared value set to `room.time + 30_000`.
+     * @param step - The result is rounded up to a multiple of this many milliseconds, and the component renders once per
+     * step. Default: 1,000.
+     */
+    useCountdown: (endsAt: number | null | undefined, step?: number) => number;
+    /** Returns the state of the connection. During server rendering it is always `connecting`. */
+    useStatus: () => Status;
+    /** Returns the reason why there is no connection, or `undefined`. */
+    useConnectionError: () => ConclaveError | undefined;
 }
-/**
- * Writes a value, or changes it by a function that gets a draft. Passing `undefined` deletes the key. A function that
- * returns `undefined` keeps its draft; to delete the key, it returns `DELETE`.
- */
-export type SetValue<V> = (value: V | undefined | Changer<V>) => Promise<void>;
 export type RoomProviderProps<S extends object> = RoomOptions<S> & {
     /** The name of the room. */
     room: string;
@@ -95,5 +101,59 @@ export type RoomProviderProps<S extends object> = RoomOptions<S> & {
     ref?: never;
     children?: ReactNode;
 };
+/**
+ * Writes a value, or changes it by a function that gets a draft. Passing `undefined` deletes the key. A function that
+ * returns `undefined` keeps its draft; to delete the key, it returns `DELETE`.
+ */
+export type SetValue<V> = (value: V | undefined | Changer<V>) => Promise<void>;
+/** What `useQueue` returns. */
+export interface Queue<S = object, D = true> {
+    /** The people in the queue, first in line first. Everybody sees the same order. */
+    list: {
+        peer: string;
+        data: D;
+        person: PeerOf<S> | undefined;
+    }[];
+    /** This client's position, starting at 1, or 0 if it is not in the queue. */
+    place: number;
+    /** Joins the queue, unless this client is in it already. */
+    join: (data?: D) => Promise<void>;
+    /** Leaves the queue, or removes another peer from it. */
+    leave: (peer?: string) => Promise<void>;
+}
+/** What `useLock` returns. */
+export interface LockState<S = object> {
+    /** This client holds the lock. */
+    mine: boolean;
+    /** This client waits for the lock. */
+    waiting: boolean;
+    /** Who holds it, if that is a peer. */
+    holder: PeerOf<S> | undefined;
+    /** Waits for the lock. Resolves to whether it was granted. */
+    take(options?: {
+        wait?: number;
+    }): Promise<boolean>;
+    /** Releases the lock, or ends the wait. */
+    release(): void;
+}
+/** What `useEditLock` returns. */
+export interface EditLock<S = object> {
+    /** This client is editing the field. */
+    mine: boolean;
+    /** Who else is editing the field. */
+    editor: PeerOf<S> | undefined;
+    /** Text that could not be saved, because somebody else was editing or the servers refused it. */
+    rejected: string | undefined;
+    /** Discards the rejected text. */
+    dismiss: () => void;
+    /** The props to spread into an `input` or `textarea`. */
+    field: {
+        value: string;
+        readOnly: boolean;
+        onFocus: () => void;
+        onChange: (e: ChangeEvent<HTMLInputElement | HTMLTextAreaElement>) => void;
+        onBlur: () => void;
+    };
+}
 export { DELETE, type RoomType } from '../client/index.js';
 export {  };
