@@ -22,14 +22,16 @@ const (
 	Receive                      // get messages; the name is the topic
 	Claim                        // take a free key, bound to oneself, and give it back; the name is the key
 
-	actions = int(Claim) + 1
+	DeleteMessage // delete a kept message; the name is the topic
+
+	actions = int(DeleteMessage) + 1
 )
 
 // actionNames are the names in policies and errors.
 var actionNames = [actions]string{
 	Join: "join", Observe: "observe", Peers: "peers", Open: "open", End: "end", RemovePeer: "remove_peer",
 	SetRole: "set_role", Read: "read", Create: "create", Change: "change", Delete: "delete", Lock: "lock",
-	Break: "break", Send: "send", Receive: "receive", Claim: "claim",
+	Break: "break", Send: "send", Receive: "receive", Claim: "claim", DeleteMessage: "delete_message",
 }
 
 // String returns the action's name in a policy, such as "remove_peer".
@@ -57,7 +59,7 @@ func Actions(member string) []Action {
 	case "all":
 		return []Action{
 			Join, Observe, Peers, Open, End, RemovePeer, SetRole, Read, Create, Change, Delete, Lock, Break, Send,
-			Receive, Claim,
+			Receive, Claim, DeleteMessage,
 		}
 	case "write":
 		return []Action{Create, Change, Delete}
@@ -84,7 +86,7 @@ func (a Action) subject() subject {
 		return aboutRole
 	case Read, Create, Change, Delete, Lock, Break, Claim:
 		return aboutKey
-	case Send, Receive:
+	case Send, Receive, DeleteMessage:
 		return aboutTopic
 	}
 	return aboutRoom

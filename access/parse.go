@@ -54,8 +54,11 @@ func Parse(text []byte) (*Policy, error) {
 			err = p.parseRoles(m.value)
 		case "limits":
 			err = p.Limits.parse(m.value)
+		case "keep":
+			p.keptMessages = cmp.Or(p.keptMessages, "keep")
+			p.keep, err = parseKeep(m.value)
 		default:
-			err = errorAt(m.name, "no such member; there are version, roles and limits")
+			err = errorAt(m.name, "no such member; there are version, roles, limits and keep")
 		}
 		if err != nil {
 			return nil, err
@@ -111,6 +114,9 @@ func (p *Policy) parseRole(at string, n node, r *role) error {
 		}
 		if allowed[0] == Claim {
 			p.claimOrValue = cmp.Or(p.claimOrValue, at)
+		}
+		if allowed[0] == DeleteMessage {
+			p.keptMessages = cmp.Or(p.keptMessages, at)
 		}
 		rules, err := p.parseRules(at, m.name, allowed[0], m.value)
 		if err != nil {
@@ -261,14 +267,7 @@ func (l *Limits) parse(n node) error {
 		if to == nil {
 			return errorAt(at, "no such limit; there are rooms, bytes and peers")
 		}
-		var text string
-		switch token := m.value.token.(type) {
-		case json.Number:
-			text = token.String()
-		case string:
-			text = token
-		}
-		unit := int64(1)
+		text, unit := m.value.scalar(), int64(1)
 		if m.name == "bytes" {
 			text, unit = cutUnit(text)
 		}

@@ -57,7 +57,10 @@ type Policy struct {
 	roles map[string]*role
 	text  []byte // see JSON
 
+	keep []Keep
+
 	claimOrValue string // see ClaimOrValue
+	keptMessages string // see KeptMessages
 }
 
 // Limits are bounds of all rooms under a policy together; 0: no bound.

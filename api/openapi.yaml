@@ -905,6 +905,53 @@ paths:
         <<: *write
         "200": {$ref: "#/components/responses/Done"}
 
+  /v1/rooms/{room}/messages/{topic}:
+    parameters:
+      - {$ref: "#/components/parameters/room"}
+      - &topicInPath {name: topic, in: path, required: true, schema: {$ref: "#/components/schemas/Key"}}
+      - {$ref: "#/components/parameters/Conclave-Session"}
+      - {$ref: "#/components/parameters/Conclave-Peer"}
+      - {$ref: "#/components/parameters/Conclave-Peer-Key"}
+    get:
+      operationId: listMessages
+      tags: [messages]
+      summary: The kept messages of a topic, oldest first
+      description: Needs the right `receive` for the topic. `after` is the id of a message.
+      parameters:
+        - {$ref: "#/components/parameters/limit"}
+        - {$ref: "#/components/parameters/after"}
+        - {$ref: "#/components/parameters/consistency"}
+        - {$ref: "#/components/parameters/min_rev"}
+      responses:
+        <<: *read
+        "200":
+          description: A page of messages.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/KeptMessages"}}}
+
+  /v1/rooms/{room}/messages/{topic}/{id}:
+    parameters:
+      - {$ref: "#/components/parameters/room"}
+      - *topicInPath
+      - {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/MessageID"}}
+      - {$ref: "#/components/parameters/Conclave-Session"}
+      - {$ref: "#/components/parameters/Conclave-Peer"}
+      - {$ref: "#/components/parameters/Conclave-Peer-Key"}
+    delete:
+      operationId: deleteMessage
+      tags: [messages]
+      summary: Delete a kept message
+      description: Needs the right `delete_message` for the topic.
+      parameters:
+        - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Conclave-Audit"}
+      responses:
+        <<: *write
+        "200":
+          description: The message is gone. `existed` tells whether it was still kept.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}
+
   /v1/rooms/{room}/events:
     parameters:
       - {$ref: "#/components/parameters/room"}
@@ -935,6 +982,7 @@ paths:
         - name: store
           in: query
           schema: {$ref: "#/components/schemas/Store"}
+        - {name: kept, in: query, description: Also send the kept messages of these topics., schema: {type: boolean}}
         - name: Last-Event-ID
           in: header
           description: |
@@ -1931,7 +1979,45 @@ components:
           default: 7776000000
           description: With `lasting`, for servers. It ends after so long without use, at least 1000; 0 is never.
         stores: {type: object, propertyNames: {$ref: "#/components/schemas/Store"}, additionalProperties: {$ref: "#/components/schemas/Values"}}
+        keep: {$ref: "#/components/schemas/Keep"}
       additionalProperties: false
+    Keep:
+      description: |
+        How many messages each topic keeps for late joiners. A name may end in `*`. It needs the right `open`, also applies
+        to a live session, and is ignored for topics that the policy names.
+      type: object
+      minProperties: 1
+      maxProperties: 64
+      additionalProperties:
+        oneOf:
+          - {type: integer, minimum: 1, maximum: 10000}
+          - type: object
+            properties:
+              messages: {type: integer, minimum: 1, maximum: 10000}
+              bytes: {type: integer, minimum: 1024, maximum: 1073741824}
+            required: [messages]
+            additionalProperties: false
+    MessageID: {type: string, pattern: "^m[0-9a-z]+$", description: Identifies a kept message in its session.}
+    KeptMessages:
+      type: object
+      properties:
+        messages: {type: array, items: {$ref: "#/components/schemas/MessageEvent"}}
+        next: {type: string}
+        rev: {$ref: "#/components/schemas/Rev"}
+      required: [messages, rev]
+    MessageEvent:
+      type: object
+      properties:
+        type: {const: message}
+        topic: {$ref: "#/components/schemas/Key"}
+        data: {$ref: "#/components/schemas/Value"}
+        from: {$ref: "#/components/schemas/By"}
+        at: {$ref: "#/components/schemas/Time"}
+        id: {$ref: "#/components/schemas/MessageID", description: Only a kept message has one.}
+        name: {type: string, description: "The name of the peer that sent a kept message, if it had one."}
+        echo: {type: boolean, description: The sender of a kept message has asked for an echo.}
+        rev: {$ref: "#/components/schemas/Rev"}
+      required: [type, topic, data, from, at, rev]
     Room:
       type: object
       properties:
@@ -2097,6 +2183,15 @@ components:
             fence: {$ref: "#/components/schemas/Fence"}
           required: [key]
           additionalProperties: false
+        - type: object
+          description: Holds if exactly `count` keys have the prefix, and none was written after `max_rev`.
+          properties:
+            store: {$ref: "#/components/schemas/Store"}
+            prefix: {type: string}
+            count: {type: integer, minimum: 0}
+            max_rev: {$ref: "#/components/schemas/Rev"}
+          required: [prefix, count, max_rev]
+          additionalProperties: false
     Txn:
       type: object
       properties: &txn
@@ -2193,6 +2288,13 @@ components:
             data: {$ref: "#/components/schemas/Values"}
             fences: {$ref: "#/components/schemas/Fences"}
           required: [do, data]
+          additionalProperties: false
+        - type: object
+          properties: &deleteMessage
+            do: {const: delete_message}
+            topic: {$ref: "#/components/schemas/Key"}
+            message: {$ref: "#/components/schemas/MessageID"}
+          required: [do, topic, message]
           additionalProperties: false
         - type: object
           properties: &send
@@ -2437,15 +2539,18 @@ components:
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
             at: {$ref: "#/components/schemas/Time"}
           required: [type, state, peer, rev]
+        - {$ref: "#/components/schemas/MessageEvent"}
         - type: object
+          description: A kept message is gone. Only watchers that have asked for kept messages get this.
           properties:
-            type: {const: message}
+            type: {const: message_deleted}
             topic: {$ref: "#/components/schemas/Key"}
-            data: {$ref: "#/components/schemas/Value"}
-            from: {$ref: "#/components/schemas/By"}
-            at: {$ref: "#/components/schemas/Time"}
+            id: {$ref: "#/components/schemas/MessageID"}
+            reason: {enum: [deleted, dropped], description: A dropped message has given way to newer ones.}
             rev: {$ref: "#/components/schemas/Rev"}
-          required: [type, topic, data, from, at, rev]
+            by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
+            at: {$ref: "#/components/schemas/Time"}
+          required: [type, topic, id, reason, rev]
         - type: object
           properties:
             type: {const: session}
@@ -2496,6 +2601,10 @@ components:
         stores: {type: object, additionalProperties: {type: array, items: {$ref: "#/components/schemas/Entry"}}}
         peers: {type: array, items: {$ref: "#/components/schemas/Peer"}}
         locks: {type: array, items: {$ref: "#/components/schemas/Lock"}}
+        messages:
+          description: The kept messages, if the request has asked for them, by topic and then oldest first.
+          type: array
+          items: {$ref: "#/components/schemas/MessageEvent"}
       required: [session, stores, peers, locks]
     Ephemeral:
       description: A message that is not logged and has no revision.
@@ -2535,6 +2644,7 @@ components:
         - {$ref: "#/components/schemas/ValidateRequest"}
         - {$ref: "#/components/schemas/PeersRequest"}
         - {$ref: "#/components/schemas/SendRequest"}
+        - {$ref: "#/components/schemas/DeleteMessageRequest"}
         - {$ref: "#/components/schemas/SetSelfRequest"}
         - {$ref: "#/components/schemas/RemovePeerRequest"}
         - {$ref: "#/components/schemas/SetRoleRequest"}
@@ -2607,6 +2717,7 @@ components:
         validate: {$ref: "#/components/schemas/ValidateResult"}
         peers: {$ref: "#/components/schemas/PeersResult"}
         send: {$ref: "#/components/schemas/Done"}
+        delete_message: {$ref: "#/components/schemas/Deleted"}
         set_self: {$ref: "#/components/schemas/Done"}
         remove_peer: {$ref: "#/components/schemas/Done"}
         set_role: {$ref: "#/components/schemas/Done"}
@@ -2666,6 +2777,8 @@ components:
         profile: {type: string, description: Applies only if this request starts the session.}
         resume: {$ref: "#/components/schemas/Resume"}
         watch: {type: array, maxItems: 64, items: {$ref: "#/components/schemas/Filter"}}
+        kept: &kept {type: boolean, description: Also send the kept messages of the topics that `watch` selects.}
+        keep: {$ref: "#/components/schemas/Keep"}
         lasting: {type: boolean, description: Make the room persistent.}
         silence_ms: {type: integer, minimum: 0, maximum: 315360000000}
         grace_ms: {type: integer, minimum: 0, maximum: 600000}
@@ -2796,6 +2909,7 @@ components:
         id: {$ref: "#/components/schemas/RequestID"}
         do: {const: watch}
         watch: {type: array, minItems: 1, maxItems: 64, items: {$ref: "#/components/schemas/Filter"}}
+        kept: *kept
       required: [id, do, watch]
       additionalProperties: false
     UnwatchRequest:
@@ -2882,6 +2996,14 @@ components:
         id: {$ref: "#/components/schemas/RequestID"}
         ephemeral: {type: boolean, description: "Deliver the message at most once, without logging it."}
       required: [id, do, topic, data]
+      additionalProperties: false
+    DeleteMessageRequest:
+      description: Deletes a kept message.
+      type: object
+      properties:
+        <<: *deleteMessage
+        id: {$ref: "#/components/schemas/RequestID"}
+      required: [id, do, topic, message]
       additionalProperties: false
     SetSelfRequest:
       description: Changes what others see of this peer. An empty string clears a field.
@@ -3061,7 +3183,7 @@ components:
           description: A larger result is sent with `state_url` in place of its state. The default is 262144.
         allow_http: {type: boolean}
       required: [url, key]
-    WebhookType: {enum: [session.started, session.empty, session.ended]}
+    WebhookType: {enum: [session.started, session.changed, session.empty, session.ended]}
     Webhook:
       type: object
       properties:
@@ -3085,6 +3207,7 @@ components:
             at: {type: string, format: date-time, description: Of the last one.}
           required: [full, too_large, expired, gone]
         last: {$ref: "#/components/schemas/WebhookAnswer"}
+        warning: {type: string, description: Set if the webhook will hear nothing of its persistent rooms until they end.}
         next:
           type: array
           items:

@@ -103,6 +103,8 @@ func (s *Server) clientRoutes(g *gin.Engine) {
 	room.DELETE("/barred/:user", s.front.Handle(s.rooms.Unbar))
 
 	room.POST("/messages", s.front.Handle(s.rooms.PostMessage))
+	s.front.Read(room, "/messages/:topic", s.rooms.ListMessages)
+	room.DELETE("/messages/:topic/:id", s.front.Handle(s.rooms.DeleteMessage))
 	known.GET(web.RouteEvents, s.rooms.ServeEvents)
 	g.GET(web.RouteSocket, s.sockets.ServeSocket) // its first request can have the token
 }

@@ -82,6 +82,9 @@ type JoinOptions struct {
 	// Lasting makes the session last, like the OpenOption of this name. Unless it lasts already,
 	// this needs the right open.
 	Lasting bool
+	// Keep says how many messages each topic keeps, like the OpenOption of this name. Unless the session has the
+	// same already, this needs the right open.
+	Keep map[string]int
 	// NextSession joins the next session of the room when the present one has ended, or starts it.
 	// Status.NewSession reports it. Without NextSession the Room ends with its session.
 	NextSession bool

@@ -50,6 +50,9 @@ func checkFilters(filters []Filter) error {
 // passes reports whether an event passes any of the filters; without filters, all do. The start and
 // end of the session pass every filter, because everything else depends on them.
 func passes(filters []Filter, e *wire.Event) bool {
+	if e.Type == EventMessageDeleted {
+		return keeps(filters, e.Topic)
+	}
 	if e.Type == EventSession || len(filters) == 0 {
 		return true
 	}
@@ -144,6 +147,11 @@ func only(filters []Filter, s *wire.Snapshot) *wire.Snapshot {
 	for i := range s.Locks {
 		if passes(filters, &wire.Event{Type: EventLock, Store: s.Locks[i].Store, Key: s.Locks[i].Key}) {
 			part.Locks = append(part.Locks, s.Locks[i])
+		}
+	}
+	for i := range s.Messages {
+		if keeps(filters, s.Messages[i].Topic) {
+			part.Messages = append(part.Messages, s.Messages[i])
 		}
 	}
 	if passes(filters, &wire.Event{Type: EventPeer}) {

@@ -56,8 +56,10 @@ func (r *Room) tryHello(c *conn, token string) (*wire.Welcome, error) {
 		if w.PingMs <= 0 || w.Window <= 0 {
 			return nil, fmt.Errorf("answer to hello: ping_ms %d, window %d", w.PingMs, w.Window)
 		}
-		if slices.Contains(w.Ignored, "lasting") {
-			return nil, r.helloRefused(wire.Errorf(wire.BadRequest, "lasting: node %s is too old for this", w.Node))
+		for _, field := range [...]string{"lasting", "keep"} {
+			if slices.Contains(w.Ignored, field) {
+				return nil, r.helloRefused(wire.Errorf(wire.BadRequest, "%s: node %s is too old for this", field, w.Node))
+			}
 		}
 		return w, nil
 	}
@@ -76,6 +78,9 @@ func (r *Room) newHello(token string) *wire.Hello {
 		ID: r.hello, Do: "hello", V: wire.Version, Agent: r.c.cfg.agent(), Client: r.client, Token: token,
 		Name: r.opts.Name, Ref: r.opts.Ref, Data: r.data, Observe: r.observe, Profile: r.opts.Profile,
 		Watch: r.stream.filters(), Lasting: r.opts.Lasting,
+	}
+	if h.Kept = asksForKept(h.Watch); len(r.opts.Keep) > 0 {
+		h.Keep, _ = json.Marshal(r.opts.Keep) // a map of numbers always has an encoding
 	}
 	if r.session != "" {
 		h.Resume = &wire.Resume{Session: r.session, Peer: r.peer, Key: r.key, Rev: new(r.stream.rev)}

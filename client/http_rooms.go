@@ -37,6 +37,7 @@ type opening struct {
 	Lasting     bool                      `json:"lasting,omitempty"`
 	Silence     *int64                    `json:"silence_ms,omitempty"`
 	Stores      map[string]map[string]any `json:"stores,omitempty"`
+	Keep        map[string]int            `json:"keep,omitempty"`
 
 	err error // of an option
 }
@@ -92,7 +93,7 @@ func Content(store string, data map[string]any) OpenOption {
 }
 
 // OpenRoom opens a session before a peer joins. If the room has a live session already, that one
-// is returned. Only Lasting and LastingFor change it.
+// is returned. Only Lasting, LastingFor and Keep change it.
 func (h *HTTP) OpenRoom(ctx context.Context, room string, opts ...OpenOption) (*RoomInfo, error) {
 	var body opening
 	for _, o := range opts {

@@ -81,6 +81,9 @@ func (h *HTTP) WatchAfter(room, position string, filters ...Filter) *Stream {
 		}
 		s.query = q.Encode()
 	}
+	if asksForKept(filters) {
+		s.query = strings.TrimPrefix(s.query+"&kept=true", "&")
+	}
 	return s
 }
 

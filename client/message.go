@@ -68,8 +68,8 @@ func newMessage(topic string, data any, opts []SendOption) (*change, error) {
 
 // Send sends a message to everybody who is in the room, except the sender, and returns its
 // revision. Watches deliver messages and changes of the state in one order. A peer whose connection
-// is lost gets the message when it comes back. Messages are not stored: a peer that joins later
-// does not get them. For Ephemeral messages all this is different.
+// is lost gets the message when it comes back. A peer that joins later gets it only if the topic keeps
+// its messages: see KeptMessages. For Ephemeral messages all this is different.
 func (r *Room) Send(ctx context.Context, topic string, data any, opts ...SendOption) (rev uint64, err error) {
 	m, err := newMessage(topic, data, opts)
 	if err != nil {

@@ -34,6 +34,8 @@ type Mirror struct {
 	stores  map[string]map[string]Entry // by store and key
 	peers   map[string]Peer             // by id
 	locks   map[lockName]MirroredLock
+	kept    map[string][]Event // by topic
+	filters []Filter
 }
 
 // MirroredLock is a lock in a Mirror. The events tell who waits for it at most once a second.
@@ -55,14 +57,14 @@ func (r *Room) Mirror(ctx context.Context, filters ...Filter) (*Mirror, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newMirror(ctx, r.ctx, r.background, w.Next, w.Close)
+	return newMirror(ctx, r.ctx, filters, r.background, w.Next, w.Close)
 }
 
 // Mirror starts a copy of the state of a room, as Room.Mirror does. It lasts until Close, or until
 // the HTTP is closed.
 func (h *HTTP) Mirror(ctx context.Context, room string, filters ...Filter) (*Mirror, error) {
 	s := h.Watch(room, stateFilters(filters)...)
-	return newMirror(ctx, h.ctx, func(follow func()) bool { h.work.Go(follow); return true }, s.Next, s.Close)
+	return newMirror(ctx, h.ctx, filters, func(follow func()) bool { h.work.Go(follow); return true }, s.Next, s.Close)
 }
 
 // stateFilters adds the deletes to filters for writes, without which deleted keys would stay.
@@ -79,9 +81,10 @@ func stateFilters(filters []Filter) []Filter {
 // newMirror waits for the first snapshot. Then it follows the room, on a goroutine that run starts
 // unless the owner of the Mirror has ended, until the context of the owner ends.
 func newMirror(
-	ctx, owner context.Context, run func(func()) bool, next func(context.Context) (Update, error), stop func() error,
+	ctx, owner context.Context, filters []Filter, run func(func()) bool,
+	next func(context.Context) (Update, error), stop func() error,
 ) (*Mirror, error) {
-	m := &Mirror{ended: make(chan struct{}), changed: make(chan struct{})}
+	m := &Mirror{filters: slices.Clone(filters), ended: make(chan struct{}), changed: make(chan struct{})}
 	for complete := false; !complete; {
 		u, err := next(ctx)
 		if err != nil {

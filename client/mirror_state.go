@@ -30,6 +30,10 @@ func (m *Mirror) load(s *Snapshot) {
 			m.stores[store][e.Key] = e
 		}
 	}
+	m.kept = map[string][]Event{}
+	for i := range s.Messages {
+		m.keep(&s.Messages[i])
+	}
 	for _, p := range s.Peers {
 		m.peers[p.Peer] = p
 	}
@@ -54,6 +58,10 @@ func (m *Mirror) event(e *Event) {
 		}
 		if m.peers[e.Peer.Peer] = *e.Peer; e.State == PeerLeft {
 			delete(m.peers, e.Peer.Peer)
+		}
+	case EventMessage, EventMessageDeleted:
+		if e.ID != "" && keeps(m.filters, e.Topic) {
+			m.keep(e)
 		}
 	case EventLock:
 		m.lock(lockName{store, e.Key}, e)
@@ -111,6 +119,9 @@ func (m *Mirror) snapshot() *Snapshot {
 	s := &Snapshot{Session: m.Session(), Stores: map[string][]Entry{}, Peers: m.Peers()}
 	m.mu.RLock()
 	stores := slices.Sorted(maps.Keys(m.stores))
+	for _, topic := range slices.Sorted(maps.Keys(m.kept)) {
+		s.Messages = append(s.Messages, m.kept[topic]...)
+	}
 	m.mu.RUnlock()
 	for _, store := range stores {
 		s.Stores[store] = m.Entries("", InStore(store))

@@ -20,6 +20,8 @@ type Tx struct {
 	read    map[lockName]*Entry // read by this run
 	order   []lockName          // of read
 	written map[lockName]*Entry // by this run; nil: deleted
+	lists   []*listing          // read by this run
+	cleared []listing           // the prefixes that this run deletes; they have no entries
 	ops     []Op
 	err     error // the first write that could not be made
 	over    bool  // the function has returned
@@ -36,8 +38,8 @@ type Tx struct {
 //
 // Transact returns the revision of the transaction. If the function returns an error, nothing is
 // written, and Transact returns that error. If a condition that a write has of its own (IfAbsent,
-// say) fails, nothing is written, and the error is ErrConflict. At most 128 keys can be read, and
-// at most 128 writes made.
+// say) fails, nothing is written, and the error is ErrConflict. At most 128 keys or lists can be read,
+// and at most 128 writes made. A transaction that reads a list gives up with ErrConflict after 20 attempts.
 func Transact(ctx context.Context, room *Room, f func(tx *Tx) error) (rev uint64, err error) {
 	var known map[lockName]*Entry
 	for conflicts := 1; ; conflicts++ {
@@ -49,7 +51,7 @@ func Transact(ctx context.Context, room *Room, f func(tx *Tx) error) (rev uint64
 			given = tx.err
 		}
 		if given != nil {
-			if len(tx.read) < 2 {
+			if len(tx.read) < 2 && len(tx.lists) == 0 {
 				return 0, given
 			}
 			// Keys that were read one after the other may never have had these values at the same
@@ -62,6 +64,10 @@ func Transact(ctx context.Context, room *Room, f func(tx *Tx) error) (rev uint64
 			return 0, given
 		case err != nil || known == nil:
 			return rev, err
+		}
+		if len(tx.lists) > 0 && conflicts >= maxListConflicts {
+			return 0, wire.Errorf(wire.Conflict, "transact: the keys under %q keep changing; stop the writers first, "+
+				"for example with a while condition in the policy", tx.lists[0].prefix)
 		}
 		if pause := conflictPause(conflicts, time.Since(begun)); pause > 0 {
 			known = nil // after the pause it would be old, and so the next conflict
@@ -96,6 +102,11 @@ func (tx *Tx) commit(ctx context.Context) (rev uint64, now map[lockName]*Entry, 
 		t.If = append(t.If, unchanged)
 		t.Else = append(t.Else, Op{Do: "get", Store: k.store, Key: k.key})
 	}
+	for _, l := range tx.lists {
+		unchanged := PrefixIs(l.prefix, len(l.entries), l.rev)
+		unchanged.Store = l.store
+		t.If = append(t.If, unchanged)
+	}
 	result, err := tx.room.Txn(ctx, t)
 	if err != nil || result.Applied {
 		if err == nil {
@@ -118,14 +129,16 @@ func (tx *Tx) commit(ctx context.Context) (rev uint64, now map[lockName]*Entry, 
 }
 
 // Get reads an entry, as Room.Get does. If the transaction has written the key before, it returns
-// what was written, an entry with nothing but Key and Value. A list cannot be read in a
-// transaction, because a key that is added to it would not be noticed.
+// what was written, an entry with nothing but Key and Value. Entries reads a list.
 func (tx *Tx) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, error) {
 	q := newRead("get", key, opts)
 	k := lockName{storeName(q.Store), key}
 	e, done := tx.written[k]
-	if !done {
+	if done = done || tx.hasCleared(k); !done {
 		e, done = tx.read[k]
+	}
+	if l := tx.listingOf(k); !done && l != nil {
+		e, done = l.entries[key], true
 	}
 	if !done {
 		if e, done = tx.known[k]; !done {
@@ -173,6 +186,10 @@ func (tx *Tx) write(op operation, opts []WriteOption) error {
 		return err
 	}
 	tx.ops = append(tx.ops, c.Op)
+	if op.Prefix != nil {
+		tx.clear(storeName(c.Store), *op.Prefix)
+		return nil
+	}
 	var e *Entry
 	if op.Do == "put" {
 		e = &Entry{Key: op.Key, Value: op.Value}

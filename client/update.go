@@ -70,6 +70,7 @@ func (p *pages) add(page *wire.Snapshot) {
 	}
 	s.Peers = append(s.Peers, page.Peers...)
 	s.Locks = append(s.Locks, page.Locks...)
+	s.Messages = append(s.Messages, page.Messages...)
 }
 
 // take returns the collected snapshot, and empties the collection.

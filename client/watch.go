@@ -163,7 +163,8 @@ func (w *Watch) ask(ctx context.Context) error {
 	req, err := newRequest("watch", struct {
 		Do    string        `json:"do"`
 		Watch []wire.Filter `json:"watch"`
-	}{"watch", w.filters})
+		Kept  bool          `json:"kept,omitempty"`
+	}{"watch", w.filters, asksForKept(w.filters)})
 	if err != nil {
 		return err
 	}
@@ -226,7 +227,7 @@ func (w *Watch) load(whole *wire.Snapshot, rev uint64) {
 // event queues the events of one revision that pass. An empty queue takes any number of events; a
 // queue that becomes too long is dropped.
 func (w *Watch) event(u Update) {
-	if u.Events = passing(w.filters, u.Events); len(u.Events) == 0 {
+	if u.Events = withoutOwn(w.filters, passing(w.filters, u.Events), w.r.peer); len(u.Events) == 0 {
 		return
 	}
 	n := size(&u)

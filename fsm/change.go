@@ -39,6 +39,7 @@ type change struct {
 	request  string                         // the memoryKey of the command
 
 	answers    access.Answers // of the conditions of the policy, for this caller
+	keptSends  uint64         // how many messages the transaction has kept
 	several    bool           // the transaction runs more than one operation
 	blindFault bool           // one of them has failed on a value that the caller may not read
 }
@@ -47,7 +48,7 @@ type change struct {
 func (c *change) begin(room string, caller Caller) {
 	c.rev, c.room, c.caller = c.s.rev+1, room, caller
 	c.ended, c.changed, c.rejoins = nil, false, ""
-	c.most, c.work, c.touched = 0, 0, 0
+	c.most, c.work, c.touched, c.keptSends = 0, 0, 0, 0
 	c.events, c.acquired = c.events[:0], c.acquired[:0]
 	c.forgetFences()
 	clear(c.indices)
@@ -203,6 +204,7 @@ func (c *change) publish() {
 		Room: c.room, Session: ses.ID, Floor: c.floor, Frame: f, Ended: c.ended != nil, sessionBytes: bytes,
 	})
 	if c.s.webhooks.len() > 0 {
+		c.noteChanges(ses)
 		c.tellWebhooks(ses)
 	}
 }

@@ -171,6 +171,7 @@ func (f *form) open(cmd *Command) {
 		return
 	}
 	f.text("profile", o.Profile)
+	f.keep(cmd)
 	f.check("salt", len(o.Salt) <= MaxNameBytes)
 	f.duration("grace_ms", o.Grace)
 	f.duration("linger_ms", o.Linger)
@@ -226,9 +227,14 @@ func (f *form) txn(t *Txn) {
 	f.check("then", len(t.Then) <= MaxOperations && (!t.Single || len(t.Then) == 1 && len(t.Else) == 0))
 	f.check("else", len(t.Else) <= MaxOperations)
 	for i := range t.If {
-		if cond := &t.If[i]; cond.Session == "" {
+		switch cond := &t.If[i]; {
+		case cond.Prefix != nil:
+			f.name("store", cond.Store, MaxStoreBytes)
+			f.text("prefix", cond.Key)
+			f.check("prefix", cond.Session == "" && cond.Fence == 0 && !cond.reads())
+		case cond.Session == "":
 			f.place(cond.Store, cond.Key)
-		} else {
+		default:
 			f.text("session", cond.Session)
 		}
 	}
@@ -245,6 +251,10 @@ func (f *form) txn(t *Txn) {
 func (f *form) operation(op *Operation) {
 	if op.Kind == OpSend {
 		f.message(op.Message)
+		return
+	}
+	if op.Kind == OpDeleteMessage && f.check("message", op.Message != nil) {
+		f.name("topic", op.Message.Topic, MaxKeyBytes)
 		return
 	}
 	f.name("store", op.Store, MaxStoreBytes)

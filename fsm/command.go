@@ -73,6 +73,8 @@ const (
 	ControlHash      ControlKind = 12 // all replicas hash their states: Part, Parts; Rev is HashVersion
 	ControlTellQueue ControlKind = 13 // timer: Store, Key; watchers are told of the queue of a lock
 	ControlTidy      ControlKind = 14 // timer: a lasting session drops what is too old
+
+	ControlTellChanged ControlKind = 15 // timer: webhooks get the state of a session that has changed
 )
 
 // Control is a command that the leader itself proposes. It is never forwarded.
@@ -246,6 +248,8 @@ type Open struct {
 	AlsoLive bool `cbor:"8,keyasint,omitempty"`  // with Lasting: a live session lasts, too; needs the right open
 	Chosen   bool `cbor:"9,keyasint,omitempty"`  // not all is from the profile: to start it needs the right open
 	NewIdle  bool `cbor:"10,keyasint,omitempty"` // with AlsoLive: Idle also counts for a session that lasts already
+
+	Keep []Keep `cbor:"11,keyasint,omitempty"` // sorted by Topics; also for a live session; needs the right open
 }
 
 // Join makes a peer. Key is the hash of its resume key (see HashKey), which package api draws. A peer with a socket has
@@ -291,13 +295,16 @@ type Txn struct {
 	Single bool        `cbor:"4,keyasint,omitempty"`
 }
 
-// Condition is a condition on a key (If, Fence) or, if Session is set, on the session.
+// Condition is a condition on a key (If, Fence) or, if Session is set, on the session. With Prefix it is one on all keys
+// that begin with Key.
 type Condition struct {
 	Store   string `cbor:"1,keyasint,omitempty"`
 	Key     string `cbor:"2,keyasint,omitempty"`
 	If      If     `cbor:"3,keyasint"`
 	Fence   uint64 `cbor:"4,keyasint,omitempty"` // 0: any
 	Session string `cbor:"5,keyasint,omitempty"`
+
+	Prefix *Prefix `cbor:"6,keyasint,omitempty"`
 }
 
 // If says what an entry must be. All fields that are set must match. An absent entry has rev 0 and version 0.
@@ -337,12 +344,14 @@ const (
 	OpReplace      OpKind = 12 // Set: all that the store holds afterwards; equal values (EqualJSON) are not written
 	OpDeletePrefix OpKind = 13 // Key: the prefix, "" for all keys
 	OpSend         OpKind = 14 // Message
+
+	OpDeleteMessage OpKind = 15 // Message: Topic and ID
 )
 
 // Operation is one step of a transaction.
 type Operation struct {
 	Kind  OpKind       `cbor:"1,keyasint"`
-	Store string       `cbor:"2,keyasint,omitempty"` // set for all but OpSend
+	Store string       `cbor:"2,keyasint,omitempty"` // set for all but OpSend and OpDeleteMessage
 	Key   string       `cbor:"3,keyasint,omitempty"`
 	Value []byte       `cbor:"4,keyasint,omitempty"`  // compact JSON
 	If    *If          `cbor:"5,keyasint,omitempty"`  // for writes of one key
@@ -383,6 +392,8 @@ type Message struct {
 	Roles []string `cbor:"5,keyasint,omitempty"`
 	Echo  bool     `cbor:"6,keyasint,omitempty"`
 	Users []string `cbor:"7,keyasint,omitempty"`
+
+	ID MessageID `cbor:"8,keyasint,omitempty"` // only for OpDeleteMessage
 }
 
 // LockRequest is what an acquire asks for.

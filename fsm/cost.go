@@ -44,7 +44,10 @@ func (s *Session) Cost(t *Txn, coming func(store, key string) int) int {
 	n := 0
 	if s != nil {
 		for i := range t.If {
-			n += t.If[i].If.cost(s.Entry(t.If[i].Store, t.If[i].Key))
+			cond := &t.If[i]
+			if n += cond.If.cost(s.Entry(cond.Store, cond.Key)); cond.Prefix != nil {
+				n += s.prefixCost(cond)
+			}
 		}
 	}
 	return commandCost + n + max(s.costOf(t.Then, coming), s.costOf(t.Else, coming))

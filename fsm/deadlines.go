@@ -24,6 +24,9 @@ func (s *Session) deadlines(f func(Deadline)) {
 	if s.tidyAt != 0 {
 		f(tidyDeadline(s))
 	}
+	if len(s.untold.Webhooks) > 0 {
+		f(changedDeadline(s))
+	}
 	s.Peers(func(p *Peer) bool {
 		if p.Deadline != 0 {
 			f(peerDeadline(p))
@@ -174,6 +177,8 @@ func (s *Session) pending(timer *Control) (Deadline, bool) {
 		return lingerDeadline(s), s.emptySince != 0
 	case ControlTidy:
 		return tidyDeadline(s), s.tidyAt != 0
+	case ControlTellChanged:
+		return changedDeadline(s), len(s.untold.Webhooks) > 0
 	case ControlIdleEnd:
 		return idleDeadline(s), !s.joined && s.Idle > 0
 	}

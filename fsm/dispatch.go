@@ -103,7 +103,7 @@ func (c *change) operate(cmd *Command) Result {
 func (c *change) perform(cmd *Command) Result {
 	opens := c.ses == nil
 	var before mark
-	marked := opens || cmd.compound() || c.makesLasting(cmd)
+	marked := opens || cmd.compound() || c.makesLasting(cmd) || c.choosesKeep(cmd)
 	if marked {
 		before = c.mark()
 	}
@@ -117,6 +117,9 @@ func (c *change) perform(cmd *Command) Result {
 	}
 	if no == nil && c.makesLasting(cmd) {
 		no = c.makeLasting(cmd.Open, r.Peer)
+	}
+	if no == nil && c.choosesKeep(cmd) {
+		no = c.chooseKeep(cmd.Open.Keep)
 	}
 	if no != nil {
 		if marked && !skipRollback {

@@ -18,6 +18,9 @@ const (
 	EventPeer    EventType = "peer"
 	EventMessage EventType = "message"
 	EventSession EventType = "session"
+
+	// EventMessageDeleted says that a kept message is gone. Only watchers that ask for kept messages get it.
+	EventMessageDeleted EventType = "message_deleted"
 )
 
 // Event is a change, or a message, that watchers receive. After it was published, only its cached encoding changes.
@@ -43,6 +46,8 @@ type Event struct {
 	Topic   string      // message
 	Data    []byte      // message
 	To      *Recipients // message
+	ID      MessageID   // message, if it is kept; message_deleted
+	Name    string      // message, if it is kept: see KeptMessage.Name
 
 	once    sync.Once
 	encoded []byte

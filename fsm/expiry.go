@@ -75,6 +75,8 @@ func (c *change) timer(ctl *Control) {
 		c.idleEnd(ctl)
 	case ControlTidy:
 		c.tidy()
+	case ControlTellChanged:
+		c.tellChanged()
 	case ControlNodeGone:
 		c.nodeGone(ctl)
 	case ControlDelayEnd:

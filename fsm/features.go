@@ -25,6 +25,9 @@ var features = []feature{
 	{"call_endings", callEndings, callEndingIn},
 	{"unrevoke", renewedTokens, unrevokeIn},
 	{"max_body", webhooksHaveMaxBody, maxBodyIn},
+	{"prefix_conditions", prefixConditions, prefixConditionIn},
+	{"kept_messages", messagesAreKept, keptMessagesIn},
+	{"session_changed", changesAreTold, sessionChangedIn},
 	{"presence", nodesRememberPresence, func(*Command) string { return "" }},
 }
 

@@ -40,6 +40,8 @@ func withoutBookkeeping(record any) any {
 		return &p
 	case *noticeRecord:
 		r.Notice.Holder, r.Notice.Tenant = "", ""
+	case *KeptMessage:
+		r.Address = ""
 	case *entryRecord:
 		r.Entry.Address = ""
 	case *lockRecord:

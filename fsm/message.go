@@ -2,8 +2,8 @@ package fsm
 
 import "conclave/access"
 
-// send publishes a message as an event. It is stored nowhere else: watchers that come back find it in the ring of the
-// session until it is dropped there.
+// send publishes a message as an event. Watchers that come back find it in the ring of the session until it is dropped
+// there. Only a topic that keeps its messages stores it: see kept.go.
 func (c *change) send(m *Message) *Refusal {
 	if no := c.allow(access.Send, "", m.Topic); no != nil {
 		return no
@@ -14,6 +14,9 @@ func (c *change) send(m *Message) *Refusal {
 	}
 	if no := c.ses.fits(counted); no != nil {
 		return no
+	}
+	if m.Named() == 0 && c.has(messagesAreKept) {
+		return c.sendAndKeep(m)
 	}
 	c.emit(m.Event(c.by, c.rev))
 	return nil

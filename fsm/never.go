@@ -63,6 +63,10 @@ func (r *Rights) lacksForTxn(t *Txn) *Refusal {
 	for i := range t.If {
 		if cond := &t.If[i]; cond.reads() && !r.May(access.Read, cond.Store, cond.Key, nil) {
 			return Forbidden(access.Read, cond.Store, cond.Key)
+		} else if cond.Prefix != nil {
+			if no := r.mayReadAll(cond.Store, cond.Key); no != nil {
+				return no
+			}
 		}
 	}
 	if len(t.If) > 0 { // the state chooses the branch

@@ -14,9 +14,14 @@ const (
 	NoticeStarted NoticeType = "session.started"
 	NoticeEmpty   NoticeType = "session.empty" // its last peer has left
 	NoticeEnded   NoticeType = "session.ended"
+	NoticeChanged NoticeType = "session.changed" // see notice_changed.go
 )
 
-// NoticeTypes are in the order in which one change can cause them.
+// WebhookEvents are all types of notices.
+var WebhookEvents = [...]NoticeType{NoticeStarted, NoticeChanged, NoticeEmpty, NoticeEnded}
+
+// NoticeTypes are those of a session's life, in the order in which one change can cause them. The numbers of notices are
+// made from this list, so it never changes.
 var NoticeTypes = [...]NoticeType{NoticeStarted, NoticeEmpty, NoticeEnded}
 
 // noticeHead is what a notice counts besides its names, entries and users.
@@ -111,11 +116,7 @@ func (c *change) tellWebhooks(ses *Session) {
 			if !slices.Contains(w.Settings.Events, t) {
 				continue
 			}
-			n := &Notice{
-				Number: c.rev*uint64(len(NoticeTypes)) + uint64(slices.Index(NoticeTypes[:], t)), Type: t, At: c.wall,
-				Room: c.room, Session: ses.ID, StartedAt: ses.StartedAt, Present: ses.peers.len(),
-				Restored: ses.StartedRev <= c.s.restored, Holder: holder, Tenant: tenant,
-			}
+			n := c.newNotice(t, ses, holder, tenant)
 			if t == NoticeEnded {
 				n.Reason = reason
 			}
@@ -129,6 +130,16 @@ func (c *change) tellWebhooks(ses *Session) {
 	}
 	if c.ended == nil && slices.Contains(types, NoticeEmpty) {
 		c.s.gen++ // the session goes on, and must copy what it shares with the notices before it changes that
+	}
+}
+
+// newNotice returns a notice without a state. NoticeChanged takes the number of NoticeStarted, since no change causes
+// both.
+func (c *change) newNotice(t NoticeType, ses *Session, holder, tenant string) *Notice {
+	return &Notice{
+		Number: c.rev*uint64(len(NoticeTypes)) + uint64(max(0, slices.Index(NoticeTypes[:], t))), Type: t, At: c.wall,
+		Room: c.room, Session: ses.ID, StartedAt: ses.StartedAt, Present: ses.peers.len(),
+		Restored: ses.StartedRev <= c.s.restored, Holder: holder, Tenant: tenant,
 	}
 }
 

@@ -10,6 +10,10 @@ type outbox struct {
 	usage    ranking       // of holders in the group "", and of each holder's rooms in the group of its name
 	tenants  ranking       // of tenants in the group "", and of each tenant's holders in the group of its name
 	byHolder tree[*Notice] // by holder and room; then those that are kept before those that wait, the oldest first
+
+	// These have only the notices of NoticeChanged.
+	changes  tree[*Notice] // those that are kept before those that wait, the oldest first
+	changeOf tree[*Notice] // the one that waits, by session
 }
 
 // outboxSize is how many bytes the notices of an outbox count, or those of all outboxes.
@@ -48,6 +52,9 @@ func (o *outbox) add(gen uint64, n *Notice) {
 	to.write(gen).Set(requestKey(n.Number), n)
 	o.byHolder.write(gen).Set(n.holderKey(), n)
 	o.count(gen, n, n.bytes())
+	if n.Type == NoticeChanged {
+		o.indexChanged(gen, n, true)
+	}
 }
 
 // remove removes a notice from one of the two trees. It returns nil if that does not have it.
@@ -56,6 +63,9 @@ func (o *outbox) remove(gen uint64, from *tree[*Notice], number uint64) *Notice 
 	if ok {
 		o.byHolder.write(gen).Delete(n.holderKey())
 		o.count(gen, n, -n.bytes())
+		if n.Type == NoticeChanged {
+			o.indexChanged(gen, n, false)
+		}
 	}
 	return n
 }

@@ -88,6 +88,9 @@ func (s *State) largestOutbox(size func(*outbox) int) Webhook {
 // piled up more than a quarter of the outbox loses first. When nothing is delivered, the tenant that holds the most
 // loses, and of its holders the one that holds the most: otherwise many small rooms would push out a few larger ones.
 func (o *outbox) victim() *Notice {
+	if n := o.changedVictim(); n != nil {
+		return n
+	}
 	holder, bytes := o.usage.top("")
 	// One large result that waits is no pile: it is worth more than states that were delivered long ago.
 	if theirs := o.firstOf(holder); bytes > o.bytes/callerShare && bytes > theirs.bytes() {

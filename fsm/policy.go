@@ -60,6 +60,9 @@ func (c *change) setPolicy(set *SetPolicy) *Refusal {
 		if line := policy.ClaimOrValue(); line != "" && !c.has(claimsAndValues) {
 			err = &access.Error{Line: line, Problem: "is not known to the rules of this cluster"}
 		}
+		if line := policy.KeptMessages(); line != "" && !c.has(messagesAreKept) {
+			err = &access.Error{Line: line, Problem: "is not known to the rules of this cluster"}
+		}
 		if err != nil {
 			no := badRequest("policy", err.Error())
 			if at := (*access.Error)(nil); errors.As(err, &at) {
@@ -93,7 +96,7 @@ func (s *Session) underPolicy() Totals {
 	if s == nil {
 		return Totals{}
 	}
-	return Totals{Rooms: 1, Bytes: s.bytes, Peers: s.peers.len()}
+	return Totals{Rooms: 1, Bytes: s.bytes + s.kept.bytes, Peers: s.peers.len()}
 }
 
 // countPolicies works out what the sessions under each policy with limits hold. It looks at all sessions, but only when

@@ -60,6 +60,8 @@ func (r *Rights) mayUse(op *Operation, state access.State) *Refusal {
 		return r.allow(access.Read, op.Store, op.Key, state)
 	case op.Kind == OpSend:
 		return r.allow(access.Send, "", op.Message.Topic, state)
+	case op.Kind == OpDeleteMessage:
+		return r.allow(access.DeleteMessage, "", op.Message.Topic, state)
 	case op.Kind == OpAcquire:
 		return r.allow(access.Lock, op.Store, op.Key, state)
 	case op.Kind == OpRelease && op.Break:

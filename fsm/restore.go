@@ -271,6 +271,8 @@ func (r *recordReader) record(kind byte, data []byte) error {
 		return r.client(data)
 	case recordIdem:
 		return r.idem(data)
+	case recordKept:
+		return r.kept(data)
 	case recordAttendance:
 		return r.attendance(data)
 	case recordUser:
@@ -380,6 +382,22 @@ func (r *recordReader) session(data []byte) error {
 	}
 	r.in, r.waits = change{s: r.state, room: s.Room, ses: s}, make(map[requestID]string)
 	r.in.charge(s.charge())
+	r.in.setKeep(x.Keep)
+	if x.Untold != nil {
+		s.untold = untold{x.Untold.Webhooks, r.backup.later(x.Untold.Next)}
+	}
+	return nil
+}
+
+func (r *recordReader) kept(data []byte) error {
+	m := new(KeptMessage)
+	if err := decMode.Unmarshal(data, m); err != nil {
+		return err
+	}
+	if r.in.ses.kept.messages.has(keptKey(m.Topic, m.ID)) {
+		return errOrder
+	}
+	r.in.countKept(m, 1)
 	return nil
 }
 

@@ -148,7 +148,7 @@ func (r *Rights) allow(do access.Action, store, name string, state access.State)
 func Forbidden(do access.Action, store, name string) *Refusal {
 	d := Details{Action: do.String()}
 	switch do {
-	case access.Send, access.Receive:
+	case access.Send, access.Receive, access.DeleteMessage:
 		d.Topic = name
 	case access.Read, access.Create, access.Change, access.Delete, access.Lock, access.Break, access.Claim:
 		d.Store, d.Key = store, name
@@ -302,7 +302,10 @@ func (r *Rights) mayTouch(store, prefix string, state access.State) *Refusal {
 
 // mayAsk decides about a condition of a transaction. Whether the caller has a lock is no secret to it.
 func (c *change) mayAsk(cond *Condition) *Refusal {
-	if !cond.reads() {
+	switch {
+	case cond.Prefix != nil:
+		return c.rights.mayReadAll(cond.Store, cond.Key)
+	case !cond.reads():
 		return nil
 	}
 	return c.allow(access.Read, cond.Store, cond.Key)

@@ -50,6 +50,10 @@ const (
 	conditionsAreNamed  = 4 // in a refusal, if only a condition of the policy stands in the way
 	placesInLineAreKept = 4 // for a waiter over HTTP that asks again soon
 	lastingHasAnOwner   = 4 // a session counts for the caller that makes it last
+
+	prefixConditions = 4
+	messagesAreKept  = 4
+	changesAreTold   = 4 // NoticeChanged
 )
 
 // has reports whether a rule is in force.

@@ -23,6 +23,8 @@ type contents struct {
 
 	users      tree[userRecord] // those that were barred, given a role, or named by the call server
 	attendance attendance
+	kept       kept
+	untold     untold
 
 	// These are computed from the fields above, and are not in snapshots. They find what ends with a peer or with time
 	// without a search. Parts of a key are joined by NUL.

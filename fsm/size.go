@@ -25,7 +25,7 @@ var (
 	revokeHeads    = heads[Revoke]()
 	openHeads      = heads[Open]() + heads[Limits]()
 	txnHeads       = heads[Txn]()
-	conditionHeads = heads[Condition]() + heads[If]()
+	conditionHeads = heads[Condition]() + heads[If]() + heads[Prefix]()
 	operationHeads = heads[Operation]()
 	ifHeads        = heads[If]()
 	keyValueHeads  = heads[KeyValue]()
@@ -83,6 +83,9 @@ func (cmd *Command) Size() int {
 	}
 	if o := cmd.Open; o != nil {
 		n += openHeads + len(o.Profile) + len(o.Salt)
+		for _, rule := range o.Keep {
+			n += heads[Keep]() + len(rule.Topics)
+		}
 	}
 	if t := cmd.Txn; t != nil {
 		n += t.size()

@@ -37,6 +37,7 @@ const (
 	recordNotice      = 15 // of the last webhook
 	recordNoticeEntry = 16 // of the last notice
 	recordAttendance  = 17 // of the last session
+	recordKept        = 18 // a message, likewise
 
 	recordEnd = 255
 )
@@ -119,6 +120,9 @@ type sessionRecord struct {
 	UsedAt       int64  `cbor:"20,keyasint,omitempty"`
 	TidyAt       int64  `cbor:"21,keyasint,omitempty"`
 	UserEndedRev uint64 `cbor:"22,keyasint,omitempty"`
+
+	Keep   []Keep  `cbor:"23,keyasint,omitempty"`
+	Untold *untold `cbor:"24,keyasint,omitempty"`
 }
 
 type entryRecord struct {
@@ -313,7 +317,12 @@ func (w *recordWriter) session(s *Session) {
 	if w.backup {
 		salt = nil
 	}
+	var untold *untold
+	if s.untold.Next != 0 {
+		untold = &s.untold
+	}
 	w.record(recordSession, &sessionRecord{
+		Keep: s.kept.savedRules(), Untold: untold,
 		Room: s.Room, ID: s.ID, StartedAt: s.StartedAt, StartedRev: s.StartedRev, Profile: s.Profile, Limits: s.Limits,
 		Grace: s.Grace, Linger: s.Linger, Idle: s.Idle, LastEventRev: s.LastEventRev, Joined: s.joined,
 		Lasting: s.Lasting, UsedAt: s.usedAt, TidyAt: s.tidyAt, UserEndedRev: s.userEndedRev,
@@ -332,6 +341,10 @@ func (w *recordWriter) session(s *Session) {
 		w.record(recordAttendance, new(s.attendance.record()))
 	}
 	w.entries(recordEntry, s.storesNamed(nil)...)
+	s.kept.messages.scan("", "", func(_ string, m *KeptMessage) bool {
+		w.record(recordKept, new(*m))
+		return w.err == nil
+	})
 	s.Locks(func(store, key string, l *lock.Lock) bool {
 		if w.backup {
 			return false

@@ -115,15 +115,20 @@ func (c *change) grows(name string, keys, bytes int) *Refusal {
 	if bytes <= 0 {
 		return nil
 	}
-	if no := c.withinPolicy(Totals{Bytes: bytes}); no != nil {
+	return c.mayHold(Totals{Bytes: bytes})
+}
+
+// mayHold checks the limits beyond the session, before it stores more bytes: of its policy, and of the cluster.
+func (c *change) mayHold(more Totals) *Refusal {
+	if no := c.withinPolicy(more); no != nil {
 		return no
 	}
-	if more := (Totals{Bytes: bytes}); c.ses.Lasting {
+	if c.ses.Lasting {
 		if no := c.withinLasting(more, more, c.caller.Token != nil); no != nil {
 			return no
 		}
 	}
-	return c.within(Totals{Bytes: bytes})
+	return c.within(more)
 }
 
 // storesInUse returns how many stores count for the limit: those with entries. If a session may have only one, that is

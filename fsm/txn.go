@@ -22,7 +22,9 @@ func (c *change) txn(t *Txn, r *Result) *Refusal {
 			return no
 		}
 	}
-	r.Applied = c.allHold(t.If)
+	if r.Applied = c.allHold(t.If); c.work < 0 {
+		return c.overWork()
+	}
 	ops := t.branch(r.Applied)
 	if len(ops) > 0 {
 		r.Ops = make([]OpResult, len(ops))
@@ -93,6 +95,9 @@ func (c *change) holds(cond *Condition, e *Entry) bool {
 	if cond.Session != "" {
 		return cond.Session == c.ses.ID
 	}
+	if cond.Prefix != nil {
+		return c.prefixHolds(cond)
+	}
 	if cond.Fence != 0 && !c.ses.Lock(cond.Store, cond.Key).Guards(c.caller.LockOwner(), cond.Fence) {
 		return false
 	}
@@ -134,7 +139,7 @@ func (x *If) excludes(e *Entry) bool {
 // operation runs one operation. If it refuses, it has changed nothing.
 func (c *change) operation(op *Operation, r *OpResult) *Refusal {
 	switch op.Kind {
-	case OpGet, OpSend, OpAcquire, OpRelease: // the others count the entries that they change
+	case OpGet, OpSend, OpDeleteMessage, OpAcquire, OpRelease: // the others count the entries that they change
 		c.touched += entryCost
 	}
 	switch op.Kind {
@@ -152,6 +157,8 @@ func (c *change) operation(op *Operation, r *OpResult) *Refusal {
 		return c.opEdit(op, r)
 	case OpSend:
 		return c.send(op.Message)
+	case OpDeleteMessage:
+		return c.opDeleteMessage(op, r)
 	case OpAcquire:
 		return c.opAcquire(op, r)
 	case OpRelease:

@@ -34,6 +34,8 @@ var verbs = [...]Verb{
 	OpReplace:      {Name: "replace"},
 	OpDeletePrefix: {Name: "delete"},
 	OpSend:         {Name: "send"},
+
+	OpDeleteMessage: {Name: "delete_message"},
 }
 
 // Computes reports whether an operation computes the value that it stores from the stored one.

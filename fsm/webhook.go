@@ -199,9 +199,9 @@ func (f *form) webhook(x *WebhookChange) {
 		f.check("rooms", !strings.Contains(strings.TrimSuffix(s.Rooms, "*"), "*"))
 		f.name("url", s.URL, MaxWebhookURL)
 		f.name("key", s.Key, MaxKeyBytes)
-		f.check("events", len(s.Events) > 0 && len(s.Events) <= len(NoticeTypes))
+		f.check("events", len(s.Events) > 0 && len(s.Events) <= len(WebhookEvents))
 		for _, t := range s.Events {
-			f.check("events", slices.Contains(NoticeTypes[:], t))
+			f.check("events", slices.Contains(WebhookEvents[:], t))
 		}
 		f.check("stores", len(s.Stores) <= MaxWebhookStores)
 		for _, name := range s.Stores {

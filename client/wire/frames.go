@@ -17,12 +17,15 @@ type Hello struct {
 	Profile string          `json:"profile,omitempty"`
 	Resume  *Resume         `json:"resume,omitempty"`
 	Watch   []Filter        `json:"watch,omitempty"`
+	Kept    bool            `json:"kept,omitempty"`
 
 	// Settings of the session, as in the PUT of a room.
 	Lasting   bool   `json:"lasting,omitempty"`
 	SilenceMs *int64 `json:"silence_ms,omitempty"`
 	GraceMs   *int64 `json:"grace_ms,omitempty"`
 	LingerMs  *int64 `json:"linger_ms,omitempty"`
+
+	Keep json.RawMessage `json:"keep,omitempty"` // by topic: a number of messages, or an object with messages and bytes
 }
 
 // Resume names what an earlier connection had: the peer, and the revision that its stream had reached. An

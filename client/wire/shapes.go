@@ -115,6 +115,11 @@ type Event struct {
 	Data       json.RawMessage `json:"data,omitempty"`
 	From       *By             `json:"from,omitempty"`
 
+	// Only kept messages have these.
+	ID   string `json:"id,omitempty"`
+	Name string `json:"name,omitempty"` // of the sending peer
+	Echo bool   `json:"echo,omitempty"` // the sender has asked to get its own message
+
 	// Only the history with ?all=true has these.
 	Previous json.RawMessage `json:"previous,omitempty"` // put, delete: the value before, if the node still has it
 	User     string          `json:"user,omitempty"`     // lock: the user of the owner
@@ -135,6 +140,16 @@ type Filter struct {
 	Types    []string `json:"types,omitempty"`
 	Topics   []string `json:"topics,omitempty"`
 	Snapshot bool     `json:"snapshot,omitempty"`
+
+	// Kept asks for the kept messages of the topics. On the wire it is a field of the request.
+	Kept bool `json:"-"`
+}
+
+// Messages is a page of the kept messages of a topic, the oldest first.
+type Messages struct {
+	Messages []Event `json:"messages"`
+	Next     string  `json:"next,omitempty"`
+	Rev      uint64  `json:"rev"`
 }
 
 // Snapshot is the part of the state that the filters of a watch let through.
@@ -143,6 +158,8 @@ type Snapshot struct {
 	Stores  map[string][]Entry `json:"stores"`
 	Peers   []Peer             `json:"peers"`
 	Locks   []Lock             `json:"locks"`
+
+	Messages []Event `json:"messages,omitempty"` // the kept ones, if they were asked for: by topic, the oldest first
 }
 
 // If is a condition on one key. All members that are set must match. An absent key has rev 0 and version 0, so
@@ -163,6 +180,11 @@ type Cond struct {
 	Fence   *uint64 `json:"fence,omitempty"`
 	Session string  `json:"session,omitempty"`
 	If
+
+	// A condition on all keys with a prefix has these three.
+	Prefix *string `json:"prefix,omitempty"`
+	Count  *int    `json:"count,omitempty"`
+	MaxRev *uint64 `json:"max_rev,omitempty"`
 }
 
 // Op is one operation of a transaction, and the body of a request for one operation. Which members it has
@@ -201,6 +223,8 @@ type Op struct {
 	Echo  bool        `json:"echo,omitempty"`
 	// Ephemeral messages are not logged; a transaction cannot send them.
 	Ephemeral bool `json:"ephemeral,omitempty"`
+
+	Message string `json:"message,omitempty"` // for delete_message, with Topic: the id of a kept message
 }
 
 // Recipients are the peers that a message is for: all that one of the lists names.

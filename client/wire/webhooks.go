@@ -31,7 +31,8 @@ type Webhook struct {
 	Delivered    uint64         `json:"delivered"`
 	Dropped      Dropped        `json:"dropped"`
 	Last         *WebhookAnswer `json:"last,omitempty"`
-	Next         []Delivery     `json:"next,omitempty"` // the oldest that wait, if one webhook was asked for
+	Next         []Delivery     `json:"next,omitempty"`    // the oldest that wait, if one webhook was asked for
+	Warning      string         `json:"warning,omitempty"` // about settings that are probably not what was meant
 }
 
 // Webhooks lists all webhooks.

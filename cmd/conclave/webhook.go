@@ -71,7 +71,7 @@ settings. FILE is YAML; - reads it from standard input:
   url: https://app.example/conclave
   key: results              # signs the requests: a key in the keys file of every node
   rooms: class-*            # default: as before, or all for a new webhook
-  events: [session.ended]   # also session.started and session.empty
+  events: [session.ended]   # also session.started, session.changed and session.empty
   stores: [default, polls]  # whose entries are sent; default: all
   max_bytes: 67108864       # size of the outbox; whoever holds the most loses first
   max_body: 100000          # a larger result is sent with state_url; default: 262144`,
@@ -232,6 +232,9 @@ func printWebhook(w io.Writer, h *wire.Webhook) {
 	if d := h.Dropped; d.At != "" {
 		cli.Row(w, "dropped", fmt.Sprintf("%d full, %d too large, %d expired, %d gone, %d evicted; the last at %s",
 			d.Full, d.TooLarge, d.Expired, d.Gone, d.Evicted, d.At))
+	}
+	if h.Warning != "" {
+		cli.Row(w, "warning", h.Warning)
 	}
 	if h.Last != nil {
 		cli.Row(w, "last answer", h.Last.String()+", at "+h.Last.At)

@@ -3,6 +3,8 @@ package admin
 import (
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -38,10 +40,31 @@ func refusesBodies(w *fsm.Webhook, now int64) bool {
 		(w.BodyRefusedAt != 0 && now-w.BodyRefusedAt < lately || w.Last.Status == http.StatusRequestEntityTooLarge)
 }
 
+// lastingWarning warns of a webhook that waits only for the end of sessions, although some of its rooms are persistent.
+// It is "" for all others.
+func lastingWarning(v *fsm.View, w *fsm.Webhook) string {
+	has := func(t fsm.NoticeType) bool { return slices.Contains(w.Settings.Events, t) }
+	if v.Lasting().Rooms == 0 || !has(fsm.NoticeEnded) || has(fsm.NoticeChanged) || has(fsm.NoticeEmpty) {
+		return ""
+	}
+	found := false
+	prefix, isPrefix := strings.CutSuffix(w.Settings.Rooms, "*")
+	v.Rooms(prefix, "", func(s *fsm.Session) bool {
+		found = s.Lasting && (isPrefix || s.Room == prefix)
+		return !found && isPrefix
+	})
+	if !found {
+		return ""
+	}
+	return "it will not get the state of persistent rooms (lasting) until they end, by default after 90 days of " +
+		"inactivity. Add session.changed to its events"
+}
+
 // WebhookProblems says which webhooks need an operator, and why.
 func (s *Handlers) WebhookProblems() (all []wire.WebhookProblem) {
 	now := s.cfg.Wall()
-	for _, w := range s.node.View().Webhooks() {
+	v := s.node.View()
+	for _, w := range v.Webhooks() {
 		say := func(format string, args ...any) {
 			all = append(all, wire.WebhookProblem{Name: w.Name, Problem: fmt.Sprintf(format, args...)})
 		}
@@ -54,6 +77,9 @@ func (s *Handlers) WebhookProblems() (all []wire.WebhookProblem) {
 		} else if waited > lateAfter {
 			say("%d waiting, the oldest for %v. For the receiver's answer, run conclave webhook list %s",
 				waiting, waited.Round(time.Second), w.Name)
+		}
+		if warning := lastingWarning(v, w); warning != "" {
+			say("%s", warning)
 		}
 		if refusesBodies(w, now) {
 			say("the receiver answers 413, so results are too large for it: set max_body (now %d) below its limit, and "+

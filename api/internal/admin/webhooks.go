@@ -151,12 +151,12 @@ func webhookSettings(o *protocol.Object) *fsm.WebhookSettings {
 		}
 	}
 	events := nameList(o, "events", 10, func(name string) string {
-		if !slices.Contains(fsm.NoticeTypes[:], fsm.NoticeType(name)) {
-			return "must be session.started, session.empty or session.ended"
+		if !slices.Contains(fsm.WebhookEvents[:], fsm.NoticeType(name)) {
+			return "must be session.started, session.changed, session.empty or session.ended"
 		}
 		return ""
 	})
-	for _, t := range fsm.NoticeTypes {
+	for _, t := range fsm.WebhookEvents {
 		if slices.Contains(events, string(t)) || events == nil && t == fsm.NoticeEnded {
 			set.Events = append(set.Events, t)
 		}
@@ -219,6 +219,7 @@ func wireWebhook(v *fsm.View, w *fsm.Webhook, listed int) wire.Webhook {
 	if w.Last.At != 0 {
 		out.Last = new(wireAnswer(w.Last))
 	}
+	out.Warning = lastingWarning(v, w)
 	out.Waiting, out.Bytes = w.Outbox()
 	w.Waiting(0, func(n *fsm.Notice) bool {
 		out.WaitingSince = cmp.Or(out.WaitingSince, protocol.FormatTime(n.At))

@@ -107,10 +107,16 @@ func (o *Object) StoreEdit(do string, op *fsm.Operation) {
 // deletePrefix takes the members of a delete of all keys with a prefix. The empty prefix means all keys.
 func (o *Object) deletePrefix(op *fsm.Operation) {
 	op.Kind, op.Fences = fsm.OpDeletePrefix, o.fences()
-	op.Key, _ = o.Str("prefix")
-	if !ValidPattern(op.Key + "*") {
+	op.Key = o.prefix()
+}
+
+// prefix takes the beginning of keys.
+func (o *Object) prefix() string {
+	prefix, _ := o.Str("prefix")
+	if !ValidPattern(prefix + "*") {
 		o.Refuse("prefix", `must have at most %d bytes, without "*" and control characters`, MaxKeyBytes)
 	}
+	return prefix
 }
 
 // entries takes an object of keys and their values.

@@ -221,6 +221,16 @@ func AppendEvent(b []byte, e *fsm.Event) []byte {
 		b = AppendRaw(b, "data", e.Data)
 		b = AppendBy(AppendName(b, "from"), e.By)
 		b = AppendTime(AppendName(b, "at"), e.At)
+		if e.ID != 0 {
+			b = AppendText(AppendText(b, "id", e.ID.String()), "name", e.Name)
+		}
+		if e.ID != 0 && e.To != nil && e.To.Echo { // the sender may get a kept message without having asked for that
+			b = append(b, `,"echo":true`...)
+		}
+	case fsm.EventMessageDeleted:
+		b = AppendText(b, "topic", e.Topic)
+		b = AppendText(b, "id", e.ID.String())
+		b = AppendText(b, "reason", e.Reason)
 	case fsm.EventSession:
 		b = AppendText(b, "state", e.State)
 		b = AppendText(b, "session", e.Session)
@@ -284,7 +294,7 @@ func appendOpResult(b []byte, kind fsm.OpKind, r *fsm.OpResult) []byte {
 		}
 	case fsm.OpPut:
 		b = strconv.AppendUint(append(b, `{"version":`...), r.Version, 10)
-	case fsm.OpDelete, fsm.OpDeletePrefix:
+	case fsm.OpDelete, fsm.OpDeletePrefix, fsm.OpDeleteMessage:
 		b = strconv.AppendBool(append(b, `{"existed":`...), r.Existed)
 	case fsm.OpAcquire:
 		b = strconv.AppendUint(append(b, `{"fence":`...), r.Fence, 10)

@@ -60,6 +60,7 @@ type Filter struct {
 	Keys     []string // patterns; nil lets every key through
 	Topics   []string // likewise, for topics
 	Snapshot bool     // send a snapshot even if the stream resumes
+	Kept     bool     // also the kept messages of these topics
 }
 
 // Filters are all filters of a watcher. An event passes if it passes any of them: see matcher.
@@ -116,7 +117,7 @@ func (o *Object) Filters(watch uint64) Filters {
 		fs = append(fs, item.filter(watch))
 		item.Done()
 	}
-	return fs
+	return fs.AskForKept(o.Flag("kept"))
 }
 
 // filter takes one item of `watch`.

@@ -16,6 +16,7 @@ type Matcher struct {
 	Types  typeSet // those that pass whatever store, key or topic they have
 	keys   map[typeInStore][]string
 	topics []string // of messages
+	Kept   KeptMatcher
 }
 
 // typeInStore is put, delete or lock in one store. Its patterns are sorted: see sortPatterns.
@@ -28,7 +29,7 @@ type typeInStore struct {
 var everyName = []string{"*"}
 
 func (fs Filters) Matcher() *Matcher {
-	m := &Matcher{any: len(fs) > 0}
+	m := &Matcher{any: len(fs) > 0, Kept: fs.keptMatcher()}
 	for _, f := range fs {
 		if f.Store != "" {
 			f.Types &^= TypesOfKeys

@@ -27,7 +27,10 @@ const (
 // Operation takes the members of a verb, from a socket's request or from an operation of a transaction. by
 // is the caller. The caller of this method calls done.
 func (o *Object) Operation(do string, by fsm.Caller) fsm.Operation {
-	if do == "send" { // the only verb without a store
+	if do == "delete_message" { // the verbs for messages have no store
+		return o.deleteMessage()
+	}
+	if do == "send" {
 		if o.Flag("ephemeral") {
 			o.Refuse("ephemeral", "is not possible in a transaction, which is logged")
 		}
@@ -200,7 +203,7 @@ func (o *Object) operations(branch string, by fsm.Caller) (ops []fsm.Operation) 
 	return ops
 }
 
-// txnCondition takes one condition of a transaction: on the session or on a key.
+// txnCondition takes one condition of a transaction: on the session, on a prefix or on a key.
 func (o *Object) txnCondition() fsm.Condition {
 	if session, ok := o.Str("session"); ok {
 		if BadID(session) {
@@ -208,10 +211,25 @@ func (o *Object) txnCondition() fsm.Condition {
 		}
 		return fsm.Condition{Session: session}
 	}
+	if o.Has("prefix") {
+		return o.prefixCondition()
+	}
 	c := fsm.Condition{Store: o.Store(), Key: o.Key(), If: o.conditions(), Fence: o.Fence()}
 	if c.Fence == 0 && c.If.Rev == nil && c.If.Version == nil && !c.If.Absent && !c.If.Exists && c.If.Value == nil {
 		o.Refuse("key", "needs at least one of rev, version, absent, exists, value, fence")
 	}
+	return c
+}
+
+// prefixCondition takes a condition on all keys with a prefix.
+func (o *Object) prefixCondition() fsm.Condition {
+	c := fsm.Condition{Store: o.Store(), Key: o.prefix(), Prefix: new(fsm.Prefix)}
+	count, rev := o.Counter("count", 0), o.Counter("max_rev", 0)
+	if count == nil || rev == nil {
+		o.Refuse("prefix", "needs count, the number of its keys, and max_rev, the revision at which they were read")
+		return c
+	}
+	c.Prefix.Count, c.Prefix.MaxRev = *count, *rev
 	return c
 }
 

@@ -35,7 +35,7 @@ func encodeRoom(sess *fsm.Session, rev uint64, n fsm.Counts) []byte {
 }
 
 // PutRoom answers PUT /v1/rooms/{room}: it opens a session, optionally with initial entries. If the room
-// has a session, nothing changes, except that `lasting` makes it last.
+// has a session, nothing changes, except that `lasting` makes it last and `keep` applies.
 func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
 	cmd := web.NewCommand(in, fsm.CommandOpen)
 	o := in.Object()
@@ -52,7 +52,7 @@ func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
 	if bad := s.svc.SetLifetime(open, life, s.front.SenderOf(c.Request)); bad != nil && in.Fault.Err == nil {
 		in.Fault.Err = bad
 	}
-	cmd.Open = open
+	cmd.Open, open.Keep = open, o.Keep()
 	cmd.Txn = initialStores(o, &open.Limits)
 	o.Done()
 	r, err := s.front.Do(in, cmd, "")

@@ -136,7 +136,7 @@ func filters(in *web.Input) protocol.Filters {
 	}
 	f.Complete()
 	f.Check(in.Refuse, "key", "topic")
-	fs := protocol.Filters{f}
+	fs := protocol.Filters{f}.AskForKept(in.Flag("kept"))
 	if bad := fs.Fits(); bad != nil && in.Fault.Err == nil {
 		in.Fault.Err = bad
 	}

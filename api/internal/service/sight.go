@@ -80,6 +80,9 @@ func HasRights(x *Sight) error {
 
 func (x *Sight) Reads(store, key string) bool { return x.May.May(access.Read, store, key, nil) }
 
+// Receives reports whether the caller may get the messages of a topic.
+func (x *Sight) Receives(topic string) bool { return x.May.May(access.Receive, "", topic, nil) }
+
 func (x *Sight) SeesPeer(id string) bool {
 	return id == x.Self && id != "" || x.May.May(access.Peers, "", "", nil)
 }
@@ -90,8 +93,8 @@ func (x *Sight) SeesEvent(e *fsm.Event) bool {
 		return x.Reads(e.Store, e.Key)
 	case fsm.EventPeer:
 		return x.SeesPeer(e.Peer.ID)
-	case fsm.EventMessage:
-		return x.May.May(access.Receive, "", e.Topic, nil)
+	case fsm.EventMessage, fsm.EventMessageDeleted:
+		return x.Receives(e.Topic)
 	}
 	return true // the session itself
 }
@@ -101,6 +104,16 @@ func ReadKey(store, key string) func(*Sight) error {
 	return func(x *Sight) error {
 		if !x.Reads(store, key) {
 			return fsm.Forbidden(access.Read, store, key)
+		}
+		return nil
+	}
+}
+
+// ReceiveTopic refuses a caller that may not get the messages of a topic.
+func ReceiveTopic(topic string) func(*Sight) error {
+	return func(x *Sight) error {
+		if !x.Receives(topic) {
+			return fsm.Forbidden(access.Receive, "", topic)
 		}
 		return nil
 	}

@@ -24,6 +24,7 @@ type hello struct {
 	observe bool
 	profile string // of the session, if the hello starts it
 	life    protocol.Lifetime
+	keep    []fsm.Keep
 	join    fsm.Join
 	key     string // the peer's resume key, of which the log has only a hash
 	watch   protocol.Filters
@@ -50,7 +51,7 @@ func ParseHello(r *Request) (*hello, *wire.Error) {
 	h.token, _ = service.TokenIn(o)
 	h.profile, _ = o.Str("profile")
 	if !h.observe { // an observer starts no session
-		h.life = o.Lifetime()
+		h.life, h.keep = o.Lifetime(), o.Keep()
 	}
 	h.join = fsm.Join{
 		Name: o.Bounded("name", protocol.MaxPeerName), Ref: o.Bounded("ref", protocol.MaxPeerRef), Data: o.Raw("data"),
@@ -252,7 +253,9 @@ func (k *Socket) joinOrAttach(r *Request, h *hello) (*fsm.Result, error) {
 	// the same peer. Its new resume key takes the place of the lost one.
 	h.key = protocol.RandomName("k")
 	c := k.command(r, fsm.CommandJoin)
-	c.Join, c.Open = &h.join, open
+	if c.Join, c.Open = &h.join, open; h.resume == nil {
+		open.Keep = h.keep
+	}
 	c.Join.Key, c.Join.Node, c.Join.Incarnation = fsm.HashKey(h.key), node.ID(), node.Incarnation()
 	if h.resume != nil {
 		c.Session = h.resume.session

@@ -66,6 +66,8 @@ var Verbs = withComputingVerbs(map[string]func(*Socket, *Request){
 	"leave":       (*Socket).leave,
 	"ping":        (*Socket).pingVerb,
 	"auth":        (*Socket).auth,
+
+	"delete_message": (*Socket).writeOne,
 })
 
 func withComputingVerbs(handlers map[string]func(*Socket, *Request)) map[string]func(*Socket, *Request) {

@@ -14,11 +14,12 @@ import (
 // PageBytes bounds a page of a snapshot. A page with a single entry may be larger.
 const PageBytes = 256 << 10
 
-// The sections of a page, in their order on the wire. Every page has all three, even if they are empty.
+// The sections of a page, in their order on the wire. Every page has the first three, even if they are empty.
 const (
 	sectionStores = iota
 	sectionPeers
 	sectionLocks
+	sectionMessages // only if the page has kept messages
 )
 
 // Snapshot writes what filters let through of one view, page by page. It makes a page only when the
@@ -47,7 +48,11 @@ func (s *Snapshot) pageSize() int {
 		largest = max(largest, fsm.LockBytes(l))
 		return true
 	})
-	return min(s.Session.SnapshotBytes(), PageBytes+largest)
+	all := s.Session.SnapshotBytes()
+	if len(s.Match.Kept) > 0 {
+		all += s.Session.KeptBytes()
+	}
+	return min(all, PageBytes+largest)
 }
 
 // Send writes all pages. It fails if the sink fails.
@@ -105,6 +110,23 @@ func (s *Snapshot) contents() (err error) {
 		}
 		return err == nil
 	})
+	if err != nil {
+		return err
+	}
+	return s.keptMessages()
+}
+
+func (s *Snapshot) keptMessages() (err error) {
+	s.Match.Kept.Topics(s.Session, func(topic string) bool {
+		if s.sight.Receives(topic) {
+			s.openSection(sectionMessages)
+			s.Session.KeptMessages(topic, 0, func(m *fsm.KeptMessage) bool {
+				err = s.item(func(b []byte) []byte { return protocol.AppendKept(b, m) })
+				return err == nil
+			})
+		}
+		return err == nil
+	})
 	return err
 }
 
@@ -132,13 +154,16 @@ func (s *Snapshot) openStore(store string) {
 // openSection closes the open sections before this one, and opens it.
 func (s *Snapshot) openSection(section int) {
 	for ; s.section < section; s.section++ {
-		if s.section == sectionStores {
+		switch s.section {
+		case sectionStores:
 			if s.store != "" {
 				s.b = append(s.b, ']')
 			}
 			s.b = append(s.b, `},"peers":[`...)
-		} else {
+		case sectionPeers:
 			s.b = append(s.b, `],"locks":[`...)
+		default:
+			s.b = append(s.b, `],"messages":[`...)
 		}
 		s.listed = 0
 	}

@@ -234,7 +234,9 @@ func (s *Stream) passes(e *fsm.Event) bool {
 	if e.To != nil && s.Peer == nil && s.Self != "" {
 		return false // it has left; without this it would get messages like an observer
 	}
-	return s.match.Passes(e) && e.For(s.Peer) && s.Rights.sees(e)
+	// Whoever has asked for kept messages gets all of them, also its own and those from before its join: its list would
+	// have gaps otherwise.
+	return (s.match.Kept.Passes(e) || s.match.Passes(e) && e.For(s.Peer)) && s.Rights.sees(e)
 }
 
 // Send sends the events of a frame that pass. Most watchers get the whole frame, whose bytes are encoded

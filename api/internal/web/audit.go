@@ -75,6 +75,8 @@ func otherAct(in *Input, c *fsm.Command) (action string, what []any) {
 		switch op := &c.Txn.Then[0]; {
 		case op.Kind == fsm.OpSend:
 			return "send_message", []any{"topic", op.Message.Topic}
+		case op.Kind == fsm.OpDeleteMessage:
+			return "delete_message", []any{"topic", op.Message.Topic, "id", op.Message.ID.String()}
 		case op.Kind == fsm.OpDelete:
 			return "delete_key", []any{"store", op.Store, "key", op.Key}
 		case op.Kind.Stores():

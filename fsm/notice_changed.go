@@ -1,0 +1,147 @@
+package fsm
+
+import (
+	"slices"
+
+	"conclave/access"
+)
+
+// A lasting session may not end for months, so a webhook can ask for its state whenever that has changed. A write only
+// notes which webhooks are behind. A timer then posts the state as it is by then.
+
+const (
+	// changedAfter is how long the first of several changes waits for the others, in ms.
+	changedAfter = 1_000
+	// changedEvery is the least time between two notices of NoticeChanged for one session, in ms.
+	changedEvery = 60_000
+)
+
+// untold says which webhooks have not been told of the last changes of a session.
+type untold struct {
+	Webhooks []string `cbor:"1,keyasint,omitempty"` // their names, sorted; never changed in place
+	// Next is the cluster time at which they are told. If there are none, it is the earliest time for the next notice.
+	Next int64 `cbor:"2,keyasint,omitempty"`
+}
+
+// noteChanges notes the webhooks that want to know what this change has done to entries. If the session has ended,
+// those that would not get its last state otherwise are told at once.
+func (c *change) noteChanges(ses *Session) {
+	names := ses.untold.Webhooks
+	c.s.webhooks.scan("", "", func(name string, w *Webhook) bool {
+		if at, noted := slices.BinarySearch(names, name); !noted && w.wantsChangesOf(c.room) && c.writesTo(w.Settings.Stores) {
+			names = slices.Insert(slices.Clone(names), at, name)
+		}
+		return true
+	})
+	switch {
+	case c.ended != nil:
+		c.postChanged(ses, names)
+	case len(names) > len(ses.untold.Webhooks):
+		if len(ses.untold.Webhooks) == 0 {
+			ses.untold.Next = max(ses.untold.Next, c.s.now+changedAfter)
+			c.deadline(changedDeadline(ses))
+		}
+		ses.untold.Webhooks = names
+	}
+}
+
+func (w *Webhook) wantsChangesOf(room string) bool {
+	return slices.Contains(w.Settings.Events, NoticeChanged) && access.Fits(w.Settings.Rooms, room)
+}
+
+// writesTo reports whether this change has put or deleted an entry in one of the stores, or in any if none is named.
+func (c *change) writesTo(stores []string) bool {
+	last := ""
+	for _, e := range c.events {
+		store := e.Store
+		if e == firstPut {
+			store = c.first.store
+		}
+		if e.Type != EventPut && e.Type != EventDelete || store == last {
+			continue
+		}
+		if last = store; len(stores) == 0 || slices.Contains(stores, store) {
+			return true
+		}
+		c.touched += len(stores)
+	}
+	return false
+}
+
+// tellChanged handles ControlTellChanged. It takes a revision, which makes the number of its notices unique.
+func (c *change) tellChanged() {
+	switch s := c.ses; {
+	case len(s.untold.Webhooks) == 0:
+	case s.untold.Next > c.s.now:
+		c.deadline(changedDeadline(s))
+	default:
+		s = c.write()
+		names := s.untold.Webhooks
+		s.untold, c.changed = untold{Next: c.s.now + changedEvery}, true
+		c.postChanged(s, names)
+		c.s.gen++ // the session goes on, and must copy what it shares with the notices before it changes that
+	}
+}
+
+// postChanged posts the state of a session to the named webhooks, in place of an older one that still waits.
+func (c *change) postChanged(ses *Session, names []string) {
+	for _, name := range names {
+		hook, ok := c.s.webhooks.get(name)
+		if !ok || !hook.wantsChangesOf(c.room) || c.ended != nil && slices.Contains(hook.Settings.Events, NoticeEnded) {
+			continue
+		}
+		w := *hook
+		if older, ok := w.outbox.changeOf.get(ses.ID); ok {
+			w.outbox.remove(c.s.gen, &w.outbox.waiting, older.Number)
+		}
+		n := c.newNotice(NoticeChanged, ses, c.holderOf(ses), c.tenantOf(ses))
+		n.attendance, n.stores = c.attend(ses, nil), ses.storesNamed(w.Settings.Stores)
+		c.post(&w, n)
+		c.s.putWebhook(&w)
+	}
+}
+
+func changedDeadline(s *Session) Deadline {
+	return Deadline{At: s.untold.Next, Timer: Control{Kind: ControlTellChanged}}
+}
+
+// indexChanged keeps the indices of the notices of NoticeChanged, when one is added to the outbox or removed.
+func (o *outbox) indexChanged(gen uint64, n *Notice, added bool) {
+	key := "w" + requestKey(n.Number)
+	if n.KeptAt != 0 {
+		key = "k" + requestKey(n.Number)
+	}
+	switch {
+	case !added:
+		o.changes.write(gen).Delete(key)
+		if n.KeptAt == 0 {
+			o.changeOf.write(gen).Delete(n.Session)
+		}
+	case n.KeptAt == 0:
+		o.changeOf.write(gen).Set(n.Session, n)
+		fallthrough
+	default:
+		o.changes.write(gen).Set(key, n)
+	}
+}
+
+// changedVictim returns what a full outbox drops first as long as it has notices of NoticeChanged, and nil otherwise.
+// Those go before any other notice that waits. Only states that have been delivered already are worth less.
+func (o *outbox) changedVictim() *Notice {
+	if o.changes.len() == 0 {
+		return nil
+	}
+	_, n, _ := o.changes.m.Min()
+	if n.KeptAt == 0 && o.kept.len() > 0 {
+		_, n, _ = o.kept.m.Min()
+	}
+	return n
+}
+
+// sessionChangedIn returns the field of a request that needs the feature "session_changed".
+func sessionChangedIn(cmd *Command) string {
+	if x := cmd.Webhook; x != nil && x.Settings != nil && slices.Contains(x.Settings.Events, NoticeChanged) {
+		return "events"
+	}
+	return ""
+}
