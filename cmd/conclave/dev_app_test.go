@@ -117,6 +117,9 @@ func TestDev_refuses_flags_that_cannot_work(t *testing.T) {
 		"LIVEKIT_API_KEY":       {"--auth", "--livekit"},
 		"the folder of a page":  {"--static", filepath.Join(dir, "none")},
 		"serve the nodes' data": {"--static", dir, "--data", filepath.Join(dir, "data")},
+		"want 1 or 3":           {"--nodes", "2"},
+		"0 for free ports":      {"--http-port", "-1"},
+		"use --webhook-file":    {"--webhook", "results.yaml"},
 		"an IPv4 address":       {"--lan-address", "my phone"},
 	} {
 		var out strings.Builder

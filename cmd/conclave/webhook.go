@@ -81,7 +81,7 @@ settings. FILE is YAML; - reads it from standard input:
 			if args[0] == "-" && name == "" {
 				return cli.Usagef("--name is missing: without a file, the webhook has none")
 			}
-			settings, err := readWebhook(args[0], cmd.InOrStdin())
+			settings, err := cli.ReadWebhook(args[0], cmd.InOrStdin())
 			if err != nil {
 				return &cli.UsageError{Err: err}
 			}

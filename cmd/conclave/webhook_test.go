@@ -151,7 +151,7 @@ func TestReadWebhook_gives_the_same_or_the_cause(t *testing.T) {
 		URL: "https://app.example/ü?hush", Key: "007", Events: []string{"session.ended"}, Stores: []string{"default", "no"},
 	}
 	for way, saved := range savedWays(text) {
-		if got, err := readWebhook("-", strings.NewReader(saved)); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := cli.ReadWebhook("-", strings.NewReader(saved)); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, %v", way, got, err)
 		}
 	}
@@ -164,7 +164,7 @@ func TestReadWebhook_gives_the_same_or_the_cause(t *testing.T) {
 		text + "url: https://hush":   "line 5",
 		"url: [https://hush\nkey: a": "line",
 	} {
-		_, err := readWebhook("-", strings.NewReader(saved))
+		_, err := cli.ReadWebhook("-", strings.NewReader(saved))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%q: got %v, want %q", saved, err, want)
 		}

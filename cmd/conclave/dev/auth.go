@@ -21,9 +21,14 @@ type devAuth struct {
 }
 
 const (
-	devKey  = "dev"
-	devRoom = "demo"
-	devKeys = `keys:
+	devKey     = "dev"
+	appKey     = "app"
+	secretFile = "dev.secret"
+	devRoom    = "demo"
+	// A key that may sign for operators has to list its roles. The second key signs for the roles of any policy.
+	devKeys = firstDevKeys + `  - {id: ` + appKey + `, secret_file: ` + secretFile + `, rooms: ["*"]}
+`
+	firstDevKeys = `keys:
   - id: ` + devKey + `
     secret_file: dev.secret
     rooms: ["*"]
@@ -57,10 +62,12 @@ func newDevAuth(dir string) (*devAuth, error) {
 		return nil, err
 	}
 	a := &devAuth{keys: filepath.Join(dir, "keys.yaml")}
-	if _, err := os.Stat(a.keys); !errors.Is(err, fs.ErrNotExist) {
+	if kept, err := os.ReadFile(a.keys); string(kept) == firstDevKeys { // written by an earlier release
+		return a, os.WriteFile(a.keys, []byte(devKeys), 0o600)
+	} else if !errors.Is(err, fs.ErrNotExist) {
 		return a, err
 	}
-	if err := cli.WriteSecret(filepath.Join(dir, "dev.secret"), []byte(rand.Text()+rand.Text()+"\n")); err != nil {
+	if err := cli.WriteSecret(filepath.Join(dir, secretFile), []byte(rand.Text()+rand.Text()+"\n")); err != nil {
 		return nil, err
 	}
 	return a, cli.WriteSecret(a.keys, []byte(devKeys))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -24,8 +23,13 @@ import (
 // Nodes is the size of dev's cluster, the smallest that survives the loss of a node.
 const Nodes = 3
 
+// singleNodeTimeout is the default of --timeout with one node. That node waits for an election timeout before it elects
+// itself, and has nobody to lose its leadership to.
+const singleNodeTimeout = 150 * time.Millisecond
+
 // options are the flags of dev.
 type options struct {
+	nodes                 int
 	httpPort, peerPort    int
 	data                  string
 	restart, timeout      time.Duration
@@ -34,7 +38,8 @@ type options struct {
 	limits                cli.LimitOptions
 	auth, livekit         bool
 	policy, static        string
-	webhook               string
+	webhook, webhookFile  string
+	readyJSON             bool
 	lan                   bool
 	lanAddress            string
 	quiet, untilStdinEnds bool
@@ -54,7 +59,10 @@ Its demo is a page on which two people share a room. It can kill the leading nod
 --static serves a page of your own, and --lan lets phones and emulators in.
 
 Kill a node (dev prints the command) and continue to use the cluster: dev prints the
-new leader, and starts the dead node again after --restart.`,
+new leader, and starts the dead node again after --restart.
+
+For tests, --nodes 1 --http-port 0 --peer-port 0 --ready-json starts one node on free
+ports within a second, and prints its address as a line of JSON.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := context.WithCancel(cmd.Context())
@@ -66,14 +74,18 @@ new leader, and starts the dead node again after --restart.`,
 					stop()
 				}()
 			}
+			if o.nodes == 1 && !cmd.Flags().Changed("timeout") {
+				o.timeout = singleNodeTimeout
+			}
 			return runNodes(ctx, &o, cmd.OutOrStdout())
 		},
 	}
 	f := cmd.Flags()
+	f.IntVar(&o.nodes, "nodes", Nodes, "`number` of nodes: 3, or 1 for a quick start")
 	f.IntVar(&o.httpPort, "http-port", cli.DefaultHTTPPort,
-		"`port` of the first node for clients; the other nodes use the next two, and the demo the one after")
+		"`port` of the first node for clients; the other nodes use the next two, and the demo the one after; 0: free ports")
 	f.IntVar(&o.peerPort, "peer-port", cli.DefaultPeerPort,
-		"`port` of the first node for other nodes; the other nodes use the next two")
+		"`port` of the first node for other nodes; the other nodes use the next two; 0: free ports")
 	f.StringVar(&o.data, "data", "",
 		"keep the data in this `folder`; default: a temporary one that is removed at the end")
 	f.DurationVar(&o.restart, "restart", 5*time.Second, "start a dead node again after this long; 0: never")
@@ -85,6 +97,9 @@ new leader, and starts the dead node again after --restart.`,
 	f.StringVar(&o.policy, "policy", "", "with --auth: the policy of all rooms; the `file` is read again when it changes")
 	f.StringVar(&o.webhook, "webhook", "",
 		"send the events of all sessions to this `URL`, signed with the variable "+webhookSecret)
+	f.StringVar(&o.webhookFile, "webhook-file", "",
+		"take the webhook's events, rooms and stores from this `file` of 'webhook set'; --webhook replaces its URL")
+	f.BoolVar(&o.readyJSON, "ready-json", false, "print one line of JSON when the cluster is ready, instead of the guide")
 	f.StringVar(&o.static, "static", "", "serve the pages in this `folder`, at the port of the demo")
 	f.BoolVar(&o.lan, "lan", false, "let phones, emulators and everybody else in your network connect")
 	f.StringVar(&o.lanAddress, "lan-address", "", "like --lan, at this `address` of the machine")
@@ -104,7 +119,11 @@ func runNodes(ctx context.Context, o *options, stdout io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	nodes, err := o.nodes()
+	hook, err := o.webhookSettings()
+	if err != nil {
+		return err
+	}
+	nodes, pageAddr, err := o.addresses()
 	if err != nil {
 		return err
 	}
@@ -137,11 +156,14 @@ func runNodes(ctx context.Context, o *options, stdout io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	keys, err := o.keysFile(data, auth)
+	keys, err := keysFile(data, auth, hook != nil)
 	if err != nil {
 		return err
 	}
-	page := &devDemo{addr: LoopbackAddr(o.httpPort + Nodes), nodes: nodes, off: o.auth, static: o.static, lan: lan}
+	if err := savePeers(data, nodes); err != nil {
+		return err
+	}
+	page := &devDemo{addr: pageAddr, nodes: nodes, off: o.auth, static: o.static, lan: lan}
 	defer page.stop()
 	if err := page.start(); err != nil {
 		return err
@@ -149,6 +171,12 @@ func runNodes(ctx context.Context, o *options, stdout io.Writer) (err error) {
 
 	out := &lineWriter{w: stdout}
 	var running sync.WaitGroup
+	watcher := &devWatcher{
+		nodes: nodes, out: out, data: data, kept: o.data != "", restart: o.restart, timeout: o.timeout, demo: page,
+		auth: auth, policy: devPolicy{path: o.policy}, webhook: devWebhook{settings: hook}, quiet: o.quiet,
+		json: o.readyJSON,
+	}
+	failed := make(chan error, len(nodes))
 	for _, node := range nodes {
 		node.path, node.args, node.out, node.logs, node.restart = self, o.serveArgs(node, nodes, data), out, o.logs, o.restart
 		for _, host := range lan.hosts() { // a node knows the hosts of its origins as its own
@@ -161,17 +189,19 @@ func runNodes(ctx context.Context, o *options, stdout io.Writer) (err error) {
 			node.args = append(node.args, "--keys", keys)
 		}
 		node.logFile = filepath.Join(data, node.id+".log")
-		running.Go(func() { node.supervise(run, kill) })
-	}
-	watcher := &devWatcher{
-		nodes: nodes, out: out, data: data, kept: o.data != "", restart: o.restart, timeout: o.timeout, demo: page,
-		auth: auth, policy: devPolicy{path: o.policy}, webhook: devWebhook{url: o.webhook}, quiet: o.quiet,
+		running.Go(func() {
+			// The cluster is announced only when all nodes respond, so without this one dev would wait forever.
+			if node.supervise(run, kill); run.Err() == nil && !watcher.guided.Load() {
+				failed <- fmt.Errorf("%s did not start: %s", node.id, node.last)
+			}
+		})
 	}
 	running.Go(func() { watcher.watch(run) })
 
 	select {
 	case <-ctx.Done():
 	case <-signals:
+	case err = <-failed:
 	}
 	out.print("stopping the nodes")
 	stopNodes()
@@ -183,7 +213,7 @@ func runNodes(ctx context.Context, o *options, stdout io.Writer) (err error) {
 		}
 	}()
 	running.Wait()
-	return nil
+	return err
 }
 
 // check refuses options that cannot work, and finds the address for --lan.
@@ -195,8 +225,8 @@ func (o *options) check() (devLAN, error) {
 	if !o.auth && (o.policy != "" || o.livekit) {
 		return "", cli.Usagef("--policy and --livekit need --auth; without it, every caller may do everything")
 	}
-	if err := checkWebhook(o.webhook); err != nil {
-		return "", err
+	if o.nodes != 1 && o.nodes != Nodes {
+		return "", cli.Usagef("--nodes: want 1 or %d, got %d", Nodes, o.nodes)
 	}
 	if o.policy != "" {
 		if _, err := (&devPolicy{path: o.policy}).read(io.Discard); err != nil {
@@ -212,41 +242,13 @@ func (o *options) check() (devLAN, error) {
 	return findLAN(o.lanAddress)
 }
 
-// nodes returns the nodes, after a check that their ports are free.
-func (o *options) nodes() (nodes []*devNode, err error) {
-	for i := range Nodes {
-		node := &devNode{id: fmt.Sprintf("n%d", i+1)}
-		for flag, at := range map[string]struct {
-			first int
-			addr  *string
-		}{"http-port": {o.httpPort, &node.http}, "peer-port": {o.peerPort, &node.peer}} {
-			if at.first < 1 || at.first+Nodes >= 1<<16 {
-				return nil, cli.Usagef("--%s: want a port from 1 to %d, got %d", flag, 1<<16-Nodes-1, at.first)
-			}
-			*at.addr = LoopbackAddr(at.first + i)
-			probe, err := net.Listen("tcp", *at.addr)
-			if err != nil {
-				return nil, fmt.Errorf("%w (is another dev running? --%s sets other ports)", err, flag)
-			}
-			probe.Close()
-		}
-		nodes = append(nodes, node)
-	}
-	return nodes, nil
-}
-
-func LoopbackAddr(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
-
 // serveArgs returns the arguments of one node's process.
 func (o *options) serveArgs(node *devNode, nodes []*devNode, data string) []string {
-	var peers []string
-	for _, n := range nodes {
-		peers = append(peers, n.peer)
-	}
 	return append([]string{
 		"serve", "--id", node.id, "--data", filepath.Join(data, node.id),
 		"--http", node.http, "--peer", node.peer,
-		"--bootstrap-expect", strconv.Itoa(Nodes), "--join", strings.Join(peers, ","),
+		"--bootstrap-expect", strconv.Itoa(len(nodes)), "--join", strings.Join(peerAddrs(nodes), ","),
+		"--accept-copy=" + strconv.FormatBool(exists(filepath.Join(data, node.id))), // see formerPeers
 		"--timeout", o.timeout.String(), "--log-level", o.logLevel, "--cors-localhost",
 		// The environment may have these for one node of another cluster.
 		"--replica=false", "--peer-advertise=", "--admin=", "--cert=",

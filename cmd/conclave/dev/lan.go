@@ -106,7 +106,7 @@ func (d *devWatcher) describeLAN(b *strings.Builder) {
 	if d.demo.static != "" {
 		fmt.Fprintf(b, "They can read the files in %q, except hidden ones.\n", d.demo.static)
 	}
-	if d.quiet {
+	if d.quiet || d.json {
 		return
 	}
 	url := "http://" + lan.addr(first)

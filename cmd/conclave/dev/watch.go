@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"conclave/client"
@@ -27,15 +28,19 @@ type devWatcher struct {
 	policy  devPolicy
 	webhook devWebhook
 	quiet   bool
+	json    bool // print readyLine instead of the guide
 
-	guided bool             // the guide was printed
+	guided atomic.Bool      // the guide was printed; other goroutines read it
 	leader string           // the last one printed; "" for none
 	term   uint64           // its term
 	pids   map[string]int64 // the processes that were printed, by node
 }
 
-// devPoll is how often dev asks the nodes for their state.
-const devPoll = 200 * time.Millisecond
+// devPoll is how often dev asks the nodes for their state. Until one leads, tests are waiting, so it asks more often.
+const (
+	devPoll   = 200 * time.Millisecond
+	startPoll = 25 * time.Millisecond
+)
 
 func (d *devWatcher) watch(ctx context.Context) {
 	var clients []*client.HTTP
@@ -52,7 +57,7 @@ func (d *devWatcher) watch(ctx context.Context) {
 		defer h.Close()
 		clients = append(clients, h)
 	}
-	tick := time.NewTicker(devPoll)
+	tick := time.NewTicker(startPoll)
 	defer tick.Stop()
 	for {
 		asked := d.processes()
@@ -62,6 +67,7 @@ func (d *devWatcher) watch(ctx context.Context) {
 		}
 		leader, _ := d.leading(asked, answers)
 		if i := slices.IndexFunc(d.nodes, func(n *devNode) bool { return n.id == leader }); i >= 0 {
+			tick.Reset(devPoll)
 			d.policy.apply(ctx, clients[i], d.out)
 			d.webhook.follow(ctx, clients[i], d.out)
 		}
@@ -102,9 +108,10 @@ func (d *devWatcher) printChanges(asked map[string]int64, answers []*wire.Cluste
 	if d.demo.leader.Store(nil); leader != "" {
 		d.demo.leader.Store(&leader)
 	}
-	if !d.guided {
+	if !d.guided.Load() {
 		if leader != "" && !slices.Contains(answers, nil) && d.policy.ready() && d.webhook.set {
-			d.guided, d.leader, d.term, d.pids = true, leader, term, d.processes()
+			d.guided.Store(true)
+			d.leader, d.term, d.pids = leader, term, d.processes()
 			d.printGuide()
 		}
 		return
@@ -156,9 +163,13 @@ func (d *devWatcher) hint() string {
 func (d *devWatcher) printGuide() {
 	var b strings.Builder
 	switch {
+	case d.json:
+		d.describeLAN(&b)
+		d.out.print("%s%s", &b, d.readyJSON())
+		return
 	case d.quiet:
 		d.describeLAN(&b)
-		d.out.print("%sThree nodes are up: %s", &b, d.servers()) // the apps of `conclave new` read this line
+		d.out.print("%s%s: %s", &b, d.upLine(), d.servers()) // apps from earlier releases of `conclave new` read this line
 		return
 	case d.demo.static != "":
 		fmt.Fprintf(&b, "\nOpen %s to see your page.\n", d.demo.url())
@@ -169,7 +180,7 @@ func (d *devWatcher) printGuide() {
 	if d.auth == nil {
 		fmt.Fprintf(&b, "The console shows the nodes and all rooms: http://%s/console/\n", d.nodes[0].http)
 	}
-	fmt.Fprintf(&b, "\nThree nodes are up; data and logs in %s", d.data)
+	fmt.Fprintf(&b, "\n%s; data and logs in %s", d.upLine(), d.data)
 	if !d.kept {
 		b.WriteString(" (removed at the end)")
 	}
@@ -186,12 +197,14 @@ func (d *devWatcher) printGuide() {
 	} else if d.demo.static == "" {
 		d.suggest(&b)
 	}
-	fmt.Fprintf(&b, "\nThen kill the leader%s and continue: another node takes over",
-		strings.TrimPrefix(d.hint(), "; kill it"))
-	if d.restart > 0 {
-		fmt.Fprintf(&b, ", and the dead node is started again after %v", d.restart)
+	if len(d.nodes) > 1 {
+		fmt.Fprintf(&b, "\nThen kill the leader%s and continue: another node takes over",
+			strings.TrimPrefix(d.hint(), "; kill it"))
+		if d.restart > 0 {
+			fmt.Fprintf(&b, ", and the dead node is started again after %v", d.restart)
+		}
+		b.WriteString(".\n")
 	}
-	b.WriteString(".\n")
 	d.describeLAN(&b)
 	b.WriteString("Ctrl-C stops all nodes.\n")
 	d.out.print("%s", b.String())
@@ -218,5 +231,5 @@ Try, in other terminals:
   curl -N 'http://%[3]s/v1/rooms/demo/events'
   %[1]s lock demo stage --server %[5]s -- sleep 5
   %[1]s cluster status --server %[5]s
-`, cli.CommandName(), d.nodes[0].http, d.nodes[1].http, d.nodes[2].http, d.servers())
+`, cli.CommandName(), d.nodes[0].http, d.nodes[1%len(d.nodes)].http, d.nodes[2%len(d.nodes)].http, d.servers())
 }

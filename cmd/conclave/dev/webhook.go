@@ -1,9 +1,12 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,27 +24,48 @@ const (
 	webhookKey    = "dev-webhook"
 )
 
-func checkWebhook(url string) error {
-	switch {
-	case url == "":
-	case !strings.HasPrefix(url, "http://") && !strings.HasPrefix(url, "https://"):
-		return cli.Usagef("--webhook: want a URL such as http://localhost:3000/conclave")
-	case !strings.HasPrefix(usertext.Unquote(os.Getenv(webhookSecret)), token.WebhookPrefix):
-		return cli.Usagef("--webhook needs a secret that begins with whsec_, and that the receiver has too: "+
+// webhookSettings returns the webhook that the flags ask for, or nil.
+func (o *options) webhookSettings() (*wire.WebhookSettings, error) {
+	if o.webhook == "" && o.webhookFile == "" {
+		return nil, nil
+	}
+	if o.webhook != "" && !strings.HasPrefix(o.webhook, "http://") && !strings.HasPrefix(o.webhook, "https://") {
+		return nil, cli.Usagef("--webhook: want a URL such as http://localhost:3000/conclave; " +
+			"for a file of settings, use --webhook-file")
+	}
+	s := wire.WebhookSettings{Events: []string{"session.started", "session.empty", "session.ended"}}
+	if o.webhookFile != "" {
+		var err error
+		if s, err = cli.ReadWebhook(o.webhookFile, strings.NewReader("")); err != nil {
+			return nil, cli.Usagef("--webhook-file: %w", err)
+		}
+		if o.webhook == "" && !onThisMachine(s.URL) { // test data must not reach the receiver of production
+			return nil, cli.Usagef("--webhook-file: the URL in %s is not on this machine; name the receiver for "+
+				"development, as in --webhook http://localhost:3000/conclave", o.webhookFile)
+		}
+	}
+	if !strings.HasPrefix(usertext.Unquote(os.Getenv(webhookSecret)), token.WebhookPrefix) {
+		return nil, cli.Usagef("--webhook needs a secret that begins with whsec_, and that the receiver has too: "+
 			"export %s=$(%s webhook secret)",
 			webhookSecret, cli.CommandName())
 	}
-	return nil
+	s.URL, s.Key, s.AllowHTTP = cmp.Or(o.webhook, s.URL), webhookKey, true
+	return &s, nil
+}
+
+func onThisMachine(address string) bool {
+	u, err := url.Parse(address)
+	return err == nil && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())
 }
 
 // keysFile returns the nodes' keys file, "" if they need none. auth is nil without tokens.
-func (o *options) keysFile(data string, auth *devAuth) (path string, err error) {
+func keysFile(data string, auth *devAuth, webhook bool) (path string, err error) {
 	keys := []byte("keys:\n")
 	if auth != nil {
 		path = auth.keys
 		keys, err = os.ReadFile(path)
 	}
-	if o.webhook == "" || err != nil {
+	if !webhook || err != nil {
 		return path, err
 	}
 	path = filepath.Join(data, "keys-webhook.yaml")
@@ -60,16 +84,16 @@ func (o *options) keysFile(data string, auth *devAuth) (path string, err error) 
 // devWebhook sets the webhook of `dev --webhook`, and prints the receiver's answers. Only the watcher's goroutine uses
 // it.
 type devWebhook struct {
-	url  string // "": there is none
-	set  bool
-	last string // the time of the last answer that was printed
+	settings *wire.WebhookSettings // nil: there is none
+	set      bool
+	last     string // the time of the last answer that was printed
 }
 
 func (w *devWebhook) follow(ctx context.Context, leader *client.HTTP, out *lineWriter) {
 	if !w.set {
 		w.apply(ctx, leader, out)
 	}
-	if w.url == "" {
+	if w.settings == nil {
 		return
 	}
 	hook, err := leader.Webhook(ctx, webhookName)
@@ -83,18 +107,15 @@ func (w *devWebhook) follow(ctx context.Context, leader *client.HTTP, out *lineW
 // apply sets the webhook, or deletes the one that an earlier dev has left in the data folder.
 func (w *devWebhook) apply(ctx context.Context, leader *client.HTTP, out *lineWriter) {
 	var err error
-	if w.url == "" {
+	if w.settings == nil {
 		err = leader.DeleteWebhook(ctx, webhookName)
 	} else {
-		_, err = leader.SetWebhook(ctx, webhookName, wire.WebhookSettings{
-			URL: w.url, Key: webhookKey, AllowHTTP: true,
-			Events: []string{"session.started", "session.empty", "session.ended"},
-		})
+		_, err = leader.SetWebhook(ctx, webhookName, *w.settings)
 	}
 	refusal, _ := errors.AsType[*wire.Error](err)
 	refused := refusal != nil && refusal.Retry == wire.RetryNever
-	if w.set = err == nil || refused; refused && w.url != "" {
+	if w.set = err == nil || refused; refused && w.settings != nil {
 		out.print("the webhook is not set: %s", cli.Printable(err.Error()))
-		w.url = ""
+		w.settings = nil
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"errors"
@@ -13,9 +13,9 @@ import (
 	"conclave/client/wire"
 )
 
-// readWebhook reads the settings of a webhook from a YAML file, or with "-" from stdin. Errors repeat no value: the URL
+// ReadWebhook reads the settings of a webhook from a YAML file, or with "-" from stdin. Errors repeat no value: the URL
 // may hold a token.
-func readWebhook(path string, stdin io.Reader) (s wire.WebhookSettings, err error) {
+func ReadWebhook(path string, stdin io.Reader) (s wire.WebhookSettings, err error) {
 	var text []byte
 	if path != "-" {
 		if text, err = usertext.ReadFile(path); err != nil {

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"conclave/cmd/conclave/cli"
+)
+
+// readyDev is a `conclave dev --ready-json` on free ports.
+type readyDev struct {
+	Servers []string
+	Data    string
+	stop    func()
+}
+
+func startReadyDev(t *testing.T, args ...string) readyDev {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), binary, append([]string{
+		"dev", "--http-port", "0", "--peer-port", "0", "--ready-json", "--until-stdin-ends",
+	}, args...)...)
+	cmd.Cancel = func() error { return nil } // stop ends it in order
+	var stderr lockedBuffer
+	cmd.Stderr = &stderr
+	stdin, _ := cmd.StdinPipe() // these fail only after Start
+	stdout, _ := cmd.StdoutPipe()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	d := readyDev{stop: sync.OnceFunc(func() {
+		_ = stdin.Close()
+		_, _ = io.Copy(io.Discard, stdout)
+		_ = cmd.Wait()
+	})}
+	t.Cleanup(d.stop)
+	for lines := bufio.NewScanner(stdout); lines.Scan(); {
+		if json.Unmarshal(lines.Bytes(), &d) == nil {
+			return d
+		}
+	}
+	d.stop()
+	t.Fatalf("dev ended before it was ready: %s", &stderr)
+	return d
+}
+
+// call runs a command against the cluster, and returns its output.
+func (d readyDev) call(t *testing.T, args ...string) string {
+	t.Helper()
+	var out strings.Builder
+	if code := run(t.Context(), append(args, "--server", strings.Join(d.Servers, ",")), nil, &out, &out); code != 0 {
+		t.Fatalf("%q: exit %d: %s", args, code, &out)
+	}
+	return out.String()
+}
+
+func TestDev_two_single_nodes_run_side_by_side_on_free_ports(t *testing.T) {
+	a, b := startReadyDev(t, "--nodes", "1"), startReadyDev(t, "--nodes", "1")
+	if len(a.Servers) != 1 || a.Servers[0] == b.Servers[0] {
+		t.Fatalf("the servers are %q and %q", a.Servers, b.Servers)
+	}
+	a.call(t, "put", "demo", "k", "1")
+	b.call(t, "put", "demo", "k", "2")
+	if got := a.call(t, "get", "demo", "k"); !strings.HasPrefix(got, "value    1\n") {
+		t.Errorf("got %q, want 1", got)
+	}
+	a.stop()
+	if _, err := os.Stat(a.Data); err == nil {
+		t.Errorf("%s is left", a.Data)
+	}
+}
+
+func TestDev_starts_from_a_copied_data_directory(t *testing.T) {
+	data, copied := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "copy")
+	original := startReadyDev(t, "--data", data, "--timeout", "500ms")
+	original.call(t, "put", "demo", "k", "7")
+	original.stop()
+	if err := os.CopyFS(copied, os.DirFS(data)); err != nil {
+		t.Fatal(err)
+	}
+	original = startReadyDev(t, "--data", data, "--timeout", "500ms")
+	refused := func(want string, args ...string) {
+		args = append([]string{"dev", "--http-port", "0", "--peer-port", "0", "--data", copied}, args...)
+		if out, err := exec.CommandContext(t.Context(), binary, args...).CombinedOutput(); err == nil ||
+			!strings.Contains(string(out), want) {
+			t.Errorf("%q: got %v: %s; want %s", args, err, out, want)
+		}
+	}
+	refused("that it was copied from")
+	refused("pass --nodes 3", "--nodes", "1")
+	original.stop()
+	fromCopy := startReadyDev(t, "--data", copied, "--timeout", "500ms")
+	if got := fromCopy.call(t, "get", "demo", "k"); !strings.HasPrefix(got, "value    7\n") {
+		t.Errorf("got %q, want 7", got)
+	}
+}
+
+func TestDev_ends_if_a_node_cannot_start(t *testing.T) {
+	data := t.TempDir()
+	if err := os.WriteFile(filepath.Join(data, "n1"), []byte("not a directory"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	args := []string{"dev", "--nodes", "1", "--http-port", "0", "--peer-port", "0", "--data", data}
+	out, err := exec.CommandContext(t.Context(), binary, args...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "n1 did not start") {
+		t.Errorf("got %v: %s", err, out)
+	}
+}
+
+func TestDev_takes_the_webhook_file_of_production(t *testing.T) {
+	var bodies lockedBuffer
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(&bodies, r.Body)
+	}))
+	defer receiver.Close()
+	t.Setenv("WEBHOOK_SECRET", "whsec_"+strings.Repeat("A", 44))
+	file := filepath.Join(t.TempDir(), "results.yaml")
+	settings := "url: https://app.example/hook\nkey: results\nrooms: class-*\n"
+	if err := os.WriteFile(file, []byte(settings), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	if code := run(t.Context(), []string{"dev", "--webhook-file", file}, nil, &out, &out); code != cli.ExitUsage ||
+		!strings.Contains(out.String(), "not on this machine") {
+		t.Errorf("without --webhook: exit %d, %s", code, &out)
+	}
+
+	d := startReadyDev(t, "--nodes", "1", "--webhook-file", file, "--webhook", receiver.URL)
+	for _, room := range []string{"other", "class-1"} {
+		d.call(t, "put", room, "k", "1")
+		d.call(t, "room", "end", room)
+	}
+	eventually(t, "the result arrives", func() bool { return strings.Contains(bodies.String(), "class-1") })
+	if got := bodies.String(); strings.Contains(got, "session.started") || strings.Contains(got, `"other"`) {
+		t.Errorf("the receiver got more than the file asks for: %s", got)
+	}
+}
