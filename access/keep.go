@@ -89,7 +89,7 @@ func (k *Keep) parse(at string, n node) error {
 		case "bytes":
 			text, unit := cutUnit(m.value.scalar())
 			number, err := strconv.ParseInt(text, 10, 32)
-			if err != nil || number*min(unit, MaxKeptBytes+1) > MaxKeptBytes || number*unit < MinKeptBytes {
+			if err != nil || number < 1 || number > MaxKeptBytes/unit || number*unit < MinKeptBytes {
 				return errorAt(at, "want a size from 1KiB to 1GiB, such as 64KiB")
 			}
 			k.Bytes = int(number * unit)

@@ -22,7 +22,7 @@ func naive(document map[string]any, who access.Who, do access.Action, store, nam
 		return true
 	}
 	role, _ := document["roles"].(map[string]any)[who.Role].(map[string]any)
-	isMessage := do == access.Send || do == access.Receive
+	isMessage := do == access.Send || do == access.Receive || do == access.DeleteMessage
 	if isMessage {
 		store = "default"
 	}
@@ -110,7 +110,7 @@ var (
 	actions  = []access.Action{
 		access.Join, access.Observe, access.Peers, access.Open, access.End, access.RemovePeer, access.SetRole,
 		access.Read, access.Create, access.Change, access.Delete, access.Lock, access.Break, access.Send,
-		access.Receive, access.Claim,
+		access.Receive, access.Claim, access.DeleteMessage,
 	}
 )
 

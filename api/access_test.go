@@ -92,9 +92,11 @@ var routeRules = map[string]struct {
 	"PUT /v1/rooms/:room/peers/:peer/alive": {who: backends},
 	"DELETE /v1/rooms/:room/barred/:user":   {who: hosts},
 
-	"POST /v1/rooms/:room/messages": {body: `{"topic":"t","data":1}`, who: participants},
-	"GET /v1/rooms/:room/events":    {who: watchers},
-	"GET /v1/rooms/:room/socket":    {who: public}, // see verbRules
+	"POST /v1/rooms/:room/messages":              {body: `{"topic":"t","data":1}`, who: participants},
+	"GET /v1/rooms/:room/messages/:topic":        {path: "/v1/rooms/r/messages/t", who: participants},
+	"DELETE /v1/rooms/:room/messages/:topic/:id": {path: "/v1/rooms/r/messages/t/m1", who: hosts},
+	"GET /v1/rooms/:room/events":                 {who: watchers},
+	"GET /v1/rooms/:room/socket":                 {who: public}, // see verbRules
 
 	"GET /metrics":                         {who: operators},
 	"GET /debug/pprof/:name":               {path: "/debug/pprof/heap", who: operators},
@@ -267,6 +269,8 @@ var verbRules = map[string]struct {
 	"leave":       {"", everybody},
 	"ping":        {"", everybody},
 	"auth":        {"", peersOnly}, // with a token
+
+	"delete_message": {`"topic":"t","message":"m1"`, hosts},
 }
 
 var peersOnly = []string{"guest", "host", "server"}

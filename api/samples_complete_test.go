@@ -40,6 +40,7 @@ type (
 	}
 	watched struct {
 		Watch []wire.Filter `json:"watch"`
+		Kept  bool          `json:"kept,omitempty"`
 	}
 	unwatched struct {
 		Watch uint64 `json:"watch"`
@@ -114,6 +115,8 @@ var verbShapes = map[string]verbShape{
 	"leave":       shapeOf[alone, alone](),
 	"ping":        shapeOf[alone, wire.Pong](),
 	"auth":        shapeOf[shown, role](),
+
+	"delete_message": shapeOf[wire.Op, wire.Deleted](),
 }
 
 // answerShapes are what operations of openapi.yaml answer when they succeed.
@@ -125,6 +128,7 @@ var answerShapes = map[string]func() any{
 	"listStores": into[wire.Stores], "listEntries": into[wire.Entries], "replaceStore": into[wire.Done], "mergeStore": into[wire.Done],
 	"getKey": into[wire.Entry], "putKey": into[wire.Written], "patchKey": into[wire.Computed], "deleteKey": into[wire.Deleted],
 	"transact": into[wire.TxnResult], "send": into[wire.Done],
+	"listMessages": into[wire.Messages], "deleteMessage": into[wire.Deleted],
 	"listLocks": into[wire.Locks], "getLock": into[wire.Lock], "acquireLock": into[wire.Grant], "renewLock": into[wire.Renewed], "releaseLock": into[wire.Done],
 	"listPeers": into[wire.Peers], "join": into[wire.Joined], "getPeer": into[wire.Peer], "setPeer": into[wire.Done], "removePeer": into[wire.Done],
 	"keepPeer": into[wire.Renewed], "admitUser": into[wire.Done],
@@ -439,6 +443,9 @@ func wanted(t *testing.T, c *contract) (want []string) {
 	}
 	variants, _ := under(c.doc, "components", "schemas", "Event")["oneOf"].([]any)
 	for _, v := range variants {
+		if ref, ok := under(v)["$ref"].(string); ok {
+			v = under(c.doc, "components", "schemas", filepath.Base(ref))
+		}
 		kind := under(v, "properties", "type")["const"]
 		states, _ := under(v, "properties", "state")["enum"].([]any)
 		reasons, _ := under(v, "properties", "reason")["enum"].([]any)

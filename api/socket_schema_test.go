@@ -169,7 +169,7 @@ var smallestRequests = map[string][]string{
 	"renew": {`"key":"k","fence":1`}, "release": {`"key":"k","fence":1`}, "validate": {`"key":"k","fence":1`},
 	"locks": {``, `"key":"k"`}, "set_self": {`"name":"n"`}, "remove_peer": {`"peer":"p9","bar":true`},
 	"auth": {`"token":"t"`}, "list": {``}, "peers": {``}, "leave": {``}, "ping": {``},
-	"set_role": {`"peer":"p9","role":"host"`}, "end": {``},
+	"set_role": {`"peer":"p9","role":"host"`}, "end": {``}, "delete_message": {`"topic":"t","message":"m1"`},
 }
 
 // When the server refuses an unknown field, it lists the fields that the verb has. They must be those of the schema.

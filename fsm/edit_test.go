@@ -123,7 +123,7 @@ func TestOperation_Check(t *testing.T) {
 		"a long prefix":               {Operation{Kind: OpDeletePrefix, Key: strings.Repeat("k", MaxKeyBytes+1)}, "prefix"},
 		"no value to compute with":    {Operation{Kind: OpAdd, Key: "k"}, "value"},
 		"a TTL before the present":    {Operation{Kind: OpAdd, Key: "k", Value: []byte("1"), TTL: -1}, "ttl_ms"},
-		"an operation of later":       {Operation{Kind: OpSend + 1, Key: "k"}, "do"},
+		"an operation of later":       {Operation{Kind: OpKind(len(verbs)), Key: "k"}, "do"},
 		"a computation without a key": {Operation{Kind: OpUpdate, Value: []byte("1")}, "key"},
 		"a long name of a store":      {Operation{Kind: OpReplace, Store: strings.Repeat("s", MaxStoreBytes+1)}, "store"},
 	} {

@@ -67,6 +67,9 @@ var wasteful = map[OpKind]func(key, pad string) [][]Operation{
 		send := Operation{Kind: OpSend, Message: &Message{Topic: key, Data: []byte("1")}}
 		return [][]Operation{{putOp(key, `"`+pad+`"`), send, putOp(key, "1")}}
 	},
+	OpDeleteMessage: func(key, pad string) [][]Operation {
+		return [][]Operation{{putOp(key, `"`+pad+`"`), deleteMessageOp(key, 1), putOp(key, "1")}}
+	},
 	OpAcquire: func(key, pad string) [][]Operation {
 		acquire := Operation{Kind: OpAcquire, Key: key, Lock: &LockRequest{Data: []byte("1")}}
 		return [][]Operation{{putOp(key, `"`+pad+`"`), putOp(key, "1"), acquire}}
