@@ -86,7 +86,7 @@ type WebhookProblem struct {
 
 // WebhookEvent is the body that a receiver gets.
 type WebhookEvent struct {
-	Type      string        `json:"type"` // session.started, session.empty, session.ended
+	Type      string        `json:"type"` // session.started, session.changed, session.empty, session.ended
 	Timestamp string        `json:"timestamp"`
 	Test      bool          `json:"test,omitempty"` // it is an example
 	Data      SessionResult `json:"data"`

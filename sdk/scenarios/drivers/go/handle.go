@@ -62,6 +62,12 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 			opts = append(opts, client.Ephemeral())
 		}
 		_, err = room.Send(ctx, c.Topic, json.RawMessage(c.Value), opts...)
+	case "kept":
+		ok["value"] = room.keptValues(c.Topic)
+	case "delete_message":
+		return room.deleteMessage(ctx, c)
+	case "count":
+		return room.countAndClear(ctx, c)
 	case "lock":
 		return h.lock(ctx, room, c, ok)
 	case "unlock":
@@ -122,7 +128,7 @@ func (h *handle) join(ctx context.Context, c call) error {
 	if err != nil {
 		return err
 	}
-	mirror, err := room.Mirror(ctx)
+	mirror, err := room.Mirror(ctx, client.Filter{Kept: true})
 	if err != nil {
 		room.Close()
 		return err

@@ -22,17 +22,17 @@ import (
 
 // call is a line of input. Each call has only the fields that it needs.
 type call struct {
-	ID                       int
-	Client, Do               string
-	Room, Name               string
-	Servers, Tokens          []string
-	Store, Key, Value, Topic string
-	Field, Other, Listener   string
-	Plus, Count              int
-	Ephemeral                bool
-	NextSession              bool `json:"next_session"`
-	DeadlineMs               int  `json:"deadline_ms"`
-	WaitMs                   *int `json:"wait_ms"`
+	ID                             int
+	Client, Do                     string
+	Room, Name                     string
+	Servers, Tokens                []string
+	Store, Key, Value, Topic       string
+	Field, Other, Listener, Prefix string
+	Plus, Count                    int
+	Ephemeral                      bool
+	NextSession                    bool `json:"next_session"`
+	DeadlineMs                     int  `json:"deadline_ms"`
+	WaitMs                         *int `json:"wait_ms"`
 }
 
 type fields = map[string]any

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"math"
 	"strconv"
 
@@ -73,4 +74,16 @@ func change(ctx context.Context, tx *client.Tx, c call, opts []client.WriteOptio
 	n, _ := numbers[c.Field].Int64() // an absent field counts as 0
 	numbers[c.Field] = json.Number(strconv.FormatInt(n+int64(c.Plus), 10))
 	return tx.Put(c.Key, numbers, opts...)
+}
+
+// countAndClear replaces the entries under a prefix with their number, in one transaction.
+func (m *membership) countAndClear(ctx context.Context, c call) error {
+	_, err := client.Transact(ctx, m.Room, func(tx *client.Tx) error {
+		all, err := tx.Entries(ctx, c.Prefix)
+		if err != nil {
+			return err
+		}
+		return errors.Join(tx.Put(c.Key, len(all)), tx.DeletePrefix(c.Prefix))
+	})
+	return err
 }
