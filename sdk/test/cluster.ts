@@ -12,9 +12,12 @@ export class Cluster {
   readonly servers: string[] = []
   private readonly nodes: { args: string[]; process?: ChildProcess }[] = []
   private readonly dir = mkdtempSync(join(tmpdir(), 'conclave-'))
+  /** The binary of another release. */
+  private program?: string
 
-  static async start(flags: string[] = []): Promise<Cluster> {
+  static async start(flags: string[] = [], program?: string): Promise<Cluster> {
     const c = new Cluster()
+    c.program = program
     const ports = await freePorts(6)
     const peers = ports.slice(3).map(p => `127.0.0.1:${p}`)
     for (let i = 0; i < 3; i++) {
@@ -92,7 +95,7 @@ export class Cluster {
   revive(i: number) {
     const node = this.nodes[i]!
     const log = openSync(join(this.dir, `${i + 1}.log`), 'a')
-    node.process = spawn(binary(), node.args, { stdio: ['ignore', log, log] })
+    node.process = spawn(this.program ?? binary(), node.args, { stdio: ['ignore', log, log] })
     closeSync(log)
   }
 

@@ -20,6 +20,11 @@ export class FaultProxy {
   readonly sent: Frame[] = []
   /** The faults for the next writes, in order. */
   readonly writeFaults: WriteFault[] = []
+  /** The number of characters that the client has received, and how many frames had a delta. */
+  received = 0
+  deltas = 0
+  /** Each write waits for this on its way to the servers. */
+  beforeWrite?: () => Promise<unknown>
   /** New connections fail. */
   down = false
   /** Milliseconds that each frame takes, in each direction. */
@@ -107,11 +112,14 @@ class Link {
       return this.carry('down', () => this.refuse(frame.id, fault, 'safe'))
     }
     if (fault) this.doomed.set(frame.id, fault)
+    if (frame.do === 'txn' && proxy.beforeWrite) this.lanes.up = this.lanes.up.then(proxy.beforeWrite).then(() => undefined)
     this.carry('up', () => this.upstream?.readyState === WebSocket.OPEN && this.upstream.send(text))
   }
 
   private receive(data: string) {
     const { id } = JSON.parse(data)
+    this.proxy.received += data.length
+    if (data.includes('"delta":')) this.proxy.deltas++
     const fault = this.doomed.get(id)
     if (!fault) this.onmessage?.({ data })
     else if (fault === 'lose response') {

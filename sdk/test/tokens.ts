@@ -7,12 +7,12 @@ import { Cluster } from './cluster.js'
 const secret = 'a secret of the test, 32 bytes or more'
 
 /** Starts a cluster that checks the tokens of `sign`. */
-export async function clusterWithTokens(): Promise<Cluster> {
+export async function clusterWithTokens(flags: string[] = []): Promise<Cluster> {
   const dir = mkdtempSync(join(tmpdir(), 'conclave-keys-'))
   writeFileSync(join(dir, 'secret'), secret)
   const roles = '[host, guest, viewer, server, operator]'
   writeFileSync(join(dir, 'keys.yaml'), `keys: [{id: app, secret_file: secret, roles: ${roles}}]`)
-  const cluster = await Cluster.start(['--auth', 'jwt', '--keys', join(dir, 'keys.yaml')])
+  const cluster = await Cluster.start(['--auth', 'jwt', '--keys', join(dir, 'keys.yaml'), ...flags])
   const stop = cluster.stop.bind(cluster)
   cluster.stop = () => stop().finally(() => rmSync(dir, { recursive: true, force: true }))
   return cluster
@@ -26,4 +26,14 @@ export function sign(sub: string, role = 'guest', room = '*'): string {
   const parts = [{ alg: 'HS256', kid: 'app' }, claims]
   const text = parts.map(part => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
   return `${text}.${createHmac('sha256', secret).update(text).digest('base64url')}`
+}
+
+/** Sets the policy of some rooms, as an operator. */
+export async function setPolicy(cluster: { servers: string[] }, rooms: string, policy: object) {
+  const response = await fetch(`${cluster.servers[0]}/v1/policy?rooms=${rooms}`, {
+    method: 'PUT',
+    headers: { Authorization: `Bearer ${sign('ops', 'operator')}` },
+    body: JSON.stringify(policy),
+  })
+  if (!response.ok) throw new Error(await response.text())
 }

@@ -1,9 +1,10 @@
 import type { Core } from './core.js'
 import { badRequest } from './errors.js'
 import { copy, equal } from './json.js'
+import type { KeyDraft } from './key-draft.js'
 import { type Entry, isSamePerson } from './replica.js'
 import type { PeerOf } from './room-type.js'
-import { type KeyDraft, type Place, placeId } from './transaction.js'
+import { type Place, placeId } from './transaction.js'
 
 /** Who has a claim, as the servers have confirmed it. */
 export interface ClaimState<S = object> {

@@ -1,12 +1,13 @@
 import { now } from './clock.js'
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js'
 import { Emitter } from './emitter.js'
-import { badRequest, type ConclaveError, roomLeft } from './errors.js'
-import { freeze, reuse } from './json.js'
+import { badRequest, ConclaveError, roomLeft } from './errors.js'
+import { checkOptions, freeze, type Obj, reuse } from './json.js'
 import { Lease } from './lease.js'
-import type { RequestOf, Schemas } from './protocol.js'
+import type { RequestOf, Schemas, Verb } from './protocol.js'
 import { type By, type Entry, isSamePerson, type Peer, Replica } from './replica.js'
 import { type Base, type Place, placeId } from './transaction.js'
+import type { Watch } from './watch.js'
 import type { Frame, Welcome } from './wire.js'
 import { Writer } from './writer.js'
 
@@ -42,6 +43,8 @@ export class Core extends Emitter implements Base, Handler {
   /** The node that serves this client. */
   node = ''
   features: string[] = []
+  /** The number of peers, if the node sends it in place of the list. */
+  peerCount?: number | null
   /** Counts the changes of the peers, like `versions`. */
   peersVersion = 0
 
@@ -62,6 +65,7 @@ export class Core extends Emitter implements Base, Handler {
 
   constructor(
     options: ConnectionOptions,
+    readonly watch: Watch,
     readonly absent: (at: Place) => unknown,
   ) {
     super()
@@ -72,6 +76,9 @@ export class Core extends Emitter implements Base, Handler {
           const ok = await this.connection.request(body as RequestOf<'txn'>)
           this.lease.confirm(sentAt)
           return ok
+        } catch (e) {
+          const lists = (body.if as Obj[] | undefined)?.some(condition => 'prefix' in condition)
+          throw lists ? this.explain(e as ConclaveError, 'prefix_conditions') : e
         } finally {
           // After a reset, the snapshot has the write.
           if (!this.complete) {
@@ -106,6 +113,10 @@ export class Core extends Emitter implements Base, Handler {
 
   entry(at: Place): Entry | undefined {
     return this.replica.entries.get(placeId(at))
+  }
+
+  entriesUnder({ store, key }: Place): Entry[] {
+    return [...this.replica.entries.values()].filter(e => e.store === store && e.key.startsWith(key))
   }
 
   /** The value that the app sees: the servers' state with the unanswered writes. */
@@ -179,9 +190,33 @@ export class Core extends Emitter implements Base, Handler {
     return Promise.race([what, disconnected]).then(stop)
   }
 
+  /** Sends a request that belongs to this peer, and waits for up to 10 s. */
+  async ask<V extends Verb>(body: { do: V } & RequestOf) {
+    const stop = new AbortController()
+    const timer = setTimeout(() => stop.abort(), 10_000)
+    const error = new ConclaveError('unavailable', 'no server has answered in time', 'unknown')
+    try {
+      return await this.connection.request<V>(body, { stop: { signal: stop.signal, error } })
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+
+  /** Like `ask`, for a request that must not overtake the writes that were made before it. */
+  async askInOrder<V extends Verb>(body: { do: V } & RequestOf) {
+    checkOptions(body)
+    await this.writer.call(() => undefined)
+    return this.ask<V>(body)
+  }
+
+  /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
+  explain(e: ConclaveError, feature: string) {
+    return e.code === 'bad_request' && !this.features.includes(feature) ? this.tooOld(feature) : e
+  }
+
   /** The error for a feature that the node lacks. */
   tooOld(feature: string) {
-    return badRequest(`node ${this.node} is too old for ${feature}`)
+    return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`)
   }
 
   report(e: ConclaveError) {
@@ -201,6 +236,8 @@ export class Core extends Emitter implements Base, Handler {
     this.node = ok.node
     this.features = ok.features ?? []
     this.peersVersion++
+    if (!ok.options?.includes('peer_count')) this.peerCount = undefined
+    if (ok.peer && ok.ignored?.includes('keep')) this.report(this.tooOld('kept_messages'))
     if (ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)))
       this.report(this.tooOld('lasting, grace and linger'))
     if (anew && before) {
@@ -239,6 +276,11 @@ export class Core extends Emitter implements Base, Handler {
   }
 
   frame(frame: Frame) {
+    if (frame.tally) return this.emit('tally', frame)
+    if (frame.peer_count !== undefined) {
+      this.peerCount = frame.peer_count
+      return this.emit('peers')
+    }
     // A holder learns of its loss at once, even if the frame has to wait.
     for (const e of frame.events ?? []) if (e.type === 'lock') this.emit('lock received', e)
     this.inbox.push(frame)
@@ -259,6 +301,7 @@ export class Core extends Emitter implements Base, Handler {
     if (!this.writer.underWay) return false
     return (
       this.holdAll ||
+      this.watch.isThrottled || // somebody else's later write may stand for this client's
       !!frame.events?.some(e => (e.type === 'put' || e.type === 'delete') && e.by?.peer === this.self)
     )
   }
@@ -309,7 +352,10 @@ export class Core extends Emitter implements Base, Handler {
       return before
     })
     for (const [i, e] of events.entries()) {
-      if (e.type === 'message') this.message(e)
+      // The sender of a kept message gets it for its list, even without an echo.
+      if (e.type === 'message' && (!e.id || e.echo || !this.self || e.from.peer !== this.self)) this.message(e)
+      if ('topic' in e && e.id) this.emit(`kept ${e.topic}`)
+      if (e.type === 'session') this.emit('session')
       if (e.type === 'peer') this.emit('peers', e.state)
       if (e.type === 'lock') this.emit('locks', e)
       this.emit('event', e, entriesBefore[i])

@@ -9,9 +9,10 @@ export type { Status, WebSocketClass, WebSocketLike } from './connection.js'
 export type { Sender, StatusDetail } from './core.js'
 export { ConclaveError, type ErrorCode, type Retry } from './errors.js'
 export { exactNumber, parse as parseJSON } from './json.js'
+export type { SetOptions } from './key-draft.js'
 export type { HeldLock, LockOptions } from './lock.js'
 export type { BaseOptions, Defaults, RoomOptions, SendOptions } from './options.js'
-export type { By, Entry, Lock, Peer, RoomEvent } from './replica.js'
+export type { By, Entry, KeptMessage, Lock, Peer, RoomEvent } from './replica.js'
 export { joinRoom, openRoom, type Room } from './room.js'
 export type {
   ClaimOf,
@@ -31,7 +32,9 @@ export type {
   TopicOf,
   UntypedTopicOf,
 } from './room-type.js'
-export { type Changer, DELETE, type Item, type Items, type Store, type Tx } from './store.js'
+export { type Changer, DELETE, type Item, type Items, type Store } from './store.js'
+export type { Tally } from './tally.js'
 export { type Token, tokenUser } from './token.js'
-export type { SetOptions } from './transaction.js'
+export type { Tx } from './tx.js'
+export type { WatchOptions } from './watch.js'
 export type { CallOptions } from './writer.js'

@@ -1,8 +1,9 @@
 import type { WebSocketClass } from './connection.js'
 import { badRequest } from './errors.js'
 import { byteLength } from './json.js'
-import type { PeerDataOf, RoleOf } from './room-type.js'
+import type { LockOf, PeerDataOf, PrefixOf, TopicOf } from './room-type.js'
 import type { Token } from './token.js'
+import type { WatchOptions } from './watch.js'
 import type { CallOptions } from './writer.js'
 
 /** The keys of a state whose types do not allow `undefined`. */
@@ -14,11 +15,11 @@ type RequiredKeys<S> = {
 export type Defaults<S> = Partial<S> & Pick<S, RequiredKeys<S>>
 
 /** `defaults` may be left out if every key may be absent. */
-export type RoomOptions<S extends object> = BaseOptions<S> &
+export type RoomOptions<S extends object> = BaseOptions<PeerDataOf<S>, LockOf<S> | `${PrefixOf<S>}*`, TopicOf<S>> &
   ([RequiredKeys<S>] extends [never] ? { defaults?: Defaults<S> } : { defaults: Defaults<S> })
 
-/** The options of `joinRoom` and `openRoom`, except for `defaults`. */
-export interface BaseOptions<S = object> {
+/** The options of `joinRoom` and `openRoom`, except for `defaults`. {@link RoomOptions} fills in the type arguments. */
+export interface BaseOptions<Data = unknown, Key extends string = string, Topic extends string = string> {
   /** Addresses of the nodes, like `https://n1.example`: a list, or a text with commas. Default: the page's origin. */
   servers?: string | string[]
   /**
@@ -31,7 +32,7 @@ export interface BaseOptions<S = object> {
   /** Your own id of this person or device. */
   ref?: string
   /** Anything about this peer that others may see. */
-  data?: PeerDataOf<S>
+  data?: Data
   /** Watch the room without being in it, for dashboards and bots. */
   observe?: boolean
   /** The limits of the room, if this client is the first one in it. */
@@ -48,6 +49,14 @@ export interface BaseOptions<S = object> {
   grace?: number
   /** Like `grace`: how long the data stays after the last person has left. Default: 5 minutes, at most 24 hours. */
   linger?: number
+  /**
+   * The topics whose last messages the servers keep for people who join later, such as `{ chat: 100 }`. A name may be a
+   * prefix followed by `*`. `bytes` also limits their size. With tokens this needs the right `open`, which hosts have,
+   * unless the room has the same setting already. The policy's `keep` takes precedence.
+   */
+  keep?: { [T in Topic | `${string}*`]?: number | { messages: number; bytes?: number } }
+  /** Limits what this client receives. Default: everything that it is allowed to see. */
+  watch?: WatchOptions<Key, Topic>
   /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
   timeout?: number
   /** Where there is no global WebSocket, as in Node 20: the class of the package `ws`. */
@@ -55,9 +64,9 @@ export interface BaseOptions<S = object> {
 }
 
 /** The options of `send`. */
-export interface SendOptions<S = object> extends CallOptions {
+export interface SendOptions<Role extends string = string> extends CallOptions {
   /** Only for these peers. */
-  to?: { peers?: string[]; refs?: string[]; roles?: RoleOf<S>[]; users?: string[] }
+  to?: { peers?: string[]; refs?: string[]; roles?: Role[]; users?: string[] }
   /** The sender gets the message too. */
   echo?: boolean
   /** Fast and not stored: it may be lost, and has no order with other writes. */
@@ -66,7 +75,8 @@ export interface SendOptions<S = object> extends CallOptions {
 
 /** A misspelt `lasting` would lose the data. It is no error, because apps may pass an object that has more in it. */
 export function warnOfUnknown(options: object) {
-  const known = 'servers, token, name, ref, data, observe, profile, lasting, grace, linger, timeout, defaults, WebSocket'
+  const known =
+    'servers, token, name, ref, data, observe, profile, lasting, grace, linger, keep, watch, timeout, defaults, WebSocket'
   for (const option of Object.keys(options)) {
     if (!known.split(', ').includes(option))
       console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`)

@@ -4,7 +4,7 @@ import type { ConclaveError } from './errors.js'
 import { copy, equal, reuse } from './json.js'
 import type { By, RoomEvent } from './replica.js'
 
-const topic = '~presence'
+export const presenceTopic = '~presence'
 /** The shortest time between two values of one peer, in milliseconds. */
 const interval = 50
 
@@ -21,7 +21,7 @@ export class Presence {
   private forbidden = false
 
   constructor(private readonly core: Core) {
-    core.on(`message ${topic}`, (data: unknown, { peer }: By) => {
+    core.on(`message ${presenceTopic}`, (data: unknown, { peer }: By) => {
       if (!peer || !core.replica.peers.has(peer)) return
       this.values.set(peer, reuse(this.values.get(peer), data))
       this.changed()
@@ -79,7 +79,8 @@ export class Presence {
     this.stop()
     this.sentAt = now()
     const to = audience === 'all' ? undefined : { peers: audience }
-    core.connection.request({ do: 'send', topic, data: this.own, to, ephemeral: true }, { once: true }).then(
+    const body = { do: 'send', topic: presenceTopic, data: this.own, to, ephemeral: true } as const
+    core.connection.request(body, { once: true }).then(
       () => (this.forbidden = false),
       (e: ConclaveError) => {
         // Without another try, the others would keep an outdated value until the next change.

@@ -11,7 +11,7 @@ type WithoutId<R> = R extends unknown ? Omit<R, "id"> : never;
 export interface components {
     schemas: {
         /** @description A frame that a client sends. */
-        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["SetRoleRequest"] | components["schemas"]["EndRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
+        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["DeleteMessageRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["SetRoleRequest"] | components["schemas"]["EndRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
         /** @description The first request on a socket. The server ignores unknown fields and lists them in `ignored`. */
         HelloRequest: {
             id: components["schemas"]["RequestID"];
@@ -36,6 +36,9 @@ export interface components {
             profile?: string;
             resume?: components["schemas"]["Resume"];
             watch?: components["schemas"]["Filter"][];
+            /** @description Also send the kept messages of the topics that `watch` selects. */
+            kept?: boolean;
+            keep?: components["schemas"]["Keep"];
             /** @description Make the room persistent. */
             lasting?: boolean;
             silence_ms?: number;
@@ -75,6 +78,16 @@ export interface components {
         Pattern: string;
         /** @enum {unknown} */
         EventType: "put" | "delete" | "lock" | "peer" | "message" | "session";
+        /**
+         * @description How many messages each topic keeps for late joiners. A name may end in `*`. It needs the right `open`, also applies
+         *     to a live session, and is ignored for topics that the policy names.
+         */
+        Keep: {
+            [key: string]: number | {
+                messages: number;
+                bytes?: number;
+            };
+        };
         /** @description Reads one key. */
         GetRequest: {
             /** @constant */
@@ -281,6 +294,11 @@ export interface components {
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
             fence?: components["schemas"]["Fence"];
+        } | {
+            store?: components["schemas"]["Store"];
+            prefix: string;
+            count: number;
+            max_rev: components["schemas"]["Rev"];
         };
         /** @description An operation by its verb; other members are refused. */
         Operation: {
@@ -373,6 +391,11 @@ export interface components {
             fences?: components["schemas"]["Fences"];
         } | {
             /** @constant */
+            do: "delete_message";
+            topic: components["schemas"]["Key"];
+            message: components["schemas"]["MessageID"];
+        } | {
+            /** @constant */
             do: "send";
             topic: components["schemas"]["Key"];
             data: components["schemas"]["Value"];
@@ -396,6 +419,8 @@ export interface components {
             key: components["schemas"]["Key"];
             fence: components["schemas"]["Fence"];
         };
+        /** @description Identifies a kept message in its session. */
+        MessageID: string;
         /** @description For each peer that one of the lists names; it must name somebody. */
         To: {
             peers?: string[];
@@ -427,6 +452,8 @@ export interface components {
             /** @constant */
             do: "watch";
             watch: components["schemas"]["Filter"][];
+            /** @description Also send the kept messages of the topics that `watch` selects. */
+            kept?: boolean;
         };
         /** @description Removes the filters of an earlier `watch` or `hello`. */
         UnwatchRequest: {
@@ -526,6 +553,14 @@ export interface components {
             id: components["schemas"]["RequestID"];
             /** @description Deliver the message at most once, without logging it. */
             ephemeral?: boolean;
+        };
+        /** @description Deletes a kept message. */
+        DeleteMessageRequest: {
+            /** @constant */
+            do: "delete_message";
+            topic: components["schemas"]["Key"];
+            message: components["schemas"]["MessageID"];
+            id: components["schemas"]["RequestID"];
         };
         /** @description Changes what others see of this peer. An empty string clears a field. */
         SetSelfRequest: {
@@ -676,6 +711,8 @@ export interface components {
             };
             peers: components["schemas"]["Peer"][];
             locks: components["schemas"]["Lock"][];
+            /** @description The kept messages, if the request has asked for them, by topic and then oldest first. */
+            messages?: components["schemas"]["MessageEvent"][];
         };
         Entry: {
             key: components["schemas"]["Key"];
@@ -756,6 +793,21 @@ export interface components {
             /** @description For how long nobody gets the lock. Absent in snapshots, and if the leader cannot be asked. */
             delay_ends_in_ms?: components["schemas"]["Millis"];
         };
+        MessageEvent: {
+            /** @constant */
+            type: "message";
+            topic: components["schemas"]["Key"];
+            data: components["schemas"]["Value"];
+            from: components["schemas"]["By"];
+            at: components["schemas"]["Time"];
+            /** @description Only a kept message has one. */
+            id?: components["schemas"]["MessageID"];
+            /** @description The name of the peer that sent a kept message, if it had one. */
+            name?: string;
+            /** @description The sender of a kept message has asked for an echo. */
+            echo?: boolean;
+            rev: components["schemas"]["Rev"];
+        };
         Event: {
             /** @constant */
             type: "put";
@@ -828,14 +880,20 @@ export interface components {
             /** @description Only in the history with `all`, like `at`. */
             by?: components["schemas"]["By"];
             at?: components["schemas"]["Time"];
-        } | {
+        } | components["schemas"]["MessageEvent"] | {
             /** @constant */
-            type: "message";
+            type: "message_deleted";
             topic: components["schemas"]["Key"];
-            data: components["schemas"]["Value"];
-            from: components["schemas"]["By"];
-            at: components["schemas"]["Time"];
+            id: components["schemas"]["MessageID"];
+            /**
+             * @description A dropped message has given way to newer ones.
+             * @enum {unknown}
+             */
+            reason: "deleted" | "dropped";
             rev: components["schemas"]["Rev"];
+            /** @description Only in the history with `all`, like `at`. */
+            by?: components["schemas"]["By"];
+            at?: components["schemas"]["Time"];
         } | {
             /** @constant */
             type: "session";
@@ -883,6 +941,7 @@ export interface components {
             validate?: components["schemas"]["ValidateResult"];
             peers?: components["schemas"]["PeersResult"];
             send?: components["schemas"]["Done"];
+            delete_message?: components["schemas"]["Deleted"];
             set_self?: components["schemas"]["Done"];
             remove_peer?: components["schemas"]["Done"];
             set_role?: components["schemas"]["Done"];

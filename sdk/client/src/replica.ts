@@ -1,5 +1,7 @@
+import { patched } from './delta.js'
+import { freeze } from './json.js'
 import type { Schemas } from './protocol.js'
-import type { LockEvent, WireEvent } from './wire.js'
+import type { LockEvent, MessageEvent, WireEvent } from './wire.js'
 
 /** Who has written something. */
 export interface By {
@@ -48,13 +50,25 @@ export interface Lock {
   next: string[]
 }
 
+/** A message that the servers keep, so that people who join later see it too. */
+export interface KeptMessage<D = unknown> {
+  /** Identifies the message within its room. Use it for `deleteMessage`, and as a key in lists. */
+  id: string
+  data: D
+  /** Who sent it. `name` is the name that the peer had at that time. */
+  from: By & { name?: string }
+  /** When it was sent, on the servers' clock, in ISO 8601 format. */
+  at: string
+}
+
 /** Something that has happened in a room. The servers' documentation has all members. */
 export type RoomEvent = { rev: number } & (
   | ({ type: 'put' } & Entry)
   | { type: 'delete'; store: string; key: string; by: By; at: string; reason: string }
   | { type: 'lock'; store: string; key: string; state: string; waiting: number; owner?: string; next?: string[] }
   | { type: 'peer'; state: string; peer: Peer; reason?: string }
-  | { type: 'message'; topic: string; data: unknown; from: By; at: string }
+  | { type: 'message'; topic: string; data: unknown; from: By; at: string; id?: string }
+  | { type: 'message_deleted'; topic: string; id: string; reason: string }
   | { type: 'session'; state: 'started' | 'ended'; session: string; reason?: string }
 )
 
@@ -62,12 +76,16 @@ export type RoomEvent = { rev: number } & (
 export const isSamePerson = (a: Partial<Peer> | undefined, b: Partial<Peer> | undefined) =>
   a?.user ? a.user === b?.user : !!a?.ref && a.ref === b?.ref
 
+const none: readonly KeptMessage[] = []
+
 /** The room as the servers have it at one revision. */
 export class Replica {
   session: string | null = null
   readonly entries = new Map<string, Entry>()
   readonly peers = new Map<string, Peer>()
   readonly locks = new Map<string, Lock>()
+  /** The kept messages by topic, oldest first. A list is replaced when it changes. */
+  readonly keptByTopic = new Map<string, readonly KeptMessage[]>()
 
   /**
    * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
@@ -86,6 +104,7 @@ export class Replica {
       for (const e of entries) this.entries.set(`${store}\0${e.key}`, Object.assign(e, { type: 'put', store }))
     }
     for (const p of page.peers) this.peers.set(p.peer, p)
+    for (const m of page.messages ?? []) this.addKept(m)
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -99,17 +118,39 @@ export class Replica {
     const at = 'key' in e ? `${e.store}\0${e.key}` : ''
     switch (e.type) {
       case 'put':
-        return void this.entries.set(at, e)
+        return this.applyPut(at, e as Entry)
+      case 'message':
+        return this.addKept(e)
+      case 'message_deleted':
+        return void this.keptByTopic.set(e.topic, this.keptOf(e.topic).filter(m => m.id !== e.id))
       case 'delete':
         return void this.entries.delete(at)
       case 'lock':
         return this.applyLock(at, e)
       case 'session':
+        this.keptByTopic.clear()
         return void (this.session = e.state === 'started' ? e.session : null)
       case 'peer':
         if (e.state === 'left') this.peers.delete(e.peer.peer)
         else this.peers.set(e.peer.peer, e.peer)
     }
+  }
+
+  /** Listeners get the same event afterwards, so they always see the whole value. */
+  private applyPut(at: string, e: Entry & { delta?: unknown }) {
+    if (e.delta) {
+      e.value = patched(this.entries.get(at)!.value, e.delta)
+      delete e.delta
+    }
+    this.entries.set(at, e)
+  }
+
+  keptOf(topic: string): readonly KeptMessage[] {
+    return this.keptByTopic.get(topic) ?? none
+  }
+
+  private addKept({ topic, id, data, from, name, at }: MessageEvent) {
+    if (id) this.keptByTopic.set(topic, [...this.keptOf(topic), freeze({ id, data, from: { ...from, name }, at })])
   }
 
   private applyLock(at: string, e: LockEvent) {

@@ -10,6 +10,8 @@ export interface RequestOptions {
   ofPeer?: boolean
   /** The request is neither repeated nor retried. It fails if it gets an error, or if the connection is lost. */
   once?: boolean
+  /** Called with the id that the request is sent under. */
+  numbered?: (id: number) => void
   /** Called when an `acquire` has to wait. */
   waiting?: () => void
   /** Ends the wait for the answer with this error. The signals of React Native cannot carry a reason. */
@@ -80,6 +82,7 @@ export class Requests {
     else {
       const id = this.nextId()
       r.sent = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 }
+      r.numbered?.(id)
     }
     r.sentAt = now()
     this.write(r.sent.text, e => this.open.delete(r) && r.reject(e))

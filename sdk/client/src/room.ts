@@ -1,18 +1,19 @@
 import { now } from './clock.js'
 import type { Status, WebSocketClass } from './connection.js'
 import { Core, type Sender, type StatusDetail } from './core.js'
-import { badRequest, ConclaveError, roomLeft, sessionEnded } from './errors.js'
+import { badRequest, type ConclaveError, roomLeft, sessionEnded } from './errors.js'
 import { checkOptions, copy, equal, freeze, getOrMake, type Obj } from './json.js'
 import { Locks } from './lock.js'
 import { type BaseOptions, checkName, type RoomOptions, type SendOptions, warnOfUnknown } from './options.js'
 import { watchPage } from './page.js'
 import { Presence } from './presence.js'
-import type { RequestOf, Verb } from './protocol.js'
 import { serverList, unreachable } from './reach.js'
-import type { Entry, Peer, RoomEvent } from './replica.js'
+import type { Entry, KeptMessage, Peer, RoomEvent } from './replica.js'
 import type { MessageOf, PeerDataOf, PeerOf, PresenceOf, RoleOf, TopicOf, UntypedTopicOf } from './room-type.js'
 import { recall } from './saved.js'
 import { Store } from './store.js'
+import { Watch } from './watch.js'
+import type { CallOptions } from './writer.js'
 
 /** A room, with its default store. */
 export class Room<S extends object = Record<string, any>> extends Store<S> {
@@ -31,15 +32,16 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   /** @internal Use `joinRoom` or `openRoom`. */
   constructor(
     readonly name: string,
-    options: BaseOptions<S> & { defaults?: Partial<S> },
+    options: BaseOptions & { defaults?: Partial<S> },
   ) {
     const servers = serverList(options.servers ?? globalThis.location?.origin)
     const WebSocket = options.WebSocket ?? (globalThis.WebSocket as unknown as WebSocketClass | undefined)
     if (!WebSocket) throw badRequest('WebSocket: there is none here; pass the class of the package ws')
     checkName(name)
     warnOfUnknown(options)
-    const { ref, data, observe, profile, lasting, grace, linger } = options
-    const lifetime = copy({ lasting: lasting || undefined, grace_ms: grace, linger_ms: linger }, 'options')
+    const { ref, data, observe, profile, lasting, grace, linger, keep } = options
+    const lifetime = copy({ lasting: lasting || undefined, grace_ms: grace, linger_ms: linger, keep }, 'options')
+    const watch = new Watch(options.watch)
     const self: Obj = copy({ name: options.name, ref, data, observe, profile }, 'options')
     const defaults = freeze({ __proto__: null, ...copy(options.defaults ?? {}, 'defaults') } as Obj) as Partial<S>
     const savedFor = recall(name, self)
@@ -49,13 +51,14 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
         servers,
         WebSocket,
         token: options.token,
-        hello: () => ({ ...self, ...lifetime, watch: [{}] }),
+        hello: () => ({ ...self, ...lifetime, ...watch.hello }),
         recall: token => {
           const saved = savedFor(token)
           if (saved && !equal(saved.self, self)) core.emit('self differs')
           return saved?.resume
         },
       },
+      watch,
       at => (at.store === 'default' ? (defaults as Obj)[at.key] : undefined),
     )
     super(core, new Locks(core), 'default', defaults)
@@ -123,7 +126,13 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
 
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others(): readonly PeerOf<S>[] {
+    this.core.watch.checkPeers()
     return this.listPeers().others
+  }
+
+  /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
+  get peerCount(): number {
+    return this.core.peerCount ?? this.core.replica.peers.size
   }
 
   private listPeers() {
@@ -179,7 +188,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   private async changeSelf(self: { name?: string; ref?: string; data?: unknown }) {
     const own = copy(self, 'self')
     Object.assign(this.wanted, own)
-    await this.ask({ ...own, do: 'set_self' })
+    await this.core.ask({ ...own, do: 'set_self' })
     Object.assign(this.own, own)
   }
 
@@ -190,7 +199,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   auth(token: string): Promise<RoleOf<S>> {
     return this.attempt(async () => {
       if (typeof token !== 'string') throw badRequest('token: must be a string')
-      const { role } = await this.ask({ do: 'auth', token: token.trim() })
+      const { role } = await this.core.ask({ do: 'auth', token: token.trim() })
       const { tokens } = this.core.connection
       if (typeof tokens.source === 'string') tokens.source = token
       return role as RoleOf<S>
@@ -205,7 +214,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   end(): Promise<void> {
     return this.attempt(async () => {
       // If the response is lost, the client learns from its next connection that the session is over.
-      await this.moderate({ do: 'end' }).catch((e: ConclaveError) => {
+      await this.core.askInOrder({ do: 'end' }).catch((e: ConclaveError) => {
         if (e.code !== 'session_ended') throw e
       })
       if (this.core.self) this.core.connection.close(sessionEnded)
@@ -216,46 +225,24 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
    * Removes a peer from the room. It needs the right `remove_peer`, which hosts have. If the servers check tokens, the
    * peer's user is banned until the session ends, and all of that user's peers are removed.
    *
-   * @param peer The peer's id, such as `room.others[0].peer`.
-   * @param options Pass `{ bar: false }` to disconnect only this peer, without a ban.
+   * @param peer - The peer's id, such as `room.others[0].peer`.
+   * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer: string, options: { bar?: boolean } = {}): Promise<void> {
-    return this.attempt(() => this.moderate({ ...options, do: 'remove_peer', peer }))
+    return this.attempt(async () => void (await this.core.askInOrder({ ...options, do: 'remove_peer', peer })))
   }
 
   /**
    * Gives a peer another role, whose rights apply immediately. It needs the right `set_role`, which hosts have.
    *
-   * @param peer The peer's id, such as `room.others[0].peer`.
+   * @param peer - The peer's id, such as `room.others[0].peer`.
    */
   setRole(peer: string, role: RoleOf<S>): Promise<void> {
-    return this.attempt(() => this.moderate({ do: 'set_role', peer, role }))
-  }
-
-  /** Sends a request of a host, which must not overtake the writes that were made before it. */
-  private async moderate(body: RequestOf) {
-    const { core } = this
-    checkOptions(body)
-    await core.writer.call(() => undefined)
-    await this.ask(body).catch((e: ConclaveError) => {
-      throw e.message.includes('unknown verb') ? core.tooOld(body.do) : e
-    })
-  }
-
-  /** Sends a request that belongs to this peer, and waits for up to 10 s. */
-  private async ask<V extends Verb>(body: { do: V } & RequestOf) {
-    const stop = new AbortController()
-    const timer = setTimeout(() => stop.abort(), 10_000)
-    const error = new ConclaveError('unavailable', 'no server has answered in time', 'unknown')
-    try {
-      return await this.core.connection.request<V>(body, { stop: { signal: stop.signal, error } })
-    } finally {
-      clearTimeout(timer)
-    }
+    return this.attempt(async () => void (await this.core.askInOrder({ do: 'set_role', peer, role })))
   }
 
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
-  send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options: SendOptions<S> = {}): Promise<void> {
+  send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options: SendOptions<RoleOf<S>> = {}): Promise<void> {
     const { to, echo, ephemeral, ...rest } = options
     return this.attempt(async () => {
       checkOptions({ topic, to, echo })
@@ -273,7 +260,40 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void,
   ): () => void
   onMessage(topic: string, listener: (data: any, from: any) => void): () => void {
+    this.core.watch.checkTopic(topic)
     return this.core.on(`message ${topic}`, listener)
+  }
+
+  /**
+   * Returns the kept messages of a topic, oldest first, including this client's own and those from before it joined.
+   * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
+   */
+  messages<T extends TopicOf<S>>(topic: T): readonly KeptMessage<MessageOf<S, T>>[] {
+    this.core.watch.checkTopic(topic)
+    return this.core.replica.keptOf(topic) as KeptMessage<MessageOf<S, T>>[]
+  }
+
+  /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
+  onMessages(topic: TopicOf<S>, listener: () => void): () => void {
+    const { core } = this
+    core.watch.checkTopic(topic)
+    const stops = [`kept ${topic}`, 'snapshot', 'session'].map(event => core.on(event, listener))
+    const check = () => core.features.includes('kept_messages') || core.report(core.tooOld('kept_messages'))
+    this.ready.then(check, () => undefined)
+    return () => stops.forEach(stop => stop())
+  }
+
+  /**
+   * Deletes a kept message for everybody. It succeeds if the message is gone already. It needs the right
+   * `delete_message` for the topic, which hosts have.
+   */
+  deleteMessage(topic: TopicOf<S>, id: string, options?: CallOptions): Promise<void> {
+    return this.attempt(async () => {
+      const op = copy({ do: 'delete_message', topic, message: id })
+      await this.core.writer.call(tx => tx.add(op), options).catch((e: ConclaveError) => {
+        throw this.core.explain(e, 'kept_messages')
+      })
+    })
   }
 
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
@@ -283,6 +303,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
 
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence(): ReadonlyMap<string, PresenceOf<S>> {
+    this.core.watch.checkPresence()
     return this.presences.others as ReadonlyMap<string, PresenceOf<S>>
   }
 

@@ -1,12 +1,15 @@
 import { Answer } from './answer.js'
 import { Claim } from './claim.js'
 import type { Core } from './core.js'
-import { badRequest } from './errors.js'
+import { badRequest, type ConclaveError } from './errors.js'
 import { checkOptions, copy, equal, freeze, getOrMake, kind, type Obj, put } from './json.js'
+import { type KeyDraft, keyExists, type SetOptions } from './key-draft.js'
 import type { HeldLock, LockOptions, Locks } from './lock.js'
 import type { By } from './replica.js'
 import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
-import { keyExists, type Place, placeId, type SetOptions, stateDraft, type Transaction } from './transaction.js'
+import { type Tally, watchTally } from './tally.js'
+import { type Place, placeId, placeOf } from './transaction.js'
+import { type Tx, txArguments } from './tx.js'
 import type { CallOptions } from './writer.js'
 
 /** Return this from the function of `change` to delete the key. Returning `undefined` changes nothing. */
@@ -15,12 +18,6 @@ export const DELETE: unique symbol = Symbol.for('conclave.delete')
 /** What the function of `change` gets: a draft that it may change, or a value like a number that it replaces. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a function that changes its draft returns nothing
 export type Changer<V> = (value: V) => V | typeof DELETE | void
-
-/** What the function of `transact` can do besides changing its draft. */
-export interface Tx<S> {
-  /** Writes a value that is bound to a peer, or has a time to live. */
-  set<K extends KeyOf<S>>(key: K, value: S[K], options: Pick<SetOptions, 'bind' | 'ttl'>): void
-}
 
 /** An entry in a list. */
 export interface Item<V = unknown, K extends string = string> {
@@ -54,10 +51,9 @@ export class Store<S extends object> {
     private readonly defaults?: Partial<S>,
   ) {}
 
+  /** Returns the place of a key that the local copy knows about. */
   private at(key: string): Place {
-    if (typeof key !== 'string' || !key || key.includes('*'))
-      throw badRequest(`${JSON.stringify(key)} is not the name of a key`)
-    return { store: this.storeName, key }
+    return this.core.watch.checkKey(placeOf(this.storeName, key))
   }
 
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
@@ -67,7 +63,24 @@ export class Store<S extends object> {
     return (value === undefined ? this.defaults?.[key] : value) as S[K]
   }
 
-  /** Returns the whole store as an object, with the defaults. It is the same object until something changes. */
+  /**
+   * Fetches the current value of a key from the servers, or returns its default if the key is absent. The result
+   * includes every write that was acknowledged before the call. Unlike `get`, it also works for unwatched keys.
+   */
+  read<K extends KeyOf<S>>(key: K): Promise<S[K]> {
+    return this.attempt(async () => {
+      const at = placeOf(this.storeName, key)
+      const found = await this.core.askInOrder({ do: 'get', ...at }).catch((e: ConclaveError) => {
+        if (e.code !== 'no_session') throw e // an observer's room may be empty
+      })
+      return (found?.entry ? found.entry.value : this.defaults?.[key]) as S[K]
+    })
+  }
+
+  /**
+   * Returns the whole store as an object, with the defaults. It is the same object until something changes. It throws
+   * if the option `watch` selects only a part of the store.
+   */
   getState(): Readonly<S> {
     const { running } = this.core.writer
     const version = this.core.versions.get(this.storeName) ?? 0
@@ -109,9 +122,10 @@ export class Store<S extends object> {
     return (same ? old.items : items) as Items<S, P>
   }
 
-  /** Lists entries. A function of `change` or `transact` gets them as they are before its own call. */
-  private list(prefix: string): Item[] {
+  /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
+  private list(prefix: string, withOwnWrites = false): Item[] {
     const { core, storeName: store } = this
+    core.watch.checkKey({ store, key: `${prefix}*` })
     const { entries, byAge } = core.replica
     const { running } = core.writer
     const start = placeId({ store, key: prefix })
@@ -121,7 +135,8 @@ export class Store<S extends object> {
       .map((place): Item => {
         const key = place.slice(store.length + 1)
         const { by, at } = entries.get(place) ?? { by: { kind: 'peer', peer: core.self } }
-        return { key, value: running ? running.valueBefore({ store, key }) : core.value(place), by, at }
+        const pending = withOwnWrites ? running?.valueNow({ store, key }) : running?.valueBefore({ store, key })
+        return { key, value: running ? pending : core.value(place), by, at }
       })
       .filter(item => item.value !== undefined)
   }
@@ -157,6 +172,19 @@ export class Store<S extends object> {
     return () => stops.forEach(stop => stop())
   }
 
+  /**
+   * Subscribes to the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
+   * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right `tally`
+   * for exactly this prefix. A refusal goes to `onError`.
+   *
+   * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
+   * policy hides the counts.
+   * @returns A function that ends the subscription.
+   */
+  onTally(prefix: PrefixOf<S>, listener: (tally: Tally | undefined) => void): () => void {
+    return watchTally(this.core, this.storeName, prefix, listener)
+  }
+
   private listen(topic: string, listener: () => void) {
     let first = true
     const call = () => {
@@ -176,6 +204,7 @@ export class Store<S extends object> {
     return this.attempt(async () => {
       const own = copy(value, key)
       checkOptions(options)
+      if (options.absent) this.at(key)
       const taken = await this.write(key, tx => (options.absent && tx.isTaken()) || tx.set(own, options), options)
       if (taken) throw keyExists(key)
     })
@@ -195,6 +224,7 @@ export class Store<S extends object> {
     return this.write(
       key,
       tx => {
+        this.at(key)
         const before = tx.result()
         const old = tx.get()
         const returned = refusePromise(change(old as S[K]))
@@ -214,9 +244,9 @@ export class Store<S extends object> {
     )
   }
 
-  private write<T>(key: string, run: (key: ReturnType<Transaction['key']>) => T, options?: CallOptions): Promise<T> {
+  private write<T>(key: string, run: (key: KeyDraft) => T, options?: CallOptions): Promise<T> {
     return this.attempt(() => {
-      const at = this.at(key)
+      const at = placeOf(this.storeName, key)
       const fence = this.core.fences.get(placeId(at))
       return this.core.writer.call(tx => run(tx.key(at, fence)), options)
     })
@@ -232,19 +262,16 @@ export class Store<S extends object> {
 
   /**
    * Changes several keys together, or none. The function gets a draft of the store and runs again if somebody else has
-   * changed what it has read. The promise has what it returned. `tx.set` writes with `bind` or `ttl`.
+   * changed what it has read. The promise has what it returned. `Object.keys(state)` makes the transaction depend on
+   * the whole store. The second argument lists and deletes prefixes, and writes with `bind` or `ttl`.
    */
-  transact<T>(change: (state: S, tx: Tx<S>) => T, options?: CallOptions): Promise<T> {
+  transact<T>(change: (state: S, tx: Readonly<Tx<S>>) => T, options?: CallOptions): Promise<T> {
     const fences = new Map(this.core.fences)
     return this.attempt(() =>
       this.core.writer.call(tx => {
-        const draft = stateDraft(tx, this.storeName, key => fences.get(placeId({ store: this.storeName, key })))
-        const set: Tx<S>['set'] = (key, value, how) => {
-          const at = this.at(key)
-          checkOptions(how)
-          tx.key(at, fences.get(placeId(at))).set(copy(value, key), { ...how })
-        }
-        const result = refusePromise(change(draft as S, { set }))
+        const list = (prefix: string) => this.list(prefix, true)
+        const [state, more] = txArguments(this.core, tx, this.storeName, this.defaults ?? {}, fences, list)
+        const result = refusePromise(change(state as S, more as Tx<S>))
         return typeof result === 'object' && result !== null ? copy(result) : result
       }, options),
     )

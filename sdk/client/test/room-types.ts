@@ -1,6 +1,7 @@
 // Compiled by `npm run check`, and never run: with a RoomType, mistakes in any part of a room must not compile.
 import { expectTypeOf } from 'vitest'
-import { type Claim, joinRoom, type Peer, type Room, type RoomType, type Store } from '../src/index.js'
+import type { BaseOptions, Claim, Peer, Room, RoomOptions, RoomType, Store } from '../src/index.js'
+import { joinRoom } from '../src/index.js'
 
 type Poker = RoomType<{
   state: {
@@ -102,6 +103,34 @@ export async function generic<S extends object, T>(room: Room<S>, name: string, 
   await room.setSelf({ data })
   await room.lock(name, () => room.send(name, data, { to: { roles: [name] } }))
   return [peers, claim]
+}
+
+/** Options that are passed on say nothing about the room's type. */
+export async function passedOn<S extends { n?: number }>(options: BaseOptions, own: RoomOptions<S>) {
+  expectTypeOf(await joinRoom('any', options)).toEqualTypeOf<Room>()
+  return [joinRoom<{ n?: number }>('plain', options), joinRoom<S>('generic', own)]
+}
+
+export async function newerCalls(room: Room<Poker>) {
+  await room.transact((_, tx) => {
+    expectTypeOf(tx.entries('vote/')[0]!.value).toEqualTypeOf<number>()
+    // @ts-expect-error: no such prefix
+    tx.entries('vtoe/')
+    // @ts-expect-error: no such prefix
+    tx.deletePrefix('vtoe/')
+  })
+  expectTypeOf(room.messages('chat')[0]!.data).toEqualTypeOf<{ text: string }>()
+  expectTypeOf(await room.read('vote/ada')).toEqualTypeOf<number>()
+  // @ts-expect-error: no such topic
+  room.messages('caht')
+  // @ts-expect-error: no such prefix
+  room.onTally('vtoe/', () => undefined)
+  const defaults = { open: true }
+  await joinRoom<Poker>('table', { defaults, keep: { chat: 9 }, watch: { keys: ['open', 'seat/*'], topics: ['chat'] } })
+  // @ts-expect-error: no such key
+  await joinRoom<Poker>('table', { defaults, watch: { keys: ['saet/*'] } })
+  // @ts-expect-error: no such topic
+  await joinRoom<Poker>('table', { defaults, keep: { caht: 9 } })
 }
 
 export const typedAsAny = (room: Room<Poker>) => [room satisfies Room<any>, generic(room, 'chat', 1)]

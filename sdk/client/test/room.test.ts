@@ -119,7 +119,6 @@ test('a transaction changes all of its keys or none, and depends on what it has 
   const results = await Promise.all([take(a, 'a'), take(b, 'b')])
   expect(results.filter(Boolean)).toHaveLength(1)
   await until(() => a.get('count') === 1 && b.get('count') === 1)
-  await expect(a.transact(s => Object.keys(s))).rejects.toMatchObject({ code: 'bad_request' })
   await expect(
     a.transact(s => {
       s.count = 5

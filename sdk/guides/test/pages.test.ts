@@ -36,6 +36,7 @@ test('the servers accept the signed token, if the file of the secret ends with a
 /** For each component: the texts that a person clicks one after the other. Each must appear. */
 const clicks = {
   breakout: ['red: 0', 'blue: 0', 'red: 0', 'red: 1'],
+  chat: ['Send', 'Ada: Hello', 'Delete'],
   election: ['Lead', 'Next', 'Slide 2'],
   hands: ['Raise', 'Waiting: Ada', 'Call', 'Speaking: Ada'],
   pinned: ['Pin', 'Unpin Welcome'],

@@ -3,6 +3,7 @@ import type {
   ClaimOf,
   ConclaveError,
   Items,
+  KeptMessage,
   KeyOf,
   LockOf,
   MessageOf,
@@ -14,6 +15,7 @@ import type {
   Room,
   Sender,
   Status,
+  Tally,
   TopicOf,
   UntypedTopicOf,
 } from '@conclave/client'
@@ -36,11 +38,21 @@ export interface RoomHooks<S extends object> {
   /** Returns a shared value and its setter, like `useState`. An absent key reads as its default. */
   useValue: <K extends KeyOf<S>>(key: K) => [S[K], SetValue<S[K]>]
 
-  /** Returns a value that is derived from the state. The component renders only when that value changes. */
+  /**
+   * Returns a value that is derived from the state. The component renders only when that value changes. It needs the
+   * whole state, so it throws if `watch.keys` selects a part of it.
+   */
   useSelect: <T>(select: (state: Readonly<S>) => T) => T
 
   /** Returns the entries whose keys begin with a prefix, in the order of their creation. */
   useEntries: <P extends PrefixOf<S>>(prefix: P) => Items<S, P>
+
+  /**
+   * Returns the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
+   * servers count, so the keys need not be watched. The result is `undefined` until the first counts arrive, and while
+   * the policy hides them. A refusal goes to the room's `onError`, or to the console.
+   */
+  useTally: (prefix: PrefixOf<S>) => Tally | undefined
 
   /** Returns a queue of people, such as raised hands, which is stored under the keys `name/PEER`. */
   useQueue: <D = true>(name: QueueOf<S>) => Queue<S, D>
@@ -66,6 +78,9 @@ export interface RoomHooks<S extends object> {
   /** Returns everybody else in the room, in the order in which they joined. */
   useOthers: () => readonly PeerOf<S>[]
 
+  /** Returns the number of peers, including this one. Unlike `useOthers`, it works with `watch={{ peers: 'count' }}`. */
+  usePeerCount: () => number
+
   /** Returns the presence of the others by peer id, and a function that sets this peer's presence. */
   usePresence: <T extends PresenceOf<S> = PresenceOf<S>>() => [ReadonlyMap<string, T>, (value: T) => void]
 
@@ -74,6 +89,12 @@ export interface RoomHooks<S extends object> {
     <T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): void
     <T extends TopicOf<S>>(topic: T, listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void): void
   }
+
+  /**
+   * Returns the kept messages of a topic, such as a chat, including those from before this client joined. The policy or
+   * the provider's `keep` must name the topic.
+   */
+  useMessages: <T extends TopicOf<S>>(topic: T) => Messages<MessageOf<S, T>>
 
   /**
    * Returns the milliseconds until a deadline on the servers' clock, so the countdown ends for everybody at once,
@@ -90,6 +111,16 @@ export interface RoomHooks<S extends object> {
 
   /** Returns the reason why there is no connection, or `undefined`. */
   useConnectionError: () => ConclaveError | undefined
+}
+
+/** What `useMessages` returns. */
+export interface Messages<D = unknown> {
+  /** The kept messages, oldest first. Everybody sees the same order. */
+  messages: readonly KeptMessage<D>[]
+  /** Sends a message to everybody. It appears in `messages` once the servers have accepted it. */
+  send: (data: D) => Promise<void>
+  /** Deletes a message for everybody. It needs the right `delete_message`, which hosts have. */
+  remove: (id: string) => Promise<void>
 }
 
 /** What `useQueue` returns. */

@@ -6,12 +6,14 @@
 import { createClockHooks } from './clock-hooks.js'
 import type { RoomHooks } from './hooks.js'
 import { createLockHooks } from './lock-hooks.js'
+import { createMessageHooks } from './message-hooks.js'
 import { createPeerHooks } from './peer-hooks.js'
 import { createProvider } from './provider.js'
 import { createStateHooks } from './state-hooks.js'
+import { createTallyHooks } from './tally-hooks.js'
 
 export { DELETE, type RoomType } from '@conclave/client'
-export type { EditLock, Queue, RoomHooks } from './hooks.js'
+export type { EditLock, Messages, Queue, RoomHooks } from './hooks.js'
 export type { LockState } from './lock-hooks.js'
 export type { RoomProviderProps } from './provider.js'
 export type { SetValue } from './state-hooks.js'
@@ -28,7 +30,9 @@ export function createRoomHooks<S extends object = Record<string, any>>(): RoomH
     useRoom,
     ...createStateHooks(useRoom),
     ...createPeerHooks(useRoom),
+    ...createMessageHooks(useRoom),
     ...createLockHooks(useRoom),
+    ...createTallyHooks(useRoom),
     ...createClockHooks(useRoom),
   }
 }

@@ -1,8 +1,8 @@
 import type { PeerOf, PresenceOf, Room, Status } from '@conclave/client'
-import { useCallback, useEffect, useRef, useSyncExternalStore } from 'react'
+import { useCallback, useSyncExternalStore } from 'react'
 import { useReason, useWatched } from './watch.js'
 
-/** The hooks for the people in a room, their messages, and this client's connection. */
+/** The hooks for the people in a room, and this client's connection. */
 export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
   /** This peer, and how to change what others see of it. */
   function useSelf(): [PeerOf<S> | undefined, Room<S>['setSelf']] {
@@ -38,14 +38,13 @@ export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
     return [others, useCallback(value => room.setPresence(value), [room])]
   }
 
-  /** Calls a function for each message with a topic. */
-  function useMessage(topic: string, listener: (data: any, from: any) => void) {
+  function usePeerCount(): number {
     const room = useRoom()
-    const latest = useRef(listener)
-    useEffect(() => {
-      latest.current = listener
-    })
-    useEffect(() => room.onMessage(topic, (data, from) => latest.current(data, from)), [room, topic])
+    return useWatched(
+      room,
+      changed => room.onPeers(changed),
+      () => room.peerCount,
+    )
   }
 
   /** How the connection is. On the server it is always `connecting`. */
@@ -62,5 +61,5 @@ export function createPeerHooks<S extends object>(useRoom: () => Room<S>) {
   /** Why there is no connection, or `undefined`. */
   const useConnectionError = () => useReason(useRoom(), false)
 
-  return { useSelf, useOthers, usePresence, useMessage, useStatus, useConnectionError }
+  return { useSelf, useOthers, usePeerCount, usePresence, useStatus, useConnectionError }
 }

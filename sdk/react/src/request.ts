@@ -15,13 +15,14 @@ export function samePlace(a: RoomRequest, b: RoomRequest): boolean {
     a.room === b.room &&
     servers(a) === servers(b) &&
     a.options.ref === b.options.ref &&
-    !a.options.observe === !b.options.observe
+    !a.options.observe === !b.options.observe &&
+    sameJSON(a.options.watch, b.options.watch)
   )
 }
 
 /** Reports whether two requests agree in the options that cannot change once a room is open. */
 export function sameSettings(a: RoomRequest, b: RoomRequest): boolean {
-  const fixed = ['defaults', 'profile', 'lasting', 'grace', 'linger'] as const
+  const fixed = ['defaults', 'profile', 'lasting', 'grace', 'linger', 'keep'] as const
   return a.options.WebSocket === b.options.WebSocket && fixed.every(name => sameJSON(a.options[name], b.options[name]))
 }
 

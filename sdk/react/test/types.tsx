@@ -1,4 +1,5 @@
 // Compiled by `npm run check`, and never run: with a RoomType, mistakes in any hook must not compile.
+import type { Room } from '@conclave/client'
 import { expectTypeOf } from 'vitest'
 import { createRoomHooks, type RoomType } from '../src/index.js'
 
@@ -26,6 +27,11 @@ export function Typed() {
   expectTypeOf(typed.usePresence()[0].get('p1')).toEqualTypeOf<{ x: number } | undefined>()
   typed.useMessage('chat', data => expectTypeOf(data).toEqualTypeOf<{ text: string }>())
   typed.useQueue('hands')
+  expectTypeOf(typed.useMessages('chat').messages[0]!.data).toEqualTypeOf<{ text: string }>()
+  // @ts-expect-error: text is missing
+  void typed.useMessages('chat').send({})
+  // @ts-expect-error: no such prefix
+  typed.useTally('vtoe/')
   // @ts-expect-error: no such key
   typed.useClaim('saet/1')
   // @ts-expect-error: no such key
@@ -46,6 +52,7 @@ export function Typed() {
 
 /** With a plain state type, names are free, and type arguments say what the data is. */
 export function Plain() {
+  plain.useRoom() satisfies Room
   plain.useClaim('anything')
   plain.useEntries('anything/')
   plain.useMessage<string>('chat', data => expectTypeOf(data).toEqualTypeOf<string>())

@@ -1,0 +1,149 @@
+import { Assigned, Draft, type Patch, refuseInexact } from './draft.js'
+import { ConclaveError } from './errors.js'
+import { copy, equal, isObject, type Obj } from './json.js'
+import type { Entry } from './replica.js'
+import type { Place } from './transaction.js'
+import { warnOfShortTtl } from './ttl.js'
+import type { CallOptions } from './writer.js'
+
+/** How an entry is written. */
+export interface SetOptions {
+  /** The entry is deleted after so many milliseconds. */
+  ttl?: number
+  /** The entry is deleted when this peer leaves the room, or the one with this id. */
+  bind?: boolean | string
+  /** Write only if the key is absent; otherwise the call rejects with `conflict`. */
+  absent?: boolean
+}
+
+export const keyExists = (key: string) =>
+  new ConclaveError('conflict', `the key ${key} exists`, 'never', { key, exists: true })
+
+/** A key within a transaction: what the functions have read of it, and what they have written. */
+export class KeyDraft {
+  /** The fence of the lock under which the key is written. */
+  fence?: number
+  private written?: 'set' | 'changed' | 'deleted'
+  private options: SetOptions & CallOptions = {}
+  private read = false
+  /** A function has read the key through the room, not through its draft. */
+  peeked = false
+  /** A function depends on the entry being there, whatever its value. */
+  private foundTaken = false
+  private draft?: Draft
+  /** What was written, or read of a value that is not an object. */
+  private value?: Assigned
+
+  constructor(
+    readonly place: Place,
+    readonly entry: Entry | undefined,
+    private readonly absent: unknown,
+  ) {}
+
+  /** The value before the transaction. */
+  private get old() {
+    return this.entry ? this.entry.value : this.absent
+  }
+
+  get(): unknown {
+    const { entry, old } = this
+    if (!this.written) {
+      if (entry && isObject(old)) return (this.draft ??= new Draft(old)).proxy
+      this.read = true
+      refuseInexact(entry, 'value')
+      refuseInexact(old)
+      if (old !== undefined) this.value ??= new Assigned(old, this.place.key)
+    }
+    return this.value?.value
+  }
+
+  /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
+  isTaken(): boolean {
+    if (this.entry && !this.written) this.foundTaken = true
+    return this.exists
+  }
+
+  set(value: unknown, options: SetOptions & CallOptions) {
+    if (options.absent) {
+      if (this.exists) throw keyExists(this.place.key)
+      this.read = true
+    }
+    this.written = 'set'
+    this.value = new Assigned(value, this.place.key)
+    this.options = options
+  }
+
+  /** Writes another value. An entry that exists keeps its time to live and its binding. */
+  assign(value: unknown, dependOnAll = false) {
+    this.read ||= dependOnAll
+    if (this.written !== 'set') this.written = this.entry && this.written !== 'deleted' ? 'changed' : 'set'
+    this.value = new Assigned(value, this.place.key)
+  }
+
+  delete(dependOnAll = false) {
+    this.read ||= dependOnAll
+    this.written = 'deleted'
+    this.value = undefined
+  }
+
+  /** The function is over: see `Assigned`. */
+  settle() {
+    this.draft?.settle()
+    this.value?.settle()
+  }
+
+  get exists() {
+    return this.result() !== undefined
+  }
+
+  /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
+  isBoundTo(peer: string | undefined, self = peer): boolean {
+    this.read = true
+    const bound = this.written === 'set' ? this.options.bind : this.entry?.bound_to
+    return !!peer && this.exists && peer === (bound === true ? self : bound)
+  }
+
+  /** Reports whether a function has changed the value itself, and not written another. */
+  private get changedInPlace(): boolean {
+    if (this.written) return false
+    return this.draft ? this.draft.changed : !!this.value && !equal(this.value.value, this.old)
+  }
+
+  /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
+  result(): unknown {
+    if (this.draft && !this.written) return this.draft.value()
+    const value = this.written || this.changedInPlace ? this.value?.value : this.entry?.value
+    return value && copy(value)
+  }
+
+  /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
+  encode(ifs: Obj[], then: Obj[], peeks: Obj[]) {
+    const { entry, draft, options, fence, written, changedInPlace } = this
+    const value = this.value?.value
+    const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
+    const patch: Patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked || !!draft?.dependsOnAll }
+    draft?.addTo(patch, '', patch.dependsOnRevision)
+    if (!written && !changedInPlace) {
+      if (this.read || draft) ifs.push({ ...this.place, ...unchanged })
+      else if (this.foundTaken && !this.peeked) ifs.push({ ...this.place, exists: true })
+      else if (this.peeked) (this.foundTaken ? ifs : peeks).push({ ...this.place, ...unchanged })
+      return
+    }
+    if (this.foundTaken) ifs.push({ ...this.place, exists: true })
+    const patches = !written && draft
+    const depends = patch.dependsOnRevision || (!patches && patch.tests.length)
+    const rest = { ...this.place, if: depends ? unchanged : undefined, fence }
+    if (patches) {
+      then.push({ do: 'patch', ops: [...patch.tests, ...patch.writes], ...rest })
+    } else if (written === 'deleted') {
+      then.push({ do: 'delete', ...rest })
+    } else if (entry && written !== 'set') {
+      then.push({ do: 'patch', ops: [{ op: 'replace', path: '', value }], ...rest })
+    } else {
+      // The servers refuse what they do not know, like a misspelt option.
+      const { ttl, absent, deadline, optimistic, ...others } = options
+      warnOfShortTtl(ttl)
+      then.push({ do: 'put', value, ttl_ms: ttl, ...others, ...rest })
+    }
+  }
+}

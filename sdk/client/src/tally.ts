@@ -1,0 +1,58 @@
+import type { Core } from './core.js'
+import type { ConclaveError } from './errors.js'
+import { freeze } from './json.js'
+import type { Frame } from './wire.js'
+
+/** How often each value occurs among the keys under a prefix. The servers count, and the result is exact at `rev`. */
+export interface Tally {
+  /**
+   * The number of keys with each value. Strings appear as they are; numbers, booleans and `null` as their JSON. A value
+   * that no key has is absent.
+   */
+  counts: Readonly<Record<string, number>>
+  /** The number of keys not in `counts`: objects, arrays, values over 64 bytes, and all but the 64 most frequent. */
+  other: number
+  /** The number of keys under the prefix. */
+  total: number
+  /** The revision at which the servers counted. */
+  rev: number
+}
+
+/** Subscribes to a tally on every connection of a room, and returns a function that ends the subscription. */
+export function watchTally(core: Core, store: string, prefix: string, listener: (tally?: Tally) => void): () => void {
+  const { connection } = core
+  /** The id of the request on the present connection. */
+  let id: number | undefined
+  let timer: ReturnType<typeof setTimeout> | undefined
+  const start = () => {
+    clearTimeout(timer)
+    if (id || !stops.length || connection.status !== 'connected') return
+    const options = { once: true, numbered: (given: number) => (id = given) }
+    connection.request({ do: 'tally', store, prefix } as never, options).catch((e: ConclaveError) => {
+      id = undefined
+      if (!stops.length || connection.status !== 'connected') return
+      if (e.retry === 'never') core.report(e)
+      else timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1000))
+    })
+  }
+  const stops = [
+    core.on('status', (_, { newSession }) => {
+      id = undefined
+      start()
+      if (newSession) listener()
+    }),
+    core.on('snapshot', start), // new rights come with a snapshot
+    core.on('tally', (frame: Frame) => {
+      const { counts, withheld, ...rest } = frame.tally!
+      // A node that waits for more changes has nothing newer than what the listener has.
+      if (frame.for !== id || withheld === 'min_changes') return
+      listener(counts ? freeze({ ...rest, counts: { __proto__: null as never, ...counts } } as Tally) : undefined)
+    }),
+  ]
+  start()
+  return () => {
+    clearTimeout(timer)
+    if (id && stops.length) connection.request({ do: 'unwatch', watch: id }, { once: true }).catch(() => undefined)
+    for (const stop of stops.splice(0)) stop()
+  }
+}

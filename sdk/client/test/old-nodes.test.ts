@@ -1,0 +1,54 @@
+// This client against the nodes of the release bc2f171, as during an upgrade.
+import { execFileSync } from 'node:child_process'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { Cluster } from '../../test/cluster.js'
+import { stage, until } from './people.js'
+
+/** Builds the release from the history, unless OLD_CONCLAVE names its binary. The fixed path lets Go use its cache. */
+function oldBinary(): string {
+  if (process.env.OLD_CONCLAVE) return process.env.OLD_CONCLAVE
+  const dir = join(import.meta.dirname, '../node_modules/.cache/server-bc2f171')
+  mkdirSync(dir, { recursive: true })
+  const archive = execFileSync('git', ['archive', 'bc2f171'], { cwd: join(dir, '../../../../..'), maxBuffer: 2 ** 30 })
+  execFileSync('tar', ['-x', '-C', dir], { input: archive })
+  execFileSync('go', ['build', '-buildvcs=false', '-o', 'conclave', './cmd/conclave'], { cwd: dir, stdio: 'inherit' })
+  return join(dir, 'conclave')
+}
+
+const program = oldBinary()
+const { enter } = stage(() => Cluster.start([], program))
+
+test('what only shortens the stream works without the node knowing it', async () => {
+  const watch = { keys: ['n', 'vote/*'], topics: ['chat'], peers: 'count', locks: 'own', interval: 100 } as const
+  const [[ada], [bob]] = [await enter({ watch }), await enter()]
+  const errors: unknown[] = []
+  for (const room of [ada, bob]) room.onError(e => errors.push(e))
+  await Promise.all([ada, bob].map(room => room.change('n', (n = 0) => n + 1)))
+  await Promise.all([bob.set('vote/bob', 1), bob.set('other', 1)])
+  await ada.transact((_, tx) => tx.deletePrefix('vote/'))
+  expect([ada.get('n'), ada.entries('vote/'), ada.peerCount, await ada.read('other')]).toEqual([2, [], 2, 1])
+  await ada.removePeer(bob.self!.peer)
+  expect([ada.peerCount, errors]).toEqual([1, []])
+})
+
+test('a feature that the node lacks gives an error that says so, and fails no other write', async () => {
+  const [ada] = await enter()
+  const calls = [
+    ada.transact((state, tx) => (state.count = tx.entries('vote/').length)),
+    ada.transact(state => Object.keys(state)),
+    ada.deleteMessage('chat', 'm1'),
+    ada.setRole(ada.self!.peer, 'host'),
+    ada.end(),
+  ]
+  await Promise.all([ada.set('n', 1), ...calls.map(call => expect(call).rejects.toThrow(/too old.*upgrade/))])
+  expect([ada.status, ada.getState()]).toEqual(['connected', { n: 1 }])
+
+  const errors: string[] = []
+  ada.onError(e => errors.push(e.message))
+  ada.onMessages('chat', () => undefined)
+  ada.onTally('vote/', () => undefined)
+  await until(() => errors.length === 2)
+  expect(errors).toEqual([expect.stringMatching(/too old for kept_messages/), expect.stringMatching(/too old.*tally/)])
+})
