@@ -162,6 +162,15 @@ export declare const exactNumber: (holder: object, member: string) => string | u
 declare function parse(text: string): Obj;
 /** An object of JSON, not an array. */
 type Obj = Record<string, unknown>;
+/** How an entry is written. */
+export interface SetOptions {
+    /** The entry is deleted after so many milliseconds. */
+    ttl?: number;
+    /** The entry is deleted when this peer leaves the room, or the one with this id. */
+    bind?: boolean | string;
+    /** Write only if the key is absent; otherwise the call rejects with `conflict`. */
+    absent?: boolean;
+}
 /** A lock that is held. */
 export interface HeldLock {
     /** Grows with each grant of this lock. Other systems can refuse a smaller one than they have seen. */
@@ -175,8 +184,8 @@ export interface LockOptions {
     /** Ends the wait. */
     signal?: AbortSignal;
 }
-/** The options of `joinRoom` and `openRoom`, except for `defaults`. */
-export interface BaseOptions<S = object> {
+/** The options of `joinRoom` and `openRoom`, except for `defaults`. {@link RoomOptions} fills in the type arguments. */
+export interface BaseOptions<Data = unknown, Key extends string = string, Topic extends string = string> {
     /** Addresses of the nodes, like `https://n1.example`: a list, or a text with commas. Default: the page's origin. */
     servers?: string | string[];
     /**
@@ -189,7 +198,7 @@ export interface BaseOptions<S = object> {
     /** Your own id of this person or device. */
     ref?: string;
     /** Anything about this peer that others may see. */
-    data?: PeerDataOf<S>;
+    data?: Data;
     /** Watch the room without being in it, for dashboards and bots. */
     observe?: boolean;
     /** The limits of the room, if this client is the first one in it. */
@@ -206,6 +215,19 @@ export interface BaseOptions<S = object> {
     grace?: number;
     /** Like `grace`: how long the data stays after the last person has left. Default: 5 minutes, at most 24 hours. */
     linger?: number;
+    /**
+     * The topics whose last messages the servers keep for people who join later, such as `{ chat: 100 }`. A name may be a
+     * prefix followed by `*`. `bytes` also limits their size. With tokens this needs the right `open`, which hosts have,
+     * unless the room has the same setting already. The policy's `keep` takes precedence.
+     */
+    keep?: {
+        [T in Topic | `${string}*`]?: number | {
+            messages: number;
+            bytes?: number;
+        };
+    };
+    /** Limits what this client receives. Default: everything that it is allowed to see. */
+    watch?: WatchOptions<Key, Topic>;
     /** How long `joinRoom` tries, in milliseconds. Default: 10,000. */
     timeout?: number;
     /** Where there is no global WebSocket, as in Node 20: the class of the package `ws`. */
@@ -213,6 +235,30 @@ export interface BaseOptions<S = object> {
 }
 /** A token, or a function that gets a fresh one. It is called when the servers need a token, not on each reconnect. */
 export type Token = string | (() => string | Promise<string>);
+/**
+ * Limits what a client receives, for rooms with many people or much data. Whatever you leave out is watched in full.
+ * A pattern is an exact name, or a prefix followed by `*`.
+ */
+export interface WatchOptions<Key extends string = string, Topic extends string = string> {
+    /**
+     * The patterns of the keys to watch in the default store. Reading another key from the local copy throws, and so does
+     * `change`, a claim or a lock on it. `set`, `delete` and `read` work for every key.
+     */
+    keys?: readonly Key[];
+    /** The patterns of the keys to watch in other stores, by store. With `keys` or `stores`, no other store is watched. */
+    stores?: Record<string, readonly string[]>;
+    /** The patterns of the topics to receive. Listening to another topic throws. Presence uses the topic `~presence`. */
+    topics?: readonly (Topic | `${string}*` | '~presence')[];
+    /** `count`: receive only `peerCount`. Then `peers` has only this peer, and `others` and `presence` throw. */
+    peers?: 'count';
+    /** `own`: receive only this peer's own locks. Then `lockOf` does not show other holders. */
+    locks?: 'own';
+    /**
+     * Receive at most one update per this many milliseconds, from 10 to 10,000. Each update is a consistent state with
+     * the newest value of every changed key. Messages are not skipped, and this client's own writes show immediately.
+     */
+    interval?: number;
+}
 /** What an absent key reads as. Keys that are never `undefined` need a default. */
 export type Defaults<S> = Partial<S> & Pick<S, RequiredKeys<S>>;
 /** The keys of a state whose types do not allow `undefined`. */
@@ -220,18 +266,24 @@ type RequiredKeys<S> = {
     [K in keyof S]-?: object extends Pick<S, K> ? never : undefined extends S[K] ? never : K;
 }[keyof S];
 /** `defaults` may be left out if every key may be absent. */
-export type RoomOptions<S extends object> = BaseOptions<S> & ([RequiredKeys<S>] extends [never] ? {
+export type RoomOptions<S extends object> = BaseOptions<PeerDataOf<S>, LockOf<S> | `${PrefixOf<S>}*`, TopicOf<S>> & ([RequiredKeys<S>] extends [never] ? {
     defaults?: Defaults<S>;
 } : {
     defaults: Defaults<S>;
 });
+/** The keys that can be locked: those of the state and `locks` for a {@link RoomType}, and otherwise any string. */
+export type LockOf<S> = RoomParts<S>['lock'] & string;
+/** The prefixes that can be listed. For a {@link RoomType}, these are `''`, a key, or a key up to one of its slashes. */
+export type PrefixOf<S> = RoomParts<S>['prefix'] & string;
+/** The topics of a room's messages. */
+export type TopicOf<S> = RoomParts<S>['topic'] & string;
 /** The options of `send`. */
-export interface SendOptions<S = object> extends CallOptions {
+export interface SendOptions<Role extends string = string> extends CallOptions {
     /** Only for these peers. */
     to?: {
         peers?: string[];
         refs?: string[];
-        roles?: RoleOf<S>[];
+        roles?: Role[];
         users?: string[];
     };
     /** The sender gets the message too. */
@@ -257,6 +309,18 @@ export interface Entry<V = unknown> {
     at: string;
     expires_at?: string;
     bound_to?: string;
+}
+/** A message that the servers keep, so that people who join later see it too. */
+export interface KeptMessage<D = unknown> {
+    /** Identifies the message within its room. Use it for `deleteMessage`, and as a key in lists. */
+    id: string;
+    data: D;
+    /** Who sent it. `name` is the name that the peer had at that time. */
+    from: By & {
+        name?: string;
+    };
+    /** When it was sent, on the servers' clock, in ISO 8601 format. */
+    at: string;
 }
 /** A lock that is held or waited for. */
 export interface Lock {
@@ -300,6 +364,12 @@ export type RoomEvent = {
     data: unknown;
     from: By;
     at: string;
+    id?: string;
+} | {
+    type: 'message_deleted';
+    topic: string;
+    id: string;
+    reason: string;
 } | {
     type: 'session';
     state: 'started' | 'ended';
@@ -335,6 +405,8 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
     get peers(): readonly PeerOf<S>[];
     /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
     get others(): readonly PeerOf<S>[];
+    /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
+    get peerCount(): number;
     /** This peer; `undefined` for an observer. */
     get self(): PeerOf<S> | undefined;
     /** Calls the listener when somebody joins, leaves or changes. */
@@ -370,8 +442,8 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
      * Removes a peer from the room. It needs the right `remove_peer`, which hosts have. If the servers check tokens, the
      * peer's user is banned until the session ends, and all of that user's peers are removed.
      *
-     * @param peer The peer's id, such as `room.others[0].peer`.
-     * @param options Pass `{ bar: false }` to disconnect only this peer, without a ban.
+     * @param peer - The peer's id, such as `room.others[0].peer`.
+     * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
      */
     removePeer(peer: string, options?: {
         bar?: boolean;
@@ -379,15 +451,27 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
     /**
      * Gives a peer another role, whose rights apply immediately. It needs the right `set_role`, which hosts have.
      *
-     * @param peer The peer's id, such as `room.others[0].peer`.
+     * @param peer - The peer's id, such as `room.others[0].peer`.
      */
     setRole(peer: string, role: RoleOf<S>): Promise<void>;
     /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
-    send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: SendOptions<S>): Promise<void>;
+    send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options?: SendOptions<RoleOf<S>>): Promise<void>;
     /** Calls the listener for each message with this topic. */
     onMessage<T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): () => void;
     /** Calls the listener for each message with this topic. The room's type determines the type of `data`. */
     onMessage<T extends TopicOf<S>>(topic: T, listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void): () => void;
+    /**
+     * Returns the kept messages of a topic, oldest first, including this client's own and those from before it joined.
+     * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
+     */
+    messages<T extends TopicOf<S>>(topic: T): readonly KeptMessage<MessageOf<S, T>>[];
+    /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
+    onMessages(topic: TopicOf<S>, listener: () => void): () => void;
+    /**
+     * Deletes a kept message for everybody. It succeeds if the message is gone already. It needs the right
+     * `delete_message` for the topic, which hosts have.
+     */
+    deleteMessage(topic: TopicOf<S>, id: string, options?: CallOptions): Promise<void>;
     /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
     setPresence(value: PresenceOf<S>): void;
     /** The presence of the others, by peer. It is the same map until something changes. */
@@ -401,7 +485,15 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
 declare class Store<S extends object> {
     /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
     get<K extends KeyOf<S>>(key: K): S[K];
-    /** Returns the whole store as an object, with the defaults. It is the same object until something changes. */
+    /**
+     * Fetches the current value of a key from the servers, or returns its default if the key is absent. The result
+     * includes every write that was acknowledged before the call. Unlike `get`, it also works for unwatched keys.
+     */
+    read<K extends KeyOf<S>>(key: K): Promise<S[K]>;
+    /**
+     * Returns the whole store as an object, with the defaults. It is the same object until something changes. It throws
+     * if the option `watch` selects only a part of the store.
+     */
     getState(): Readonly<S>;
     /** `JSON.stringify` writes the state, for example when an app keeps this object in Redux. */
     toJSON(): Readonly<S>;
@@ -414,6 +506,16 @@ declare class Store<S extends object> {
      * count as well.
      */
     subscribeAll(listener: () => void): () => void;
+    /**
+     * Subscribes to the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
+     * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right `tally`
+     * for exactly this prefix. A refusal goes to `onError`.
+     *
+     * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
+     * policy hides the counts.
+     * @returns A function that ends the subscription.
+     */
+    onTally(prefix: PrefixOf<S>, listener: (tally: Tally | undefined) => void): () => void;
     /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
     set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions & CallOptions): Promise<void>;
     /** Deletes a key. */
@@ -426,9 +528,10 @@ declare class Store<S extends object> {
     change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void>;
     /**
      * Changes several keys together, or none. The function gets a draft of the store and runs again if somebody else has
-     * changed what it has read. The promise has what it returned. `tx.set` writes with `bind` or `ttl`.
+     * changed what it has read. The promise has what it returned. `Object.keys(state)` makes the transaction depend on
+     * the whole store. The second argument lists and deletes prefixes, and writes with `bind` or `ttl`.
      */
-    transact<T>(change: (state: S, tx: Tx<S>) => T, options?: CallOptions): Promise<T>;
+    transact<T>(change: (state: S, tx: Readonly<Tx<S>>) => T, options?: CallOptions): Promise<T>;
     /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
     claim(key: ClaimOf<S>): Claim<S>;
     /**
@@ -440,8 +543,6 @@ declare class Store<S extends object> {
     /** Who holds the lock of a key, and how many wait. */
     lockOf(key: LockOf<S>): Lock | undefined;
 }
-/** The prefixes that can be listed. For a {@link RoomType}, these are `''`, a key, or a key up to one of its slashes. */
-export type PrefixOf<S> = RoomParts<S>['prefix'] & string;
 /** The entries of a state whose keys begin with a prefix. */
 export type Items<S, P extends string> = readonly Item<S[Under<S, P>], Under<S, P>>[];
 /** An entry in a list. */
@@ -457,14 +558,19 @@ export interface Item<V = unknown, K extends string = string> {
 type Under<S, P extends string> = {
     [K in KeyOf<S>]: K extends `${P}${string}` ? K : P extends K ? K : never;
 }[KeyOf<S>];
-/** How an entry is written. */
-export interface SetOptions {
-    /** The entry is deleted after so many milliseconds. */
-    ttl?: number;
-    /** The entry is deleted when this peer leaves the room, or the one with this id. */
-    bind?: boolean | string;
-    /** Write only if the key is absent; otherwise the call rejects with `conflict`. */
-    absent?: boolean;
+/** How often each value occurs among the keys under a prefix. The servers count, and the result is exact at `rev`. */
+export interface Tally {
+    /**
+     * The number of keys with each value. Strings appear as they are; numbers, booleans and `null` as their JSON. A value
+     * that no key has is absent.
+     */
+    counts: Readonly<Record<string, number>>;
+    /** The number of keys not in `counts`: objects, arrays, values over 64 bytes, and all but the 64 most frequent. */
+    other: number;
+    /** The number of keys under the prefix. */
+    total: number;
+    /** The revision at which the servers counted. */
+    rev: number;
 }
 /** What the function of `change` gets: a draft that it may change, or a value like a number that it replaces. */
 export type Changer<V> = (value: V) => V | typeof DELETE | void;
@@ -474,13 +580,22 @@ export declare const DELETE: unique symbol;
 export interface Tx<S> {
     /** Writes a value that is bound to a peer, or has a time to live. */
     set<K extends KeyOf<S>>(key: K, value: S[K], options: Pick<SetOptions, 'bind' | 'ttl'>): void;
+    /**
+     * Returns the entries whose keys begin with a prefix, oldest first, including the function's own writes so far. The
+     * servers apply the transaction only if no key under the prefix was created, changed or deleted in the meantime.
+     * Otherwise the function runs again, so under a steady stream of writes the call ends with `conflict`.
+     *
+     * It needs the right `read` for the whole prefix. The values are read-only; change them through the draft.
+     */
+    entries<P extends PrefixOf<S>>(prefix: P): Items<S, P>;
+    /**
+     * Deletes all keys that begin with a prefix, however many there are, including those that this client has not
+     * received yet. Keys that the function writes afterwards are kept.
+     */
+    deletePrefix(prefix: PrefixOf<S>): void;
 }
 /** The keys that can be claimed: those of the state for a {@link RoomType}, and any string for a plain state type. */
 export type ClaimOf<S> = RoomParts<S>['claim'] & string;
-/** The keys that can be locked: those of the state and `locks` for a {@link RoomType}, and otherwise any string. */
-export type LockOf<S> = RoomParts<S>['lock'] & string;
-/** The topics of a room's messages. */
-export type TopicOf<S> = RoomParts<S>['topic'] & string;
 /** The data of the messages with a topic. */
 export type MessageOf<S, T> = RoomParts<S, T>['message'];
 /** Any string if the room's type does not describe its messages, and otherwise `never`. */

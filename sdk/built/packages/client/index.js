@@ -13,6 +13,7 @@ function fromWire({ code, message = code, retry, details }) {
     message += ` (${details.actual ? `${details.actual}, ` : ""}at most ${details.max})`;
   }
   if (code === "forbidden" && details?.key) message += ` (key ${JSON.stringify(details.key)})`;
+  if (message.includes("unknown verb")) message = `the node is too old for this call; upgrade the cluster (${message})`;
   return new ConclaveError(code, message, retry, details);
 }
 var badRequest = (message) => new ConclaveError("bad_request", message);
@@ -205,87 +206,88 @@ async function probe(url, servers, signal) {
 // src/requests.ts
 var Requests = class {
   constructor(line) {
-    this.E = line;
-    this.Zb = 0;
-    this.m = /* @__PURE__ */ new Set();
+    this.D = line;
+    this.ic = 0;
+    this.n = /* @__PURE__ */ new Set();
   }
-  Na() {
-    return ++this.Zb;
+  Sa() {
+    return ++this.ic;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
-      const r = { ...options, body, I: 0, resolve, reject };
+      const r = { ...options, body, H: 0, resolve, reject };
       const { stop } = options;
-      this.m.add(r);
-      if (this.E.Oa()) this._(r);
+      this.n.add(r);
+      if (this.D.Ta()) this.Y(r);
       const abandon = () => {
-        if (!this.m.delete(r)) return;
+        if (!this.n.delete(r)) return;
         reject(stop.error);
-        if (r.l && body.do === "acquire")
-          this.add({ do: "cancel", request: r.l.id }, { ofPeer: true }).catch(() => void 0);
+        if (r.m && body.do === "acquire")
+          this.add({ do: "cancel", request: r.m.id }, { ofPeer: true }).catch(() => void 0);
       };
       stop?.signal.addEventListener("abort", abandon, { once: true });
     });
   }
   /** Sends something that is lost if there is no connection. */
-  ra(body) {
-    if (this.E.Oa()) this.t(JSON.stringify({ id: this.Na(), ...body }), (e) => this.E.u(e));
+  qa(body) {
+    if (this.D.Ta()) this.w(JSON.stringify({ id: this.Sa(), ...body }), (e) => this.D.o(e));
   }
   /** Sends all open requests over a new socket. */
-  _b() {
-    for (const r of [...this.m]) this._(r);
+  jc() {
+    for (const r of [...this.n]) this.Y(r);
   }
-  _(r) {
-    if (r.l) r.l.repeats++;
+  Y(r) {
+    if (r.m) r.m.repeats++;
     else {
-      const id = this.Na();
-      r.l = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
+      const id = this.Sa();
+      r.m = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
+      r.numbered?.(id);
     }
-    r.I = now();
-    this.t(r.l.text, (e) => this.m.delete(r) && r.reject(e));
+    r.H = now();
+    this.w(r.m.text, (e) => this.n.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
-  t(text, refuse) {
+  w(text, refuse) {
     if (byteLength(text) > 2 << 20) refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB"));
-    else this.E.send(text);
+    else this.D.send(text);
   }
   /** Takes a frame that has an id. */
-  $b(frame) {
-    const r = [...this.m].find((r2) => r2.l?.id === frame.id);
+  kc(frame) {
+    const r = [...this.n].find((r2) => r2.m?.id === frame.id);
     if (!r) {
-      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.E.u(fromWire(frame.error));
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.D.o(fromWire(frame.error));
     } else if (frame.waiting) {
-      r.I = Infinity;
+      r.H = Infinity;
       r.waiting?.();
     } else if (frame.error) {
-      this.$(r, fromWire(frame.error));
+      this.Z(r, fromWire(frame.error));
     } else {
-      this.m.delete(r);
+      this.n.delete(r);
       r.resolve(frame.ok);
     }
   }
-  $(r, e) {
-    const { repeats } = r.l;
+  Z(r, e) {
+    const { repeats } = r.m;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.E.ac(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.D.lc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
-      r.l = void 0;
-      r.I = Infinity;
-      const again = () => this.E.Oa() && this.m.has(r) && !r.l && this._(r);
-      return this.E.aa(again, (50 + wait) * (1 + Math.random()));
+      r.m = void 0;
+      r.H = Infinity;
+      const again = () => this.D.Ta() && this.n.has(r) && !r.m && this.Y(r);
+      return this.D._(again, (50 + wait) * (1 + Math.random()));
     }
-    this.m.delete(r);
+    this.n.delete(r);
     r.reject(repeats && r.body.do === "txn" && e.code === "forbidden" ? mayBeApplied(e) : e);
   }
   /** Reports whether a request that was sent before this time still waits for its response. */
-  bc(time) {
-    return [...this.m].some((r) => r.I < time);
+  mc(time) {
+    return [...this.n].some((r) => r.H < time);
   }
-  n(which, e) {
-    for (const r of this.m) {
-      if (which(r) && this.m.delete(r)) r.reject(e);
+  p(which, e) {
+    for (const r of this.n) {
+      if (which(r) && this.n.delete(r)) r.reject(e);
     }
   }
 };
@@ -296,46 +298,46 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.sa = source;
+    this.ra = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    this.ba = true;
+    this.$ = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.Pa = false;
+    this.Ua = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.rb = false;
+    this.yb = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { sa: source } = this;
+    const { ra: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this.ba) return void 0;
+      if (resumes && !this.$) return void 0;
       try {
-        token = await (this.J = Promise.race(this.J ? [this.J, source()] : [source()]));
+        token = await (this.I = Promise.race(this.I ? [this.I, source()] : [source()]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.J = void 0;
+        this.I = void 0;
       }
-      this[_a = "rb"] || (this[_a] = token != null);
+      this[_a = "yb"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  cc() {
-    this.ba = this.Pa = false;
+  nc() {
+    this.$ = this.Ua = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  $(e) {
-    if (typeof this.sa !== "function") return e;
-    if (this.ba && this.rb && /^(missing|malformed)$/.test(String(e.details.reason))) {
+  Z(e) {
+    if (typeof this.ra !== "function") return e;
+    if (this.$ && this.yb && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.Pa) return e;
-    this.Pa = this.ba;
-    this.ba = true;
+    if (this.Ua) return e;
+    this.Ua = this.$;
+    this.$ = true;
   }
 };
 function tokenUser(token = "") {
@@ -357,81 +359,81 @@ var pingTimeout = 2e3;
 var helloTimeout = 1e4;
 var Connection = class {
   constructor(options, handler) {
-    this.M = options;
-    this.F = handler;
+    this.options = options;
+    this.E = handler;
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.sb = 0;
+    this.zb = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.tb = Date.now() - now();
-    this.ta = 0;
+    this.Ab = Date.now() - now();
+    this.sa = 0;
     /** The attempts since a socket has last opened. */
-    this.da = 0;
+    this.ba = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.vb = true;
-    this.ua = 2e4;
-    this.va = 0;
-    this.wb = now();
-    this.Qa = /* @__PURE__ */ new Set();
-    this.Ra = false;
+    this.Cb = true;
+    this.ta = 2e4;
+    this.ua = 0;
+    this.Db = now();
+    this.Va = /* @__PURE__ */ new Set();
+    this.Wa = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.jc = () => {
-      if (this.status === "connected") this.xa(1006, "the browser is offline");
+    this.uc = () => {
+      if (this.status === "connected") this.wa(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       if (this.status === "connected" && !this.ping) {
         this.ping = { until: now() + pingTimeout };
-        this.ra({ do: "ping" });
-        this.aa(() => this.r(), pingTimeout + 50);
-      } else if (this.status === "reconnecting" ? !this.K : this.status === "connecting" && this.lc) {
-        this.Ua();
+        this.qa({ do: "ping" });
+        this._(() => this.s(), pingTimeout + 50);
+      } else if (this.status === "reconnecting" ? !this.J : this.status === "connecting" && this.wc) {
+        this.Za();
       }
     };
-    this.ca = new Tokens(options.token);
-    this.q = new Requests({
-      Oa: () => this.status === "connected",
+    this.aa = new Tokens(options.token);
+    this.r = new Requests({
+      Ta: () => this.status === "connected",
       send: (text) => this.send(text),
-      ac: (e, pause) => this.Ra || this.retry(e, pause),
-      aa: (f, ms) => this.aa(f, ms),
-      u: (e) => handler.u(e)
+      lc: (e, pause) => this.Wa || this.retry(e, pause),
+      _: (f, ms) => this._(f, ms),
+      o: (e) => handler.o(e)
     });
-    this.ub = Math.floor(Math.random() * options.servers.length);
-    this.xb = setInterval(() => this.r(), 1e3);
-    queueMicrotask(() => void this.Sa());
+    this.Bb = Math.floor(Math.random() * options.servers.length);
+    this.Eb = setInterval(() => this.s(), 1e3);
+    queueMicrotask(() => void this.Xa());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
-      return Promise.reject(this.L ?? roomLeft);
-    return this.q.add(body, options);
+      return Promise.reject(this.K ?? roomLeft);
+    return this.r.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  ra(body) {
-    this.q.ra(body);
+  qa(body) {
+    this.r.qa(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get dc() {
-    return this.status === "connected" && now() - this.va < 1.25 * this.ua;
+  get oc() {
+    return this.status === "connected" && now() - this.ua < 1.25 * this.ta;
   }
   send(text) {
-    const { K: socket } = this;
+    const { J: socket } = this;
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.K === socket && this.xa());
+      queueMicrotask(() => this.J === socket && this.wa());
     }
   }
-  async Sa() {
+  async Xa() {
     if (this.status === "closed") return;
-    const { M: options } = this;
+    const { options } = this;
     const { room, servers } = options;
-    const url = `${servers[this.ub++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
+    const url = `${servers[this.Bb++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
     this.i = new AbortController();
     const { signal } = this.i;
     let found = { answers: true, error: unreachable(servers) };
-    if (this.da >= 3) {
+    if (this.ba >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -439,56 +441,56 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.da;
-    if (!found.answers && this.vb && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.ba;
+    if (!found.answers && this.Cb && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.da--;
+      this.ba--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not answered")));
     try {
-      token = await this.ca.get(!!this.resume?.key);
+      token = await this.aa.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
     this.resume ?? (this.resume = options.recall?.(token));
     options.recall = void 0;
-    this.m(url, token, found.error);
+    this.n(url, token, found.error);
   }
   /** Opens a socket and says hello. `failure` is the error if it does not open. */
-  m(url, token, failure) {
-    const { M: options, client } = this;
+  n(url, token, failure) {
+    const { options, client } = this;
     let socket;
     try {
       socket = new options.WebSocket(url.replace(/^http/, "ws"));
     } catch (e) {
       return this.close(badRequest(`cannot connect to ${url}: ${e}`));
     }
-    this.K = socket;
-    const isCurrent = () => this.K === socket;
-    const end = (code, reason) => this.da ? this.retry(failure) : this.xa(code, reason);
+    this.J = socket;
+    const isCurrent = () => this.J === socket;
+    const end = (code, reason) => this.ba ? this.retry(failure) : this.wa(code, reason);
     this.after(helloTimeout, () => end());
     socket.onopen = () => {
       if (!isCurrent()) return socket.close(givenUp);
-      this.da = 0;
+      this.ba = 0;
       const { resume } = this;
-      this.hello ?? (this.hello = { id: this.q.Na(), ...resume && { resume: { ...resume, rev: this.F.rev() } } });
-      this.sb = now();
+      this.hello ?? (this.hello = { id: this.r.Sa(), ...resume && { resume: { ...resume, rev: this.E.rev() } } });
+      this.zb = now();
       this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
     };
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.F.Ta();
-      this.va = now();
+      this.E.Ya();
+      this.ua = now();
       this.ping = void 0;
       try {
         const frame = parse(String(e.data));
-        if (frame.ok?.now) this.tb = Date.parse(String(frame.ok.now)) - now();
-        if (frame.id === void 0) this.F.ec(frame);
-        else if (frame.id === this.hello?.id) this.fc(frame);
-        else this.q.$b(frame);
+        if (frame.ok?.now) this.Ab = Date.parse(String(frame.ok.now)) - now();
+        if (frame.id === void 0) this.E.pc(frame);
+        else if (frame.id === this.hello?.id) this.qc(frame);
+        else this.r.kc(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
@@ -498,46 +500,46 @@ var Connection = class {
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.wa);
-    this.wa = setTimeout(f, ms);
+    clearTimeout(this.va);
+    this.va = setTimeout(f, ms);
   }
-  fc(frame) {
-    clearTimeout(this.wa);
-    if (frame.error) return this.gc(fromWire(frame.error));
+  qc(frame) {
+    clearTimeout(this.va);
+    if (frame.error) return this.rc(fromWire(frame.error));
     this.hello = void 0;
-    this.ca.cc();
+    this.aa.nc();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
-      this.q.n((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
+      this.r.p((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.ua = ok.ping_ms ?? this.ua;
-    this.ta = 0;
-    this.L = void 0;
+    this.ta = ok.ping_ms ?? this.ta;
+    this.sa = 0;
+    this.K = void 0;
     this.status = "connected";
-    this.q._b();
-    this.F.hc(ok, anew);
-    this.F.status("connected");
+    this.r.jc();
+    this.E.sc(ok, anew);
+    this.E.status("connected");
   }
-  gc(e) {
+  rc(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
-      this.q.n(() => true, sessionEnded);
-      this.F.ic(sessionEnded);
-      return this.Ua();
+      this.r.p(() => true, sessionEnded);
+      this.E.tc(sessionEnded);
+      return this.Za();
     }
-    const error = e.code === "unauthenticated" ? this.ca.$(e) : e;
-    if (!error) return this.Ua();
-    const mayBeBack = e.details.action === "call" && !resume && this.ta < 7;
+    const error = e.code === "unauthenticated" ? this.aa.Z(e) : e;
+    if (!error) return this.Za();
+    const mayBeBack = e.details.action === "call" && !resume && this.sa < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  xa(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Ra) return;
+  wa(code = 1006, reason = "") {
+    if (this.status === "closed" || this.Wa) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -550,59 +552,59 @@ var Connection = class {
     this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
-    this.n();
+    this.p();
     if (this.status === "closed") return;
-    const pause = this.ta++ ? Math.min(3300, 50 * 2 ** this.ta) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Sa());
-    this.kc(e);
+    const pause = this.sa++ ? Math.min(3300, 50 * 2 ** this.sa) * (0.5 + Math.random()) : Math.random() * 50;
+    this.after(Math.max(pause, atLeast), () => void this.Xa());
+    this.vc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  kc(e) {
-    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.L?.message;
-    this.L = e;
+  vc(e) {
+    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.K?.message;
+    this.K = e;
     if (this.status === "connected") this.status = "reconnecting";
-    this.q.n((r) => r.once, unavailable(e.message));
-    if (isNew) this.F.status(this.status, e);
+    this.r.p((r) => r.once, unavailable(e.message));
+    if (isNew) this.E.status(this.status, e);
   }
-  n(code = givenUp) {
-    const { K: socket } = this;
-    this.K = void 0;
+  p(code = givenUp) {
+    const { J: socket } = this;
+    this.J = void 0;
     this.ping = void 0;
     this.i?.abort();
-    clearTimeout(this.wa);
+    clearTimeout(this.va);
     socket?.close(code);
   }
-  Ua() {
-    this.n();
-    void this.Sa();
+  Za() {
+    this.p();
+    void this.Xa();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get lc() {
+  get wc() {
     return !!this.i?.signal.aborted;
   }
-  r() {
+  s() {
     const time = now();
-    const slept2 = time > this.wb + answerTimeout;
-    this.wb = time;
+    const slept2 = time > this.Db + answerTimeout;
+    this.Db = time;
     if (this.status !== "connected") return;
-    if (this.ping && time > this.ping.until || time - this.va > 2 * this.ua + 1e3) return this.xa();
+    if (this.ping && time > this.ping.until || time - this.ua > 2 * this.ta + 1e3) return this.wa();
     const late = time - answerTimeout;
-    if (slept2 || this.va < late && this.q.bc(late)) this.wake();
+    if (slept2 || this.ua < late && this.r.mc(late)) this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  aa(f, ms) {
+  _(f, ms) {
     const timer = setTimeout(() => {
-      this.Qa.delete(timer);
+      this.Va.delete(timer);
       f();
     }, ms);
-    this.Qa.add(timer);
+    this.Va.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Ra = true;
+    this.Wa = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this.aa(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this._(done, 1e3))]);
     }
     this.close();
   }
@@ -610,12 +612,12 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.xb);
-    this.Qa.forEach(clearTimeout);
-    this.n(1e3);
-    this.L = error;
-    this.q.n(() => true, error ?? roomLeft);
-    this.F.status("closed", error);
+    clearInterval(this.Eb);
+    this.Va.forEach(clearTimeout);
+    this.p(1e3);
+    this.K = error;
+    this.r.p(() => true, error ?? roomLeft);
+    this.E.status("closed", error);
   }
 };
 var closeCodes = {
@@ -630,18 +632,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    this.ea = /* @__PURE__ */ new Map();
+    this.ca = /* @__PURE__ */ new Map();
   }
-  c(topic2, f) {
-    const set = getOrMake(this.ea, topic2, () => /* @__PURE__ */ new Set());
+  b(topic, f) {
+    const set = getOrMake(this.ca, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.ea.get(topic2) === set) this.ea.delete(topic2);
+      if (!set.size && this.ca.get(topic) === set) this.ca.delete(topic);
     };
   }
-  g(topic2, ...args) {
-    for (const f of [...this.ea.get(topic2) ?? []]) {
+  g(topic, ...args) {
+    for (const f of [...this.ca.get(topic) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -657,122 +659,140 @@ var Emitter = class {
 var Lease = class {
   constructor(connection, changed, isDetached) {
     this.d = connection;
-    this.s = changed;
-    this.oc = isDetached;
+    this.t = changed;
+    this.zc = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
-    this.R = false;
+    this.P = false;
     this.grace = 15e3;
     this.until = 0;
-    this.ya = -Infinity;
-    this.Va = -Infinity;
-    this.fa = Infinity;
-    this.S = /* @__PURE__ */ new Map();
-    this.w = false;
+    this.xa = -Infinity;
+    this._a = -Infinity;
+    this.da = Infinity;
+    this.Q = /* @__PURE__ */ new Map();
+    this.x = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
-  get za() {
+  get ya() {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
-  get ga() {
-    return this.R || now() >= this.until && !this.mc;
+  get ea() {
+    return this.P || now() >= this.until && !this.xc;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get mc() {
-    return this.Va <= this.ya && this.d.dc;
+  get xc() {
+    return this._a <= this.xa && this.d.oc;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  nc(sentAt) {
-    return now() - sentAt < this.za / 2;
+  yc(sentAt) {
+    return now() - sentAt < this.ya / 2;
   }
-  Aa(name, probe2) {
-    this.S.set(name, probe2);
-    this.r();
+  za(name, probe2) {
+    this.Q.set(name, probe2);
+    this.s();
   }
-  n(name) {
-    if (this.S.delete(name)) this.r();
+  p(name) {
+    if (this.Q.delete(name)) this.s();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  ha(sentAt) {
-    if (this.w || sentAt <= this.ya || this.oc()) return;
-    this.ya = sentAt;
-    this.until = Math.max(this.until, sentAt + this.za);
-    this.Wa(this.R && now() >= this.until);
-    this.r();
+  fa(sentAt) {
+    if (this.x || sentAt <= this.xa || this.zc()) return;
+    this.xa = sentAt;
+    this.until = Math.max(this.until, sentAt + this.ya);
+    this.$a(this.P && now() >= this.until);
+    this.s();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  pc(helloSentAt, grace = this.grace) {
+  Ac(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.R || !this.S.size) this.ha(helloSentAt);
-    this.T();
-    this.r();
+    if (!this.P || !this.Q.size) this.fa(helloSentAt);
+    this.R();
+    this.s();
   }
-  qc() {
+  Bc() {
     this.until = Math.min(this.until, now() + this.grace);
-    this.r();
+    this.s();
   }
   /** Ends the lease now, because this client is no longer the peer that had it. With `forGood` it is never renewed. */
   end(forGood = false) {
     var _a;
-    this[_a = "w"] || (this[_a] = forGood);
+    this[_a = "x"] || (this[_a] = forGood);
     this.until = 0;
-    this.Wa(true);
-    this.r();
+    this.$a(true);
+    this.s();
   }
   /** Frames arrive on time even where timers do not. */
-  Ta() {
-    if (now() >= this.fa) this.r();
+  Ya() {
+    if (now() >= this.da) this.s();
   }
-  r() {
+  s() {
     clearTimeout(this.z);
-    this.fa = Infinity;
-    if (this.w || !this.S.size) return;
+    this.da = Infinity;
+    if (this.x || !this.Q.size) return;
     const time = now();
-    if (this.ga) this.Wa(true);
-    else if (time >= this.until) this.until = time + Math.min(2e3, this.za);
-    const askAt = () => Math.max(this.Va, this.ya) + this.za / 3;
-    if (time >= askAt()) this.T();
-    this.fa = Math.min(this.R ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
+    if (this.ea) this.$a(true);
+    else if (time >= this.until) this.until = time + Math.min(2e3, this.ya);
+    const askAt = () => Math.max(this._a, this.xa) + this.ya / 3;
+    if (time >= askAt()) this.R();
+    this.da = Math.min(this.P ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
     clearTimeout(this.z);
-    if (this.fa < Infinity && !this.w) this.z = setTimeout(() => this.r(), this.fa - time);
+    if (this.da < Infinity && !this.x) this.z = setTimeout(() => this.s(), this.da - time);
   }
-  T() {
-    if (this.d.status !== "connected" || !this.S.size) return;
-    const sentAt = this.Va = now();
-    for (const probe2 of this.S.values()) {
+  R() {
+    if (this.d.status !== "connected" || !this.Q.size) return;
+    const sentAt = this._a = now();
+    for (const probe2 of this.Q.values()) {
       this.d.request(probe2.body, { once: true }).then(
         (ok) => {
           if ("valid" in ok && !ok.valid) probe2.invalid?.();
-          this.ha(sentAt);
+          this.fa(sentAt);
         },
         // A peer may hold a key that it may not read. The servers decide that on their present state, too.
-        (e) => e.code === "forbidden" && this.ha(sentAt)
+        (e) => e.code === "forbidden" && this.fa(sentAt)
       );
     }
   }
-  Wa(lapsed) {
-    if (lapsed === this.R) return;
-    this.R = lapsed;
-    this.s();
+  $a(lapsed) {
+    if (lapsed === this.P) return;
+    this.P = lapsed;
+    this.t();
   }
 };
 
+// src/delta.ts
+function patched(old, delta) {
+  if (Array.isArray(delta)) {
+    if (delta.length < 2) return delta[0];
+    return delta.flatMap((items, i) => i % 3 === 2 ? [...old.slice(delta[i - 2], delta[i - 1]), ...items] : []);
+  }
+  const next = Array.isArray(old) ? [...old] : { ...old };
+  for (const field of Object.keys(delta)) {
+    const value = patched(next[field], delta[field]);
+    if (value === void 0) delete next[field];
+    else put(next, field, value);
+  }
+  return next;
+}
+
 // src/replica.ts
 var isSamePerson = (a, b) => a?.user ? a.user === b?.user : !!a?.ref && a.ref === b?.ref;
+var none = [];
 var Replica = class {
   constructor() {
     this.session = null;
     this.entries = /* @__PURE__ */ new Map();
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
+    /** The kept messages by topic, oldest first. A list is replaced when it changes. */
+    this.Aa = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.yb = (a, b) => {
+    this.Fb = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -784,6 +804,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
+    for (const m of page.messages ?? []) this.Gb(m);
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -792,23 +813,42 @@ var Replica = class {
       });
     }
   }
-  Xa(e) {
+  ab(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return void this.entries.set(at, e);
+        return this.Cc(at, e);
+      case "message":
+        return this.Gb(e);
+      case "message_deleted":
+        return void this.Aa.set(e.topic, this.bb(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.rc(at, e);
+        return this.Dc(at, e);
       case "session":
+        this.Aa.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
         if (e.state === "left") this.peers.delete(e.peer.peer);
         else this.peers.set(e.peer.peer, e.peer);
     }
   }
-  rc(at, e) {
+  /** Listeners get the same event afterwards, so they always see the whole value. */
+  Cc(at, e) {
+    if (e.delta) {
+      e.value = patched(this.entries.get(at).value, e.delta);
+      delete e.delta;
+    }
+    this.entries.set(at, e);
+  }
+  bb(topic) {
+    return this.Aa.get(topic) ?? none;
+  }
+  Gb({ topic, id, data, from, name, at }) {
+    if (id) this.Aa.set(topic, [...this.bb(topic), freeze({ id, data, from: { ...from, name }, at })]);
+  }
+  Dc(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -821,20 +861,20 @@ var Replica = class {
 // src/draft.ts
 var Assigned = class {
   constructor(own, name) {
-    this.x = own;
+    this.y = own;
     this.name = name;
     this.value = copy(own, name);
     this.A = copy(own, name);
   }
   /** The function is over: what it has changed counts, and what it still holds is cut off. */
   B() {
-    const own = copy(this.x, this.name);
+    const own = copy(this.y, this.name);
     const changed = !equal(own, this.A);
     if (changed && !equal(this.value, this.A)) {
       throw badRequest(`${this.name} was changed both in the draft and outside`);
     }
     this.value = changed ? own : copy(this.value, this.name);
-    this.x = this.A = 0;
+    this.y = this.A = 0;
   }
 };
 function refuseInexact(o, member) {
@@ -847,12 +887,12 @@ var Draft = class _Draft {
     this.h = base;
     /** What was assigned; `undefined` if the member was deleted. */
     this.f = /* @__PURE__ */ new Map();
-    this.y = /* @__PURE__ */ new Set();
-    this.ia = /* @__PURE__ */ new Map();
-    this.Za = /* @__PURE__ */ new Map();
+    this.read = /* @__PURE__ */ new Set();
+    this.ga = /* @__PURE__ */ new Map();
+    this.db = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    this.ja = false;
-    this.Ya = new Proxy(
+    this.ha = false;
+    this.cb = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -872,15 +912,15 @@ var Draft = class _Draft {
     if (this.f.has(k)) return this.f.get(k)?.value;
     if (!has(this.h, k)) {
       if (k in Object.prototype) return Object.prototype[k];
-      this.ja = true;
+      this.ha = true;
       return void 0;
     }
     const v = this.h[k];
-    if (isObject(v)) return getOrMake(this.ia, k, () => new _Draft(v)).Ya;
+    if (isObject(v)) return getOrMake(this.ga, k, () => new _Draft(v)).cb;
     refuseInexact(this.h, k);
-    this.y.add(k);
+    this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.Za, k, () => {
+    return getOrMake(this.db, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -896,64 +936,64 @@ var Draft = class _Draft {
     if (has(this.h, k)) this.f.set(k, void 0);
     else {
       this.f.delete(k);
-      this.ja = true;
+      this.ha = true;
     }
     return true;
   }
   keys() {
     refuseInexact(this.h);
-    this.ja = true;
+    this.ha = true;
     const all = /* @__PURE__ */ new Set([...Object.keys(this.h), ...this.f.keys()]);
     return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  _a() {
+  eb() {
     const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.Za) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
+    for (const [k, { value }] of this.db) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
   B() {
-    for (const part of [this.ia, this.Za, this.f]) part.forEach((v) => v?.B());
+    for (const part of [this.ga, this.db, this.f]) part.forEach((v) => v?.B());
   }
-  get s() {
-    return this._a().size > 0 || [...this.ia].some(([k, d]) => !this.f.has(k) && d.s);
+  get t() {
+    return this.eb().size > 0 || [...this.ga].some(([k, d]) => !this.f.has(k) && d.t);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
-    if (!this.s) return this.h;
+    if (!this.t) return this.h;
     const result = { ...this.h };
-    for (const [k, d] of this.ia) put(result, k, d.value());
-    for (const [k, v] of this._a()) {
+    for (const [k, d] of this.ga) put(result, k, d.value());
+    for (const [k, v] of this.eb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  zb(patch, path, tested = false) {
+  Hb(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
         patch.Ba = true;
       else patch.Ca.push({ op: "test", path: path2, value });
     };
-    if (this.ja) {
+    if (this.ha) {
       test(path, this.h);
       tested = true;
     }
-    for (const k of this.y) test(pointer(path, k), this.h[k]);
-    for (const [k, d] of this.ia) {
-      const { length } = patch.ka;
-      const size = () => patch.Ca.length + patch.ka.length + Number(patch.Ba);
+    for (const k of this.read) test(pointer(path, k), this.h[k]);
+    for (const [k, d] of this.ga) {
+      const { length } = patch.ia;
+      const size = () => patch.Ca.length + patch.ia.length + Number(patch.Ba);
       const before2 = size();
-      d.zb(patch, pointer(path, k), tested);
+      d.Hb(patch, pointer(path, k), tested);
       if (size() === before2) test(pointer(path, k), this.h[k]);
-      if (this.f.has(k)) patch.ka.length = length;
+      if (this.f.has(k)) patch.ia.length = length;
     }
-    for (const [k, v] of this._a()) {
+    for (const [k, v] of this.eb()) {
       const at = pointer(path, k);
-      patch.ka.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
+      patch.ia.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
   }
 };
@@ -967,108 +1007,105 @@ function warnOfShortTtl(ttl) {
   console.warn(`conclave: ttl counts milliseconds; for ${ttl} seconds write ${ttl * 1e3}`);
 }
 
-// src/transaction.ts
-var placeId = (p) => `${p.store}\0${p.key}`;
+// src/key-draft.ts
 var keyExists = (key) => new ConclaveError("conflict", `the key ${key} exists`, "never", { key, exists: true });
 var KeyDraft = class {
   constructor(place, entry, absent) {
-    this.o = place;
+    this.l = place;
     this.entry = entry;
     this.absent = absent;
-    this.M = {};
-    this.y = false;
+    this.options = {};
+    this.read = false;
     /** A function has read the key through the room, not through its draft. */
-    this.Da = false;
+    this.ja = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.Ea = false;
+    this.Da = false;
   }
   /** The value before the transaction. */
-  get Ab() {
+  get Ib() {
     return this.entry ? this.entry.value : this.absent;
   }
   get() {
     var _a;
-    const { entry, Ab: old } = this;
+    const { entry, Ib: old } = this;
     if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "N"] ?? (this[_a] = new Draft(old))).Ya;
-      this.y = true;
+      if (entry && isObject(old)) return (this[_a = "L"] ?? (this[_a] = new Draft(old))).cb;
+      this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
-      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.o.key));
+      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.l.key));
     }
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  sc() {
-    if (this.entry && !this.f) this.Ea = true;
+  Ec() {
+    if (this.entry && !this.f) this.Da = true;
     return this.exists;
   }
   set(value, options) {
     if (options.absent) {
-      if (this.exists) throw keyExists(this.o.key);
-      this.y = true;
+      if (this.exists) throw keyExists(this.l.key);
+      this.read = true;
     }
     this.f = "set";
-    this.value = new Assigned(value, this.o.key);
-    this.M = options;
+    this.value = new Assigned(value, this.l.key);
+    this.options = options;
   }
   /** Writes another value. An entry that exists keeps its time to live and its binding. */
   assign(value, dependOnAll = false) {
-    var _a;
-    this[_a = "y"] || (this[_a] = dependOnAll);
+    this.read || (this.read = dependOnAll);
     if (this.f !== "set") this.f = this.entry && this.f !== "deleted" ? "changed" : "set";
-    this.value = new Assigned(value, this.o.key);
+    this.value = new Assigned(value, this.l.key);
   }
   delete(dependOnAll = false) {
-    var _a;
-    this[_a = "y"] || (this[_a] = dependOnAll);
+    this.read || (this.read = dependOnAll);
     this.f = "deleted";
     this.value = void 0;
   }
   /** The function is over: see `Assigned`. */
   B() {
-    this.N?.B();
+    this.L?.B();
     this.value?.B();
   }
   get exists() {
-    return this.G() !== void 0;
+    return this.F() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  $a(peer, self = peer) {
-    this.y = true;
-    const bound = this.f === "set" ? this.M.bind : this.entry?.bound_to;
+  fb(peer, self = peer) {
+    this.read = true;
+    const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get Bb() {
+  get Jb() {
     if (this.f) return false;
-    return this.N ? this.N.s : !!this.value && !equal(this.value.value, this.Ab);
+    return this.L ? this.L.t : !!this.value && !equal(this.value.value, this.Ib);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
-  G() {
-    if (this.N && !this.f) return this.N.value();
-    const value = this.f || this.Bb ? this.value?.value : this.entry?.value;
+  F() {
+    if (this.L && !this.f) return this.L.value();
+    const value = this.f || this.Jb ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  ab(ifs, then, peeks) {
-    const { entry, N: draft, M: options, fence, f: written, Bb: changedInPlace } = this;
+  gb(ifs, then, peeks) {
+    const { entry, L: draft, options, fence, f: written, Jb: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { Ca: [], ka: [], Ba: this.y || this.Da || !!draft?.ja };
-    draft?.zb(patch, "", patch.Ba);
+    const patch = { Ca: [], ia: [], Ba: this.read || this.ja || !!draft?.ha };
+    draft?.Hb(patch, "", patch.Ba);
     if (!written && !changedInPlace) {
-      if (this.y || draft) ifs.push({ ...this.o, ...unchanged });
-      else if (this.Ea && !this.Da) ifs.push({ ...this.o, exists: true });
-      else if (this.Da) (this.Ea ? ifs : peeks).push({ ...this.o, ...unchanged });
+      if (this.read || draft) ifs.push({ ...this.l, ...unchanged });
+      else if (this.Da && !this.ja) ifs.push({ ...this.l, exists: true });
+      else if (this.ja) (this.Da ? ifs : peeks).push({ ...this.l, ...unchanged });
       return;
     }
-    if (this.Ea) ifs.push({ ...this.o, exists: true });
+    if (this.Da) ifs.push({ ...this.l, exists: true });
     const patches = !written && draft;
     const depends = patch.Ba || !patches && patch.Ca.length;
-    const rest = { ...this.o, if: depends ? unchanged : void 0, fence };
+    const rest = { ...this.l, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.Ca, ...patch.ka], ...rest });
+      then.push({ do: "patch", ops: [...patch.Ca, ...patch.ia], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1080,149 +1117,164 @@ var KeyDraft = class {
     }
   }
 };
+
+// src/transaction.ts
+var placeId = (p) => `${p.store}\0${p.key}`;
+function placeOf(store2, key) {
+  if (typeof key !== "string" || !key || key.includes("*"))
+    throw badRequest(`${JSON.stringify(key)} is not the name of a key`);
+  return { store: store2, key };
+}
 var maxConditions = 128;
 var _Transaction = class _Transaction {
   constructor(base) {
     this.h = base;
     this.keys = /* @__PURE__ */ new Map();
     /** The keys that were used by the last function. */
-    this.O = /* @__PURE__ */ new Set();
+    this.M = /* @__PURE__ */ new Set();
     this.others = [];
+    /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
+    this.Ea = /* @__PURE__ */ new Map();
+    /** The prefixes that the functions have deleted, each with its operation. */
+    this.Fa = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
     this.A = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.tc = /* @__PURE__ */ new Map();
+    this.Fc = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.bb = false;
+    this.hb = false;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.O.has(id)) this.A.set(id, this.Fa(at));
-    this.O.add(id);
+    if (!this.M.has(id)) this.A.set(id, this.Ga(at));
+    this.M.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.entry(at), this.h.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  Fa(at) {
+  Ga(at) {
     const id = placeId(at);
-    if (this.O.has(id)) return this.A.get(id);
-    const key = this.keys.get(id);
-    return key ? key.G() : this.h.entry(at)?.value;
+    return this.M.has(id) ? this.A.get(id) : this.Kb(at);
+  }
+  /** The value of a key with all writes so far, or `undefined` if there is no entry. */
+  Kb(at) {
+    const key = this.keys.get(placeId(at));
+    return key ? key.F() : this.h.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  Cb(at) {
-    this.key(at).Da = true;
-    return freeze(this.Fa(at));
+  Lb(at) {
+    this.key(at).ja = true;
+    return freeze(this.Ga(at));
+  }
+  /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
+  Gc(at) {
+    const entries = this.h.entriesUnder(at);
+    const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
+    this.Ea.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+  }
+  /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
+  clear(at, held) {
+    const { store: store2, key: prefix } = at;
+    const start = placeId(at);
+    for (const { key } of this.h.entriesUnder(at)) this.key({ store: store2, key });
+    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.l).delete();
+    const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
+    this.Fa.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
-  U(call) {
-    this.O.clear();
+  S(call) {
+    this.M.clear();
     this.A.clear();
-    _Transaction.p = true;
+    _Transaction.q = true;
     try {
       const result = call(this);
-      for (const id of this.O) this.keys.get(id).B();
-      this.uc();
+      for (const id of this.M) this.keys.get(id).B();
+      this.Hc();
       return result;
     } finally {
-      _Transaction.p = false;
+      _Transaction.q = false;
     }
   }
-  uc() {
+  Hc() {
     var _a;
-    const { tc: created } = this;
-    const made = [...this.O].filter((id) => this.A.get(id) === void 0).map((id) => this.keys.get(id));
+    const { Fc: created } = this;
+    const made = [...this.M].filter((id) => this.A.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "bb"] || (this[_a] = keys.some((k) => k.entry || k.o.key < (created.get(k.o.store) ?? "")));
-    for (const { o: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
+    this[_a = "hb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
+    for (const { l: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
   add(op) {
     this.others.push(op);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  vc() {
+  Ic() {
     const { h: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
+      // What this transaction writes has no revision yet, so a condition on a prefix holds only if it is empty.
+      entriesUnder: (at) => base.entriesUnder(at).map((e) => ({ ...e, rev: 0 })),
       entry: (at) => {
         const key = keys.get(placeId(at));
         if (!key) return base.entry(at);
-        const value = key.G();
+        const value = key.F();
         return value === void 0 ? void 0 : { value };
       }
     };
   }
   get size() {
-    return this.keys.size + this.others.length;
+    return this.keys.size + this.others.length + this.Ea.size + this.Fa.size;
   }
-  ab() {
-    const ifs = [];
-    const then = [];
+  gb() {
+    const ifs = [...this.Ea.values()];
+    const then = [...this.Fa.values()];
     const peeks = [];
-    for (const k of this.keys.values()) k.ab(ifs, then, peeks);
+    for (const [id, k] of this.keys) {
+      const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
+      const [ownIfs, ownPeeks] = isUnder(this.Ea) ? [[], []] : [ifs, peeks];
+      const ops = [];
+      k.gb(ownIfs, ops, ownPeeks);
+      for (const op of ops) {
+        if (isUnder(this.Fa)) {
+          if (op.if) ownIfs.push({ ...k.l, ...op.if });
+          op.if = void 0;
+          if (op.do === "delete") continue;
+        }
+        then.push(op);
+      }
+    }
     ifs.push(...peeks.slice(0, Math.max(0, maxConditions - ifs.length)));
     then.push(...this.others);
     return ifs.length ? { if: ifs, then } : { then };
   }
 };
 /** A function of the app runs. It may run again, so it must not write in any other way. */
-_Transaction.p = false;
+_Transaction.q = false;
 var Transaction = _Transaction;
-function stateDraft(tx, store2, fence) {
-  const at = (key) => {
-    if (typeof key === "symbol") throw badRequest("a key cannot be a symbol");
-    return tx.key({ store: store2, key }, fence(key));
-  };
-  const refuse = () => {
-    throw badRequest("the keys cannot be listed inside of a transaction");
-  };
-  return new Proxy(
-    {},
-    {
-      get: (_, k) => typeof k === "symbol" || k === "toJSON" ? void 0 : at(k).get(),
-      set: (_, k, v) => {
-        if (v === void 0) at(k).delete();
-        else at(k).assign(v);
-        return true;
-      },
-      deleteProperty: (_, k) => {
-        at(k).delete();
-        return true;
-      },
-      has: (_, k) => {
-        const draft = at(k);
-        draft.get();
-        return draft.exists;
-      },
-      ownKeys: refuse
-    }
-  );
-}
 
 // src/answer.ts
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.Db = false;
+    this.Mb = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.Db = true;
+    this.Mb = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.Db || report(e));
+      setTimeout(() => answer.Mb || report(e));
     });
     return answer;
   }
@@ -1235,353 +1287,360 @@ var maxSplits = 10;
 var Writer = class {
   constructor(base, link) {
     this.h = base;
-    this.Q = link;
+    this.O = link;
     this.waiting = [];
     /** They end together, when the last answer is there. */
-    this.Ga = [];
-    this.Ha = false;
-    this.P = false;
+    this.Ha = [];
+    this.Ia = false;
+    this.N = false;
     /** So many calls are sent one by one, because one of them was refused. */
-    this.V = 0;
-    this.W = 0;
-    this.cb = 0;
-    this.Eb = [];
+    this.T = 0;
+    this.U = 0;
+    this.ib = 0;
+    this.Nb = [];
     this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get Fb() {
-    return this.P;
+  get Ob() {
+    return this.N;
   }
   /** Reports whether any write has no answer yet. */
-  get J() {
-    return this.P || this.waiting.length > 0;
+  get I() {
+    return this.N || this.waiting.length > 0;
   }
-  get l() {
-    return this.Ga.flatMap((f) => f.db);
+  get m() {
+    return this.Ha.flatMap((f) => f.jb);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  Gb(place) {
+  Pb(place) {
     return this.j.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}) {
     return Answer.of(
       (resolve, reject) => {
-        const refused = Transaction.p ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.w;
+        const refused = Transaction.q ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.x;
         if (refused) return reject(refused);
         const call = {
-          U: run,
+          S: run,
           optimistic,
-          la: false,
+          ka: false,
           until: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.z = setTimeout(() => this.wc(), deadline);
-        if (!this.J) this.cb = 0;
+        if (deadline < 2 ** 31) call.z = setTimeout(() => this.Jc(), deadline);
+        if (!this.I) this.ib = 0;
         this.waiting.push(call);
-        if (optimistic) this.eb(call);
-        if (!call.la) this.Y();
+        if (optimistic) this.kb(call);
+        if (!call.ka) this.W();
       },
-      (e) => this.Q.u(e)
+      (e) => this.O.o(e)
     );
   }
-  U(tx, call) {
-    this.p = tx;
+  S(tx, call) {
+    this.q = tx;
     try {
-      return tx.U(call.U);
+      return tx.S(call.S);
     } finally {
-      this.p = void 0;
+      this.q = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  eb(call) {
+  kb(call) {
     try {
-      this.U(this.j, call);
+      this.S(this.j, call);
     } catch (e) {
       this.C([call], e);
-      return this.Z();
+      return this.X();
     }
-    this.Q.s(this.j.O);
+    this.O.t(this.j.M);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
-  Z() {
+  X() {
     const before2 = this.j;
-    this.j = this.Hb([...this.l, ...this.waiting].filter((c) => c.optimistic)).tx;
-    this.Q.s(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
+    this.j = this.Qb([...this.m, ...this.waiting].filter((c) => c.optimistic)).tx;
+    this.O.t(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  Hb(calls, enough = Infinity, base = this.h) {
+  Qb(calls, enough = Infinity, base = this.h) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       try {
-        const splits = enough < Infinity && this.cb < maxSplits;
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.bb))
-          results.push(this.U(tx, calls[results.length]));
+        const splits = enough < Infinity && this.ib < maxSplits;
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.hb))
+          results.push(this.S(tx, calls[results.length]));
         calls.length = results.length;
-        if (!splits || !tx.bb || calls.length < 2) return { tx, results };
-        this.cb++;
+        if (!splits || !tx.hb || calls.length < 2) return { tx, results };
+        this.ib++;
         calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
-        if (!this.l.includes(bad)) this.C([bad], e);
+        if (!this.m.includes(bad)) this.C([bad], e);
       }
     }
   }
   /** Sends what waits, if nothing is under way. */
-  Y() {
-    if (!this.Q.Ib() || !this.waiting.length) return;
-    if (this.Ha) return queueMicrotask(() => this.fb(this.Ha));
-    if (this.P || this.X) return;
-    this.P = true;
-    queueMicrotask(() => this.Ga.length || this.Jb());
+  W() {
+    if (!this.O.Rb() || !this.waiting.length) return;
+    if (this.Ia) return queueMicrotask(() => this.lb(this.Ia));
+    if (this.N || this.V) return;
+    this.N = true;
+    queueMicrotask(() => this.Ha.length || this.Sb());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  fb(on) {
-    this.Ha = on;
-    while (on && this.Q.Ib() && this.waiting.length) void this.Jb();
-    this.Ia();
-    this.Y();
+  lb(on) {
+    this.Ia = on;
+    while (on && this.O.Rb() && this.waiting.length) void this.Sb();
+    this.Ja();
+    this.W();
   }
-  async Jb() {
-    const { Ga: flights } = this;
-    const base = flights[flights.length - 1]?.tx.vc();
-    let calls = this.waiting.slice(0, this.V > flights.length ? 1 : void 0);
+  async Sb() {
+    const { Ha: flights } = this;
+    const base = flights[flights.length - 1]?.tx.Ic();
+    let calls = this.waiting.slice(0, this.T > flights.length ? 1 : void 0);
     let body;
     let flight;
     for (; ; ) {
-      flight = { db: calls, ...this.Hb(calls, maxOperations, base) };
-      body = flight.tx.ab();
+      flight = { jb: calls, ...this.Qb(calls, maxOperations, base) };
+      body = flight.tx.gb();
       if (calls.length < 2 || flight.tx.size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
       calls = calls.slice(0, calls.length >> 1);
     }
-    this.P = true;
+    this.N = true;
     flights.push(flight);
     const sent = new Set(calls);
     this.waiting = this.waiting.filter((c) => !sent.has(c));
     try {
       if (body.then.length || body.if) {
-        const answer = await this.Q.send({ do: "txn", ...body });
+        const answer = await this.O.send({ do: "txn", ...body });
         if (answer.applied === false)
           throw new ConclaveError("conflict", "others have changed what this write depends on");
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.gb = true;
-    if (flights.every((f) => f.gb)) this.xc();
+    flight.mb = true;
+    if (flights.every((f) => f.mb)) this.Kc();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  xc() {
-    const flights = this.Ga.splice(0);
-    for (const { db: calls, results } of flights.filter((f) => !f.error)) {
-      this.W = 0;
-      this.V = Math.max(0, this.V - 1);
+  Kc() {
+    const flights = this.Ha.splice(0);
+    for (const { jb: calls, results } of flights.filter((f) => !f.error)) {
+      this.U = 0;
+      this.T = Math.max(0, this.T - 1);
       for (const [i, c] of calls.entries()) this.B(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
-    for (const { db: calls, error } of flights.reverse()) {
+    for (const { jb: calls, error } of flights.reverse()) {
       if (error && overtaken) this.C(calls, error);
-      else if (error) this.$(calls, error);
+      else if (error) this.Z(calls, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
-    this.P = false;
-    this.Q.gb();
-    this.Y();
-    this.Ia();
+    this.N = false;
+    this.O.mb();
+    this.W();
+    this.Ja();
   }
-  $(calls, e) {
-    const open = calls.filter((c) => !c.la);
-    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.W < 3) {
+  Z(calls, e) {
+    const open = calls.filter((c) => !c.ka);
+    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.U < 3) {
       this.waiting.unshift(...open);
-      this.W++;
+      this.U++;
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.W > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.W) : 0;
+      const more = this.U > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.U) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.X);
-      this.X = setTimeout(() => {
-        this.X = void 0;
-        this.Y();
+      clearTimeout(this.V);
+      this.V = setTimeout(() => {
+        this.V = void 0;
+        this.W();
       }, wait + more);
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
-      this.V = open.length;
+      this.T = open.length;
     } else {
-      this.V = Math.max(0, this.V - 1);
+      this.T = Math.max(0, this.T - 1);
       this.C(open, e);
     }
   }
   B(call, how) {
-    if (call.la) return;
-    call.la = true;
+    if (call.ka) return;
+    call.ka = true;
     clearTimeout(call.z);
     how();
   }
   C(calls, e) {
     for (const c of calls) this.B(c, () => c.reject(e));
-    this.waiting = this.waiting.filter((c) => !c.la);
-    this.Ia();
+    this.waiting = this.waiting.filter((c) => !c.ka);
+    this.Ja();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  wc() {
+  Jc() {
     const due = (c) => performance.now() + 5 >= c.until;
     this.C(
-      this.l.filter(due),
+      this.m.filter(due),
       new ConclaveError("unknown_outcome", "no server has answered in time; the write may be applied", "unknown")
     );
     const waiting = this.waiting.filter(due);
     if (!waiting.length) return;
     this.C(
       waiting,
-      this.W > 3 ? new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe") : new ConclaveError("unavailable", "no server has answered in time; the write was not sent", "safe")
+      this.U > 3 ? new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe") : new ConclaveError("unavailable", "no server has answered in time; the write was not sent", "safe")
     );
-    this.Z();
+    this.X();
   }
   /** Rejects the writes that were not sent. */
-  n(e) {
+  p(e) {
     this.C(this.waiting, e);
-    this.Z();
+    this.X();
   }
   /** Rejects everything that has no answer, also in the future. */
   end(e) {
-    this.w = e;
-    clearTimeout(this.X);
-    this.X = void 0;
-    this.C(this.l, e.code === "session_ended" ? e : mayBeApplied(e));
+    this.x = e;
+    clearTimeout(this.V);
+    this.V = void 0;
+    this.C(this.m, e.code === "session_ended" ? e : mayBeApplied(e));
     this.C(this.waiting, e);
-    this.Z();
+    this.X();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  yc() {
+  Lc() {
     return new Promise((done) => {
-      this.Eb.push(done);
-      this.Ia();
+      this.Nb.push(done);
+      this.Ja();
     });
   }
-  Ia() {
-    if ((this.Ha || !this.P) && !this.waiting.length) this.Eb.splice(0).forEach((done) => done());
+  Ja() {
+    if ((this.Ia || !this.N) && !this.waiting.length) this.Nb.splice(0).forEach((done) => done());
   }
 };
 
 // src/core.ts
 var Core = class extends Emitter {
-  constructor(options, absent) {
+  constructor(options, watch, absent) {
     super();
+    this.watch = watch;
     this.absent = absent;
-    this.b = new Replica();
+    this.c = new Replica();
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this.Ja = /* @__PURE__ */ new Map();
+    this.Ka = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.Ka = 0;
+    this.La = 0;
     /** What the unanswered writes show. */
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
-    this.ma = /* @__PURE__ */ new Map();
-    this.Kb = 0;
+    this.la = /* @__PURE__ */ new Map();
+    this.Tb = 0;
     /** Frames that wait for the answer of the transaction under way. */
-    this.na = [];
-    this.La = false;
+    this.ma = [];
+    this.Ma = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    this.H = false;
+    this.G = false;
     this.detail = {};
     this.e = new Writer(this, {
       send: async (body) => {
         try {
           const sentAt = now();
           const ok = await this.d.request(body);
-          this.k.ha(sentAt);
+          this.k.fa(sentAt);
           return ok;
+        } catch (e) {
+          const lists = body.if?.some((condition) => "prefix" in condition);
+          throw lists ? this.Ub(e, "prefix_conditions") : e;
         } finally {
-          if (!this.H) {
+          if (!this.G) {
             await new Promise((done) => {
-              const stop = this.c("complete", () => done(stop()));
+              const stop = this.b("complete", () => done(stop()));
             });
           }
         }
       },
-      Ib: () => this.d?.status === "connected" && this.H,
-      u: (e) => this.u(e),
-      s: (places) => this.update(() => {
-        for (const p of places) this.eb(p);
+      Rb: () => this.d?.status === "connected" && this.G,
+      o: (e) => this.o(e),
+      t: (places) => this.update(() => {
+        for (const p of places) this.kb(p);
       }),
-      gb: () => this.update(() => {
-        this.La = false;
-        this.Lb();
-        this.e.Z();
+      mb: () => this.update(() => {
+        this.Ma = false;
+        this.Vb();
+        this.e.X();
       })
     });
     this.d = new Connection(options, this);
     this.k = new Lease(
       this.d,
       () => this.g("lease"),
-      () => this.b.peers.get(this.self)?.state === "detached"
+      () => this.c.peers.get(this.self)?.state === "detached"
     );
   }
   // The state
   entry(at) {
-    return this.b.entries.get(placeId(at));
+    return this.c.entries.get(placeId(at));
+  }
+  entriesUnder({ store: store2, key }) {
+    return [...this.c.entries.values()].filter((e) => e.store === store2 && e.key.startsWith(key));
   }
   /** The value that the app sees: the servers' state with the unanswered writes. */
   value(place) {
-    return this.j.has(place) ? this.j.get(place) : this.b.entries.get(place)?.value;
+    return this.j.has(place) ? this.j.get(place) : this.c.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  Mb(peer) {
-    const self = this.b.peers.get(this.self);
+  Wb(peer) {
+    const self = this.c.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  eb(place) {
-    this.ib(place);
-    const written = this.e.Gb(place);
-    if (written) this.j.set(place, written.G());
+  kb(place) {
+    this.ob(place);
+    const written = this.e.Pb(place);
+    if (written) this.j.set(place, written.F());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  ib(place) {
-    if (!this.ma.has(place)) this.ma.set(place, [this.value(place), this.b.entries.get(place)]);
-    this.Nb(place);
+  ob(place) {
+    if (!this.la.has(place)) this.la.set(place, [this.value(place), this.c.entries.get(place)]);
+    this.Xb(place);
   }
-  Nb(place) {
+  Xb(place) {
     const store2 = storeOf(place);
-    this.Ja.set(store2, (this.Ja.get(store2) ?? 0) + 1);
+    this.Ka.set(store2, (this.Ka.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.Kb++;
+    this.Tb++;
     try {
       change();
     } finally {
-      if (!--this.Kb) this.zc();
+      if (!--this.Tb) this.Mc();
     }
   }
-  zc() {
+  Mc() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
-    for (const [place, [old, entry]] of this.ma) {
+    for (const [place, [old, entry]] of this.la) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       if (value !== fresh) {
         if (this.j.has(place)) this.j.set(place, value);
-        else this.b.entries.get(place).value = value;
+        else this.c.entries.get(place).value = value;
       }
       freeze(value);
       if (value !== old) changed.push(place);
-      else if (entry?.rev !== this.b.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Nb(place);
+      else if (entry?.rev !== this.c.entries.get(place)?.rev) rewritten.add(storeOf(place));
+      this.Xb(place);
     }
-    const touched = [...this.ma.keys()];
-    this.ma.clear();
+    const touched = [...this.la.keys()];
+    this.la.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of changed) this.g(`key ${p}`);
     for (const p of touched) this.g(`entry ${p}`);
@@ -1589,93 +1648,122 @@ var Core = class extends Emitter {
     for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Ob(what) {
+  Yb(what) {
     if (this.d.status !== "connected") return Promise.resolve();
     let stop;
-    const disconnected = new Promise((done) => stop = this.c("status", done));
+    const disconnected = new Promise((done) => stop = this.b("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
-  /** The error for a feature that the node lacks. */
-  Pb(feature) {
-    return badRequest(`node ${this.node} is too old for ${feature}`);
+  /** Sends a request that belongs to this peer, and waits for up to 10 s. */
+  async R(body) {
+    const stop = new AbortController();
+    const timer = setTimeout(() => stop.abort(), 1e4);
+    const error = new ConclaveError("unavailable", "no server has answered in time", "unknown");
+    try {
+      return await this.d.request(body, { stop: { signal: stop.signal, error } });
+    } finally {
+      clearTimeout(timer);
+    }
   }
-  u(e) {
-    if (this.ea.has("error")) this.g("error", e);
+  /** Like `ask`, for a request that must not overtake the writes that were made before it. */
+  async Na(body) {
+    checkOptions(body);
+    await this.e.call(() => void 0);
+    return this.R(body);
+  }
+  /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
+  Ub(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this.Oa(feature) : e;
+  }
+  /** The error for a feature that the node lacks. */
+  Oa(feature) {
+    return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
+  }
+  o(e) {
+    if (this.ca.has("error")) this.g("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.H ? this.hb : void 0;
+    return this.G ? this.nb : void 0;
   }
-  hc(ok, anew) {
+  sc(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.Ka++;
+    this.La++;
+    if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
+    if (ok.peer && ok.ignored?.includes("keep")) this.o(this.Oa("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.u(this.Pb("lasting, grace and linger"));
+      this.o(this.Oa("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.g("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.H = false;
-      this.na.push({ reset: "reconnected" });
+      this.G = false;
+      this.ma.push({ reset: "reconnected" });
     }
-    this.La = this.e.Fb;
-    this.k.pc(this.d.sb, ok.grace_ms);
+    this.Ma = this.e.Ob;
+    this.k.Ac(this.d.zb, ok.grace_ms);
   }
-  Ta() {
-    this.k.Ta();
+  Ya() {
+    this.k.Ya();
   }
-  ic(e) {
+  tc(e) {
     this.detail.newSession = true;
     this.k.end();
-    this.e.n(e);
-    this.H = false;
-    this.na = [];
-    this.La = false;
+    this.e.p(e);
+    this.G = false;
+    this.ma = [];
+    this.Ma = false;
   }
   status(status, error) {
     if (status === "closed" || !this.d.resume?.peer) this.k.end(status === "closed");
-    else if (status === "reconnecting") this.k.qc();
+    else if (status === "reconnecting") this.k.Bc();
     if (status === "closed") this.e.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.g("status", status, { ...detail, ...error && { error } });
-    this.e.Y();
+    this.e.W();
   }
-  ec(frame) {
-    for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
-    this.na.push(frame);
-    if (frame.reset) this.H = false;
-    if (typeof frame.rev === "number" && !frame.more) {
-      this.hb = frame.rev;
-      if (frame.snapshot) this.H = true;
+  pc(frame) {
+    if (frame.tally) return this.g("tally", frame);
+    if (frame.peer_count !== void 0) {
+      this.peerCount = frame.peer_count;
+      return this.g("peers");
     }
-    this.update(() => this.Lb());
-    if (frame.snapshot && this.H) {
+    for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
+    this.ma.push(frame);
+    if (frame.reset) this.G = false;
+    if (typeof frame.rev === "number" && !frame.more) {
+      this.nb = frame.rev;
+      if (frame.snapshot) this.G = true;
+    }
+    this.update(() => this.Vb());
+    if (frame.snapshot && this.G) {
       this.g("complete");
-      this.e.Y();
+      this.e.W();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  Ac(frame) {
-    if (!this.e.Fb) return false;
-    return this.La || !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
+  Nc(frame) {
+    if (!this.e.Ob) return false;
+    return this.Ma || this.watch.Zb || // somebody else's later write may stand for this client's
+    !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  Lb() {
+  Vb() {
     let frame;
     let below = false;
-    while ((frame = this.na[0]) && !this.Ac(frame)) {
-      this.na.shift();
-      below = this.Xa(frame) || below;
+    while ((frame = this.ma[0]) && !this.Nc(frame)) {
+      this.ma.shift();
+      below = this.ab(frame) || below;
     }
-    if (below) this.e.Z();
+    if (below) this.e.X();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  Xa(frame) {
+  ab(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -1683,9 +1771,9 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.ib(at);
-      this.b = next;
-      this.Ka++;
+      for (const at of [...this.c.entries.keys(), ...next.entries.keys()]) this.ob(at);
+      this.c = next;
+      this.La++;
       this.g("replaced", frame.rev);
       this.g("peers");
       this.g("locks");
@@ -1700,16 +1788,18 @@ var Core = class extends Emitter {
       let before2;
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
-        before2 = this.b.entries.get(at);
-        this.ib(at);
-        below || (below = !!this.e.Gb(at));
+        before2 = this.c.entries.get(at);
+        this.ob(at);
+        below || (below = !!this.e.Pb(at));
       }
-      if (e.type === "peer") this.Ka++;
-      this.b.Xa(e);
+      if (e.type === "peer") this.La++;
+      this.c.ab(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
-      if (e.type === "message") this.message(e);
+      if (e.type === "message" && (!e.id || e.echo || !this.self || e.from.peer !== this.self)) this.message(e);
+      if ("topic" in e && e.id) this.g(`kept ${e.topic}`);
+      if (e.type === "session") this.g("session");
       if (e.type === "peer") this.g("peers", e.state);
       if (e.type === "lock") this.g("locks", e);
       this.g("event", e, entriesBefore[i]);
@@ -1717,7 +1807,7 @@ var Core = class extends Emitter {
     return below;
   }
   message(m) {
-    const peer = m.from.peer && this.b.peers.get(m.from.peer);
+    const peer = m.from.peer && this.c.peers.get(m.from.peer);
     this.g(`message ${m.topic}`, m.data, {
       ...m.from,
       ...peer && { name: peer.name, data: peer.data }
@@ -1734,53 +1824,53 @@ var longest2 = 24 * 60 * 60 * 1e3;
 var Locks = class {
   constructor(core) {
     this.a = core;
+    this.na = /* @__PURE__ */ new Map();
     this.oa = /* @__PURE__ */ new Map();
-    this.pa = /* @__PURE__ */ new Map();
-    core.c("locks lost", () => this.Qb(notInRoom));
-    core.c("lease", () => {
+    core.b("locks lost", () => this._b(notInRoom));
+    core.b("lease", () => {
       const { status } = core.d;
-      if (core.k.ga) this.Qb(status === "closed" || core.e.w ? notInRoom : unconfirmed);
+      if (core.k.ea) this._b(status === "closed" || core.e.x ? notInRoom : unconfirmed);
     });
-    core.c("lock received", (e) => {
-      const held = this.pa.get(placeId(e));
+    core.b("lock received", (e) => {
+      const held = this.oa.get(placeId(e));
       if (e.state !== "acquired" && e.state !== "queue" && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
-    core.c("replaced", (rev) => {
-      for (const [place, held] of this.pa) {
-        if (held.visible && held.fence <= rev && !this.Rb(place, held.fence)) held.lose(gone);
+    core.b("replaced", (rev) => {
+      for (const [place, held] of this.oa) {
+        if (held.visible && held.fence <= rev && !this.$b(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.b.locks.keys()) this.jb(place);
+      for (const place of core.c.locks.keys()) this.pb(place);
     });
-    core.c("locks", (e) => e && this.jb(placeId(e)));
+    core.b("locks", (e) => e && this.pb(placeId(e)));
   }
-  Rb(place, fence) {
-    return !!this.a.b.locks.get(place)?.holders.some((h) => h.fence === fence);
+  $b(place, fence) {
+    return !!this.a.c.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  Qb(why) {
-    for (const h of this.pa.values()) h.lose(why);
+  _b(why) {
+    for (const h of this.oa.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  jb(place) {
-    const { b: replica, self } = this.a;
-    const stray = !this.oa.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.Sb(place, this.release(place, stray.fence));
+  pb(place) {
+    const { c: replica, self } = this.a;
+    const stray = !this.na.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    if (stray) void this.ac(place, this.release(place, stray.fence));
   }
-  async Sb(place, turn) {
-    this.oa.set(place, turn);
+  async ac(place, turn) {
+    this.na.set(place, turn);
     await turn;
-    if (this.oa.get(place) === turn) this.oa.delete(place);
+    if (this.na.get(place) === turn) this.na.delete(place);
   }
   release(place, fence) {
     const [store2, key] = place.split("\0");
     return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
   }
-  async Bc(at, work, { wait = longest2, signal }) {
+  async Oc(at, work, { wait = longest2, signal }) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.oa.get(place);
+    const before2 = this.na.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.Sb(
+    const turnOver = this.ac(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -1795,7 +1885,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) await Promise.race([before2, aborted]);
       clearTimeout(timer);
-      if (writer.J && !signal?.aborted) {
+      if (writer.I && !signal?.aborted) {
         await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
       }
       const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
@@ -1806,13 +1896,13 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.jb(place));
+      void turnOver.then(() => this.pb(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.Aa(at, grant, stop, work, release);
+    return this.za(at, grant, stop, work, release);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
@@ -1823,8 +1913,8 @@ var Locks = class {
     let unsure = false;
     const waiting = () => unsure = true;
     const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
-    unsure || (unsure = !this.Rb(placeId(at), fence));
-    while (unsure || !lease.nc(sentAt)) {
+    unsure || (unsure = !this.$b(placeId(at), fence));
+    while (unsure || !lease.yc(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
       try {
@@ -1835,18 +1925,18 @@ var Locks = class {
       }
       unsure = false;
     }
-    lease.ha(sentAt);
+    lease.fa(sentAt);
     return { fence, visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async Aa(at, grant, stop, work, endTurn) {
+  async za(at, grant, stop, work, endTurn) {
     const { a: core } = this;
     const { fence } = grant;
     const place = placeId(at);
     let released;
     const release = () => {
-      this.pa.delete(place);
-      core.k.n(place);
+      this.oa.delete(place);
+      core.k.p(place);
       return released ?? (released = this.release(place, fence));
     };
     const lose = (why) => {
@@ -1856,16 +1946,16 @@ var Locks = class {
       stop.abort(reason);
       void release();
     };
-    this.pa.set(place, { ...grant, lose });
+    this.oa.set(place, { ...grant, lose });
     core.fences.set(place, fence);
-    core.k.Aa(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
-    if (core.k.ga) lose(unconfirmed);
+    core.k.za(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
+    if (core.k.ea) lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       return await work({ fence, signal: stop.signal });
     } finally {
       core.fences.delete(place);
-      await core.Ob(release().then(endTurn));
+      await core.Yb(release().then(endTurn));
     }
   }
 };
@@ -1873,7 +1963,7 @@ var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over")
 
 // src/options.ts
 function warnOfUnknown(options) {
-  const known = "servers, token, name, ref, data, observe, profile, lasting, grace, linger, timeout, defaults, WebSocket";
+  const known = "servers, token, name, ref, data, observe, profile, lasting, grace, linger, keep, watch, timeout, defaults, WebSocket";
   for (const option of Object.keys(options)) {
     if (!known.split(", ").includes(option))
       console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`);
@@ -1934,28 +2024,28 @@ function watchPage(room, core, self) {
   const joinedAs = { ...self };
   const save = () => {
     const { resume } = connection;
-    const user = core.b.peers.get(core.self)?.user;
-    if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.w);
+    const user = core.c.peers.get(core.self)?.user;
+    if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.x);
   };
   const hide = () => {
-    writer.fb(true);
+    writer.lb(true);
     save();
   };
   const back = () => {
-    writer.fb(false);
+    writer.lb(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.vb = false;
+    if (e.effectiveDirective === "connect-src") connection.Cb = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.jc, { signal });
+  addEventListener("offline", connection.uc, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -1965,35 +2055,35 @@ function watchPage(room, core, self) {
 }
 
 // src/presence.ts
-var topic = "~presence";
+var presenceTopic = "~presence";
 var interval = 50;
 var Presence = class {
   constructor(core) {
     this.a = core;
     this.values = /* @__PURE__ */ new Map();
-    this.I = -Infinity;
+    this.H = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
-    this.qa = [];
+    this.pa = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.Ma = false;
-    core.c(`message ${topic}`, (data, { peer }) => {
-      if (!peer || !core.b.peers.has(peer)) return;
+    this.Pa = false;
+    core.b(`message ${presenceTopic}`, (data, { peer }) => {
+      if (!peer || !core.c.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
-      this.s();
+      this.t();
     });
-    core.c("peers", () => {
-      for (const peer of this.values.keys()) if (!core.b.peers.has(peer)) this.values.delete(peer);
+    core.b("peers", () => {
+      for (const peer of this.values.keys()) if (!core.c.peers.has(peer)) this.values.delete(peer);
       const { list } = this;
       const shown = this.j();
-      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.s();
+      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.t();
     });
-    core.c("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
-    core.c("snapshot", () => this.retry());
-    core.c("event", (e) => {
+    core.b("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
+    core.b("snapshot", () => this.retry());
+    core.b("event", (e) => {
       if (e.type !== "peer") return;
       if (e.peer.peer === core.self) this.retry();
       else if (/^(joined|attached)$/.test(e.state) && !core.features.includes("presence")) {
-        if (core.b.peers.size <= 100) this.send([e.peer.peer]);
+        if (core.c.peers.size <= 100) this.send([e.peer.peer]);
       }
     });
   }
@@ -2002,47 +2092,48 @@ var Presence = class {
     return this.list ?? (this.list = this.j());
   }
   j() {
-    return new Map([...this.values].filter(([peer]) => this.a.Mb(this.a.b.peers.get(peer))));
+    return new Map([...this.values].filter(([peer]) => this.a.Wb(this.a.c.peers.get(peer))));
   }
-  s() {
+  t() {
     this.list = void 0;
     this.a.g("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    if (equal(own, this.x)) return;
-    this.x = own;
+    if (equal(own, this.y)) return;
+    this.y = own;
     this.send("all");
   }
   retry() {
-    if (this.Ma) this.send("all");
+    if (this.Pa) this.send("all");
   }
-  send(to, pause = this.I + interval - now()) {
+  send(to, pause = this.H + interval - now()) {
     var _a;
-    if (this.x === void 0 || this.a.d.status !== "connected") return;
-    this.qa = to === "all" || this.qa === "all" ? "all" : [...this.qa, ...to];
-    this[_a = "z"] ?? (this[_a] = setTimeout(() => this._(), Math.max(0, pause)));
+    if (this.y === void 0 || this.a.d.status !== "connected") return;
+    this.pa = to === "all" || this.pa === "all" ? "all" : [...this.pa, ...to];
+    this[_a = "z"] ?? (this[_a] = setTimeout(() => this.Y(), Math.max(0, pause)));
   }
-  _() {
-    const { qa: audience, a: core } = this;
+  Y() {
+    const { pa: audience, a: core } = this;
     this.stop();
-    this.I = now();
+    this.H = now();
     const to = audience === "all" ? void 0 : { peers: audience };
-    core.d.request({ do: "send", topic, data: this.x, to, ephemeral: true }, { once: true }).then(
-      () => this.Ma = false,
+    const body = { do: "send", topic: presenceTopic, data: this.y, to, ephemeral: true };
+    core.d.request(body, { once: true }).then(
+      () => this.Pa = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
         if (core.d.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.Ma) core.u(e);
-        this[_a = "Ma"] || (this[_a] = e.code === "forbidden");
+        if (e.code !== "forbidden" || !this.Pa) core.o(e);
+        this[_a = "Pa"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
   stop() {
     clearTimeout(this.z);
     this.z = void 0;
-    this.qa = [];
+    this.pa = [];
   }
 };
 
@@ -2054,15 +2145,15 @@ var Claim = class {
     this.a = core;
     this.at = at;
     this.i = attempt;
-    this.kb = free;
-    this.Tb = false;
+    this.qb = free;
+    this.bc = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.Ub(this.a.entry(this.at));
+      const holder = this.cc(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
-      const now2 = mine && this.a.k.ga ? free : { mine, holder };
-      if (!equal(now2, this.kb)) this.kb = now2;
-      return this.kb;
+      const now2 = mine && this.a.k.ea ? free : { mine, holder };
+      if (!equal(now2, this.qb)) this.qb = now2;
+      return this.qb;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
@@ -2071,34 +2162,34 @@ var Claim = class {
     this.take = (value) => this.i(async () => {
       const isEvent = typeof value?.preventDefault === "function";
       const own = value === void 0 || isEvent ? void 0 : copy(value, this.at.key);
-      const taken = await this.t((key) => {
+      const taken = await this.w((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.$a(self.peer);
-        const holder = this.Ub(key.entry);
+        const mine = key.fb(self.peer);
+        const holder = this.cc(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
-        else if (!mine) key.set(key.exists ? key.G() : self.user ?? true, { bind: true });
+        else if (!mine) key.set(key.exists ? key.F() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       });
-      const lost = taken.mine && (this.a.k.ga || taken.holder?.peer !== this.a.self);
+      const lost = taken.mine && (this.a.k.ea || taken.holder?.peer !== this.a.self);
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
-    this.release = () => this.t((key) => {
-      if (key.$a(this.a.self)) key.delete();
+    this.release = () => this.w((key) => {
+      if (key.fb(this.a.self)) key.delete();
     });
     /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
     this.subscribe = (listener) => {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.Cc();
+        this.Pc();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
       };
-      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic2) => this.a.c(topic2, tell));
+      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic) => this.a.b(topic, tell));
       queueMicrotask(tell);
       return () => {
         for (const stop of stops.splice(0)) stop();
@@ -2106,10 +2197,10 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.k.Aa(name, { body: { do: "locks", ...at } });
-      else core.k.n(name);
+      if (core.self && core.entry(at)?.bound_to === core.self) core.k.za(name, { body: { do: "locks", ...at } });
+      else core.k.p(name);
     };
-    core.c(`entry ${placeId(at)}`, follow);
+    core.b(`entry ${placeId(at)}`, follow);
     queueMicrotask(follow);
   }
   get mine() {
@@ -2122,28 +2213,128 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  Cc() {
-    if (this.Tb || !this.self) return;
-    this.Tb = true;
+  Pc() {
+    if (this.bc || !this.self) return;
+    this.bc = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.t((key) => key.$a(holder.peer, this.a.self) && key.set(key.G(), { bind: true }));
+    void this.w((key) => key.fb(holder.peer, this.a.self) && key.set(key.F(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
-  t(run) {
+  w(run) {
     const fence = this.a.fences.get(placeId(this.at));
     return this.a.e.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
   }
   get self() {
-    return this.a.b.peers.get(this.a.self ?? "");
+    return this.a.c.peers.get(this.a.self ?? "");
   }
-  Ub(entry) {
+  cc(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
-    return this.a.b.peers.get(peer) ?? (author.peer === peer ? author : { peer });
+    return this.a.c.peers.get(peer) ?? (author.peer === peer ? author : { peer });
   }
 };
+
+// src/tally.ts
+function watchTally(core, store2, prefix, listener) {
+  const { d: connection } = core;
+  let id;
+  let timer;
+  const start = () => {
+    clearTimeout(timer);
+    if (id || !stops.length || connection.status !== "connected") return;
+    const options = { once: true, numbered: (given) => id = given };
+    connection.request({ do: "tally", store: store2, prefix }, options).catch((e) => {
+      id = void 0;
+      if (!stops.length || connection.status !== "connected") return;
+      if (e.retry === "never") core.o(e);
+      else timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3));
+    });
+  };
+  const stops = [
+    core.b("status", (_, { newSession }) => {
+      id = void 0;
+      start();
+      if (newSession) listener();
+    }),
+    core.b("snapshot", start),
+    // new rights come with a snapshot
+    core.b("tally", (frame) => {
+      const { counts, withheld, ...rest } = frame.tally;
+      if (frame.for !== id || withheld === "min_changes") return;
+      listener(counts ? freeze({ ...rest, counts: { __proto__: null, ...counts } }) : void 0);
+    })
+  ];
+  start();
+  return () => {
+    clearTimeout(timer);
+    if (id && stops.length) connection.request({ do: "unwatch", watch: id }, { once: true }).catch(() => void 0);
+    for (const stop of stops.splice(0)) stop();
+  };
+}
+
+// src/tx.ts
+function txArguments(core, tx, store2, defaults, fences, list) {
+  const toWrite = (key) => {
+    if (typeof key === "symbol") throw badRequest("a key cannot be a symbol");
+    return tx.key({ store: store2, key }, fences.get(placeId({ store: store2, key })));
+  };
+  const toRead = (key) => {
+    const draft = toWrite(key);
+    core.watch.rb(draft.l);
+    return draft;
+  };
+  const under = (prefix) => {
+    if (typeof prefix !== "string" || prefix.includes("*"))
+      throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
+    return { store: store2, key: prefix };
+  };
+  const entries = (prefix) => {
+    tx.Gc(under(prefix));
+    return freeze(list(prefix));
+  };
+  const state = new Proxy(
+    {},
+    {
+      get: (_, k) => typeof k === "symbol" || k === "toJSON" ? void 0 : toRead(k).get(),
+      set: (_, k, v) => {
+        if (v === void 0) toWrite(k).delete();
+        else toWrite(k).assign(v);
+        return true;
+      },
+      deleteProperty: (_, k) => {
+        toWrite(k).delete();
+        return true;
+      },
+      has: (_, k) => {
+        const draft = toRead(k);
+        draft.get();
+        return draft.exists;
+      },
+      ownKeys: () => [.../* @__PURE__ */ new Set([...Object.keys(defaults), ...entries("").map((item2) => item2.key)])],
+      getOwnPropertyDescriptor: (_, k) => {
+        const draft = toRead(k);
+        draft.ja = true;
+        const field = { get: () => draft.get(), enumerable: true, configurable: true };
+        return draft.exists || has(defaults, k) ? field : void 0;
+      }
+    }
+  );
+  return [
+    state,
+    {
+      entries,
+      set(key, value, how) {
+        placeOf(store2, key);
+        checkOptions(how);
+        const draft = how?.absent ? toRead(key) : toWrite(key);
+        draft.set(copy(value, key), { ...how });
+      },
+      deletePrefix: (prefix) => tx.clear(under(prefix), fences)
+    }
+  ];
+}
 
 // src/store.ts
 var DELETE = Symbol.for("conclave.delete");
@@ -2152,31 +2343,46 @@ var Store = class {
   constructor(core, locks, storeName, defaults) {
     this.a = core;
     this.locks = locks;
-    this.D = storeName;
+    this.u = storeName;
     this.defaults = defaults;
-    this.lb = /* @__PURE__ */ new Map();
-    this.Dc = /* @__PURE__ */ new Map();
+    this.sb = /* @__PURE__ */ new Map();
+    this.Qc = /* @__PURE__ */ new Map();
   }
+  /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    if (typeof key !== "string" || !key || key.includes("*"))
-      throw badRequest(`${JSON.stringify(key)} is not the name of a key`);
-    return { store: this.D, key };
+    return this.a.watch.rb(placeOf(this.u, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
-    const { p: running } = this.a.e;
-    const value = running ? running.Cb(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const { q: running } = this.a.e;
+    const value = running ? running.Lb(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
-  /** Returns the whole store as an object, with the defaults. It is the same object until something changes. */
+  /**
+   * Fetches the current value of a key from the servers, or returns its default if the key is absent. The result
+   * includes every write that was acknowledged before the call. Unlike `get`, it also works for unwatched keys.
+   */
+  read(key) {
+    return this.i(async () => {
+      const at = placeOf(this.u, key);
+      const found = await this.a.Na({ do: "get", ...at }).catch((e) => {
+        if (e.code !== "no_session") throw e;
+      });
+      return found?.entry ? found.entry.value : this.defaults?.[key];
+    });
+  }
+  /**
+   * Returns the whole store as an object, with the defaults. It is the same object until something changes. It throws
+   * if the option `watch` selects only a part of the store.
+   */
   getState() {
-    const { p: running } = this.a.e;
-    const version = this.a.Ja.get(this.D) ?? 0;
+    const { q: running } = this.a.e;
+    const version = this.a.Ka.get(this.u) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.Vb(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.dc(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2192,11 +2398,11 @@ var Store = class {
   }
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
-    if (this.a.e.p) {
-      return this.list(prefix).map((item2) => this.Vb(item2, "value", item2.key));
+    if (this.a.e.q) {
+      return this.list(prefix).map((item2) => this.dc(item2, "value", item2.key));
     }
-    const version = this.a.Ja.get(this.D) ?? 0;
-    const old = this.lb.get(prefix);
+    const version = this.a.Ka.get(this.u) ?? 0;
+    const old = this.sb.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2204,29 +2410,31 @@ var Store = class {
       return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.lb.set(prefix, { version, items: same ? old.items : items });
+    this.sb.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
-  /** Lists entries. A function of `change` or `transact` gets them as they are before its own call. */
-  list(prefix) {
-    const { a: core, D: store2 } = this;
-    const { entries, yb: byAge } = core.b;
-    const { p: running } = core.e;
+  /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
+  list(prefix, withOwnWrites = false) {
+    const { a: core, u: store2 } = this;
+    core.watch.rb({ store: store2, key: `${prefix}*` });
+    const { entries, Fb: byAge } = core.c;
+    const { q: running } = core.e;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      return { key, value: running ? running.Fa({ store: store2, key }) : core.value(place), by, at };
+      const pending = withOwnWrites ? running?.Kb({ store: store2, key }) : running?.Ga({ store: store2, key });
+      return { key, value: running ? pending : core.value(place), by, at };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  Vb(holder, field, key) {
+  dc(holder, field, key) {
     const { e: writer } = this.a;
-    const tx = writer.p;
-    const at = { store: this.D, key };
-    const value = tx.Fa(at);
+    const tx = writer.q;
+    const at = { store: this.u, key };
+    const value = tx.Ga(at);
     const get = () => {
-      if (writer.p === tx) tx.Cb(at);
+      if (writer.q === tx) tx.Lb(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2234,7 +2442,7 @@ var Store = class {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Wb(`key ${place}`, () => listener(this.get(key)));
+    return this.ec(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2242,18 +2450,30 @@ var Store = class {
    */
   subscribeAll(listener) {
     const stops = [
-      this.Wb(`store ${this.D}`, listener),
-      this.a.c(`metadata ${this.D}`, () => this.lb.size && listener())
+      this.ec(`store ${this.u}`, listener),
+      this.a.b(`metadata ${this.u}`, () => this.sb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
-  Wb(topic2, listener) {
+  /**
+   * Subscribes to the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
+   * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right `tally`
+   * for exactly this prefix. A refusal goes to `onError`.
+   *
+   * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
+   * policy hides the counts.
+   * @returns A function that ends the subscription.
+   */
+  onTally(prefix, listener) {
+    return watchTally(this.a, this.u, prefix, listener);
+  }
+  ec(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
       listener();
     };
-    const stop = this.a.c(topic2, call);
+    const stop = this.a.b(topic, call);
     queueMicrotask(() => first && call());
     return () => {
       first = false;
@@ -2265,13 +2485,14 @@ var Store = class {
     return this.i(async () => {
       const own = copy(value, key);
       checkOptions(options);
-      const taken = await this.t(key, (tx) => options.absent && tx.sc() || tx.set(own, options), options);
+      if (options.absent) this.at(key);
+      const taken = await this.w(key, (tx) => options.absent && tx.Ec() || tx.set(own, options), options);
       if (taken) throw keyExists(key);
     });
   }
   /** Deletes a key. */
   delete(key, options) {
-    return this.t(key, (tx) => tx.delete(), options);
+    return this.w(key, (tx) => tx.delete(), options);
   }
   /**
    * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
@@ -2279,15 +2500,16 @@ var Store = class {
    * To delete the key, return `DELETE`.
    */
   change(key, change, options) {
-    return this.t(
+    return this.w(
       key,
       (tx) => {
-        const before2 = tx.G();
+        this.at(key);
+        const before2 = tx.F();
         const old = tx.get();
         const returned = refusePromise(change(old));
         if (returned === DELETE) return tx.delete(true);
         if (returned === void 0 || returned === old) return;
-        if (!equal(before2, tx.G()))
+        if (!equal(before2, tx.F()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (old != null && returned !== null && kind(old) !== kind(returned)) {
           throw badRequest(
@@ -2299,9 +2521,9 @@ var Store = class {
       options
     );
   }
-  t(key, run, options) {
+  w(key, run, options) {
     return this.i(() => {
-      const at = this.at(key);
+      const at = placeOf(this.u, key);
       const fence = this.a.fences.get(placeId(at));
       return this.a.e.call((tx) => run(tx.key(at, fence)), options);
     });
@@ -2310,31 +2532,28 @@ var Store = class {
   i(make) {
     return Answer.of(
       (resolve, reject) => void make().then(resolve, reject),
-      (e) => this.a.u(e)
+      (e) => this.a.o(e)
     );
   }
   /**
    * Changes several keys together, or none. The function gets a draft of the store and runs again if somebody else has
-   * changed what it has read. The promise has what it returned. `tx.set` writes with `bind` or `ttl`.
+   * changed what it has read. The promise has what it returned. `Object.keys(state)` makes the transaction depend on
+   * the whole store. The second argument lists and deletes prefixes, and writes with `bind` or `ttl`.
    */
   transact(change, options) {
     const fences = new Map(this.a.fences);
     return this.i(
       () => this.a.e.call((tx) => {
-        const draft = stateDraft(tx, this.D, (key) => fences.get(placeId({ store: this.D, key })));
-        const set = (key, value, how) => {
-          const at = this.at(key);
-          checkOptions(how);
-          tx.key(at, fences.get(placeId(at))).set(copy(value, key), { ...how });
-        };
-        const result = refusePromise(change(draft, { set }));
+        const list = (prefix) => this.list(prefix, true);
+        const [state, more] = txArguments(this.a, tx, this.u, this.defaults ?? {}, fences, list);
+        const result = refusePromise(change(state, more));
         return typeof result === "object" && result !== null ? copy(result) : result;
       }, options)
     );
   }
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
-    return getOrMake(this.Dc, key, () => new Claim(this.a, this.at(key), (make) => this.i(make)));
+    return getOrMake(this.Qc, key, () => new Claim(this.a, this.at(key), (make) => this.i(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. Nobody else can write the key meanwhile. The
@@ -2342,11 +2561,11 @@ var Store = class {
    * itself.
    */
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Bc(this.at(key), work, options));
+    return this.i(() => this.locks.Oc(this.at(key), work, options));
   }
   /** Who holds the lock of a key, and how many wait. */
   lockOf(key) {
-    return this.a.b.locks.get(placeId(this.at(key)));
+    return this.a.c.locks.get(placeId(this.at(key)));
   }
 };
 function refusePromise(returned) {
@@ -2354,6 +2573,52 @@ function refusePromise(returned) {
   void Promise.resolve(returned).catch(() => void 0);
   throw badRequest("the function that changes the state must not be async, or write elsewhere");
 }
+
+// src/watch.ts
+var matches = (patterns, name) => patterns?.some((p) => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
+var Watch = class {
+  constructor(options = {}) {
+    this.Qa = copy(options, "watch");
+    const { keys, stores, topics, peers, locks, interval: interval2, ...unknown } = this.Qa;
+    const lists = [keys ?? [], topics ?? [], ...Object.values(stores ?? {})];
+    const valid = lists.every(Array.isArray) && (peers ?? "count") === "count" && (locks ?? "own") === "own";
+    if (!valid || Object.keys(unknown).length) {
+      throw badRequest("watch: expected { keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval }");
+    }
+    const patterns = (keys || stores) && { __proto__: null, default: keys ?? ["*"], ...stores };
+    const filters = [{ types: ["peer", "session"] }];
+    if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
+    for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
+    if (topics?.length !== 0) filters.push({ types: ["message"], topics });
+    this.tb = patterns;
+    this.Zb = !!interval2;
+    this.hello = {
+      watch: patterns || topics ? filters : [{}],
+      deltas: true,
+      kept: true,
+      interval_ms: interval2,
+      peer_count: peers && true,
+      own_locks: locks && true
+    };
+  }
+  /** Throws unless a key is watched, or all keys of a pattern are. */
+  rb(at) {
+    if (!this.tb || matches(this.tb[at.store], at.key)) return at;
+    const option = at.store === "default" ? "keys" : `stores.${at.store}`;
+    throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
+  }
+  Ra(topic) {
+    if (!matches(this.Qa.topics ?? ["*"], topic))
+      throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
+  }
+  fc() {
+    if (this.Qa.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  }
+  Rc() {
+    this.fc();
+    this.Ra(presenceTopic);
+  }
+};
 
 // src/room.ts
 var Room = class extends Store {
@@ -2364,8 +2629,9 @@ var Room = class extends Store {
     if (!WebSocket) throw badRequest("WebSocket: there is none here; pass the class of the package ws");
     checkName(name);
     warnOfUnknown(options);
-    const { ref, data, observe, profile, lasting, grace, linger } = options;
-    const lifetime = copy({ lasting: lasting || void 0, grace_ms: grace, linger_ms: linger }, "options");
+    const { ref, data, observe, profile, lasting, grace, linger, keep } = options;
+    const lifetime = copy({ lasting: lasting || void 0, grace_ms: grace, linger_ms: linger, keep }, "options");
+    const watch = new Watch(options.watch);
     const self = copy({ name: options.name, ref, data, observe, profile }, "options");
     const defaults = freeze({ __proto__: null, ...copy(options.defaults ?? {}, "defaults") });
     const savedFor = recall(name, self);
@@ -2375,28 +2641,29 @@ var Room = class extends Store {
         servers,
         WebSocket,
         token: options.token,
-        hello: () => ({ ...self, ...lifetime, watch: [{}] }),
+        hello: () => ({ ...self, ...lifetime, ...watch.hello }),
         recall: (token) => {
           const saved = savedFor(token);
           if (saved && !equal(saved.self, self)) core.g("self differs");
           return saved?.resume;
         }
       },
+      watch,
       (at) => at.store === "default" ? defaults[at.key] : void 0
     );
     super(core, new Locks(core), "default", defaults);
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
-    this.x = self;
-    this.pb = copy({ name: options.name, ref, data });
-    this.nb = new Presence(core);
+    this.y = self;
+    this.xb = copy({ name: options.name, ref, data });
+    this.vb = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
-      core.c("complete", () => resolve(this));
-      core.c("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
+      core.b("complete", () => resolve(this));
+      core.b("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.ob = watchPage(name, core, self);
-    core.c("self differs", () => this.Xb({ name: "", data: null, ...this.pb }).catch(() => void 0));
+    this.wb = watchPage(name, core, self);
+    core.b("self differs", () => this.gc({ name: "", data: null, ...this.xb }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
@@ -2404,7 +2671,7 @@ var Room = class extends Store {
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.d.L;
+    return this.a.d.K;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
@@ -2412,19 +2679,19 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.hb ?? 0;
+    return this.a.nb ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.d.tb);
+    return Math.round(now() + this.a.d.Ab);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
-    return this.a.c("status", listener);
+    return this.a.b("status", listener);
   }
   /** Gets the errors of writes that nobody waits for. Without a listener they go to `console.error`. */
   onError(listener) {
-    return this.a.c("error", listener);
+    return this.a.b("error", listener);
   }
   /** Looks at once whether the connection works. Call it when an app on a phone comes to the front. */
   wake() {
@@ -2436,58 +2703,63 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.Yb().peers;
+    return this.hc().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    return this.Yb().others;
+    this.a.watch.fc();
+    return this.hc().others;
   }
-  Yb() {
-    const { Ka: version, b: replica } = this.a;
-    if (this.mb?.version !== version) {
+  /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
+  get peerCount() {
+    return this.a.peerCount ?? this.a.c.peers.size;
+  }
+  hc() {
+    const { La: version, c: replica } = this.a;
+    if (this.ub?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.mb = { version, peers, others: peers.filter((p) => this.a.Mb(p)) };
+      this.ub = { version, peers, others: peers.filter((p) => this.a.Wb(p)) };
     }
-    return this.mb;
+    return this.ub;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
-    return this.a.b.peers.get(this.a.self);
+    return this.a.c.peers.get(this.a.self);
   }
   /** Calls the listener when somebody joins, leaves or changes. */
   onPeers(listener) {
-    return this.a.c("peers", listener);
+    return this.a.b("peers", listener);
   }
   /** Calls the listener when a lock is taken, released or waited for. */
   onLocks(listener) {
-    return this.a.c("locks", listener);
+    return this.a.b("locks", listener);
   }
   /** The id of the room's session. An observer has `null` while the room has none. */
   get session() {
-    return this.a.b.session;
+    return this.a.c.session;
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, yb: byAge } = this.a.b;
+    const { entries, Fb: byAge } = this.a.c;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
   onEvent(listener) {
-    return this.a.c("event", listener);
+    return this.a.b("event", listener);
   }
   /** Calls the listener when the room gets a whole new copy. The events that lead to it do not come. */
   onSnapshot(listener) {
-    return this.a.c("snapshot", listener);
+    return this.a.b("snapshot", listener);
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.i(() => this.Xb(self));
+    return this.i(() => this.gc(self));
   }
-  async Xb(self) {
+  async gc(self) {
     const own = copy(self, "self");
-    Object.assign(this.pb, own);
-    await this.T({ ...own, do: "set_self" });
-    Object.assign(this.x, own);
+    Object.assign(this.xb, own);
+    await this.a.R({ ...own, do: "set_self" });
+    Object.assign(this.y, own);
   }
   /**
    * Gives the servers a new token of the same user, for one whose rights have changed. This peer keeps its locks and
@@ -2496,9 +2768,9 @@ var Room = class extends Store {
   auth(token) {
     return this.i(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
-      const { role } = await this.T({ do: "auth", token: token.trim() });
-      const { ca: tokens2 } = this.a.d;
-      if (typeof tokens2.sa === "string") tokens2.sa = token;
+      const { role } = await this.a.R({ do: "auth", token: token.trim() });
+      const { aa: tokens2 } = this.a.d;
+      if (typeof tokens2.ra === "string") tokens2.ra = token;
       return role;
     });
   }
@@ -2509,7 +2781,7 @@ var Room = class extends Store {
    */
   end() {
     return this.i(async () => {
-      await this.qb({ do: "end" }).catch((e) => {
+      await this.a.Na({ do: "end" }).catch((e) => {
         if (e.code !== "session_ended") throw e;
       });
       if (this.a.self) this.a.d.close(sessionEnded);
@@ -2519,77 +2791,88 @@ var Room = class extends Store {
    * Removes a peer from the room. It needs the right `remove_peer`, which hosts have. If the servers check tokens, the
    * peer's user is banned until the session ends, and all of that user's peers are removed.
    *
-   * @param peer The peer's id, such as `room.others[0].peer`.
-   * @param options Pass `{ bar: false }` to disconnect only this peer, without a ban.
+   * @param peer - The peer's id, such as `room.others[0].peer`.
+   * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer, options = {}) {
-    return this.i(() => this.qb({ ...options, do: "remove_peer", peer }));
+    return this.i(async () => void await this.a.Na({ ...options, do: "remove_peer", peer }));
   }
   /**
    * Gives a peer another role, whose rights apply immediately. It needs the right `set_role`, which hosts have.
    *
-   * @param peer The peer's id, such as `room.others[0].peer`.
+   * @param peer - The peer's id, such as `room.others[0].peer`.
    */
   setRole(peer, role) {
-    return this.i(() => this.qb({ do: "set_role", peer, role }));
-  }
-  /** Sends a request of a host, which must not overtake the writes that were made before it. */
-  async qb(body) {
-    const { a: core } = this;
-    checkOptions(body);
-    await core.e.call(() => void 0);
-    await this.T(body).catch((e) => {
-      throw e.message.includes("unknown verb") ? core.Pb(body.do) : e;
-    });
-  }
-  /** Sends a request that belongs to this peer, and waits for up to 10 s. */
-  async T(body) {
-    const stop = new AbortController();
-    const timer = setTimeout(() => stop.abort(), 1e4);
-    const error = new ConclaveError("unavailable", "no server has answered in time", "unknown");
-    try {
-      return await this.a.d.request(body, { stop: { signal: stop.signal, error } });
-    } finally {
-      clearTimeout(timer);
-    }
+    return this.i(async () => void await this.a.Na({ do: "set_role", peer, role }));
   }
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
-  send(topic2, data, options = {}) {
+  send(topic, data, options = {}) {
     const { to, echo, ephemeral, ...rest } = options;
     return this.i(async () => {
-      checkOptions({ topic: topic2, to, echo });
-      const op = { do: "send", topic: topic2, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.d.ra({ ...op, ephemeral });
+      checkOptions({ topic, to, echo });
+      const op = { do: "send", topic, data: copy(data, "data"), to, echo };
+      if (ephemeral) this.a.d.qa({ ...op, ephemeral });
       else await this.a.e.call((tx) => tx.add(op), rest);
     });
   }
-  onMessage(topic2, listener) {
-    return this.a.c(`message ${topic2}`, listener);
+  onMessage(topic, listener) {
+    this.a.watch.Ra(topic);
+    return this.a.b(`message ${topic}`, listener);
+  }
+  /**
+   * Returns the kept messages of a topic, oldest first, including this client's own and those from before it joined.
+   * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
+   */
+  messages(topic) {
+    this.a.watch.Ra(topic);
+    return this.a.c.bb(topic);
+  }
+  /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
+  onMessages(topic, listener) {
+    const { a: core } = this;
+    core.watch.Ra(topic);
+    const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.b(event, listener));
+    const check = () => core.features.includes("kept_messages") || core.o(core.Oa("kept_messages"));
+    this.ready.then(check, () => void 0);
+    return () => stops.forEach((stop) => stop());
+  }
+  /**
+   * Deletes a kept message for everybody. It succeeds if the message is gone already. It needs the right
+   * `delete_message` for the topic, which hosts have.
+   */
+  deleteMessage(topic, id, options) {
+    return this.i(async () => {
+      const op = copy({ do: "delete_message", topic, message: id });
+      await this.a.e.call((tx) => tx.add(op), options).catch((e) => {
+        throw this.a.Ub(e, "kept_messages");
+      });
+    });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.nb.set(value);
+    this.vb.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    return this.nb.others;
+    this.a.watch.Rc();
+    return this.vb.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
-    return this.a.c("presence", listener);
+    return this.a.b("presence", listener);
   }
   /** @internal Stops trying to join. */
   giveUp() {
     const { d: connection } = this.a;
-    connection.close(connection.L ?? unreachable(connection.M.servers));
-    this.ob();
+    connection.close(connection.K ?? unreachable(connection.options.servers));
+    this.wb();
   }
   /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
   async leave() {
-    this.a.e.w = roomLeft;
-    await this.a.Ob(this.a.e.yc());
+    this.a.e.x = roomLeft;
+    await this.a.Yb(this.a.e.Lc());
     this.a.k.end(true);
-    this.ob();
+    this.wb();
     await this.a.d.leave();
   }
 };

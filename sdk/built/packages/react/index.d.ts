@@ -8,6 +8,7 @@ import type { KeyOf } from '../client/index.js';
 import type { Changer } from '../client/index.js';
 import type { PrefixOf } from '../client/index.js';
 import type { Items } from '../client/index.js';
+import type { Tally } from '../client/index.js';
 import type { QueueOf } from '../client/index.js';
 import type { PeerOf } from '../client/index.js';
 import type { ClaimOf } from '../client/index.js';
@@ -20,6 +21,7 @@ import type { Sender } from '../client/index.js';
 import type { PeerDataOf } from '../client/index.js';
 import type { TopicOf } from '../client/index.js';
 import type { MessageOf } from '../client/index.js';
+import type { KeptMessage } from '../client/index.js';
 import type { Status } from '../client/index.js';
 /**
  * Makes the hooks for one kind of room. Call it once, and export what it returns.
@@ -38,10 +40,19 @@ export interface RoomHooks<S extends object> {
     useRoom: () => Room<S>;
     /** Returns a shared value and its setter, like `useState`. An absent key reads as its default. */
     useValue: <K extends KeyOf<S>>(key: K) => [S[K], SetValue<S[K]>];
-    /** Returns a value that is derived from the state. The component renders only when that value changes. */
+    /**
+     * Returns a value that is derived from the state. The component renders only when that value changes. It needs the
+     * whole state, so it throws if `watch.keys` selects a part of it.
+     */
     useSelect: <T>(select: (state: Readonly<S>) => T) => T;
     /** Returns the entries whose keys begin with a prefix, in the order of their creation. */
     useEntries: <P extends PrefixOf<S>>(prefix: P) => Items<S, P>;
+    /**
+     * Returns the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
+     * servers count, so the keys need not be watched. The result is `undefined` until the first counts arrive, and while
+     * the policy hides them. A refusal goes to the room's `onError`, or to the console.
+     */
+    useTally: (prefix: PrefixOf<S>) => Tally | undefined;
     /** Returns a queue of people, such as raised hands, which is stored under the keys `name/PEER`. */
     useQueue: <D = true>(name: QueueOf<S>) => Queue<S, D>;
     /**
@@ -60,6 +71,8 @@ export interface RoomHooks<S extends object> {
     useSelf: () => [PeerOf<S> | undefined, Room<S>['setSelf']];
     /** Returns everybody else in the room, in the order in which they joined. */
     useOthers: () => readonly PeerOf<S>[];
+    /** Returns the number of peers, including this one. Unlike `useOthers`, it works with `watch={{ peers: 'count' }}`. */
+    usePeerCount: () => number;
     /** Returns the presence of the others by peer id, and a function that sets this peer's presence. */
     usePresence: <T extends PresenceOf<S> = PresenceOf<S>>() => [ReadonlyMap<string, T>, (value: T) => void];
     /** Calls a function for each message with a topic that arrives while the component is mounted. */
@@ -67,6 +80,11 @@ export interface RoomHooks<S extends object> {
         <T = any>(topic: UntypedTopicOf<S>, listener: (data: T, from: Sender<PeerDataOf<S>>) => void): void;
         <T extends TopicOf<S>>(topic: T, listener: (data: MessageOf<S, T>, from: Sender<PeerDataOf<S>>) => void): void;
     };
+    /**
+     * Returns the kept messages of a topic, such as a chat, including those from before this client joined. The policy or
+     * the provider's `keep` must name the topic.
+     */
+    useMessages: <T extends TopicOf<S>>(topic: T) => Messages<MessageOf<S, T>>;
     /**
      * Returns the milliseconds until a deadline on the servers' clock, so the countdown ends for everybody at once,
      * whatever their devices' clocks show. The result is 0 after the deadline, without one, and during server rendering.
@@ -154,6 +172,15 @@ export interface EditLock<S = object> {
         onChange: (e: ChangeEvent<HTMLInputElement | HTMLTextAreaElement>) => void;
         onBlur: () => void;
     };
+}
+/** What `useMessages` returns. */
+export interface Messages<D = unknown> {
+    /** The kept messages, oldest first. Everybody sees the same order. */
+    messages: readonly KeptMessage<D>[];
+    /** Sends a message to everybody. It appears in `messages` once the servers have accepted it. */
+    send: (data: D) => Promise<void>;
+    /** Deletes a message for everybody. It needs the right `delete_message`, which hosts have. */
+    remove: (id: string) => Promise<void>;
 }
 export { DELETE, type RoomType } from '../client/index.js';
 export {  };

@@ -299,8 +299,53 @@ function useHolder(room, key) {
   return usePeers(room).find((p) => p.peer === owner);
 }
 
+// src/message-hooks.ts
+import { useCallback as useCallback4, useEffect as useEffect3, useRef as useRef2 } from "react";
+function createMessageHooks(useRoom) {
+  function useMessage(topic, listener) {
+    const room = useRoom();
+    const latest = useRef2(listener);
+    useEffect3(() => {
+      latest.current = listener;
+    });
+    useEffect3(() => room.onMessage(topic, (data, from) => latest.current(data, from)), [room, topic]);
+  }
+  function useMessages(topic) {
+    const room = useRoom();
+    const messages = useWatched(
+      room,
+      (changed) => room.onMessages(topic, changed),
+      () => room.messages(topic),
+      topic
+    );
+    const send = useCallback4(
+      (data) => {
+        warnUnlessKept(room, topic);
+        return room.send(topic, data, { echo: true });
+      },
+      [room, topic]
+    );
+    const remove = useCallback4((id) => room.deleteMessage(topic, id), [room, topic]);
+    return { messages, send, remove };
+  }
+  return { useMessage, useMessages };
+}
+var checked = /* @__PURE__ */ new WeakMap();
+function warnUnlessKept(room, topic) {
+  const topics = checked.get(room) ?? /* @__PURE__ */ new Set();
+  if (topics.has(topic)) return;
+  checked.set(room, topics.add(topic));
+  const stop = room.onEvent((e) => {
+    if (e.type !== "message" || e.topic !== topic || e.from.peer !== room.self?.peer) return;
+    stop();
+    if (e.id) return;
+    const option = `keep={{ ${JSON.stringify(topic)}: 100 }}`;
+    console.warn(`Conclave: useMessages shows nothing, because the topic is not kept. Set ${option}, or keep in the policy`);
+  });
+}
+
 // src/peer-hooks.ts
-import { useCallback as useCallback4, useEffect as useEffect3, useRef as useRef2, useSyncExternalStore as useSyncExternalStore4 } from "react";
+import { useCallback as useCallback5, useSyncExternalStore as useSyncExternalStore4 } from "react";
 function createPeerHooks(useRoom) {
   function useSelf() {
     const room = useRoom();
@@ -310,7 +355,7 @@ function createPeerHooks(useRoom) {
         (changed) => room.onPeers(changed),
         () => room.self
       ),
-      useCallback4((self) => room.setSelf(self), [room])
+      useCallback5((self) => room.setSelf(self), [room])
     ];
   }
   function useOthers() {
@@ -328,19 +373,19 @@ function createPeerHooks(useRoom) {
       (changed) => room.onPresence(changed),
       () => room.presence
     );
-    return [others, useCallback4((value) => room.setPresence(value), [room])];
+    return [others, useCallback5((value) => room.setPresence(value), [room])];
   }
-  function useMessage(topic, listener) {
+  function usePeerCount() {
     const room = useRoom();
-    const latest = useRef2(listener);
-    useEffect3(() => {
-      latest.current = listener;
-    });
-    useEffect3(() => room.onMessage(topic, (data, from) => latest.current(data, from)), [room, topic]);
+    return useWatched(
+      room,
+      (changed) => room.onPeers(changed),
+      () => room.peerCount
+    );
   }
   function useStatus() {
     const room = useRoom();
-    const subscribe = useCallback4((changed) => room.onStatus(changed), [room]);
+    const subscribe = useCallback5((changed) => room.onStatus(changed), [room]);
     return useSyncExternalStore4(
       subscribe,
       () => room.status,
@@ -348,7 +393,7 @@ function createPeerHooks(useRoom) {
     );
   }
   const useConnectionError = () => useReason(useRoom(), false);
-  return { useSelf, useOthers, usePresence, useMessage, useStatus, useConnectionError };
+  return { useSelf, useOthers, usePeerCount, usePresence, useStatus, useConnectionError };
 }
 
 // src/provider.tsx
@@ -389,10 +434,10 @@ function sameGrants(a, b) {
 // src/request.ts
 function samePlace(a, b) {
   const servers = ({ options }) => String(options.servers).split(",").sort().join();
-  return a.room === b.room && servers(a) === servers(b) && a.options.ref === b.options.ref && !a.options.observe === !b.options.observe;
+  return a.room === b.room && servers(a) === servers(b) && a.options.ref === b.options.ref && !a.options.observe === !b.options.observe && sameJSON(a.options.watch, b.options.watch);
 }
 function sameSettings(a, b) {
-  const fixed = ["defaults", "profile", "lasting", "grace", "linger"];
+  const fixed = ["defaults", "profile", "lasting", "grace", "linger", "keep"];
   return a.options.WebSocket === b.options.WebSocket && fixed.every((name) => sameJSON(a.options[name], b.options[name]));
 }
 function sameJSON(a, b) {
@@ -766,7 +811,7 @@ function offlineRoom({ room: name, options }) {
 }
 
 // src/state-hooks.ts
-import { useCallback as useCallback5, useMemo as useMemo3, useRef as useRef3, useSyncExternalStore as useSyncExternalStore6 } from "react";
+import { useCallback as useCallback6, useMemo as useMemo3, useRef as useRef3, useSyncExternalStore as useSyncExternalStore6 } from "react";
 
 // src/same-selection.ts
 function sameSelection(a, b, stateChanged) {
@@ -793,7 +838,7 @@ function createStateHooks(useRoom) {
       () => room.get(key),
       key
     );
-    const set = useCallback5(
+    const set = useCallback6(
       (next) => {
         if (next === void 0) return room.delete(key);
         return typeof next === "function" ? room.change(key, next) : room.set(key, next);
@@ -819,7 +864,7 @@ function createStateHooks(useRoom) {
         return last.current.value;
       };
     }, [room, select]);
-    const start = useCallback5((changed) => room.subscribeAll(changed), [room]);
+    const start = useCallback6((changed) => room.subscribeAll(changed), [room]);
     return useSyncExternalStore6(start, get, get);
   }
   function useEntries(prefix) {
@@ -866,6 +911,41 @@ function createStateHooks(useRoom) {
   return { useValue, useSelect, useEntries, useQueue };
 }
 
+// src/tally-hooks.ts
+function createTallyHooks(useRoom) {
+  const rooms = /* @__PURE__ */ new WeakMap();
+  function subscribe(room, prefix, changed) {
+    const tallies = rooms.get(room) ?? /* @__PURE__ */ new Map();
+    const shared = tallies.get(prefix) ?? {
+      listeners: /* @__PURE__ */ new Set(),
+      stop: room.onTally(prefix, (tally) => {
+        shared.tally = tally;
+        for (const listener of shared.listeners) listener();
+      })
+    };
+    rooms.set(room, tallies.set(prefix, shared));
+    shared.listeners.add(changed);
+    return () => {
+      shared.listeners.delete(changed);
+      queueMicrotask(() => {
+        if (shared.listeners.size || tallies.get(prefix) !== shared) return;
+        tallies.delete(prefix);
+        shared.stop();
+      });
+    };
+  }
+  function useTally(prefix) {
+    const room = useRoom();
+    return useWatched(
+      room,
+      (changed) => subscribe(room, prefix, changed),
+      () => rooms.get(room)?.get(prefix)?.tally,
+      prefix
+    );
+  }
+  return { useTally };
+}
+
 // src/index.tsx
 import { DELETE } from "../client/index.js";
 function createRoomHooks() {
@@ -875,7 +955,9 @@ function createRoomHooks() {
     useRoom,
     ...createStateHooks(useRoom),
     ...createPeerHooks(useRoom),
+    ...createMessageHooks(useRoom),
     ...createLockHooks(useRoom),
+    ...createTallyHooks(useRoom),
     ...createClockHooks(useRoom)
   };
 }
