@@ -69,14 +69,19 @@ var allowed = map[string][]string{
 		"conclave/access/usertext", "conclave/internal/errno",
 		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/dev", "conclave/cmd/conclave/load",
 		"conclave/cmd/conclave/internal/node", "conclave/cmd/conclave/internal/backupfile",
-		"conclave/cmd/conclave/internal/exitcode",
+		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
 	},
 	// Only this package runs a node.
 	"conclave/cmd/conclave/internal/node": {
 		"conclave/api", "conclave/cluster", "conclave/cluster/cert", "conclave/cluster/disk", "conclave/cluster/tcp",
 		"conclave/fsm", "conclave/client", "conclave/client/wire", "conclave/access/token", "conclave/access/usertext",
 		"conclave/access", "conclave/internal/errno", "conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/backupfile",
-		"conclave/cmd/conclave/internal/exitcode",
+		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
+		"conclave/cmd/conclave/internal/balancer",
+	},
+	"conclave/cmd/conclave/internal/balancer": {},
+	"conclave/cmd/conclave/internal/declared": {
+		"conclave/access", "conclave/access/usertext", "conclave/client", "conclave/client/wire", "conclave/cmd/conclave/cli",
 	},
 	"conclave/cmd/conclave/internal/backupfile": {
 		"conclave/fsm", "conclave/cluster/disk", "conclave/access/usertext", "conclave/cmd/conclave/cli",
@@ -87,7 +92,7 @@ var allowed = map[string][]string{
 	},
 	"conclave/cmd/conclave/cli": {
 		"conclave", "conclave/api", "conclave/client", "conclave/client/wire", "conclave/access", "conclave/access/usertext",
-		"conclave/access/policytext", "conclave/internal/errno",
+		"conclave/access/policytext", "conclave/access/token", "conclave/internal/errno",
 	},
 	// These two reach nodes only as clients do.
 	"conclave/cmd/conclave/dev": {

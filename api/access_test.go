@@ -54,6 +54,7 @@ var routeRules = map[string]struct {
 	"GET /livez":         {who: public},
 	"GET /readyz":        {who: public},
 	"GET /v1":            {who: public},
+	"GET /":              {who: public},
 	"GET /openapi.json":  {who: public},
 	"GET /sdk/client.js": {who: public},
 	"GET /console":       {who: public},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"conclave/api/internal/admin"
 	"conclave/api/internal/limit"
 	"conclave/api/internal/web"
 )
@@ -29,4 +30,12 @@ func (s *Server) AdminListener(l net.Listener) net.Listener {
 	s.admin.AdminAddr.Store(addr)
 	return s.limits.Listen(l, s.limits.NewPlaces(limit.OperatorConns, "admin", adminConns, 100), !ok ||
 		!addr.IP.IsLoopback())
+}
+
+// PolicyWarning returns a warning while the server checks tokens and the cluster has no policy, and otherwise "".
+func (s *Server) PolicyWarning() string {
+	if s.admin.LacksPolicy() {
+		return admin.NoPolicy
+	}
+	return ""
 }

@@ -33,6 +33,8 @@ type Config struct {
 	MonitorSecrets []string
 	// Exposed says why the server must serve no clients just now, or "": see cluster.Node.Exposed. nil means never.
 	Exposed func() string
+	// NotReady returns further reasons for which /readyz fails, besides the node's own. nil means none.
+	NotReady func() []string
 	// Origins are the web origins whose pages may call, "*" for all. Pages from this server itself may always call.
 	// Dev also allows pages from localhost, at any port.
 	Origins []string

@@ -60,6 +60,13 @@ func TestConsole_IsOnThePortForOperators(t *testing.T) {
 	}
 	admin := s.atAdminPort()
 	admin.do("GET", "/console/", "").want(200)
+	if home := admin.do("GET", "/", "").want(200).body; !strings.Contains(home, `href="console/"`) {
+		t.Errorf("the home page of the admin port does not link to the console: %s", home)
+	}
+	if home := s.do("GET", "/", "").want(200).body; !strings.Contains(home, "--admin") ||
+		!strings.Contains(home, `href="docs/"`) {
+		t.Errorf("the home page of the client port does not lead to the console and the manual: %s", home)
+	}
 	if got := answerAs[wire.Caller](t, s.do("GET", "/v1/caller", "")).May; !slices.Equal(got, []string{"inspect"}) {
 		t.Errorf("at the port for clients, a caller may %v", got)
 	}

@@ -57,6 +57,9 @@ func (s *Server) getLive(c *gin.Context, _ *web.Input) error {
 // getReady answers /readyz: whether this node can serve clients, and if not, why. Only operators are told why.
 func (s *Server) getReady(c *gin.Context, _ *web.Input) error {
 	reasons := s.node.WhyNotReady()
+	if len(reasons) == 0 && s.cfg.NotReady != nil {
+		reasons = s.cfg.NotReady()
+	}
 	if s.draining.Load() || s.svc.IsClosing() {
 		reasons = append(reasons, "draining")
 	}

@@ -216,6 +216,16 @@ paths:
             application/json:
               schema: {type: object, required: [openapi, info, paths], additionalProperties: true}
 
+  /:
+    get:
+      operationId: getHome
+      tags: [server]
+      summary: A page that links to the console and the manual
+      responses:
+        "429": {$ref: "#/components/responses/RateLimited"}
+        "200":
+          description: The page.
+          content: {text/html: {schema: {type: string}}}
   /console:
     get:
       operationId: findConsole
@@ -3288,6 +3298,10 @@ components:
           description: Those that need an operator. Absent if none does.
           type: array
           items: {type: object, properties: {name: {type: string}, problem: {type: string}}, required: [name, problem]}
+        warnings:
+          description: What needs an operator although the cluster works, such as a missing policy. Absent if nothing does.
+          type: array
+          items: {type: string}
         advice:
           description: With `advice`, what is wrong and what to do, in paragraphs of lines. Absent if all is well.
           type: array

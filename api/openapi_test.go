@@ -207,6 +207,7 @@ var requests = map[string]struct {
 	"getLogLevel":        {"GET", "/v1/log-level", "", nil, 200},
 	"putLogLevel":        {"PUT", "/v1/log-level", `{"level":"debug"}`, nil, 200},
 	"getClientJS":        {"GET", "/sdk/client.js", "", nil, 200},
+	"getHome":            {"GET", "/", "", nil, 200},
 	"findConsole":        {"GET", "/console", "", nil, 302},
 	"getConsole":         {"GET", "/console/", "", nil, 200},
 	"getConsoleFile":     {"GET", "/console/icon.svg", "", nil, 200},

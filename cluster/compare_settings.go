@@ -27,6 +27,8 @@ type Settings struct {
 	// Digests stand for the other settings, by their names. They must not reveal secrets. A setting is compared among
 	// the nodes that have it.
 	Digests map[string]string `cbor:"2,keyasint,omitempty"`
+	// Warnings are the node's problems that need an operator, one on each line. They are passed on, not compared.
+	Warnings string `cbor:"3,keyasint,omitempty"`
 }
 
 // settingTokens is the name of Settings.Tokens among the other settings.
@@ -113,7 +115,7 @@ func (x *settingsExchange) round(own Settings) {
 	self := x.n.self.ServerID()
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if !maps.Equal(own.Digests, x.told[self].Digests) {
+	if !maps.Equal(own.Digests, x.told[self].Digests) || own.Warnings != x.told[self].Warnings {
 		clear(x.due)
 	}
 	x.told[self] = &own
@@ -197,10 +199,16 @@ func (x *settingsExchange) compare() {
 	}
 }
 
-// addTo says of each member which of its settings differ.
+// addTo says of each member which of its settings differ, and what it warns of.
 func (x *settingsExchange) addTo(members []Member) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	for _, s := range x.n.configuration().Servers {
+		i := slices.IndexFunc(members, func(m Member) bool { return m.ID == nodeOf(s.ID) })
+		if told := x.told[s.ID]; i >= 0 && told != nil {
+			members[i].Warnings = told.Warnings
+		}
+	}
 	for id, names := range x.odd {
 		if i := slices.IndexFunc(members, func(m Member) bool { return m.ID == nodeOf(id) }); i >= 0 {
 			members[i].Differs = strings.Join(names, ",")

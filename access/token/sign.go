@@ -118,6 +118,17 @@ func readPrivateKey(path string, k *key) (crypto.PrivateKey, error) {
 	if path == "" {
 		return nil, fmt.Errorf("the key %s has only a public key in the file: name the private key", k.ID)
 	}
+	signer, err := readSigner(path)
+	if err != nil {
+		return nil, err
+	}
+	if public, ok := k.material.(interface{ Equal(crypto.PublicKey) bool }); !ok || !public.Equal(signer.Public()) {
+		return nil, fmt.Errorf("%s is not the private key of %s", path, k.ID)
+	}
+	return signer, nil
+}
+
+func readSigner(path string) (crypto.Signer, error) {
 	text, err := usertext.ReadPEM(path)
 	if err != nil {
 		return nil, err
@@ -134,8 +145,5 @@ func readPrivateKey(path string, k *key) (crypto.PrivateKey, error) {
 	if !ok {
 		return nil, errors.New(path + ": this key cannot sign")
 	}
-	if public, ok := k.material.(interface{ Equal(crypto.PublicKey) bool }); !ok || !public.Equal(signer.Public()) {
-		return nil, fmt.Errorf("%s is not the private key of %s", path, k.ID)
-	}
-	return private, nil
+	return signer, nil
 }

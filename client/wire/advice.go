@@ -10,8 +10,17 @@ import (
 // with two spaces is an item of a list. It is empty if all is well.
 func (c *Cluster) Explain() (paragraphs [][]string) {
 	if c.Leader == nil {
-		return [][]string{c.explainNoLeader()}
+		paragraphs = [][]string{c.explainNoLeader()}
+	} else {
+		paragraphs = c.explainWithLeader()
 	}
+	if len(c.Warnings) > 0 {
+		paragraphs = append(paragraphs, c.Warnings)
+	}
+	return paragraphs
+}
+
+func (c *Cluster) explainWithLeader() (paragraphs [][]string) {
 	var missing []string
 	for _, m := range c.Members {
 		if what := m.advice(); what != "" {

@@ -326,6 +326,8 @@ type Cluster struct {
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
 	// Webhooks are those that need an operator.
 	Webhooks []WebhookProblem `json:"webhooks,omitempty"`
+	// Warnings name what needs an operator although the cluster works, such as a missing policy or a failed renewal.
+	Warnings []string `json:"warnings,omitempty"`
 	// Advice has the paragraphs of Explain, with ?advice=true.
 	Advice [][]string `json:"advice,omitempty"`
 }

@@ -133,17 +133,24 @@ before it sets one. In a script, pass --yes.`,
 }
 
 // confirmClosing returns an error unless the user agrees to close rooms. It can ask only if the policy has not used up
-// standard input. It never waits for a pipe, which a script's parent may keep open.
+// standard input.
 func confirmClosing(cmd *cobra.Command, rooms string, stdinIsFree bool) error {
-	file, isFile := cmd.InOrStdin().(*os.File)
-	if stdinIsFree && (!isFile || cli.IsTerminal(file)) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Close all rooms that match %q? [y/N] ", rooms)
-		reply, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // no reply means no
-		if reply = strings.ToLower(strings.TrimSpace(reply)); reply == "y" || reply == "yes" {
-			return nil
-		}
+	if stdinIsFree && confirm(cmd, fmt.Sprintf("Close all rooms that match %q?", rooms)) {
+		return nil
 	}
 	return cli.Usagef("the policy was not set, because it closes all rooms that match %q; pass --yes to set it", rooms)
+}
+
+// confirm asks a question, and reports whether the user agrees. It never waits for a pipe, which a script's parent may
+// keep open.
+func confirm(cmd *cobra.Command, question string) bool {
+	if file, isFile := cmd.InOrStdin().(*os.File); isFile && !cli.IsTerminal(file) {
+		return false
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s [y/N] ", question)
+	reply, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // no reply means no
+	reply = strings.ToLower(strings.TrimSpace(reply))
+	return reply == "y" || reply == "yes"
 }
 
 // policyFlags adds the flags of a change of a policy.

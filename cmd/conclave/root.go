@@ -85,7 +85,7 @@ Exit codes:
 		newGet(), newPut(), newUpdate(), newDelete(), newWatch(), newLock(),
 		newRoom(), newPeers(), newSend(), newHistory(), newLocks(), newTop(), newConsole(),
 		newCluster(), newHealth(), newLogLevel(), newDebug(), newSnapshot(),
-		newToken(), newPolicy(), newWebhook(), newCert(), load.Command(), newVersion(),
+		newToken(), newPolicy(), newApply(), newWebhook(), newCert(), load.Command(), newVersion(),
 	)
 	cli.ForgiveFlags(root)
 	root.SetFlagErrorFunc(cli.ExplainFlag)

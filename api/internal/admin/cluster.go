@@ -51,6 +51,7 @@ const statusTimeout = 3 * time.Second
 func (s *Handlers) answerCluster(c *gin.Context, st cluster.Status, advice bool) error {
 	c.Header("ETag", web.EntityTag(st.ConfigIndex))
 	out := wireCluster(st)
+	out.Warnings = s.warnings(st)
 	if out.Webhooks = s.WebhookProblems(); advice {
 		out.Advice = out.Explain()
 	}

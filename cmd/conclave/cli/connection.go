@@ -33,7 +33,9 @@ type Connection struct {
 	monitorFile string // see TakesMonitorSecret
 	TokenFile   string
 	tokenText   string // of --token, or of TokenVariable
+	operatorKey string
 	CA          string
+	systemCA    bool
 	Patience    time.Duration
 	AsJSON      bool
 	Logger      *slog.Logger // of the client
@@ -51,6 +53,9 @@ func (c *Connection) Flags(cmd *cobra.Command) {
 	f.StringVar(&c.CA, "ca", "", "a `file` with the authorities of the servers' certificates, such as ca.crt of "+
 		"conclave cert new; "+
 		"default: those of this machine")
+	f.BoolVar(&c.systemCA, "system-ca", false, "trust this machine's certificate authorities in addition to --ca")
+	f.StringVar(&c.operatorKey, "operator-key", "",
+		"if you have no token, sign an operator's with the private key in this `file`, named after the key's id")
 	f.DurationVar(&c.Patience, "patience", 15*time.Second,
 		"how long to try again while no server can serve the request; 0: try once")
 	f.BoolVar(&c.AsJSON, "json", false, "print answers and errors as the JSON of the API")
@@ -73,6 +78,11 @@ func (c *Connection) Config() (client.Config, error) {
 			return cfg, Usagef("--ca: %w", err)
 		}
 		authorities := x509.NewCertPool()
+		if c.systemCA {
+			if authorities, err = x509.SystemCertPool(); err != nil {
+				return cfg, Usagef("--system-ca: %w", err)
+			}
+		}
 		if !authorities.AppendCertsFromPEM(text) {
 			return cfg, Usagef("--ca: %s has no certificate in PEM", c.CA)
 		}
@@ -116,6 +126,9 @@ func (c *Connection) token() (client.TokenSource, error) {
 		text := usertext.Unquote(os.Getenv(TokenVariable))
 		if given := usertext.Unquote(c.tokenText); given != "" && !strings.Contains(text, given) { // by --token
 			return client.StaticToken(given), nil
+		}
+		if text == "" && c.operatorKey != "" {
+			return c.operatorToken()
 		}
 		if text == "" {
 			return c.monitorSecret()

@@ -25,6 +25,7 @@ func ApplySettings(cmd *cobra.Command) error {
 		return err
 	}
 	path, _ := cmd.Flags().GetString("config")
+	path = cmp.Or(path, defaultConfig(cmd))
 	file, err := readConfig(path, cmd.Root())
 	if err != nil {
 		return err

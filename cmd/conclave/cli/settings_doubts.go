@@ -23,6 +23,7 @@ var twoMeanings = []string{
 	"put --ttl", "update --ttl", "delete --prefix", "room open --grace", "cluster limits --rooms",
 	"cluster limits --peers", "cluster join --replace", "snapshot restore --replace", "policy revoke --key",
 	"policy revoke --user", "policy unrevoke --key", "policy unrevoke --user", "policy set --yes",
+	"apply --yes",
 }
 
 // guards are flags that protect nothing if they are empty, as they are when a script's variable is not set.

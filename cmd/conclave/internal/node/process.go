@@ -97,7 +97,8 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 
 	// Until the node is ready, the HTTP server refuses clients with an error that says to try again.
 	config := api.Config{
-		Version: cli.Version, Origins: o.origins, Dev: o.dev, Hosts: []string{ports.httpAddr}, TrustedProxies: o.proxies,
+		Version: cli.Version, Origins: o.origins, Dev: o.dev, Hosts: []string{ports.httpAddr},
+		TrustedProxies: o.proxies.trusted, NotReady: o.files.whyNotReady,
 		Admin: o.admin != "", Logger: logger, LogLevel: &o.level, NoClientJS: o.noSDK,
 		Exposed: node.Exposed, MonitorSecrets: o.monitorSecrets,
 		DebugFiles: func() map[string][]byte {
@@ -121,12 +122,12 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	o.limits.Apply(&config)
 	config.MaxConnections = withinFileLimit(config.MaxConnections, logger)
 	front := api.New(config, api.NodeOf(node))
-	server := newHTTPServer(front, front.Handler(), logger)
+	server := o.newHTTPServer(front, front.Handler(), logger)
 	served := make(chan error, 2)
-	go func() { served <- server.Serve(front.Listener(ports.http)) }()
+	go func() { served <- server.Serve(front.Listener(o.proxies.listener(ports.http, logger))) }()
 	admin := ""
 	if ports.admin != nil {
-		operators := newHTTPServer(front, front.AdminHandler(), logger)
+		operators := o.newHTTPServer(front, front.AdminHandler(), logger)
 		defer operators.Close() // later than the other: operators see how the node stops
 		go func() { served <- operators.Serve(front.AdminListener(ports.admin)) }()
 		admin = fmt.Sprintf(" admin=%s", ports.admin.Addr())
@@ -137,7 +138,8 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	}
 	fmt.Fprintf(stdout, "conclave %s listening http=%s tls=%s peer=%s peer-tls=%s%s%s\n",
 		o.id, ports.httpAddr, o.tls.http, ports.peerAddr, o.tls.peer, admin, o.joinHint(ports.peerAddr))
-	go announce(ctx, node, o.id, stdout)
+	go o.announce(ctx, node, stdout)
+	defer InBackground(func(ctx context.Context) { o.files.run(ctx, front, node, &o.warnings, logger) })()
 	defer InBackground(func(ctx context.Context) { tellSystemd(ctx, node) })()
 	defer InBackground(func(ctx context.Context) { o.backups.run(ctx, node, logger) })()
 	defer InBackground(func(ctx context.Context) { front.DeliverWebhooks(ctx, node, o.timeout/2) })()
@@ -164,13 +166,13 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	return errors.Join(err, stop(o.stopTimeout, forClients, front, server, node))
 }
 
-func newHTTPServer(front *api.Server, handler http.Handler, logger *slog.Logger) *http.Server {
+func (o *serveOptions) newHTTPServer(front *api.Server, handler http.Handler, logger *slog.Logger) *http.Server {
 	return &http.Server{
 		Handler:           handler,
 		ConnState:         front.ConnState,
 		ReadHeaderTimeout: 10 * time.Second,
 		// also for the handshake of TLS. Answers have no limit: waits for locks are long
-		IdleTimeout:    2 * time.Minute,
+		IdleTimeout:    o.proxies.idleTimeout,
 		MaxHeaderBytes: 32 << 10, // a token, and the cookies of a shared domain
 		ConnContext:    api.ConnContext,
 		ErrorLog:       log.New(httpErrors{logger, &rate.Sometimes{Interval: time.Hour}}, "", 0),
@@ -228,17 +230,17 @@ func stop(within, forClients time.Duration, front *api.Server, server *http.Serv
 }
 
 // announce prints a line when the node is ready.
-func announce(ctx context.Context, node *cluster.Node, id string, stdout io.Writer) {
+func (o *serveOptions) announce(ctx context.Context, node *cluster.Node, stdout io.Writer) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for len(node.WhyNotReady()) > 0 {
+	for len(node.WhyNotReady()) > 0 || o.files.starting.Load() {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
 	}
-	fmt.Fprintf(stdout, "conclave %s ready\n", id)
+	fmt.Fprintf(stdout, "conclave %s ready\n", o.id)
 }
 
 // exitNow ends the process at once, because the disk, the log or the state of the node cannot be trusted. It closes

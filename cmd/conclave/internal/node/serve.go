@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net/netip"
 	"os"
 	"os/signal"
 	"strings"
@@ -31,8 +30,9 @@ type serveOptions struct {
 	auth, keys                     string
 	tls                            tlsOptions
 	origins                        []string
-	trustedProxies                 []string
-	proxies                        []netip.Prefix // of trustedProxies
+	proxies                        proxyOptions
+	files                          fileOptions
+	warnings                       warnings
 	dev, noSDK                     bool
 	timeout, deadline, diskLimit   time.Duration
 	compareInterval                time.Duration
@@ -89,6 +89,9 @@ Start it again after 3. After 2 and 4 somebody has to change something first.`,
 			if err := o.checkEffects(cmd.Context(), cmd.Flags(), logger); err != nil {
 				return err
 			}
+			if err := o.files.check(AsLog(cmd, cmd.ErrOrStderr(), slog.LevelWarn)); err != nil {
+				return err
+			}
 			cli.WarnOfVariables(cmd, os.Environ(), logger)
 			o.lastWords = AsLog(cmd, os.Stderr, slog.LevelError)
 			o.settings = describeSettings(cmd, os.Environ())
@@ -140,8 +143,8 @@ Start it again after 3. After 2 and 4 somebody has to change something first.`,
 	f.StringSliceVar(&o.origins, "cors-origin", nil, "web `origins` whose pages may connect")
 	f.BoolVar(&o.dev, "cors-localhost", false, "let the pages of every localhost origin connect")
 	f.BoolVar(&o.noSDK, "no-sdk", false, "do not hand out the client for web pages at /sdk/client.js")
-	f.StringSliceVar(&o.trustedProxies, "trusted-proxies", nil,
-		"networks (`CIDR`) of proxies whose X-Forwarded-For or Forwarded header names the client")
+	o.proxies.flags(cmd)
+	o.files.flags(cmd)
 	f.DurationVar(&o.timeout, "timeout", time.Second,
 		"raft heartbeat, election and lease timeout; all waits are multiples of it")
 	f.DurationVar(&o.deadline, "deadline", 4*time.Second,
@@ -227,12 +230,8 @@ func (o *serveOptions) check() (err error) {
 			return cli.Usagef("--join: %w", err)
 		}
 	}
-	for _, text := range o.trustedProxies {
-		p, err := netip.ParsePrefix(text)
-		if err != nil {
-			return cli.Usagef("--trusted-proxies: want networks such as 10.0.0.0/8 or 192.0.2.7/32, got %q", text)
-		}
-		o.proxies = append(o.proxies, p)
+	if err := o.proxies.check(); err != nil {
+		return err
 	}
 	var unnamed []string
 	hint := ""

@@ -93,6 +93,10 @@ func (o *serveOptions) checkUnused(flags *pflag.FlagSet) error {
 		return cli.Usagef("--cert is not used with --tls off and --peer-tls off: leave one of them out")
 	case plain && o.tls.minVersion == "1.2":
 		return cli.Usagef("--tls-min needs TLS with clients: --cert or --tls-cert")
+	case o.files.policy != "" && o.auth != cli.AuthTokens:
+		return cli.Usagef("--policy needs --auth jwt; without it, every caller may do everything")
+	case o.files.webhooks != "" && o.keys == "":
+		return cli.Usagef("--webhooks needs --keys, the file with the keys that sign deliveries")
 	case o.snapshotThreshold == 0:
 		return cli.Usagef("--snapshot-threshold: want 1 or more, got 0")
 	case o.trailingLog == 0:

@@ -18,6 +18,6 @@ func (o *serveOptions) sharedSettings(verifier *token.Verifier) func() cluster.S
 		if verifier != nil {
 			digests["keys"] = verifier.Digest()
 		}
-		return cluster.Settings{Tokens: o.auth == cli.AuthTokens, Digests: digests}
+		return cluster.Settings{Tokens: o.auth == cli.AuthTokens, Digests: digests, Warnings: o.warnings.text()}
 	}
 }

@@ -1,0 +1,94 @@
+package main
+
+import (
+	"io"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"conclave/client"
+	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/declared"
+)
+
+// newApply makes `conclave apply`.
+func newApply() *cobra.Command {
+	var (
+		conn        cli.Connection
+		yes, dryRun bool
+	)
+	cmd := &cobra.Command{
+		Use:   "apply [DIR]",
+		Short: "Apply the policy and webhooks in a directory, after showing what would change",
+		Long: `Compare DIR/policy.yaml and DIR/webhooks/NAME.yaml with the cluster, show the difference,
+and ask before applying it. DIR defaults to the current directory, or to its subdirectory
+node in a directory that conclave init has written.
+
+The policy is that of all rooms (*). Nothing is deleted: policies of other patterns and
+webhooks without a file stay as they are.`,
+		Example: `  conclave apply
+  conclave apply config --yes`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+			files, err := readDeclared(args, cmd.ErrOrStderr())
+			if err != nil {
+				return &cli.UsageError{Err: err}
+			}
+			changes, err := files.Compare(cmd.Context(), h)
+			if err != nil {
+				return err
+			}
+			out := cmd.OutOrStdout()
+			err = conn.Print(out, map[string]any{"changes": append([]declared.Change{}, changes...)}, func(w io.Writer) {
+				if changes == nil {
+					cli.PrintLine(w, "The cluster already matches the files.")
+				}
+				for _, c := range changes {
+					cli.PrintLines(w, c.Diff)
+				}
+			})
+			if err != nil || changes == nil || dryRun {
+				return err
+			}
+			if !yes && !confirm(cmd, "Apply these changes?") {
+				return cli.Usagef("nothing was changed; pass --yes to apply the changes without being asked")
+			}
+			for _, c := range changes {
+				if err := c.Apply(cmd.Context()); err != nil {
+					return err
+				}
+				if !conn.AsJSON {
+					cli.PrintLine(out, "Applied %s.", c.What)
+				}
+			}
+			return nil
+		}),
+	}
+	conn.Flags(cmd)
+	cmd.Flags().BoolVar(&yes, "yes", false, "apply the changes without asking")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show the changes")
+	return cmd
+}
+
+// readDeclared reads the directory that the arguments of apply name.
+func readDeclared(args []string, warnings io.Writer) (declared.Files, error) {
+	dir := "."
+	if len(args) > 0 {
+		dir = args[0]
+	}
+	if cli.Exists(filepath.Join(dir, cli.OperatorFile)) {
+		dir = filepath.Join(dir, cli.NodeDir)
+	}
+	existing := func(name string) string {
+		if path := filepath.Join(dir, name); cli.Exists(path) {
+			return path
+		}
+		return ""
+	}
+	policy, webhooks := existing(declared.PolicyFile), existing(declared.WebhooksDir)
+	if policy == "" && webhooks == "" {
+		return declared.Files{}, cli.Usagef("the directory %q has neither %s nor %s/", dir, declared.PolicyFile,
+			declared.WebhooksDir)
+	}
+	return declared.Read(policy, webhooks, warnings)
+}

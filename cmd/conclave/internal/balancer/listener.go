@@ -1,0 +1,156 @@
+// Package balancer reads the PROXY protocol (versions 1 and 2), with which a TCP load balancer names the client of each
+// connection.
+//
+// It guarantees that only the configured networks can name a client, and that a connection which sends no header delays
+// no other one. It must never guess whether there is a header: a client behind a balancer that sends none could then
+// forge it. Package node calls it. A listener owns one goroutine that accepts, and one for each header that it awaits.
+package balancer
+
+import (
+	"bufio"
+	"context"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/pires/go-proxyproto"
+	"golang.org/x/time/rate"
+)
+
+const (
+	headerTimeout = 10 * time.Second
+	maxAwaited    = 256 // connections whose header has not arrived; further ones wait in the kernel's queue
+)
+
+type listener struct {
+	net.Listener
+	balancers []netip.Prefix
+	log       *slog.Logger
+	warning   rate.Sometimes
+
+	accepted chan accepted
+	closed   <-chan struct{}
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+}
+
+type accepted struct {
+	conn net.Conn
+	err  error
+}
+
+// Listen wraps a listener. Connections from the networks in balancers must begin with a PROXY header, and report the
+// client that it names as their RemoteAddr. Connections from other addresses are passed on unchanged.
+func Listen(inner net.Listener, balancers []netip.Prefix, log *slog.Logger) net.Listener {
+	ctx, cancel := context.WithCancel(context.Background())
+	l := &listener{
+		Listener: inner, balancers: balancers, log: log, warning: rate.Sometimes{Interval: time.Minute},
+		accepted: make(chan accepted), closed: ctx.Done(), cancel: cancel,
+	}
+	l.running.Go(func() { l.run(ctx) })
+	return l
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	select {
+	case a := <-l.accepted:
+		return a.conn, a.err
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (l *listener) Close() error {
+	l.cancel()
+	defer l.running.Wait()
+	return l.Listener.Close()
+}
+
+func (l *listener) run(ctx context.Context) {
+	awaited := make(chan struct{}, maxAwaited)
+	for ctx.Err() == nil {
+		conn, err := l.Listener.Accept()
+		if err != nil || !l.isBalancer(conn.RemoteAddr()) {
+			l.deliver(accepted{conn, err})
+			continue
+		}
+		awaited <- struct{}{} // Close ends the reads that hold the other slots
+		l.running.Go(func() {
+			defer func() { <-awaited }()
+			if client := l.readHeader(ctx, conn); client != nil {
+				l.deliver(accepted{conn: client})
+			} else {
+				conn.Close()
+			}
+		})
+	}
+}
+
+func (l *listener) isBalancer(addr net.Addr) bool {
+	tcp, ok := addr.(*net.TCPAddr)
+	return ok && slices.ContainsFunc(l.balancers, func(p netip.Prefix) bool {
+		return p.Contains(tcp.AddrPort().Addr().Unmap().WithZone(""))
+	})
+}
+
+func (l *listener) deliver(a accepted) {
+	select {
+	case l.accepted <- a:
+	case <-l.closed:
+		if a.conn != nil {
+			a.conn.Close()
+		}
+	}
+}
+
+// readHeader returns the connection of the client that the header names, or nil if there is no valid header.
+func (l *listener) readHeader(ctx context.Context, conn net.Conn) net.Conn {
+	ctx, cancel := context.WithTimeout(ctx, headerTimeout)
+	defer cancel()
+	keep := context.AfterFunc(ctx, func() { conn.Close() })
+	defer keep()
+	reader := bufio.NewReader(conn)
+	if _, err := reader.Peek(1); err != nil {
+		return nil // a TCP health check connects and sends nothing
+	}
+	header, err := proxyproto.Read(reader)
+	if err != nil {
+		l.warning.Do(func() {
+			l.log.Warn("a connection from a network in --proxy-protocol has no valid PROXY header: enable the protocol "+
+				"on the load balancer, or list only its addresses", "from", conn.RemoteAddr().String(), "error", err)
+		})
+		return nil
+	}
+	client := &clientConn{Conn: conn, remote: conn.RemoteAddr()} // the balancer's own health checks name no client
+	if source, _, ok := header.TCPAddrs(); ok && header.Command.IsProxy() {
+		client.remote = source
+	}
+	buffered, _ := reader.Peek(reader.Buffered())
+	client.unread = slices.Clone(buffered)
+	return client
+}
+
+// clientConn is a connection after its header. It keeps its LocalAddr, so a header cannot make it look local.
+type clientConn struct {
+	net.Conn
+	remote net.Addr
+	unread []byte // arrived together with the header
+}
+
+func (c *clientConn) Read(b []byte) (int, error) {
+	if len(c.unread) == 0 {
+		c.unread = nil
+		return c.Conn.Read(b)
+	}
+	n := copy(b, c.unread)
+	c.unread = c.unread[n:]
+	return n, nil
+}
+
+func (c *clientConn) RemoteAddr() net.Addr { return c.remote }
+
+// NetConn returns the TCP connection, on which the server sets socket options.
+func (c *clientConn) NetConn() net.Conn { return c.Conn }

@@ -1,0 +1,77 @@
+package balancer
+
+import (
+	"io"
+	"log/slog"
+	"net"
+	"net/netip"
+	"testing"
+	"time"
+)
+
+func listen(t *testing.T, balancers string) net.Listener {
+	t.Helper()
+	inner, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := Listen(inner, []netip.Prefix{netip.MustParsePrefix(balancers)}, slog.New(slog.DiscardHandler))
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+func send(t *testing.T, l net.Listener, text string) *net.TCPConn {
+	t.Helper()
+	conn, err := net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	conn.SetDeadline(time.Now().Add(time.Minute))
+	if _, err := io.WriteString(conn, text); err != nil {
+		t.Fatal(err)
+	}
+	return conn
+}
+
+func TestListen(t *testing.T) {
+	const v1, v2 = "PROXY TCP4 192.0.2.7 192.0.2.1 5000 443\r\n", "\r\n\r\n\x00\r\nQUIT\n"
+	for name, c := range map[string]struct{ balancers, sent, client, rest string }{
+		"version 1": {"127.0.0.0/8", v1 + "hi", "192.0.2.7", "hi"},
+		"IPv6":      {"127.0.0.0/8", "PROXY TCP6 2001:db8::7 2001:db8::1 5000 443\r\nhi", "2001:db8::7", "hi"},
+		"version 2": {
+			"127.0.0.0/8", v2 + "\x21\x11\x00\x0c\xc0\x00\x02\x08\xc0\x00\x02\x01\x13\x88\x01\xbbhi", "192.0.2.8", "hi",
+		},
+		"a health check names no client":    {"127.0.0.0/8", v2 + "\x20\x00\x00\x00hi", "127.0.0.1", "hi"},
+		"a second header is only data":      {"127.0.0.0/8", v1 + "PROXY UNKNOWN\r\n", "192.0.2.7", "PROXY UNKNOWN\r\n"},
+		"other networks cannot name anyone": {"10.0.0.0/8", v1, "127.0.0.1", v1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := listen(t, c.balancers)
+			send(t, l, c.sent).CloseWrite()
+			conn, err := l.Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			rest, _ := io.ReadAll(conn)
+			if got := conn.RemoteAddr().(*net.TCPAddr).IP.String(); got != c.client || string(rest) != c.rest {
+				t.Errorf("got %q from %s, want %q from %s", rest, got, c.rest, c.client)
+			}
+		})
+	}
+}
+
+func TestListen_connections_without_a_header_are_not_accepted_and_delay_nobody(t *testing.T) {
+	l := listen(t, "127.0.0.0/8")
+	send(t, l, "")
+	if rest, err := io.ReadAll(send(t, l, "GET / HTTP/1.1\r\n\r\n")); len(rest) > 0 || err != nil {
+		t.Errorf("got %q, %v; want a closed connection", rest, err)
+	}
+	send(t, l, "PROXY TCP4 192.0.2.7 192.0.2.1 5000 443\r\n")
+	conn, err := l.Accept()
+	if err != nil || conn.RemoteAddr().String() != "192.0.2.7:5000" {
+		t.Fatalf("got %v, %v", conn, err)
+	}
+	conn.Close()
+}

@@ -1,0 +1,124 @@
+package declared
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"reflect"
+	"slices"
+
+	"github.com/goccy/go-yaml"
+	"github.com/rogpeppe/go-internal/diff"
+
+	"conclave/access/usertext"
+	"conclave/client"
+	"conclave/client/wire"
+)
+
+// Change is a file that differs from the cluster.
+type Change struct {
+	What string `json:"what"` // "the policy", or "the webhook NAME"
+	Path string `json:"file"`
+	New  bool   `json:"new"`  // the cluster has nothing that the change would overwrite
+	Diff string `json:"diff"` // unified, from the cluster to the file
+	// Apply makes the cluster match the file.
+	Apply func(ctx context.Context) error `json:"-"`
+}
+
+// Compare returns the changes that would make the cluster match the files.
+func (f Files) Compare(ctx context.Context, h *client.HTTP) (changes []Change, err error) {
+	if f.Policy != nil {
+		if changes, err = f.comparePolicy(ctx, h); err != nil {
+			return nil, err
+		}
+	}
+	for _, w := range f.Webhooks {
+		more, err := w.compare(ctx, h)
+		if err != nil {
+			return nil, err
+		}
+		changes = append(changes, more...)
+	}
+	return changes, nil
+}
+
+func (f Files) comparePolicy(ctx context.Context, h *client.HTTP) ([]Change, error) {
+	current, err := h.Policy(ctx, "*")
+	if errors.Is(err, client.ErrNotFound) {
+		current = &wire.Policy{}
+	} else if err != nil {
+		return nil, err
+	}
+	text := difference(current.Policy, f.Policy, f.PolicyPath)
+	if text == "" {
+		return nil, nil
+	}
+	apply := func(ctx context.Context) error {
+		_, err := h.SetPolicy(ctx, "*", f.Policy, &current.Rev)
+		return err
+	}
+	return []Change{{What: "the policy", Path: f.PolicyPath, New: current.Rev == 0, Diff: text, Apply: apply}}, nil
+}
+
+func (w Webhook) compare(ctx context.Context, h *client.HTTP) ([]Change, error) {
+	change := Change{What: "the webhook " + w.Name, Path: w.Path}
+	current, err := h.Webhook(ctx, w.Name)
+	if change.New = errors.Is(err, client.ErrNotFound); change.New {
+		current = &wire.Webhook{}
+	} else if err != nil {
+		return nil, err
+	}
+	w.Settings.Rooms = cmp.Or(w.Settings.Rooms, current.Rooms, "*") // a forgotten line must not send all rooms
+	before, after := normal(current.WebhookSettings), normal(w.Settings)
+	if reflect.DeepEqual(before, after) {
+		return nil, nil
+	}
+	if shown := usertext.URL(after.URL); before.URL != after.URL && usertext.URL(before.URL) == shown {
+		before.URL, after.URL = shown, shown+" (with other credentials or another query)"
+	} else {
+		before.URL, after.URL = usertext.URL(before.URL), shown
+	}
+	var old []byte
+	if !change.New {
+		old, _ = json.Marshal(before) // strings and numbers always encode
+	}
+	wanted, _ := json.Marshal(after)
+	change.Diff = difference(old, wanted, w.Path)
+	change.Apply = func(ctx context.Context) error {
+		_, err := h.SetWebhook(ctx, w.Name, w.Settings)
+		return err
+	}
+	return []Change{change}, nil
+}
+
+// normal returns settings that are equal whenever their meaning is.
+func normal(s wire.WebhookSettings) wire.WebhookSettings {
+	if s.Events == nil {
+		s.Events = []string{"session.ended"}
+	}
+	s.Events = slices.Compact(slices.Sorted(slices.Values(s.Events)))
+	s.Stores = slices.Compact(slices.Sorted(slices.Values(s.Stores)))
+	return s
+}
+
+// difference compares two JSON documents as YAML with sorted fields. It returns "" if they are equal.
+func difference(before, after []byte, path string) string {
+	_, text, _ := bytes.Cut(diff.Diff("cluster", asYAML(before), path, asYAML(after)), []byte("\n"))
+	return string(text)
+}
+
+func asYAML(document []byte) []byte {
+	decoder := json.NewDecoder(bytes.NewReader(document))
+	decoder.UseNumber()
+	var value any
+	if decoder.Decode(&value) != nil {
+		return nil // there is no document
+	}
+	sorted, _ := json.Marshal(value) // it was JSON before
+	if text, err := yaml.JSONToYAML(sorted); err == nil {
+		return text
+	}
+	return append(sorted, '\n')
+}

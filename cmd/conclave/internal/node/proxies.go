@@ -1,0 +1,60 @@
+package node
+
+import (
+	"log/slog"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/balancer"
+)
+
+// proxyOptions are the flags of serve about reverse proxies and load balancers.
+type proxyOptions struct {
+	trustedText, balancersText []string
+	trusted, balancers         []netip.Prefix // set by check
+	idleTimeout                time.Duration
+}
+
+func (o *proxyOptions) flags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringSliceVar(&o.trustedText, "trusted-proxies", nil,
+		"networks (`CIDR`) of HTTP proxies whose X-Forwarded-For or Forwarded header names the client")
+	f.StringSliceVar(&o.balancersText, "proxy-protocol", nil,
+		"networks (`CIDR`) of TCP load balancers, whose connections to --http must begin with a PROXY protocol header")
+	f.DurationVar(&o.idleTimeout, "idle-timeout", 2*time.Minute,
+		"close an HTTP connection after this long without a request; must exceed the keep-alive time of a proxy")
+}
+
+func (o *proxyOptions) check() (err error) {
+	if o.idleTimeout <= 0 {
+		return cli.Usagef("--idle-timeout: want more than 0, got %v", o.idleTimeout)
+	}
+	if o.trusted, err = parseNetworks("trusted-proxies", o.trustedText); err != nil {
+		return err
+	}
+	o.balancers, err = parseNetworks("proxy-protocol", o.balancersText)
+	return err
+}
+
+func parseNetworks(flag string, texts []string) (networks []netip.Prefix, err error) {
+	for _, text := range texts {
+		p, err := netip.ParsePrefix(text)
+		if err != nil {
+			return nil, cli.Usagef("--%s: want networks such as 10.0.0.0/8 or 192.0.2.7/32, got %q", flag, text)
+		}
+		networks = append(networks, p)
+	}
+	return networks, nil
+}
+
+// listener returns the listener of the client port, which reads the PROXY protocol if there are balancers.
+func (o *proxyOptions) listener(l net.Listener, logger *slog.Logger) net.Listener {
+	if o.balancers == nil {
+		return l
+	}
+	return balancer.Listen(l, o.balancers, logger)
+}
