@@ -70,6 +70,7 @@ var allowed = map[string][]string{
 		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/dev", "conclave/cmd/conclave/load",
 		"conclave/cmd/conclave/internal/node", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
+		"conclave/cmd/conclave/internal/setup",
 	},
 	// Only this package runs a node.
 	"conclave/cmd/conclave/internal/node": {
@@ -77,7 +78,12 @@ var allowed = map[string][]string{
 		"conclave/fsm", "conclave/client", "conclave/client/wire", "conclave/access/token", "conclave/access/usertext",
 		"conclave/access", "conclave/internal/errno", "conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
-		"conclave/cmd/conclave/internal/balancer",
+		"conclave/cmd/conclave/internal/balancer", "conclave/cmd/conclave/internal/autotls",
+	},
+	"conclave/cmd/conclave/internal/autotls": {"conclave/cmd/conclave/cli"},
+	"conclave/cmd/conclave/internal/setup": {
+		"conclave/api", "conclave/access/token", "conclave/access/usertext", "conclave/client/wire", "conclave/cluster/cert",
+		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/autotls", "conclave/cmd/conclave/internal/declared",
 	},
 	"conclave/cmd/conclave/internal/balancer": {},
 	"conclave/cmd/conclave/internal/declared": {

@@ -49,8 +49,8 @@ Recommends: ca-certificates
 Section: net
 Priority: optional
 Description: session store with locks for realtime rooms
- Replicates the shared state of calls, whiteboards and games by Raft. To start a
- node, write /etc/conclave/n1.env and run "systemctl enable --now conclave@n1".
+ Replicates the shared state of calls, whiteboards and games by Raft. To set up a
+ server with HTTPS, tokens and backups, run "conclave init".
 END
   dpkg-deb --root-owner-group -Zgzip --build "$root" "$out/conclave_${version}_$arch.deb" >/dev/null
 }

@@ -100,6 +100,15 @@ func (a *Authority) PEM() ([]byte, error) { return encodePEM(a.cert, a.key) }
 // key, and what Trusted returns. hosts are the names and addresses at which clients reach the cluster, besides this
 // machine.
 func (a *Authority) Issue(node string, hosts []string, trusted []byte, now time.Time) ([]byte, error) {
+	return a.issue(node, hosts, trusted, now, now.AddDate(nodeYears, 0, 0))
+}
+
+// IssueLasting is like Issue, but the certificate is valid for as long as the authority.
+func (a *Authority) IssueLasting(node string, hosts []string, trusted []byte, now time.Time) ([]byte, error) {
+	return a.issue(node, hosts, trusted, now, a.cert.NotAfter)
+}
+
+func (a *Authority) issue(node string, hosts []string, trusted []byte, now, until time.Time) ([]byte, error) {
 	if err := CheckNodeName(node); err != nil {
 		return nil, err
 	}
@@ -110,7 +119,7 @@ func (a *Authority) Issue(node string, hosts []string, trusted []byte, now time.
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: node},
 		URIs:      []*url.URL{{Scheme: uriScheme, Host: a.cluster, Path: "/node/" + node}},
-		NotBefore: now.Add(-clockSkew), NotAfter: now.AddDate(nodeYears, 0, 0), BasicConstraintsValid: true,
+		NotBefore: now.Add(-clockSkew), NotAfter: until, BasicConstraintsValid: true,
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		DNSNames:    []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},

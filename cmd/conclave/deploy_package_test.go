@@ -40,6 +40,10 @@ func TestDeploy_the_package(t *testing.T) {
 		{`DEBIAN/prerm upgrade 2; DEBIAN/prerm failed-upgrade 1; DEBIAN/postrm upgrade 2`, `^$`},
 		{`DEBIAN/postinst configure 1`, `^daemon-reload\nThe nodes .*\n.*\n  systemctl restart conclave@n1.service$`},
 		{`DEBIAN/prerm remove`, `^stop conclave@\*.service\n.* disable conclave@.service$`},
+		{
+			`mkdir -p etc/systemd/system; ln -s /srv/a/conclave.service etc/systemd/system; DEBIAN/prerm remove; rm -r etc/systemd`,
+			`\nstop conclave.service\n.* disable conclave.service$`,
+		},
 		{`DEBIAN/postrm remove; test -f etc/conclave/n1.pem`, `^daemon-reload$`},
 		{`DEBIAN/postrm purge`, `^Kept .*certs/ca.key.*\n.*/var/lib/conclave`},
 		{`find etc var ! -type d | sort`, `^.*certs/ca.crt\n.*certs/ca.key\nvar/lib/conclave/log$`},

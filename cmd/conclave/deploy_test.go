@@ -188,7 +188,7 @@ func TestDeploy_the_names_of_metrics(t *testing.T) {
 		}
 		for _, name := range names {
 			// This node has no certificate.
-			if !served[name] && name != "conclave_certificate_expires_timestamp_seconds" {
+			if !served[name] && !strings.HasPrefix(name, "conclave_certificate_") {
 				t.Errorf("%s uses %s, which a node does not serve", q.where, name)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"conclave/cmd/conclave/dev"
 	"conclave/cmd/conclave/internal/exitcode"
 	"conclave/cmd/conclave/internal/node"
+	"conclave/cmd/conclave/internal/setup"
 	"conclave/cmd/conclave/load"
 )
 
@@ -81,7 +82,7 @@ Exit codes:
 	root.PersistentFlags().String("config", "", "a YAML `file` with flags by their names")
 	root.SetVersionTemplate("conclave {{.Version}}\n")
 	root.AddCommand(
-		newNew(), dev.Command(), node.ServeCommand(), node.RecoverCommand(),
+		newNew(), dev.Command(), setup.Command(), node.ServeCommand(), node.RecoverCommand(),
 		newGet(), newPut(), newUpdate(), newDelete(), newWatch(), newLock(),
 		newRoom(), newPeers(), newSend(), newHistory(), newLocks(), newTop(), newConsole(),
 		newCluster(), newHealth(), newLogLevel(), newDebug(), newSnapshot(),

@@ -1,6 +1,6 @@
 # Three nodes on one machine, to try Conclave in containers. If the machine fails, all nodes fail: in production run
 # each node on its own machine.
-#   docker compose -f deploy/docker/compose.yaml up --build
+# The nodes do not start until the directory access, next to this file, has keys.yaml and policy.yaml: see ../README.md.
 name: conclave
 
 x-node: &node
@@ -19,14 +19,16 @@ x-node: &node
   ulimits:
     nofile: 262144
 
-# Only containers can reach the peer ports, and only this machine the HTTP ports. So these nodes do without tokens and
-# certificates, and say so in the last three lines.
+# Only containers can reach the peer ports, and only this machine the HTTP ports. These nodes therefore do without
+# TLS, but every caller needs a token.
 x-env: &env
   CONCLAVE_HTTP: 0.0.0.0:7400
   CONCLAVE_PEER: 0.0.0.0:7500
   CONCLAVE_BOOTSTRAP_EXPECT: "3"
   CONCLAVE_JOIN: n1:7500,n2:7500,n3:7500
-  CONCLAVE_AUTH: "none"
+  CONCLAVE_AUTH: jwt
+  CONCLAVE_KEYS: /access/keys.yaml
+  CONCLAVE_POLICY: /access/policy.yaml
   CONCLAVE_TLS: "off"
   CONCLAVE_PEER_TLS: "off"
 
@@ -35,17 +37,17 @@ services:
     <<: *node
     environment: { <<: *env, CONCLAVE_ID: n1, CONCLAVE_PEER_ADVERTISE: "n1:7500", CONCLAVE_HTTP_ADVERTISE: "127.0.0.1:7400" }
     ports: ["127.0.0.1:7400:7400"]
-    volumes: ["n1:/data"]
+    volumes: ["n1:/data", "./access:/access:ro"]
   n2:
     <<: *node
     environment: { <<: *env, CONCLAVE_ID: n2, CONCLAVE_PEER_ADVERTISE: "n2:7500", CONCLAVE_HTTP_ADVERTISE: "127.0.0.1:7401" }
     ports: ["127.0.0.1:7401:7400"]
-    volumes: ["n2:/data"]
+    volumes: ["n2:/data", "./access:/access:ro"]
   n3:
     <<: *node
     environment: { <<: *env, CONCLAVE_ID: n3, CONCLAVE_PEER_ADVERTISE: "n3:7500", CONCLAVE_HTTP_ADVERTISE: "127.0.0.1:7402" }
     ports: ["127.0.0.1:7402:7400"]
-    volumes: ["n3:/data"]
+    volumes: ["n3:/data", "./access:/access:ro"]
 
 volumes:
   n1:

@@ -154,11 +154,18 @@ groups:
           summary: A replica's state differs from that of the others.
           runbook: Follow operations.md#a-replicas-state-differs.
       - alert: ConclaveCertificateEnds
-        expr: conclave_certificate_expires_timestamp_seconds{job="conclave"} - time() < 14 * 86400
+        expr: (conclave_certificate_expires_timestamp_seconds{job="conclave"} > 0) - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} ({{ $labels.port }}) ends in {{ $value | humanizeDuration }}."
           runbook: Copy a new file over the old one. No restart is needed (operations.md#tls).
+      - alert: ConclaveCertificateNotRenewed
+        expr: conclave_certificate_renewal_failing{job="conclave"} == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has been unable to obtain its HTTPS certificate for an hour."
+          runbook: conclave cluster status names the cause and the next step (operations.md#automatic-certificates).
       - alert: ConclaveBackupOld
         expr: time() - conclave_backup_last_timestamp_seconds{job="conclave"} > 2 * 86400
         for: 10m

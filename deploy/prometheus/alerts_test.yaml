@@ -105,3 +105,17 @@ tests:
           - {labels: '{alertname="ConclaveUnavailable",cluster="a"}', value: 1}
           - {labels: '{alertname="ConclaveSlowWrites",cluster="a"}', value: 1}
           - {labels: '{alertname="ConclaveSlowWrites",cluster="b"}', value: 1}
+  - name: a renewal fails while the certificate is still valid for a month, and a new node has none yet
+    interval: 1m
+    input_series:
+      - {series: 'up{job="conclave",cluster="a"}', values: '1x70'}
+      - {series: 'conclave_raft_has_leader{job="conclave",cluster="a"}', values: '1x70'}
+      - {series: 'conclave_certificate_renewal_failing{job="conclave",cluster="a"}', values: '1x65 0x5'}
+      - {series: 'conclave_certificate_expires_timestamp_seconds{job="conclave",cluster="a"}', values: '2592000x70'}
+      - {series: 'conclave_certificate_expires_timestamp_seconds{job="conclave",cluster="b"}', values: '0x70'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 30m, exp_samples: []}
+      - expr: *firing
+        eval_time: 62m
+        exp_samples: [{labels: '{alertname="ConclaveCertificateNotRenewed",cluster="a"}', value: 1}]
+      - {expr: *firing, eval_time: 69m, exp_samples: []}

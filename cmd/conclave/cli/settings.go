@@ -58,7 +58,7 @@ func ApplySettings(cmd *cobra.Command) error {
 var sharedSettings = []string{
 	"recover --data", "token new --keys", "cert new --cluster", "room open --profile",
 	"health --monitor-secret-file", "cluster status --monitor-secret-file", "cluster can-stop --monitor-secret-file",
-	"console --keys", "console --monitor-secret-file",
+	"console --keys", "console --monitor-secret-file", "init --acme-url", "init --acme-email",
 }
 
 // nodeFlag returns the flag of serve with a name, nil if there is none.

@@ -36,8 +36,9 @@ func (o *fileOptions) flags(cmd *cobra.Command) {
 }
 
 // check refuses files that cannot be read.
-func (o *fileOptions) check(warnings io.Writer) error {
+func (o *fileOptions) check(logger *slog.Logger) error {
 	o.starting.Store(o.policy+o.webhooks != "")
+	warnings := slog.NewLogLogger(logger.Handler(), slog.LevelWarn).Writer()
 	if _, err := declared.Read(o.policy, "", warnings); err != nil {
 		return cli.Usagef("--policy: %w", err)
 	}

@@ -7,8 +7,10 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"syscall"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/errno"
 )
 
 // ports are where a node listens, and how others reach it.
@@ -22,6 +24,10 @@ func (o *serveOptions) listen(ctx context.Context) (p ports, err error) {
 	defer func() {
 		if err != nil {
 			p.close()
+		}
+		if errno.Is(err, syscall.EADDRINUSE) {
+			err = fmt.Errorf("%w; stop the program that listens there (on Linux, ss -ltnp names it), or choose "+
+				"another port", err)
 		}
 	}()
 	var lc net.ListenConfig

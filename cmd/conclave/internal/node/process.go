@@ -32,12 +32,21 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		return err
 	}
 
+	issued, err := o.tls.acme.open(o.data, &o.warnings, logger)
+	if err != nil {
+		return err
+	}
+
 	verifier, err := o.verifier(logger)
 	if err != nil {
 		return err
 	}
 	if verifier != nil {
 		defer verifier.Close()
+	}
+
+	if err := o.files.check(logger); err != nil {
+		return err
 	}
 
 	traces, err := newTracer(o.id, logger)
@@ -116,6 +125,9 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		config.Tracer = traces
 	}
 	certificates.forClients(&o.tls, &config)
+	if issued != nil {
+		serveACME(issued, &o.tls, &config)
+	}
 	if config.URL = "http://" + ports.httpAddr; config.TLS != nil {
 		config.URL = "https://" + ports.httpAddr
 	}
@@ -125,6 +137,9 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	server := o.newHTTPServer(front, front.Handler(), logger)
 	served := make(chan error, 2)
 	go func() { served <- server.Serve(front.Listener(o.proxies.listener(ports.http, logger))) }()
+	if issued != nil {
+		defer InBackground(issued.Run)()
+	}
 	admin := ""
 	if ports.admin != nil {
 		operators := o.newHTTPServer(front, front.AdminHandler(), logger)
@@ -140,7 +155,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		o.id, ports.httpAddr, o.tls.http, ports.peerAddr, o.tls.peer, admin, o.joinHint(ports.peerAddr))
 	go o.announce(ctx, node, stdout)
 	defer InBackground(func(ctx context.Context) { o.files.run(ctx, front, node, &o.warnings, logger) })()
-	defer InBackground(func(ctx context.Context) { tellSystemd(ctx, node) })()
+	defer InBackground(func(ctx context.Context) { tellSystemd(ctx, node, &o.warnings) })()
 	defer InBackground(func(ctx context.Context) { o.backups.run(ctx, node, logger) })()
 	defer InBackground(func(ctx context.Context) { front.DeliverWebhooks(ctx, node, o.timeout/2) })()
 

@@ -89,9 +89,6 @@ Start it again after 3. After 2 and 4 somebody has to change something first.`,
 			if err := o.checkEffects(cmd.Context(), cmd.Flags(), logger); err != nil {
 				return err
 			}
-			if err := o.files.check(AsLog(cmd, cmd.ErrOrStderr(), slog.LevelWarn)); err != nil {
-				return err
-			}
 			cli.WarnOfVariables(cmd, os.Environ(), logger)
 			o.lastWords = AsLog(cmd, os.Stderr, slog.LevelError)
 			o.settings = describeSettings(cmd, os.Environ())

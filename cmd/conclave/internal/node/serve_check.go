@@ -86,6 +86,11 @@ func (o *serveOptions) checkUnused(flags *pflag.FlagSet) error {
 			return cli.Usagef("--%s needs --backup-dir, the folder for the backups", flag)
 		}
 	}
+	for _, flag := range []string{"acme-url", "acme-email", "acme-ca", "acme-dir"} {
+		if f := flags.Lookup(flag); f.Value.String() != f.DefValue && o.tls.acme.domain == "" {
+			return cli.Usagef("--%s needs --acme-domain, the host name of this node", flag)
+		}
+	}
 	switch plain := o.tls.http == tlsOff; {
 	case plain && o.tls.httpCert != "":
 		return cli.Usagef("--tls-cert is not used with --tls off: leave one of them out")
@@ -181,7 +186,7 @@ func (o *serveOptions) checkMachine(ctx context.Context) error {
 	case errno.Is(err, syscall.EADDRNOTAVAIL), ofName && name.IsNotFound:
 		return cli.Usagef("%w; want an address of this machine, or 0.0.0.0", err)
 	case errors.Is(err, fs.ErrPermission), errno.Is(err, syscall.EACCES):
-		return cli.Usagef("%w; want a port from 1024", err)
+		return cli.Usagef("%w; want a port from 1024, or the capability CAP_NET_BIND_SERVICE", err)
 	case ctx.Err() != nil:
 		return nil
 	}

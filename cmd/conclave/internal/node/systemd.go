@@ -27,7 +27,7 @@ func systemd(state string) {
 // tellSystemd says that the process has started, and then whether the node is ready, for `systemctl status`. A node
 // counts as started before it is ready: the first nodes of a cluster wait for the others, and systemctl would wait for
 // them.
-func tellSystemd(ctx context.Context, node *cluster.Node) {
+func tellSystemd(ctx context.Context, node *cluster.Node, w *warnings) {
 	if os.Getenv("NOTIFY_SOCKET") == "" {
 		return
 	}
@@ -38,6 +38,9 @@ func tellSystemd(ctx context.Context, node *cluster.Node) {
 		status := "STATUS=ready"
 		if reasons := node.WhyNotReady(); len(reasons) > 0 {
 			status = "STATUS=not ready: " + strings.ReplaceAll(strings.Join(reasons, "; "), "\n", "; ")
+		}
+		if text := strings.TrimSpace(w.text()); text != "" {
+			status += "; " + strings.ReplaceAll(text, "\n", "; ")
 		}
 		if status != told {
 			told = status

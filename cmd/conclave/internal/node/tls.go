@@ -28,6 +28,7 @@ type tlsOptions struct {
 	peer, http           string // tlsOn, tlsOptional or tlsOff
 	httpCert, httpKey    string
 	minVersion           string
+	acme                 acmeOptions
 	peerNamed, httpNamed bool // peer and http are no defaults
 }
 
@@ -44,6 +45,7 @@ func (o *tlsOptions) flags(cmd *cobra.Command) {
 	f.StringVar(&o.httpCert, "tls-cert", "", "a `file` with the certificate for clients, in place of --cert")
 	f.StringVar(&o.httpKey, "tls-key", "", "the `file` with its private key; default: --tls-cert has it, too")
 	f.StringVar(&o.minVersion, "tls-min", "1.3", "the oldest `version` of TLS that clients may use: 1.3 or 1.2")
+	o.acme.flags(cmd)
 }
 
 // check refuses what cannot work, and completes the defaults.
@@ -58,10 +60,16 @@ func (o *tlsOptions) check() error {
 	if o.httpKey != "" && o.httpCert == "" {
 		return cli.Usagef("--tls-key needs --tls-cert, the certificate of that key")
 	}
+	if o.acme.domain != "" && (o.httpCert != "" || o.http == tlsOff) {
+		return cli.Usagef("--acme-domain cannot be combined with --tls-cert or --tls off: leave one of them out")
+	}
+	if err := o.acme.check(); err != nil {
+		return err
+	}
 	if err := checkTLS("peer-tls", &o.peer, o.cert != "", "--cert"); err != nil {
 		return err
 	}
-	return checkTLS("tls", &o.http, o.cert+o.httpCert != "", "--cert or --tls-cert")
+	return checkTLS("tls", &o.http, o.cert+o.httpCert+o.acme.domain != "", "--cert or --tls-cert")
 }
 
 // checkTLS completes a flag that says how a port uses TLS. has says whether there is a certificate for it, which the
@@ -97,7 +105,7 @@ func (o *tlsOptions) open(id string, log *slog.Logger) (c certificates, err erro
 		}
 	}
 	switch {
-	case o.http == tlsOff:
+	case o.http == tlsOff, o.httpCert == "" && c.node == nil: // the latter has only --acme-domain
 	case o.httpCert == "":
 		c.http = c.node.Certificate
 	default:
@@ -124,13 +132,17 @@ func (c certificates) forClients(o *tlsOptions, cfg *api.Config) {
 		cfg.Certificates["peer"] = c.node.Expires
 	}
 	if c.http != nil {
-		oldest := uint16(tls.VersionTLS13)
-		if o.minVersion == "1.2" {
-			oldest = tls.VersionTLS12
-		}
 		cfg.Certificates["http"] = c.http.Expires
-		cfg.TLS, cfg.PlainToo = c.http.ForClients(oldest), o.http == tlsOptional
+		cfg.TLS, cfg.PlainToo = c.http.ForClients(o.oldest()), o.http == tlsOptional
 	}
+}
+
+// oldest returns --tls-min as package tls names it.
+func (o *tlsOptions) oldest() uint16 {
+	if o.minVersion == "1.2" {
+		return tls.VersionTLS12
+	}
+	return tls.VersionTLS13
 }
 
 // lookForCertificates is how often changed certificates are looked for.

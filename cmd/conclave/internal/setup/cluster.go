@@ -1,0 +1,152 @@
+package setup
+
+import (
+	"cmp"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/goccy/go-yaml"
+
+	"conclave/access/token"
+	"conclave/access/usertext"
+	"conclave/client/wire"
+	"conclave/cluster/cert"
+	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/declared"
+)
+
+// planCluster plans a new cluster, which may have a single node.
+func (o *options) planCluster(hosts []string, warnings io.Writer) (*plan, error) {
+	p := &plan{Hosts: hosts, Compose: o.compose, Image: o.image, Policy: cmp.Or(o.policy, defaultPolicy())}
+	ca, err := cert.NewAuthority("conclave", time.Now())
+	if err != nil {
+		return nil, err
+	}
+	shared := files{}
+	if shared[trustedFile], err = ca.Trusted(nil); err != nil {
+		return nil, err
+	}
+	err = cmp.Or(shared.addPolicy(p.Policy, warnings), shared.addWebhook(o.webhook, o.webhookFile),
+		shared.addOperatorKey(), shared.addSecrets(hosts, o.livekit))
+	if err != nil {
+		return nil, err
+	}
+	p.AppEnv = string(shared[appEnvFile])
+	if len(o.origins) == 0 {
+		o.origins = []string{"*"} // tokens are not cookies, so a foreign page gains nothing from it
+	}
+	state := "/var/lib/conclave-server"
+	if o.compose {
+		state = "/data"
+	}
+	for _, host := range hosts {
+		m, err := p.addMachine(host, o.out, shared, ca)
+		if err != nil {
+			return nil, err
+		}
+		m.files[settingsFile], err = render("conclave.yaml", map[string]any{
+			"Plan": p, "Machine": m, "Origins": o.origins, "ACME": o.acmeURL, "Email": o.email, "State": state,
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	p.Machines[0].files[authorityFile], err = ca.PEM()
+	return p, err
+}
+
+func defaultPolicy() string {
+	if cli.Exists(declared.PolicyFile) {
+		return declared.PolicyFile
+	}
+	return ""
+}
+
+// addPolicy copies a policy with its comments, or adds the starter policy.
+func (f files) addPolicy(path string, warnings io.Writer) (err error) {
+	const name = cli.NodeDir + "/" + declared.PolicyFile
+	if path == "" {
+		f[name], err = templateFiles.ReadFile("templates/policy.yaml")
+		return err
+	}
+	if f[name], err = usertext.ReadFile(path); err == nil {
+		_, err = declared.Read(path, "", warnings)
+	}
+	if err != nil {
+		return fmt.Errorf("--policy: %w", err)
+	}
+	return nil
+}
+
+// addWebhook adds the directory of webhooks, and the app's own if a URL or a file describes it.
+func (f files) addWebhook(receiver, path string) (err error) {
+	const dir = cli.NodeDir + "/" + declared.WebhooksDir + "/"
+	f[dir] = nil
+	if receiver == "" && path == "" {
+		return nil
+	}
+	var settings wire.WebhookSettings
+	if path != "" {
+		if settings, err = cli.ReadWebhook(path, strings.NewReader("")); err != nil {
+			return fmt.Errorf("--webhook-file: %w", err)
+		}
+	}
+	settings.URL, settings.Key = cmp.Or(receiver, settings.URL), "webhooks"
+	if u, err := url.Parse(settings.URL); err != nil || u.Scheme != "https" || u.Host == "" {
+		return errors.New("--webhook: want an https:// URL; for other receivers, add a file to node/webhooks later")
+	}
+	f[dir+"app.yaml"], err = yaml.Marshal(settings)
+	return err
+}
+
+// addOperatorKey adds a key pair. The nodes get only its public half, so they cannot sign an operator's token.
+func (f files) addOperatorKey() error {
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	if err != nil {
+		return err
+	}
+	publicDER, publicErr := x509.MarshalPKIXPublicKey(public)
+	privateDER, privateErr := x509.MarshalPKCS8PrivateKey(private)
+	f[cli.NodeDir+"/operator.pub"] = pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: publicDER})
+	f[operatorKey] = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: privateDER})
+	return errors.Join(publicErr, privateErr)
+}
+
+// addSecrets adds the secrets, the keys file that names them, and the app's environment.
+func (f files) addSecrets(hosts []string, livekit bool) (err error) {
+	random := func() []byte {
+		secret := make([]byte, 33) // its base64 has no padding
+		rand.Read(secret)
+		return secret
+	}
+	secrets := map[string]string{
+		"app": hex.EncodeToString(random()), "monitor": hex.EncodeToString(random()),
+		"webhooks": token.WebhookPrefix + base64.StdEncoding.EncodeToString(random()),
+	}
+	livekitKey := ""
+	if livekit {
+		livekitKey, secrets["livekit"] = os.Getenv("LIVEKIT_API_KEY"), os.Getenv("LIVEKIT_API_SECRET")
+		if livekitKey == "" || len(secrets["livekit"]) < 32 {
+			return errors.New("--livekit: set LIVEKIT_API_KEY, and LIVEKIT_API_SECRET with at least 32 characters")
+		}
+	}
+	for name, secret := range secrets {
+		f[cli.NodeDir+"/"+name+".secret"] = []byte(secret + "\n")
+	}
+	f[appEnvFile] = fmt.Appendf(nil,
+		"CONCLAVE_SERVER=https://%s\nCONCLAVE_KEY=app\nCONCLAVE_SECRET=%s\nCONCLAVE_WEBHOOK_SECRET=%s\n",
+		strings.Join(hosts, ",https://"), secrets["app"], secrets["webhooks"])
+	f[cli.NodeDir+"/keys.yaml"], err = render("keys.yaml", livekitKey)
+	return err
+}

@@ -1,0 +1,187 @@
+package setup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"text/template"
+	"time"
+
+	"conclave/cluster/cert"
+	"conclave/cmd/conclave/cli"
+)
+
+// The files of a machine's directory, with slashes. Only the owner can enter the directory. The service sees only
+// cli.NodeDir, through a read-only mount, so the files in there are readable by whichever user it runs as.
+const (
+	settingsFile  = cli.NodeDir + "/conclave.yaml"
+	nodeCertFile  = cli.NodeDir + "/node.pem"
+	trustedFile   = cli.NodeDir + "/ca.crt"
+	authorityFile = "ca.key"
+	operatorKey   = "operator.key"
+	appEnvFile    = "app.env"
+	unitFile      = "conclave.service"
+	composeFile   = "compose.yaml"
+)
+
+// remoteParent is where the directories of a cluster are copied to on their machines.
+const remoteParent = "/srv"
+
+// files are the contents of a directory by their paths. A path that ends with a slash is an empty directory.
+type files map[string][]byte
+
+// plan is what init is about to write. Its exported fields are for the templates.
+type plan struct {
+	Machines []*machine
+	Hosts    []string // of all nodes, including those that already run
+	Compose  bool
+	Image    string
+	Policy   string // the file that was copied; "" for the starter policy
+	Growth   bool   // the machines join a running cluster
+	Founder  bool   // with Growth: the running server is still set to bootstrap a cluster of one
+	AppEnv   string
+	Binary   string // the running binary, if systemd would not find it
+}
+
+// machine is one directory.
+type machine struct {
+	Host, ID string
+	Dir      string // where init writes it
+	Home     string // where it is when the node runs
+	files    files
+}
+
+// nodeID derives a node's id from its host name, so that nodes which are added later need no list of the ids in use.
+func nodeID(host string) string {
+	id := strings.ReplaceAll(host, ".", "-")
+	if len(id) > 64 {
+		id = fmt.Sprintf("%s-%.4x", id[:55], sha256.Sum256([]byte(host)))
+	}
+	return id
+}
+
+// addMachine plans the directory of a host: the shared files, and its own certificate, service and operator settings.
+func (p *plan) addMachine(host, parent string, shared files, ca *cert.Authority) (m *machine, err error) {
+	m = &machine{
+		Host: host, ID: nodeID(host), Dir: filepath.Join(parent, host), Home: path.Join(remoteParent, host),
+		files: maps.Clone(shared),
+	}
+	if len(p.Hosts) == 1 {
+		if m.Home, err = filepath.Abs(m.Dir); err != nil {
+			return nil, err
+		}
+		if !p.Compose && strings.ContainsAny(m.Home[len(filepath.VolumeName(m.Home)):], " \t\n:%\"'$") {
+			return nil, fmt.Errorf("a systemd unit cannot mount %q: pass --out with a path that has no spaces, "+
+				"quotes, colons, %% or $, such as /srv", m.Home)
+		}
+	}
+	// Nothing renews this certificate, so it lasts as long as its authority.
+	if m.files[nodeCertFile], err = ca.IssueLasting(m.ID, []string{host}, nil, time.Now()); err != nil {
+		return nil, err
+	}
+	service := unitFile
+	if p.Compose {
+		service = composeFile
+	}
+	for _, name := range []string{service, cli.OperatorFile} {
+		if shared[name] != nil {
+			continue
+		}
+		if m.files[name], err = render(name, map[string]any{"Plan": p, "Machine": m}); err != nil {
+			return nil, err
+		}
+	}
+	p.Machines = append(p.Machines, m)
+	return m, nil
+}
+
+// write creates all directories, or none.
+func (p *plan) write() (err error) {
+	var created []string
+	defer func() {
+		for _, dir := range created {
+			if err != nil {
+				err = errors.Join(err, os.RemoveAll(dir))
+			}
+		}
+	}()
+	for _, m := range p.Machines {
+		if err := os.MkdirAll(filepath.Dir(m.Dir), 0o755); err != nil {
+			return err
+		}
+		if err := os.Mkdir(m.Dir, 0o700); errors.Is(err, fs.ErrExist) {
+			return fmt.Errorf("%s already exists, and init overwrites nothing: move it away, or pass another --out", m.Dir)
+		} else if err != nil {
+			return err
+		}
+		created = append(created, m.Dir)
+		for name, text := range m.files {
+			if err := writeFile(m.Dir, name, text); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// writeFile sets the modes explicitly, because a strict umask would lock the service out.
+func writeFile(root, name string, text []byte) error {
+	if err := os.MkdirAll(filepath.Join(root, path.Dir(name)), 0o755); err != nil {
+		return err
+	}
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		if err := os.Chmod(filepath.Join(root, dir), 0o755); err != nil {
+			return err
+		}
+	}
+	switch {
+	case strings.HasSuffix(name, "/"):
+		return nil
+	case strings.HasPrefix(name, cli.NodeDir+"/"), name == unitFile:
+		return cli.ReplaceFile(filepath.Join(root, name), text, 0o644)
+	}
+	return cli.WriteSecret(filepath.Join(root, name), text)
+}
+
+func (p *plan) printNextSteps(w io.Writer) error {
+	if !p.Compose && !cli.Exists("/usr/local/bin/conclave") && !cli.Exists("/usr/bin/conclave") {
+		p.Binary, _ = os.Executable() // without it, the text omits that step
+	}
+	text, err := render("next-steps.txt", p)
+	if err == nil {
+		_, err = w.Write(text)
+	}
+	return err
+}
+
+//go:embed templates
+var templateFiles embed.FS
+
+func render(name string, data any) ([]byte, error) {
+	t, err := template.New(name).Funcs(template.FuncMap{
+		"quote": func(value any) (string, error) { // JSON is also YAML
+			text, err := json.Marshal(value)
+			return string(text), err
+		},
+		"peers": peerList,
+	}).ParseFS(templateFiles, "templates/"+name)
+	if err != nil {
+		return nil, err
+	}
+	var text bytes.Buffer
+	err = t.Execute(&text, data)
+	return text.Bytes(), err
+}
+
+// peerList returns the value of the setting join.
+func peerList(hosts []string) string { return "[" + strings.Join(hosts, ", ") + "]" }

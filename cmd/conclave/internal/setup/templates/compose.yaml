@@ -1,0 +1,25 @@
+# One Conclave node. Start it with: docker compose up -d
+name: conclave
+services:
+  conclave:
+    image: {{quote .Plan.Image}}
+    pull_policy: {{if eq .Plan.Image "conclave"}}never # build it from deploy/docker/Dockerfile{{else}}missing{{end}}
+    command: [serve, --config, conclave.yaml]
+    working_dir: /settings
+    environment:
+      CONCLAVE_DATA: /data/data # the image's default would override the settings file
+    volumes: ["./node:/settings:ro", "state:/data"]
+    ports: ["443:443", "7500:7500"]
+    sysctls: {net.ipv4.ip_unprivileged_port_start: 443}
+    restart: unless-stopped
+    healthcheck:
+      test: [CMD, /conclave, health, --server, "https://localhost", --ca, ca.crt]
+      start_period: 30s
+    stop_grace_period: 30s
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    ulimits: {nofile: 262144}
+
+volumes:
+  state:
