@@ -18,11 +18,12 @@ var update = flag.Bool("update", false, "write the number in VERSION into the fi
 var versionIn = map[string][]string{
 	`(?m)^  "version": "<V>"`: {
 		"package.json", "sdk/cli/package.json", "sdk/client/package.json", "sdk/compat/package.json",
-		"sdk/livekit/package.json", "sdk/react/package.json", "sdk/built/packages/*/package.json",
+		"sdk/livekit/package.json", "sdk/react/package.json", "sdk/server/package.json", "sdk/testing/package.json",
+		"sdk/built/packages/*/package.json",
 	},
 	`"@conclave/\w+": "<V>"`: {
 		"sdk/compat/package.json", "sdk/demo/package.json", "sdk/livekit/package.json", "sdk/react/package.json",
-		"sdk/package-lock.json",
+		"sdk/server/package.json", "sdk/testing/package.json", "sdk/package-lock.json",
 	},
 	`"name": "@conclave/\w+",\s+"version": "<V>"`: {"sdk/package-lock.json"},
 	`(?m)^version = "<V>"`:                        {"sdk/python/pyproject.toml"},

@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 
 const pkg = JSON.parse(readFileSync('package.json', 'utf8'))
-const external = Object.keys({ ...pkg.dependencies, ...pkg.peerDependencies, 'react/jsx-runtime': 1 })
+const external = Object.keys({ ...pkg.dependencies, ...pkg.peerDependencies, 'react/jsx-runtime': 1, 'node:*': 1 })
 const sources = Object.values(pkg.exports)
   .flatMap(e => [e.default, e['react-native'] ?? []].flat())
   .map(file => file.replace('./dist/', 'src/').replace(/js$/, 'ts'))

@@ -3,17 +3,19 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 
 rmSync('packages', { recursive: true, force: true })
-for (const name of ['client', 'react', 'livekit', 'compat']) {
+for (const name of ['client', 'react', 'livekit', 'compat', 'server', 'testing']) {
   mkdirSync(`packages/${name}`, { recursive: true })
   for (const file of readdirSync(`../${name}/dist`).filter(file => !file.endsWith('.map'))) {
     const code = readFileSync(`../${name}/dist/${file}`, 'utf8')
-      // The packages find each other by path, so that npm never looks for their names in a registry.
+      // In the package for git URLs, they find each other by path. `conclave new` restores the names.
       .replace(/(from |import\()(['"])@conclave\/(client|react)\2/g, '$1$2../$3/index.js$2')
       .replace(/^\/\/# sourceMappingURL=.*\n/m, '')
     writeFileSync(`packages/${name}/${file}`, code)
   }
   const source = readFileSync(`../${name}/package.json`, 'utf8').replace(/"(\.\/)?dist\//g, '"./')
-  const { scripts, files, devDependencies, maxSize, typesVersions, ...pkg } = JSON.parse(source)
-  for (const other in pkg.dependencies) pkg.dependencies[other] = other.replace('@conclave/', 'file:../')
+  const { scripts, files, dependencies, devDependencies, maxSize, typesVersions, ...pkg } = JSON.parse(source)
+  // As peers, the packages share the app's one client with every package manager. The path keeps npm from looking for
+  // the name in a registry.
+  for (const other in dependencies) (pkg.peerDependencies ??= {})[other] = other.replace('@conclave/', 'file:../')
   writeFileSync(`packages/${name}/package.json`, `${JSON.stringify(pkg, null, 2)}\n`)
 }

@@ -1,0 +1,35 @@
+import type { Entry } from '../client/index.js';
+import type { Call, Transport } from './transport.js';
+/** A condition or an operation of a transaction, in the format of the protocol. */
+export type Clause = Record<string, unknown>;
+/** The locks that a handle holds. They all have one owner, because a request can name only one. */
+export interface Holdings {
+    owner: string;
+    /** The fencing tokens, by store and key. */
+    fences: Record<string, Record<string, number>>;
+}
+/** The HTTP routes of one room. Reads treat a room without a session as empty. */
+export declare class RoomApi {
+    readonly transport: Transport;
+    readonly room: string;
+    readonly held?: Holdings | undefined;
+    private readonly path;
+    constructor(transport: Transport, room: string, held?: Holdings | undefined);
+    call<T>(call: Call): Promise<T>;
+    /** Returns `undefined` if the resource, or the room's session, does not exist. */
+    read<T>(path: string, query?: Call['query']): Promise<T | undefined>;
+    /** Returns the items of all pages of a list, and the revision of the first page. */
+    list<T>(path: string, field: string, query?: Call['query']): Promise<{
+        items: T[];
+        rev: number;
+    }>;
+    entry(store: string, key: string): Promise<Entry | undefined>;
+    /** Lists entries in the order of their creation, as the client does. */
+    entries(store: string, prefix: string): Promise<{
+        items: Entry<unknown>[];
+        rev: number;
+    }>;
+    /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
+    commit(operations: Clause[], conditions?: Clause[]): Promise<boolean>;
+    private fenced;
+}

@@ -1,0 +1,26 @@
+import { ServerRoom } from './room.js';
+import { type Claims, type SigningKey } from './token.js';
+import { type Delivery, type VerifyOptions, type WebhookEvent } from './webhook.js';
+export interface BackendOptions {
+    /** The URLs of the nodes or of their proxy: a list, or a string with commas. */
+    servers: string | string[];
+    /** The key that signs your users' tokens and the backend's own. For the latter, it must allow the role `server`. */
+    key?: SigningKey;
+    /** The backend's token, or a function that returns one for a room. Use it if you sign tokens in another way. */
+    token?: string | ((room: string) => string | Promise<string>);
+    /** How long a call keeps retrying, in milliseconds. Default: 15,000. */
+    timeout?: number;
+    /** Replaces the global `fetch`, for example to trust a private CA. */
+    fetch?: (url: string, init: RequestInit) => Promise<Response>;
+}
+/** Your backend's access to a cluster. */
+export interface Backend {
+    /** Returns a handle for a room, without sending a request. */
+    room<S extends object = Record<string, any>>(name: string): ServerRoom<S>;
+    /** Signs a user's token with the backend's `key`. */
+    signToken(claims: Claims): Promise<string>;
+    /** Like {@link verifyWebhook}, but also fetches a state that was too large for the request (`state_url`). */
+    receiveWebhook<S = Record<string, any>>(delivery: Delivery, options: VerifyOptions): Promise<WebhookEvent<S>>;
+}
+/** Creates a backend. It opens no connection and starts no timer, so there is nothing to close. */
+export declare function createBackend(options: BackendOptions): Backend;

@@ -1,0 +1,14 @@
+/**
+ * Conclave for backends: sign tokens, receive webhooks, and use rooms over HTTP. Begin with {@link createBackend}. The
+ * package uses only Web APIs, so it runs on Node, Bun, Deno and Cloudflare Workers.
+ *
+ * @packageDocumentation
+ */
+export { ConclaveError, DELETE, type Entry, type ErrorCode, type Peer, type RoomType } from '../client/index.js';
+export { type Backend, type BackendOptions, createBackend } from './backend.js';
+export type { LockOptions } from './lock.js';
+export type { OpenOptions, RoomInfo, ServerRoom } from './room.js';
+export type { HeldLock, ServerStore } from './store.js';
+export { type Claims, type SigningKey, signToken } from './token.js';
+export type { ServerTx, SetOptions } from './transaction.js';
+export { type Delivery, type SessionState, type VerifyOptions, verifyWebhook, type WebhookEvent, type WebhookUser, } from './webhook.js';

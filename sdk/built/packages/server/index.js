@@ -1,0 +1,647 @@
+var __defProp = Object.defineProperty;
+var __typeError = (msg) => {
+  throw TypeError(msg);
+};
+var __defNormalProp = (obj, key, value) => key in obj ? __defProp(obj, key, { enumerable: true, configurable: true, writable: true, value }) : obj[key] = value;
+var __publicField = (obj, key, value) => __defNormalProp(obj, typeof key !== "symbol" ? key + "" : key, value);
+var __accessCheck = (obj, member, msg) => member.has(obj) || __typeError("Cannot " + msg);
+var __privateGet = (obj, member, getter) => (__accessCheck(obj, member, "read from private field"), getter ? getter.call(obj) : member.get(obj));
+var __privateAdd = (obj, member, value) => member.has(obj) ? __typeError("Cannot add the same private member more than once") : member instanceof WeakSet ? member.add(obj) : member.set(obj, value);
+var __privateSet = (obj, member, value, setter) => (__accessCheck(obj, member, "write to private field"), setter ? setter.call(obj, value) : member.set(obj, value), value);
+
+// src/index.ts
+import { ConclaveError as ConclaveError6, DELETE as DELETE2 } from "../client/index.js";
+
+// src/input.ts
+import { ConclaveError } from "../client/index.js";
+var badRequest = (message) => new ConclaveError("bad_request", message);
+var hasCode = (error, ...codes) => error instanceof ConclaveError && codes.includes(error.code);
+function segment(what, name) {
+  if (typeof name !== "string" || /^\.{0,2}$|\p{Surrogate}/u.test(name)) {
+    throw badRequest(`${JSON.stringify(name)} is not the name of a ${what}`);
+  }
+  return encodeURIComponent(name);
+}
+function toJSON(value) {
+  try {
+    return JSON.stringify(value, (field, v) => {
+      const lossy = typeof v === "number" ? !Number.isFinite(v) : v instanceof Map || v instanceof Set;
+      if (lossy || typeof v === "function" || v instanceof Promise) {
+        throw new TypeError(`${field ? `the field ${JSON.stringify(field)}` : "it"} is ${describe(v)}`);
+      }
+      return v;
+    });
+  } catch (error) {
+    throw badRequest(`the value is not JSON: ${error.message}`);
+  }
+}
+var describe = (v) => typeof v === "number" ? v : `a ${v.constructor.name}`;
+function copy(value) {
+  if (value === void 0) throw badRequest("the value is undefined; to remove a key, use delete");
+  return JSON.parse(toJSON(value));
+}
+function checkOptions(options, known) {
+  const unknown = Object.keys(options).find((name) => !known.includes(name));
+  if (unknown) throw badRequest(`there is no option ${JSON.stringify(unknown)}; there are: ${known.join(", ")}`);
+}
+
+// src/api.ts
+var RoomApi = class {
+  constructor(transport, room, held) {
+    this.transport = transport;
+    this.room = room;
+    this.held = held;
+    __publicField(this, "path");
+    this.path = `/v1/rooms/${segment("room", room)}`;
+  }
+  call(call) {
+    return this.transport.request(this.room, this.path, call);
+  }
+  /** Returns `undefined` if the resource, or the room's session, does not exist. */
+  async read(path, query) {
+    try {
+      return await this.call({ method: "GET", path, query });
+    } catch (error) {
+      if (hasCode(error, "not_found", "no_session")) return void 0;
+      throw error;
+    }
+  }
+  /** Returns the items of all pages of a list, and the revision of the first page. */
+  async list(path, field, query) {
+    const items = [];
+    let rev;
+    let after;
+    do {
+      const page = await this.read(path, { ...query, limit: 1e3, after });
+      items.push(...page?.[field] ?? []);
+      rev ?? (rev = page?.rev);
+      after = page?.next;
+    } while (after);
+    return { items, rev: rev ?? 0 };
+  }
+  async entry(store, key) {
+    const entry = await this.read(`/stores/${segment("store", store)}/keys/${segment("key", key)}`);
+    return entry && Object.assign(entry, { store });
+  }
+  /** Lists entries in the order of their creation, as the client does. */
+  async entries(store, prefix) {
+    const list = await this.list(`/stores/${segment("store", store)}`, "entries", {
+      prefix: prefix || void 0
+    });
+    for (const entry of list.items) entry.store = store;
+    list.items.sort((a, b) => a.created_rev - b.created_rev);
+    return list;
+  }
+  /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
+  async commit(operations, conditions = []) {
+    const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)) };
+    const query = { owner: this.held?.owner };
+    const repeatable = !operations.length;
+    return (await this.call({ method: "POST", path: "/txn", query, body, repeatable })).applied;
+  }
+  fenced(operation) {
+    const { store, key, prefix } = operation;
+    const held = Object.entries(this.held?.fences[`${store}`] ?? {});
+    if (typeof prefix !== "string") return { ...operation, fence: held.find(([name]) => name === key)?.[1] };
+    const below = held.filter(([name]) => name.startsWith(prefix));
+    return below.length ? { ...operation, fences: Object.fromEntries(below) } : operation;
+  }
+};
+
+// src/store.ts
+import { DELETE, exactNumber } from "../client/index.js";
+
+// src/lock.ts
+import { ConclaveError as ConclaveError2 } from "../client/index.js";
+async function withLock(api, store, key, work, options) {
+  checkOptions(options, ["ttl", "wait"]);
+  const { ttl = 15e3, wait = 3e4 } = options;
+  const { owner = crypto.randomUUID(), fences = {} } = api.held ?? {};
+  if (Object.hasOwn(fences[store] ?? {}, key))
+    throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`);
+  const path = `/locks/${segment("store", store)}/${segment("key", key)}`;
+  let confirmedAt = performance.now();
+  const body = { owner, ttl_ms: ttl, wait_ms: wait };
+  const { fence } = await api.call({ method: "POST", path, body, wait });
+  const renew = async () => {
+    const sentAt = performance.now();
+    await api.call({ method: "PUT", path, body: { fence, owner }, repeatable: true, timeout: ttl });
+    confirmedAt = sentAt;
+  };
+  let lease;
+  try {
+    if (performance.now() - confirmedAt > ttl / 3) await renew();
+    lease = new Lease(key, ttl, () => confirmedAt, renew);
+    const held = { owner, fences: { ...fences, [store]: { ...fences[store], [key]: fence } } };
+    const result = await work(new RoomApi(api.transport, api.room, held), fence, lease.signal);
+    lease.check();
+    lease.signal.throwIfAborted();
+    return result;
+  } finally {
+    lease?.end();
+    await api.call({ method: "DELETE", path, query: { fence, owner } }).catch(() => void 0);
+  }
+}
+var Lease = class {
+  constructor(key, ttl, confirmedAt, renew) {
+    this.key = key;
+    this.ttl = ttl;
+    this.confirmedAt = confirmedAt;
+    __publicField(this, "lost", new AbortController());
+    __publicField(this, "signal", this.lost.signal);
+    __publicField(this, "renewals");
+    __publicField(this, "expiry");
+    this.renewals = setInterval(() => {
+      renew().catch((error) => hasCode(error, "not_holder", "no_session", "forbidden") && this.lose(error.message));
+    }, ttl / 4);
+    this.check();
+  }
+  /** Aborts the signal if the last confirmation is too old. A tenth of the TTL is a margin for late timers. */
+  check() {
+    clearTimeout(this.expiry);
+    const left = this.confirmedAt() + 0.9 * this.ttl - performance.now();
+    if (left <= 0) this.lose("it could not be renewed in time");
+    else this.expiry = setTimeout(() => this.check(), left);
+  }
+  lose(reason) {
+    this.end();
+    const { key } = this;
+    this.lost.abort(
+      new ConclaveError2("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+    );
+  }
+  end() {
+    clearInterval(this.renewals);
+    clearTimeout(this.expiry);
+  }
+};
+
+// src/transaction.ts
+import { ConclaveError as ConclaveError4 } from "../client/index.js";
+
+// src/transport.ts
+import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
+var responseTimeout = 6e3;
+var notRemembered = ["unauthenticated", "forbidden", "no_session", "session_ended"];
+var longestTimeout = 3e5;
+var sleep = (ms) => new Promise((done) => setTimeout(done, ms));
+var backoff = (failures) => Math.min(1e3, 10 * 2 ** failures) * (0.5 + Math.random());
+var Transport = class {
+  constructor(options) {
+    this.options = options;
+    __publicField(this, "servers");
+    /** The index of the node in use. It moves on when that node fails. */
+    __publicField(this, "current");
+    this.servers = [options.servers ?? []].flat().flatMap((s) => String(s).split(",")).map((s) => s.trim().replace(/\/+$/, ""));
+    if (!this.servers.length || !this.servers.every((s) => /^https?:\/\/[^/\s@]+(\/\S*)?$/.test(s))) {
+      throw badRequest("servers: must be one or more URLs that begin with http:// or https://, without a password");
+    }
+    if (!(options.timeout > 0 && options.timeout <= longestTimeout)) {
+      throw badRequest(`timeout: must be from 1 to ${longestTimeout} milliseconds, not ${options.timeout}`);
+    }
+    this.current = Math.floor(Math.random() * this.servers.length);
+  }
+  /** Repeats a request until it has a final response or its time is up. */
+  async request(room, roomPath, call) {
+    const { method, wait = 0, timeout = this.options.timeout } = call;
+    const deadline = Date.now() + timeout + wait;
+    const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => v === void 0 ? [] : [[k, String(v)]]);
+    const path = `${roomPath}${call.path ?? ""}${query.length ? `?${new URLSearchParams(query)}` : ""}`;
+    const body = call.body && toJSON(call.body);
+    const isWrite = method !== "GET" && !call.repeatable;
+    const headers = new Headers(body ? { "Content-Type": "application/json" } : {});
+    if (isWrite) headers.set("Idempotency-Key", crypto.randomUUID());
+    if (call.session) headers.set("Conclave-Session", call.session);
+    let uncertain = false;
+    for (let failures = 0; ; failures++) {
+      const node = this.current;
+      try {
+        const token = await this.options.token(room);
+        if (token) headers.set("Authorization", `Bearer ${token.trim()}`);
+      } catch (error) {
+        throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error;
+      }
+      const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait));
+      const result = await this.exchange(this.servers[node], path, { method, headers, body }, patience);
+      if (!(result instanceof ConclaveError3)) return result;
+      if (result.retry === "never") {
+        throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result;
+      }
+      uncertain || (uncertain = isWrite && result.retry === "unknown");
+      if (result.code !== "rate_limited") this.current = (node + 1) % this.servers.length;
+      const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures);
+      if (Date.now() + pause >= deadline) {
+        const message = `no success within ${timeout + wait} ms: ${result.message}`;
+        const code = result.code === "unknown_outcome" ? "unavailable" : result.code;
+        throw uncertain ? unknownOutcome(message) : new ConclaveError3(code, message, "safe", result.details);
+      }
+      await sleep(pause);
+    }
+  }
+  /** Sends one attempt, and returns the response's body or the error. */
+  async exchange(server, path, init, patience) {
+    const { fetch: fetch2 } = this.options;
+    const stop = new AbortController();
+    const timer = setTimeout(() => stop.abort(), patience);
+    try {
+      const response = await fetch2(server + path, {
+        ...init,
+        cache: "no-store",
+        redirect: "manual",
+        signal: stop.signal
+      });
+      return interpret(server, response.status, await response.text());
+    } catch (error) {
+      const { code, cause = error } = error;
+      const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`);
+      const reason = stop.signal.aborted ? `it took more than ${patience} ms` : cause;
+      return new ConclaveError3("unavailable", `no response from ${server}: ${reason}`, neverSent ? "safe" : "unknown");
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+};
+var unknownOutcome = (message) => new ConclaveError3("unknown_outcome", `${message}; the write may have been applied`, "unknown");
+function interpret(server, status, text) {
+  let body;
+  try {
+    body = parseJSON(text);
+  } catch {
+  }
+  if (body && typeof body === "object" && status < 300) return body;
+  if (body?.code && body.retry) return new ConclaveError3(body.code, body.detail, body.retry, body.details);
+  const message = `${server} responded with the status ${status}, but not as a Conclave node does: ${text.slice(0, 80)}`;
+  const retry = status >= 500 || status < 300 ? "unknown" : status === 429 ? "safe" : "never";
+  return new ConclaveError3("unavailable", message, retry);
+}
+
+// src/transaction.ts
+function putOperation(store, key, value, options) {
+  checkOptions(options, ["ttl", "absent"]);
+  const condition = options.absent ? { absent: true } : void 0;
+  return { do: "put", store, key, value: copy(value), ttl_ms: options.ttl, if: condition };
+}
+var Attempt = class {
+  constructor(api, store) {
+    this.api = api;
+    this.store = store;
+    __publicField(this, "keys", /* @__PURE__ */ new Map());
+    __publicField(this, "lists", /* @__PURE__ */ new Map());
+    __publicField(this, "operations", []);
+    __publicField(this, "over", false);
+  }
+  /** Returns an entry as the servers had it, without this transaction's writes. */
+  stored(key) {
+    const list = [...this.lists].find(([prefix]) => key.startsWith(prefix))?.[1];
+    if (list) return list.then(({ items }) => items.find((entry) => entry.key === key));
+    if (!this.keys.has(key)) this.keys.set(key, this.api.entry(this.store, key));
+    return this.keys.get(key);
+  }
+  async get(key) {
+    const write = this.operations.findLast((op) => op.key === key || deletesPrefixOf(op, key));
+    return structuredClone(write ? write.value : (await this.stored(key))?.value);
+  }
+  async entries(prefix) {
+    if (!this.lists.has(prefix)) this.lists.set(prefix, this.api.entries(this.store, prefix));
+    const writes = [...this.operations];
+    const values = new Map((await this.lists.get(prefix)).items.map((entry) => [entry.key, entry.value]));
+    for (const op of writes) {
+      if (op.do === "put" && `${op.key}`.startsWith(prefix)) values.set(`${op.key}`, op.value);
+      if (op.do !== "delete") continue;
+      for (const key of values.keys()) if (op.key === key || deletesPrefixOf(op, key)) values.delete(key);
+    }
+    return structuredClone(Array.from(values, ([key, value]) => ({ key, value })));
+  }
+  set(key, value, options = {}) {
+    checkOptions(options, ["ttl"]);
+    this.add(putOperation(this.store, key, value, options));
+  }
+  delete(key) {
+    this.add({ do: "delete", store: this.store, key });
+  }
+  deletePrefix(prefix) {
+    this.add({ do: "delete", store: this.store, prefix });
+  }
+  send(topic, data) {
+    this.add({ do: "send", topic, data: copy(data) });
+  }
+  /** Adds an operation in the format of the protocol. */
+  add(operation) {
+    if (this.over) throw badRequest("the transaction is over; await everything inside the transaction's function");
+    this.operations.push(operation);
+  }
+  /** Reports whether everything that was read is unchanged. If so, and with `write`, the writes are applied. */
+  async commit(write) {
+    this.over = true;
+    const { store } = this;
+    const conditions = [];
+    let sawEntries = false;
+    for (const [key, read] of this.keys) {
+      const entry = await read;
+      sawEntries || (sawEntries = !!entry);
+      conditions.push(entry ? { store, key, rev: entry.rev } : { store, key, absent: true });
+    }
+    for (const [prefix, read] of this.lists) {
+      const { items, rev } = await read;
+      sawEntries || (sawEntries = items.length > 0);
+      conditions.push({ store, prefix, count: items.length, max_rev: rev });
+    }
+    const operations = write ? this.operations : [];
+    if (!operations.length && !conditions.length) return true;
+    try {
+      return await this.api.commit(operations, conditions);
+    } catch (error) {
+      if (operations.length || !hasCode(error, "no_session")) throw error;
+      return !sawEntries;
+    }
+  }
+};
+var deletesPrefixOf = (op, key) => typeof op.prefix === "string" && key.startsWith(op.prefix);
+async function transact(api, store, work) {
+  const deadline = Date.now() + api.transport.options.timeout;
+  for (let conflicts = 0; ; conflicts++) {
+    const attempt = new Attempt(api, store);
+    let outcome;
+    try {
+      outcome = { result: await work(attempt) };
+    } catch (error) {
+      if (await attempt.commit(false).catch(() => true)) throw error;
+    }
+    if (outcome && await attempt.commit(true)) return outcome.result;
+    if (Date.now() >= deadline) {
+      throw new ConclaveError4("conflict", `others changed what the transaction read, ${conflicts + 1} times in a row`);
+    }
+    await sleep(backoff(Math.min(conflicts, 5)));
+  }
+}
+
+// src/store.ts
+var _api, _name;
+var _ServerStore = class _ServerStore {
+  /** @internal */
+  constructor(api, name) {
+    __privateAdd(this, _api);
+    __privateAdd(this, _name);
+    __privateSet(this, _api, api);
+    __privateSet(this, _name, name);
+  }
+  /** Returns a value, or `undefined` if the key is absent or the room has no session. */
+  async get(key) {
+    return (await this.entry(key))?.value;
+  }
+  /** Like `get`, with the entry's version, author and time. */
+  entry(key) {
+    return __privateGet(this, _api).entry(__privateGet(this, _name), key);
+  }
+  /** Lists the entries with a prefix, oldest first. A long list may span revisions; `transact` reads a single one. */
+  async entries(prefix) {
+    return (await __privateGet(this, _api).entries(__privateGet(this, _name), prefix)).items;
+  }
+  /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
+  async set(key, value, options = {}) {
+    await __privateGet(this, _api).commit([putOperation(__privateGet(this, _name), key, value, options)]);
+  }
+  /** Deletes a key, if it exists. */
+  async delete(key) {
+    await __privateGet(this, _api).commit([{ do: "delete", store: __privateGet(this, _name), key }]);
+  }
+  /**
+   * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
+   * faster. It returns `DELETE` to delete the key. An existing entry keeps its TTL and its binding.
+   */
+  change(key, change) {
+    return transact(__privateGet(this, _api), __privateGet(this, _name), async (tx) => {
+      const entry = await tx.stored(key);
+      if (entry && hasRoundedNumber(entry)) {
+        throw badRequest(
+          `${JSON.stringify(key)} has a number that JavaScript would round; changing it would corrupt it`
+        );
+      }
+      const value = change(entry?.value);
+      if (value === void 0) throw badRequest("the function of change must return the new value, or DELETE");
+      if (value === DELETE) return void tx.delete(key);
+      if (!entry) tx.set(key, value);
+      else tx.add({ do: "patch", store: __privateGet(this, _name), key, ops: [{ op: "replace", path: "", value: copy(value) }] });
+      return value;
+    });
+  }
+  /**
+   * Runs a function that reads and writes several keys, and returns its result. Its writes are applied together, and
+   * only if nothing that it has read has changed. Otherwise it runs again, so it must have no other effects. If it
+   * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
+   */
+  transact(work) {
+    return transact(__privateGet(this, _api), __privateGet(this, _name), (tx) => work(tx));
+  }
+  /**
+   * Waits for the lock of a key, runs the function, and releases the lock. Rejects with `lock_timeout` if the wait
+   * ends first, and with `not_holder` if the lock was lost while the function ran.
+   */
+  lock(key, work, options = {}) {
+    const name = __privateGet(this, _name);
+    return withLock(
+      __privateGet(this, _api),
+      name,
+      key,
+      (api, fence, signal) => work({ fence, signal, store: new _ServerStore(api, name) }),
+      options
+    );
+  }
+};
+_api = new WeakMap();
+_name = new WeakMap();
+var ServerStore = _ServerStore;
+var hasRoundedNumber = (holder) => Object.entries(holder).some(
+  ([field, value]) => value && typeof value === "object" ? hasRoundedNumber(value) : exactNumber(holder, field) !== void 0
+);
+
+// src/room.ts
+var _api2;
+var ServerRoom = class extends ServerStore {
+  /** @internal */
+  constructor(api) {
+    super(api, "default");
+    __publicField(this, "name");
+    __privateAdd(this, _api2);
+    this.name = api.room;
+    __privateSet(this, _api2, api);
+  }
+  /** Returns another store of the room. */
+  store(name) {
+    return new ServerStore(__privateGet(this, _api2), name);
+  }
+  /** Starts a session unless the room has one, and returns its id. Writes to a room without one fail (`no_session`). */
+  async open(options = {}) {
+    checkOptions(options, ["state", "lasting", "silence", "linger", "grace", "idleTimeout", "profile", "keep"]);
+    const { state, silence, linger, grace, idleTimeout, ...rest } = options;
+    const times = { silence_ms: silence, linger_ms: linger, grace_ms: grace, idle_timeout_ms: idleTimeout };
+    const body = { ...rest, ...times, stores: state && { default: state } };
+    const { session } = await __privateGet(this, _api2).call({ method: "PUT", body });
+    return { session };
+  }
+  /** Describes the live session, or returns `undefined` if there is none. */
+  info() {
+    return __privateGet(this, _api2).read("");
+  }
+  /**
+   * Ends the session, which disconnects its peers and deletes its data. Reports whether there was one. With `session`,
+   * it ends only that session and never a later one.
+   */
+  async end(options = {}) {
+    checkOptions(options, ["session"]);
+    try {
+      await __privateGet(this, _api2).call({ method: "DELETE", session: options.session });
+      return true;
+    } catch (error) {
+      if (hasCode(error, "no_session", "session_ended")) return false;
+      throw error;
+    }
+  }
+  /** Sends a message to everybody in the room, or with `to` to some of them. */
+  async send(topic, data, options = {}) {
+    checkOptions(options, ["to"]);
+    await __privateGet(this, _api2).commit([{ do: "send", topic, data: copy(data), to: options.to }]);
+  }
+  /** Lists the messages that a topic keeps, oldest first. */
+  async messages(topic) {
+    return (await __privateGet(this, _api2).list(`/messages/${segment("topic", topic)}`, "messages")).items;
+  }
+  /** Deletes a kept message, if it still exists. */
+  async deleteMessage(topic, id) {
+    await __privateGet(this, _api2).commit([{ do: "delete_message", topic, message: id }]);
+  }
+  /** Lists everybody in the room. */
+  async peers() {
+    return (await __privateGet(this, _api2).list("/peers", "peers")).items;
+  }
+  /** Gives a peer's user another role until the session ends. */
+  async setRole(peer, role) {
+    await __privateGet(this, _api2).call({ method: "PATCH", path: `/peers/${segment("peer", peer)}`, body: { role } });
+  }
+  /** Removes a peer, and bans its user unless `bar` is false. */
+  async removePeer(peer, options = {}) {
+    checkOptions(options, ["bar"]);
+    await __privateGet(this, _api2).call({ method: "DELETE", path: `/peers/${segment("peer", peer)}`, query: options });
+  }
+};
+_api2 = new WeakMap();
+
+// src/token.ts
+var day = 864e5;
+var utf8 = (text) => new TextEncoder().encode(text);
+var hmacKey = (secret) => crypto.subtle.importKey("raw", secret, { name: "HMAC", hash: "SHA-256" }, false, ["sign", "verify"]);
+var base64url = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")).replace(/=/g, "").replace(/\+/g, "-").replace(/\//g, "_");
+function secretOf(key) {
+  if (typeof key?.id !== "string" || !key.id) throw badRequest("key.id: must be the key's id in the keys file");
+  const secret = typeof key.secret === "string" ? key.secret.trim() : "";
+  if (secret.startsWith("whsec_"))
+    throw badRequest("key.secret: one that begins with whsec_ signs webhooks, not tokens");
+  if (utf8(secret).length < 32) throw badRequest("key.secret: must be a string of at least 32 bytes");
+  return secret;
+}
+async function signToken(key, claims) {
+  const secret = secretOf(key);
+  checkOptions(claims, ["user", "room", "role", "name", "ref", "vars", "profile", "audience", "ttl"]);
+  const { user, audience, ttl = 6e5, ...rest } = claims;
+  const rooms = [claims.room].flat();
+  for (const [name, values] of Object.entries({ user: [user], role: [claims.role], room: rooms })) {
+    if (!values.length || values.some((value) => typeof value !== "string" || !value)) {
+      throw badRequest(`${name}: must be a string that is not empty`);
+    }
+  }
+  if (!(ttl >= 1e3 && ttl <= day)) throw badRequest(`ttl: must be from 1000 to ${day} milliseconds, not ${ttl}`);
+  const iat = Math.floor(Date.now() / 1e3);
+  const header2 = { alg: "HS256", typ: "JWT", kid: key.id };
+  const payload = { ...rest, sub: user, aud: audience, iat, exp: iat + Math.floor(ttl / 1e3) };
+  const signed = [header2, payload].map((part) => base64url(utf8(JSON.stringify(part)))).join(".");
+  const signature = await crypto.subtle.sign("HMAC", await hmacKey(utf8(secret)), utf8(signed));
+  return `${signed}.${base64url(new Uint8Array(signature))}`;
+}
+
+// src/webhook.ts
+import { ConclaveError as ConclaveError5, parseJSON as parseJSON2 } from "../client/index.js";
+async function verifyWebhook(delivery, { secret, tolerance = 3e5 }) {
+  const keys = await Promise.all([secret].flat().map(webhookKey));
+  const body = await rawBody(delivery);
+  const id = header(delivery, "webhook-id");
+  const timestamp = header(delivery, "webhook-timestamp");
+  const signatures = header(delivery, "webhook-signature").split(" ").filter((s) => s.startsWith("v1,"));
+  const prefix = utf8(`${id}.${timestamp}.`);
+  const signed = new Uint8Array(prefix.length + body.length);
+  signed.set(prefix);
+  signed.set(body, prefix.length);
+  const checks = signatures.slice(0, 8).flatMap((signature) => keys.map((key) => crypto.subtle.verify("HMAC", key, fromBase64(signature.slice(3)), signed)));
+  if (!(await Promise.all(checks)).includes(true)) {
+    throw refused("signature", "the signature does not match the secret and the body");
+  }
+  if (!(Math.abs(Date.now() - Number(timestamp) * 1e3) <= tolerance)) {
+    throw refused("expired", `the delivery's timestamp is more than ${tolerance} ms away from this clock`);
+  }
+  return { ...parseJSON2(new TextDecoder().decode(body)), id };
+}
+var refused = (reason, message) => new ConclaveError5("unauthenticated", message, "never", { reason });
+function webhookKey(secret) {
+  const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
+  if (!bytes.length)
+    throw badRequest("secret: must be whsec_ followed by base64, as `conclave webhook secret` prints it");
+  return hmacKey(bytes);
+}
+function fromBase64(text) {
+  try {
+    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+  } catch {
+    return new Uint8Array();
+  }
+}
+async function rawBody(delivery) {
+  if ("arrayBuffer" in delivery) {
+    if (delivery.bodyUsed) throw badRequest("the request's body was already read; pass { body, headers } instead");
+    return new Uint8Array(await delivery.arrayBuffer());
+  }
+  const { body } = delivery;
+  if (typeof body === "string") return utf8(body);
+  if (typeof body?.byteLength === "number") return new Uint8Array(body);
+  throw badRequest("body: must be the raw text or bytes of the request, not parsed JSON. In Express, use express.raw()");
+}
+function header({ headers }, name) {
+  const value = typeof headers.get === "function" ? headers.get(name) : Object.entries(headers).find(([given]) => given.toLowerCase() === name)?.[1];
+  if (!value) throw refused("missing", `the header ${name} is missing`);
+  return String(value);
+}
+
+// src/backend.ts
+function createBackend(options) {
+  checkOptions(options, ["servers", "key", "token", "timeout", "fetch"]);
+  const { servers, key, token, timeout = 15e3 } = options;
+  if (key) secretOf(key);
+  const transport = new Transport({
+    servers,
+    timeout,
+    fetch: options.fetch ?? ((url, init) => fetch(url, init)),
+    token: (room) => {
+      if (token) return typeof token === "function" ? token(room) : token;
+      return key && signToken(key, { user: "backend", role: "server", room });
+    }
+  });
+  return {
+    room: (name) => new ServerRoom(new RoomApi(transport, name)),
+    async signToken(claims) {
+      if (!key) throw badRequest("key: createBackend needs one to sign tokens");
+      return signToken(key, claims);
+    },
+    async receiveWebhook(delivery, verifyOptions) {
+      const event = await verifyWebhook(delivery, verifyOptions);
+      if (event.type === "session.started" || !event.data.state_url) return event;
+      const path = `/results/${segment("webhook delivery", event.id)}`;
+      const whole = await new RoomApi(transport, event.data.room).call({ method: "GET", path });
+      return { ...whole, id: event.id };
+    }
+  };
+}
+export {
+  ConclaveError6 as ConclaveError,
+  DELETE2 as DELETE,
+  createBackend,
+  signToken,
+  verifyWebhook
+};

@@ -1,0 +1,42 @@
+import { DELETE, type Entry, type KeyOf, type LockOf, type PrefixOf } from '../client/index.js';
+import { type LockOptions } from './lock.js';
+import { type ServerTx, type SetOptions, type Under } from './transaction.js';
+/** A lock, for the time that the function of `lock` runs. */
+export interface HeldLock<S extends object> {
+    /** The fencing token. It grows with each grant, so another system can reject the writes of an earlier holder. */
+    readonly fence: number;
+    /** Aborts when the lock is lost. */
+    readonly signal: AbortSignal;
+    /** The store as the lock's holder. Write the locked key through it: after a loss, that fails with `stale_fence`. */
+    readonly store: ServerStore<S>;
+}
+/** One store of a room. Every read is linearizable, and every write is applied at most once. */
+export declare class ServerStore<S extends object = Record<string, any>> {
+    #private;
+    /** Returns a value, or `undefined` if the key is absent or the room has no session. */
+    get<K extends KeyOf<S>>(key: K): Promise<S[K] | undefined>;
+    /** Like `get`, with the entry's version, author and time. */
+    entry<K extends KeyOf<S>>(key: K): Promise<Entry<S[K]> | undefined>;
+    /** Lists the entries with a prefix, oldest first. A long list may span revisions; `transact` reads a single one. */
+    entries<P extends PrefixOf<S>>(prefix: P): Promise<Entry<S[Under<S, P>]>[]>;
+    /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
+    set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions): Promise<void>;
+    /** Deletes a key, if it exists. */
+    delete(key: KeyOf<S>): Promise<void>;
+    /**
+     * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
+     * faster. It returns `DELETE` to delete the key. An existing entry keeps its TTL and its binding.
+     */
+    change<K extends KeyOf<S>>(key: K, change: (value: S[K] | undefined) => S[K] | typeof DELETE): Promise<S[K] | undefined>;
+    /**
+     * Runs a function that reads and writes several keys, and returns its result. Its writes are applied together, and
+     * only if nothing that it has read has changed. Otherwise it runs again, so it must have no other effects. If it
+     * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
+     */
+    transact<T>(work: (tx: ServerTx<S>) => T | Promise<T>): Promise<T>;
+    /**
+     * Waits for the lock of a key, runs the function, and releases the lock. Rejects with `lock_timeout` if the wait
+     * ends first, and with `not_holder` if the lock was lost while the function ran.
+     */
+    lock<T>(key: LockOf<S>, work: (lock: HeldLock<S>) => T | Promise<T>, options?: LockOptions): Promise<T>;
+}

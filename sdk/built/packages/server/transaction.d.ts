@@ -1,0 +1,54 @@
+import { type Entry, type KeyOf, type MessageOf, type PrefixOf, type TopicOf } from '../client/index.js';
+import type { Clause, RoomApi } from './api.js';
+/** How an entry is written. */
+export interface SetOptions {
+    /** The entry is deleted after this many milliseconds. */
+    ttl?: number;
+    /** Write only if the key is absent. Otherwise the call rejects with `conflict`. */
+    absent?: boolean;
+}
+/** The keys of a state that begin with a prefix. */
+export type Under<S, P extends string> = keyof {
+    [K in keyof S as K extends `${P}${string}` ? K : P extends K ? K : never]: unknown;
+} & KeyOf<S>;
+/** What the function of `transact` reads and writes through. Its reads include its own earlier writes. */
+export interface ServerTx<S> {
+    /** Reads a value. The transaction commits only if the key is still unchanged. */
+    get<K extends KeyOf<S>>(key: K): Promise<S[K] | undefined>;
+    /** Lists entries, oldest first. The transaction commits only if none was added, changed or deleted since. */
+    entries<P extends PrefixOf<S>>(prefix: P): Promise<{
+        key: Under<S, P>;
+        value: S[Under<S, P>];
+    }[]>;
+    set<K extends KeyOf<S>>(key: K, value: S[K], options?: Pick<SetOptions, 'ttl'>): void;
+    delete(key: KeyOf<S>): void;
+    /** Deletes all keys that have the prefix when the transaction commits. */
+    deletePrefix(prefix: PrefixOf<S>): void;
+    /** Sends a message to everybody if the transaction commits. */
+    send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>): void;
+}
+export declare function putOperation(store: string, key: string, value: unknown, options: SetOptions): Clause;
+/** One run of a transaction's function: what it has read, and what it wants to write. */
+export declare class Attempt implements ServerTx<Record<string, any>> {
+    private readonly api;
+    private readonly store;
+    private readonly keys;
+    private readonly lists;
+    private readonly operations;
+    private over;
+    constructor(api: RoomApi, store: string);
+    /** Returns an entry as the servers had it, without this transaction's writes. */
+    stored(key: string): Promise<Entry | undefined>;
+    get(key: string): Promise<any>;
+    entries(prefix: string): Promise<any[]>;
+    set(key: string, value: unknown, options?: SetOptions): void;
+    delete(key: string): void;
+    deletePrefix(prefix: string): void;
+    send(topic: string, data: unknown): void;
+    /** Adds an operation in the format of the protocol. */
+    add(operation: Clause): void;
+    /** Reports whether everything that was read is unchanged. If so, and with `write`, the writes are applied. */
+    commit(write: boolean): Promise<boolean>;
+}
+/** Runs a function until its reads are still current at its commit, or the backend's timeout has passed. */
+export declare function transact<T>(api: RoomApi, store: string, work: (tx: Attempt) => T | Promise<T>): Promise<T>;

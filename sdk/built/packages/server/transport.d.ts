@@ -1,0 +1,37 @@
+/** One request to the HTTP API. */
+export interface Call {
+    method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
+    /** The path below the room's own. */
+    path?: string;
+    query?: Record<string, string | number | boolean | undefined>;
+    body?: object;
+    /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
+    repeatable?: boolean;
+    /** How long the servers may hold the request on purpose, in milliseconds. */
+    wait?: number;
+    /** Replaces the backend's timeout. */
+    timeout?: number;
+    /** The request applies only to this session. */
+    session?: string;
+}
+export interface TransportOptions {
+    servers: string | string[];
+    token: (room: string) => string | undefined | Promise<string | undefined>;
+    timeout: number;
+    fetch: (url: string, init: RequestInit) => Promise<Response>;
+}
+export declare const sleep: (ms: number) => Promise<void>;
+/** Returns a random pause that doubles with each failure, up to about a second. */
+export declare const backoff: (failures: number) => number;
+/** Sends requests, and retries them on the other nodes. All copies of a write carry the same `Idempotency-Key`. */
+export declare class Transport {
+    readonly options: TransportOptions;
+    private readonly servers;
+    /** The index of the node in use. It moves on when that node fails. */
+    private current;
+    constructor(options: TransportOptions);
+    /** Repeats a request until it has a final response or its time is up. */
+    request<T>(room: string, roomPath: string, call: Call): Promise<T>;
+    /** Sends one attempt, and returns the response's body or the error. */
+    private exchange;
+}

@@ -1,0 +1,24 @@
+import {
+  fixedRoom
+} from "./chunk-OFMBADEL.js";
+import "./chunk-V6TY7KAL.js";
+
+// src/react.tsx
+import { useMemo, useRef } from "react";
+import { jsx } from "react/jsx-runtime";
+function createFixedProvider(hooks) {
+  const Provider = hooks.RoomProvider;
+  return function FixedProvider({ children, defaults, onWrite, ...fixture }) {
+    const latest = useRef(onWrite);
+    latest.current = onWrite;
+    const content = JSON.stringify(fixture);
+    const options = useMemo(
+      () => fixedRoom({ ...JSON.parse(content), onWrite: (operation) => latest.current?.(operation) }),
+      [content]
+    );
+    return /* @__PURE__ */ jsx(Provider, { room: "fixed", defaults, ...options, children });
+  };
+}
+export {
+  createFixedProvider
+};

@@ -1,0 +1,86 @@
+import type { Entry } from '@conclave/client'
+import { hasCode, segment } from './input.js'
+import type { Call, Transport } from './transport.js'
+
+/** A condition or an operation of a transaction, in the format of the protocol. */
+export type Clause = Record<string, unknown>
+
+/** The locks that a handle holds. They all have one owner, because a request can name only one. */
+export interface Holdings {
+  owner: string
+  /** The fencing tokens, by store and key. */
+  fences: Record<string, Record<string, number>>
+}
+
+/** The HTTP routes of one room. Reads treat a room without a session as empty. */
+export class RoomApi {
+  private readonly path: string
+
+  constructor(
+    readonly transport: Transport,
+    readonly room: string,
+    readonly held?: Holdings,
+  ) {
+    this.path = `/v1/rooms/${segment('room', room)}`
+  }
+
+  call<T>(call: Call): Promise<T> {
+    return this.transport.request<T>(this.room, this.path, call)
+  }
+
+  /** Returns `undefined` if the resource, or the room's session, does not exist. */
+  async read<T>(path: string, query?: Call['query']): Promise<T | undefined> {
+    try {
+      return await this.call<T>({ method: 'GET', path, query })
+    } catch (error) {
+      if (hasCode(error, 'not_found', 'no_session')) return undefined
+      throw error
+    }
+  }
+
+  /** Returns the items of all pages of a list, and the revision of the first page. */
+  async list<T>(path: string, field: string, query?: Call['query']): Promise<{ items: T[]; rev: number }> {
+    const items: T[] = []
+    let rev: number | undefined
+    let after: string | undefined
+    do {
+      const page = await this.read<Record<string, any>>(path, { ...query, limit: 1000, after })
+      items.push(...(page?.[field] ?? []))
+      rev ??= page?.rev
+      after = page?.next
+    } while (after)
+    return { items, rev: rev ?? 0 }
+  }
+
+  async entry(store: string, key: string): Promise<Entry | undefined> {
+    const entry = await this.read<Entry>(`/stores/${segment('store', store)}/keys/${segment('key', key)}`)
+    return entry && Object.assign(entry, { store })
+  }
+
+  /** Lists entries in the order of their creation, as the client does. */
+  async entries(store: string, prefix: string) {
+    const list = await this.list<Entry>(`/stores/${segment('store', store)}`, 'entries', {
+      prefix: prefix || undefined,
+    })
+    for (const entry of list.items) entry.store = store
+    list.items.sort((a, b) => a.created_rev - b.created_rev)
+    return list
+  }
+
+  /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
+  async commit(operations: Clause[], conditions: Clause[] = []): Promise<boolean> {
+    // biome-ignore lint/suspicious/noThenProperty: the protocol names this field
+    const body = { if: conditions, then: operations.map(operation => this.fenced(operation)) }
+    const query = { owner: this.held?.owner }
+    const repeatable = !operations.length
+    return (await this.call<{ applied: boolean }>({ method: 'POST', path: '/txn', query, body, repeatable })).applied
+  }
+
+  private fenced(operation: Clause): Clause {
+    const { store, key, prefix } = operation
+    const held = Object.entries(this.held?.fences[`${store}`] ?? {})
+    if (typeof prefix !== 'string') return { ...operation, fence: held.find(([name]) => name === key)?.[1] }
+    const below = held.filter(([name]) => name.startsWith(prefix))
+    return below.length ? { ...operation, fences: Object.fromEntries(below) } : operation
+  }
+}

@@ -1,0 +1,62 @@
+import { RoomApi } from './api.js'
+import { badRequest, checkOptions, segment } from './input.js'
+import { ServerRoom } from './room.js'
+import { type Claims, type SigningKey, secretOf, signToken } from './token.js'
+import { Transport } from './transport.js'
+import { type Delivery, type VerifyOptions, verifyWebhook, type WebhookEvent } from './webhook.js'
+
+export interface BackendOptions {
+  /** The URLs of the nodes or of their proxy: a list, or a string with commas. */
+  servers: string | string[]
+  /** The key that signs your users' tokens and the backend's own. For the latter, it must allow the role `server`. */
+  key?: SigningKey
+  /** The backend's token, or a function that returns one for a room. Use it if you sign tokens in another way. */
+  token?: string | ((room: string) => string | Promise<string>)
+  /** How long a call keeps retrying, in milliseconds. Default: 15,000. */
+  timeout?: number
+  /** Replaces the global `fetch`, for example to trust a private CA. */
+  fetch?: (url: string, init: RequestInit) => Promise<Response>
+}
+
+/** Your backend's access to a cluster. */
+export interface Backend {
+  /** Returns a handle for a room, without sending a request. */
+  room<S extends object = Record<string, any>>(name: string): ServerRoom<S>
+  /** Signs a user's token with the backend's `key`. */
+  signToken(claims: Claims): Promise<string>
+  /** Like {@link verifyWebhook}, but also fetches a state that was too large for the request (`state_url`). */
+  receiveWebhook<S = Record<string, any>>(delivery: Delivery, options: VerifyOptions): Promise<WebhookEvent<S>>
+}
+
+/** Creates a backend. It opens no connection and starts no timer, so there is nothing to close. */
+export function createBackend(options: BackendOptions): Backend {
+  checkOptions(options, ['servers', 'key', 'token', 'timeout', 'fetch'])
+  const { servers, key, token, timeout = 15_000 } = options
+  if (key) secretOf(key)
+  const transport = new Transport({
+    servers,
+    timeout,
+    fetch: options.fetch ?? ((url, init) => fetch(url, init)),
+    token: room => {
+      if (token) return typeof token === 'function' ? token(room) : token
+      return key && signToken(key, { user: 'backend', role: 'server', room })
+    },
+  })
+  return {
+    room: name => new ServerRoom(new RoomApi(transport, name)),
+
+    async signToken(claims) {
+      if (!key) throw badRequest('key: createBackend needs one to sign tokens')
+      return signToken(key, claims)
+    },
+
+    async receiveWebhook<S>(delivery: Delivery, verifyOptions: VerifyOptions) {
+      const event = await verifyWebhook<S>(delivery, verifyOptions)
+      if (event.type === 'session.started' || !event.data.state_url) return event
+      // The URL names one node, which may be down or unreachable from here. Every node serves the same path.
+      const path = `/results/${segment('webhook delivery', event.id)}`
+      const whole = await new RoomApi(transport, event.data.room).call<WebhookEvent<S>>({ method: 'GET', path })
+      return { ...whole, id: event.id }
+    },
+  }
+}

@@ -1,0 +1,43 @@
+import { ConclaveError } from '@conclave/client'
+
+export const badRequest = (message: string) => new ConclaveError('bad_request', message)
+
+export const hasCode = (error: unknown, ...codes: string[]): error is ConclaveError =>
+  error instanceof ConclaveError && codes.includes(error.code)
+
+/** Encodes a name as one segment of a path. `fetch` would resolve `.` and `..`, and so reach another route. */
+export function segment(what: string, name: string): string {
+  if (typeof name !== 'string' || /^\.{0,2}$|\p{Surrogate}/u.test(name)) {
+    throw badRequest(`${JSON.stringify(name)} is not the name of a ${what}`)
+  }
+  return encodeURIComponent(name)
+}
+
+/** Like `JSON.stringify`, but rejects the values that it would silently turn into `null` or `{}`. */
+export function toJSON(value: unknown): string {
+  try {
+    return JSON.stringify(value, (field, v) => {
+      const lossy = typeof v === 'number' ? !Number.isFinite(v) : v instanceof Map || v instanceof Set
+      if (lossy || typeof v === 'function' || v instanceof Promise) {
+        throw new TypeError(`${field ? `the field ${JSON.stringify(field)}` : 'it'} is ${describe(v)}`)
+      }
+      return v
+    })
+  } catch (error) {
+    throw badRequest(`the value is not JSON: ${(error as Error).message}`)
+  }
+}
+
+const describe = (v: object | number) => (typeof v === 'number' ? v : `a ${v.constructor.name}`)
+
+/** Returns a deep copy of a value as the servers will store it. */
+export function copy<T>(value: T): T {
+  if (value === undefined) throw badRequest('the value is undefined; to remove a key, use delete')
+  return JSON.parse(toJSON(value))
+}
+
+/** Rejects a misspelt option, which would otherwise be ignored. */
+export function checkOptions(options: object, known: string[]) {
+  const unknown = Object.keys(options).find(name => !known.includes(name))
+  if (unknown) throw badRequest(`there is no option ${JSON.stringify(unknown)}; there are: ${known.join(', ')}`)
+}

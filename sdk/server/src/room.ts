@@ -1,0 +1,118 @@
+import type { By, MessageOf, PeerOf, RoleOf, SendOptions, TopicOf } from '@conclave/client'
+import type { RoomApi } from './api.js'
+import { checkOptions, copy, hasCode, segment } from './input.js'
+import { ServerStore } from './store.js'
+
+/** The settings of a new session. Durations are in milliseconds. */
+export interface OpenOptions<S> {
+  /** The first content of the default store. It is ignored if the room already has a session. */
+  state?: Partial<S>
+  /** Makes the room persistent: it keeps its data when everybody has left. This also applies to a live session. */
+  lasting?: boolean
+  /** With `lasting`: the session ends after this much inactivity. Default: 90 days; 0 means never. */
+  silence?: number
+  /** How long the data stays after the last peer has left. Default: 5 minutes. */
+  linger?: number
+  /** How long a peer without a connection stays in the room. Default: 15 seconds. */
+  grace?: number
+  /** Until the first peer joins, the session ends after this long without a write. Default: 5 minutes. */
+  idleTimeout?: number
+  /** The name of the limits profile. */
+  profile?: string
+  /** How many messages each topic keeps for late joiners, unless the policy says so. */
+  keep?: Record<string, number | { messages: number; bytes?: number }>
+}
+
+/** A room's live session. */
+export interface RoomInfo {
+  room: string
+  session: string
+  started_at: string
+  rev: number
+  profile: string
+  lasting?: boolean
+  limits: Record<string, number>
+  counts: { peers: number; stores: number; keys: number; bytes: number; locks: number }
+}
+
+/** A room, with its default store. It holds no connection, so it is cheap to create one for each request. */
+export class ServerRoom<S extends object = Record<string, any>> extends ServerStore<S> {
+  readonly name: string
+  readonly #api: RoomApi
+
+  /** @internal */
+  constructor(api: RoomApi) {
+    super(api, 'default')
+    this.name = api.room
+    this.#api = api
+  }
+
+  /** Returns another store of the room. */
+  store<T extends object = Record<string, any>>(name: string): ServerStore<T> {
+    return new ServerStore<T>(this.#api, name)
+  }
+
+  /** Starts a session unless the room has one, and returns its id. Writes to a room without one fail (`no_session`). */
+  async open(options: OpenOptions<S> = {}): Promise<{ session: string }> {
+    checkOptions(options, ['state', 'lasting', 'silence', 'linger', 'grace', 'idleTimeout', 'profile', 'keep'])
+    const { state, silence, linger, grace, idleTimeout, ...rest } = options
+    const times = { silence_ms: silence, linger_ms: linger, grace_ms: grace, idle_timeout_ms: idleTimeout }
+    const body = { ...rest, ...times, stores: state && { default: state } }
+    const { session } = await this.#api.call<RoomInfo>({ method: 'PUT', body })
+    return { session }
+  }
+
+  /** Describes the live session, or returns `undefined` if there is none. */
+  info(): Promise<RoomInfo | undefined> {
+    return this.#api.read('')
+  }
+
+  /**
+   * Ends the session, which disconnects its peers and deletes its data. Reports whether there was one. With `session`,
+   * it ends only that session and never a later one.
+   */
+  async end(options: { session?: string } = {}): Promise<boolean> {
+    checkOptions(options, ['session'])
+    try {
+      await this.#api.call({ method: 'DELETE', session: options.session })
+      return true
+    } catch (error) {
+      if (hasCode(error, 'no_session', 'session_ended')) return false
+      throw error
+    }
+  }
+
+  /** Sends a message to everybody in the room, or with `to` to some of them. */
+  async send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>, options: Pick<SendOptions, 'to'> = {}) {
+    checkOptions(options, ['to'])
+    await this.#api.commit([{ do: 'send', topic, data: copy(data), to: options.to }])
+  }
+
+  /** Lists the messages that a topic keeps, oldest first. */
+  async messages<T extends TopicOf<S>>(
+    topic: T,
+  ): Promise<{ id: string; data: MessageOf<S, T>; from: By; at: string }[]> {
+    return (await this.#api.list<never>(`/messages/${segment('topic', topic)}`, 'messages')).items
+  }
+
+  /** Deletes a kept message, if it still exists. */
+  async deleteMessage(topic: TopicOf<S>, id: string): Promise<void> {
+    await this.#api.commit([{ do: 'delete_message', topic, message: id }])
+  }
+
+  /** Lists everybody in the room. */
+  async peers(): Promise<PeerOf<S>[]> {
+    return (await this.#api.list<PeerOf<S>>('/peers', 'peers')).items
+  }
+
+  /** Gives a peer's user another role until the session ends. */
+  async setRole(peer: string, role: RoleOf<S>): Promise<void> {
+    await this.#api.call({ method: 'PATCH', path: `/peers/${segment('peer', peer)}`, body: { role } })
+  }
+
+  /** Removes a peer, and bans its user unless `bar` is false. */
+  async removePeer(peer: string, options: { bar?: boolean } = {}): Promise<void> {
+    checkOptions(options, ['bar'])
+    await this.#api.call({ method: 'DELETE', path: `/peers/${segment('peer', peer)}`, query: options })
+  }
+}

@@ -1,0 +1,105 @@
+import { DELETE, type Entry, exactNumber, type KeyOf, type LockOf, type PrefixOf } from '@conclave/client'
+import type { RoomApi } from './api.js'
+import { badRequest, copy } from './input.js'
+import { type LockOptions, withLock } from './lock.js'
+import { putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
+
+/** A lock, for the time that the function of `lock` runs. */
+export interface HeldLock<S extends object> {
+  /** The fencing token. It grows with each grant, so another system can reject the writes of an earlier holder. */
+  readonly fence: number
+  /** Aborts when the lock is lost. */
+  readonly signal: AbortSignal
+  /** The store as the lock's holder. Write the locked key through it: after a loss, that fails with `stale_fence`. */
+  readonly store: ServerStore<S>
+}
+
+/** One store of a room. Every read is linearizable, and every write is applied at most once. */
+export class ServerStore<S extends object = Record<string, any>> {
+  readonly #api: RoomApi
+  readonly #name: string
+
+  /** @internal */
+  constructor(api: RoomApi, name: string) {
+    this.#api = api
+    this.#name = name
+  }
+
+  /** Returns a value, or `undefined` if the key is absent or the room has no session. */
+  async get<K extends KeyOf<S>>(key: K): Promise<S[K] | undefined> {
+    return (await this.entry(key))?.value
+  }
+
+  /** Like `get`, with the entry's version, author and time. */
+  entry<K extends KeyOf<S>>(key: K): Promise<Entry<S[K]> | undefined> {
+    return this.#api.entry(this.#name, key) as Promise<Entry<S[K]> | undefined>
+  }
+
+  /** Lists the entries with a prefix, oldest first. A long list may span revisions; `transact` reads a single one. */
+  async entries<P extends PrefixOf<S>>(prefix: P): Promise<Entry<S[Under<S, P>]>[]> {
+    return (await this.#api.entries(this.#name, prefix)).items as Entry<S[Under<S, P>]>[]
+  }
+
+  /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
+  async set<K extends KeyOf<S>>(key: K, value: S[K], options: SetOptions = {}): Promise<void> {
+    await this.#api.commit([putOperation(this.#name, key, value, options)])
+  }
+
+  /** Deletes a key, if it exists. */
+  async delete(key: KeyOf<S>): Promise<void> {
+    await this.#api.commit([{ do: 'delete', store: this.#name, key }])
+  }
+
+  /**
+   * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
+   * faster. It returns `DELETE` to delete the key. An existing entry keeps its TTL and its binding.
+   */
+  change<K extends KeyOf<S>>(
+    key: K,
+    change: (value: S[K] | undefined) => S[K] | typeof DELETE,
+  ): Promise<S[K] | undefined> {
+    return transact(this.#api, this.#name, async tx => {
+      const entry = await tx.stored(key)
+      if (entry && hasRoundedNumber(entry)) {
+        throw badRequest(
+          `${JSON.stringify(key)} has a number that JavaScript would round; changing it would corrupt it`,
+        )
+      }
+      const value = change(entry?.value as S[K] | undefined)
+      if (value === undefined) throw badRequest('the function of change must return the new value, or DELETE')
+      if (value === DELETE) return void tx.delete(key)
+      if (!entry) tx.set(key, value)
+      else tx.add({ do: 'patch', store: this.#name, key, ops: [{ op: 'replace', path: '', value: copy(value) }] })
+      return value
+    })
+  }
+
+  /**
+   * Runs a function that reads and writes several keys, and returns its result. Its writes are applied together, and
+   * only if nothing that it has read has changed. Otherwise it runs again, so it must have no other effects. If it
+   * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
+   */
+  transact<T>(work: (tx: ServerTx<S>) => T | Promise<T>): Promise<T> {
+    return transact(this.#api, this.#name, tx => work(tx as ServerTx<any> as ServerTx<S>))
+  }
+
+  /**
+   * Waits for the lock of a key, runs the function, and releases the lock. Rejects with `lock_timeout` if the wait
+   * ends first, and with `not_holder` if the lock was lost while the function ran.
+   */
+  lock<T>(key: LockOf<S>, work: (lock: HeldLock<S>) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
+    const name = this.#name
+    return withLock(
+      this.#api,
+      name,
+      key,
+      (api, fence, signal) => work({ fence, signal, store: new ServerStore<S>(api, name) }),
+      options,
+    )
+  }
+}
+
+const hasRoundedNumber = (holder: object): boolean =>
+  Object.entries(holder).some(([field, value]) =>
+    value && typeof value === 'object' ? hasRoundedNumber(value) : exactNumber(holder, field) !== undefined,
+  )

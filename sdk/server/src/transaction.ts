@@ -1,0 +1,150 @@
+import { ConclaveError, type Entry, type KeyOf, type MessageOf, type PrefixOf, type TopicOf } from '@conclave/client'
+import type { Clause, RoomApi } from './api.js'
+import { badRequest, checkOptions, copy, hasCode } from './input.js'
+import { backoff, sleep } from './transport.js'
+
+/** How an entry is written. */
+export interface SetOptions {
+  /** The entry is deleted after this many milliseconds. */
+  ttl?: number
+  /** Write only if the key is absent. Otherwise the call rejects with `conflict`. */
+  absent?: boolean
+}
+
+/** The keys of a state that begin with a prefix. */
+export type Under<S, P extends string> = keyof {
+  [K in keyof S as K extends `${P}${string}` ? K : P extends K ? K : never]: unknown
+} &
+  KeyOf<S>
+
+/** What the function of `transact` reads and writes through. Its reads include its own earlier writes. */
+export interface ServerTx<S> {
+  /** Reads a value. The transaction commits only if the key is still unchanged. */
+  get<K extends KeyOf<S>>(key: K): Promise<S[K] | undefined>
+  /** Lists entries, oldest first. The transaction commits only if none was added, changed or deleted since. */
+  entries<P extends PrefixOf<S>>(prefix: P): Promise<{ key: Under<S, P>; value: S[Under<S, P>] }[]>
+  set<K extends KeyOf<S>>(key: K, value: S[K], options?: Pick<SetOptions, 'ttl'>): void
+  delete(key: KeyOf<S>): void
+  /** Deletes all keys that have the prefix when the transaction commits. */
+  deletePrefix(prefix: PrefixOf<S>): void
+  /** Sends a message to everybody if the transaction commits. */
+  send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>): void
+}
+
+export function putOperation(store: string, key: string, value: unknown, options: SetOptions): Clause {
+  checkOptions(options, ['ttl', 'absent'])
+  const condition = options.absent ? { absent: true } : undefined
+  return { do: 'put', store, key, value: copy(value), ttl_ms: options.ttl, if: condition }
+}
+
+type List = { items: Entry[]; rev: number }
+
+/** One run of a transaction's function: what it has read, and what it wants to write. */
+export class Attempt implements ServerTx<Record<string, any>> {
+  private readonly keys = new Map<string, Promise<Entry | undefined>>()
+  private readonly lists = new Map<string, Promise<List>>()
+  private readonly operations: Clause[] = []
+  private over = false
+
+  constructor(
+    private readonly api: RoomApi,
+    private readonly store: string,
+  ) {}
+
+  /** Returns an entry as the servers had it, without this transaction's writes. */
+  stored(key: string): Promise<Entry | undefined> {
+    // A listed key is covered by the list's condition. Transactions have only 128 conditions.
+    const list = [...this.lists].find(([prefix]) => key.startsWith(prefix))?.[1]
+    if (list) return list.then(({ items }) => items.find(entry => entry.key === key))
+    if (!this.keys.has(key)) this.keys.set(key, this.api.entry(this.store, key))
+    return this.keys.get(key)!
+  }
+
+  async get(key: string): Promise<any> {
+    const write = this.operations.findLast(op => op.key === key || deletesPrefixOf(op, key))
+    return structuredClone(write ? write.value : (await this.stored(key))?.value)
+  }
+
+  async entries(prefix: string): Promise<any[]> {
+    if (!this.lists.has(prefix)) this.lists.set(prefix, this.api.entries(this.store, prefix))
+    const writes = [...this.operations]
+    const values = new Map((await this.lists.get(prefix)!).items.map(entry => [entry.key, entry.value]))
+    for (const op of writes) {
+      if (op.do === 'put' && `${op.key}`.startsWith(prefix)) values.set(`${op.key}`, op.value)
+      if (op.do !== 'delete') continue
+      for (const key of values.keys()) if (op.key === key || deletesPrefixOf(op, key)) values.delete(key)
+    }
+    return structuredClone(Array.from(values, ([key, value]) => ({ key, value })))
+  }
+
+  set(key: string, value: unknown, options: SetOptions = {}) {
+    checkOptions(options, ['ttl'])
+    this.add(putOperation(this.store, key, value, options))
+  }
+
+  delete(key: string) {
+    this.add({ do: 'delete', store: this.store, key })
+  }
+
+  deletePrefix(prefix: string) {
+    this.add({ do: 'delete', store: this.store, prefix })
+  }
+
+  send(topic: string, data: unknown) {
+    this.add({ do: 'send', topic, data: copy(data) })
+  }
+
+  /** Adds an operation in the format of the protocol. */
+  add(operation: Clause) {
+    if (this.over) throw badRequest("the transaction is over; await everything inside the transaction's function")
+    this.operations.push(operation)
+  }
+
+  /** Reports whether everything that was read is unchanged. If so, and with `write`, the writes are applied. */
+  async commit(write: boolean): Promise<boolean> {
+    this.over = true
+    const { store } = this
+    const conditions: Clause[] = []
+    let sawEntries = false
+    for (const [key, read] of this.keys) {
+      const entry = await read
+      sawEntries ||= !!entry
+      conditions.push(entry ? { store, key, rev: entry.rev } : { store, key, absent: true })
+    }
+    for (const [prefix, read] of this.lists) {
+      const { items, rev } = await read
+      sawEntries ||= items.length > 0
+      conditions.push({ store, prefix, count: items.length, max_rev: rev })
+    }
+    const operations = write ? this.operations : []
+    if (!operations.length && !conditions.length) return true
+    try {
+      return await this.api.commit(operations, conditions)
+    } catch (error) {
+      if (operations.length || !hasCode(error, 'no_session')) throw error
+      return !sawEntries // a room without a session is empty
+    }
+  }
+}
+
+const deletesPrefixOf = (op: Clause, key: string) => typeof op.prefix === 'string' && key.startsWith(op.prefix)
+
+/** Runs a function until its reads are still current at its commit, or the backend's timeout has passed. */
+export async function transact<T>(api: RoomApi, store: string, work: (tx: Attempt) => T | Promise<T>): Promise<T> {
+  const deadline = Date.now() + api.transport.options.timeout
+  for (let conflicts = 0; ; conflicts++) {
+    const attempt = new Attempt(api, store)
+    let outcome: { result: T } | undefined
+    try {
+      outcome = { result: await work(attempt) }
+    } catch (error) {
+      // The function's reads came from different moments. Its error counts only if they were consistent.
+      if (await attempt.commit(false).catch(() => true)) throw error
+    }
+    if (outcome && (await attempt.commit(true))) return outcome.result
+    if (Date.now() >= deadline) {
+      throw new ConclaveError('conflict', `others changed what the transaction read, ${conflicts + 1} times in a row`)
+    }
+    await sleep(backoff(Math.min(conflicts, 5)))
+  }
+}

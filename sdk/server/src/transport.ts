@@ -1,0 +1,140 @@
+import { ConclaveError, parseJSON } from '@conclave/client'
+import { badRequest, hasCode, toJSON } from './input.js'
+
+/** One request to the HTTP API. */
+export interface Call {
+  method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE'
+  /** The path below the room's own. */
+  path?: string
+  query?: Record<string, string | number | boolean | undefined>
+  body?: object
+  /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
+  repeatable?: boolean
+  /** How long the servers may hold the request on purpose, in milliseconds. */
+  wait?: number
+  /** Replaces the backend's timeout. */
+  timeout?: number
+  /** The request applies only to this session. */
+  session?: string
+}
+
+export interface TransportOptions {
+  servers: string | string[]
+  token: (room: string) => string | undefined | Promise<string | undefined>
+  timeout: number
+  fetch: (url: string, init: RequestInit) => Promise<Response>
+}
+
+/** A node gives up on a request after 4 s. One that takes longer than this is unreachable or frozen. */
+const responseTimeout = 6_000
+/** The servers check these before they look for an earlier copy of the request, so they say nothing about that copy. */
+const notRemembered = ['unauthenticated', 'forbidden', 'no_session', 'session_ended']
+/** The servers remember a response for ten minutes. A later retry could be applied again. */
+const longestTimeout = 300_000
+
+export const sleep = (ms: number) => new Promise<void>(done => setTimeout(done, ms))
+
+/** Returns a random pause that doubles with each failure, up to about a second. */
+export const backoff = (failures: number) => Math.min(1_000, 10 * 2 ** failures) * (0.5 + Math.random())
+
+/** Sends requests, and retries them on the other nodes. All copies of a write carry the same `Idempotency-Key`. */
+export class Transport {
+  private readonly servers: string[]
+  /** The index of the node in use. It moves on when that node fails. */
+  private current: number
+
+  constructor(readonly options: TransportOptions) {
+    this.servers = [options.servers ?? []]
+      .flat()
+      .flatMap(s => String(s).split(','))
+      .map(s => s.trim().replace(/\/+$/, ''))
+    if (!this.servers.length || !this.servers.every(s => /^https?:\/\/[^/\s@]+(\/\S*)?$/.test(s))) {
+      throw badRequest('servers: must be one or more URLs that begin with http:// or https://, without a password')
+    }
+    if (!(options.timeout > 0 && options.timeout <= longestTimeout)) {
+      throw badRequest(`timeout: must be from 1 to ${longestTimeout} milliseconds, not ${options.timeout}`)
+    }
+    this.current = Math.floor(Math.random() * this.servers.length)
+  }
+
+  /** Repeats a request until it has a final response or its time is up. */
+  async request<T>(room: string, roomPath: string, call: Call): Promise<T> {
+    const { method, wait = 0, timeout = this.options.timeout } = call
+    const deadline = Date.now() + timeout + wait
+    const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => (v === undefined ? [] : [[k, String(v)]]))
+    const path = `${roomPath}${call.path ?? ''}${query.length ? `?${new URLSearchParams(query)}` : ''}`
+    const body = call.body && toJSON(call.body)
+    const isWrite = method !== 'GET' && !call.repeatable
+    const headers = new Headers(body ? { 'Content-Type': 'application/json' } : {})
+    if (isWrite) headers.set('Idempotency-Key', crypto.randomUUID())
+    if (call.session) headers.set('Conclave-Session', call.session)
+
+    let uncertain = false // an earlier attempt may have been applied
+    for (let failures = 0; ; failures++) {
+      const node = this.current
+      try {
+        const token = await this.options.token(room)
+        if (token) headers.set('Authorization', `Bearer ${token.trim()}`)
+      } catch (error) {
+        throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error
+      }
+      const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait))
+      const result = await this.exchange(this.servers[node]!, path, { method, headers, body }, patience)
+      if (!(result instanceof ConclaveError)) return result as T
+      if (result.retry === 'never') {
+        throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result
+      }
+      uncertain ||= isWrite && result.retry === 'unknown'
+      if (result.code !== 'rate_limited') this.current = (node + 1) % this.servers.length
+      const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures)
+      if (Date.now() + pause >= deadline) {
+        const message = `no success within ${timeout + wait} ms: ${result.message}`
+        const code = result.code === 'unknown_outcome' ? 'unavailable' : result.code
+        throw uncertain ? unknownOutcome(message) : new ConclaveError(code, message, 'safe', result.details)
+      }
+      await sleep(pause)
+    }
+  }
+
+  /** Sends one attempt, and returns the response's body or the error. */
+  private async exchange(server: string, path: string, init: RequestInit, patience: number): Promise<object> {
+    const { fetch } = this.options // Workers reject a call of fetch as a method
+    const stop = new AbortController()
+    const timer = setTimeout(() => stop.abort(), patience)
+    try {
+      // Without `cache`, Next.js may serve a read from its own cache.
+      const response = await fetch(server + path, {
+        ...init,
+        cache: 'no-store',
+        redirect: 'manual',
+        signal: stop.signal,
+      })
+      return interpret(server, response.status, await response.text())
+    } catch (error) {
+      const { code, cause = error } = error as { code?: string; cause?: { code?: string } }
+      const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`)
+      const reason = stop.signal.aborted ? `it took more than ${patience} ms` : cause
+      return new ConclaveError('unavailable', `no response from ${server}: ${reason}`, neverSent ? 'safe' : 'unknown')
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+}
+
+const unknownOutcome = (message: string) =>
+  new ConclaveError('unknown_outcome', `${message}; the write may have been applied`, 'unknown')
+
+function interpret(server: string, status: number, text: string): object {
+  let body: Record<string, any> | undefined
+  try {
+    body = parseJSON(text)
+  } catch {
+    // It is reported below.
+  }
+  if (body && typeof body === 'object' && status < 300) return body
+  if (body?.code && body.retry) return new ConclaveError(body.code, body.detail, body.retry, body.details)
+  const message = `${server} responded with the status ${status}, but not as a Conclave node does: ${text.slice(0, 80)}`
+  // A proxy may report an error after it has forwarded the request.
+  const retry = status >= 500 || status < 300 ? 'unknown' : status === 429 ? 'safe' : 'never'
+  return new ConclaveError('unavailable', message, retry)
+}

@@ -1,0 +1,250 @@
+import { joinRoom } from '@conclave/client'
+import { startConclave, type TestConclave } from '@conclave/testing'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import WebSocket from 'ws'
+import { binary, deadServer } from '../../test/cluster.js'
+import { type Backend, createBackend, DELETE, signToken } from '../src/index.js'
+import { type Fault, startProxy } from './lossy-proxy.js'
+
+let conclave: TestConclave
+let backend: Backend
+let rooms = 0
+beforeAll(async () => {
+  conclave = await startConclave({ binary: binary() })
+  backend = createBackend({ servers: conclave.servers, key: conclave.key, timeout: 120_000 })
+})
+afterAll(() => conclave.stop())
+
+async function open(state = {}) {
+  const room = backend.room(`tëam ${++rooms}/a+b?`)
+  await room.open({ state })
+  return room
+}
+
+async function join(room: string, user: string) {
+  const token = await backend.signToken({ user, room, role: 'guest', name: 'Zoë 🎉' })
+  const peer = await joinRoom(room, {
+    servers: conclave.servers,
+    token,
+    WebSocket: WebSocket as never,
+    timeout: 60_000,
+  })
+  onTestFinished(() => peer.leave())
+  return peer
+}
+
+/** Returns the same room behind a proxy with faults. */
+async function behindProxy(room: string, faultFor: (method: string, path: string) => Fault, timeout = 120_000) {
+  const proxy = await startProxy(conclave.servers[0]!, faultFor)
+  onTestFinished(proxy.close)
+  return createBackend({ servers: proxy.url, key: conclave.key, timeout }).room(room)
+}
+
+const eventually = <T>(get: () => T) => expect.poll(get, { timeout: 60_000 })
+
+test('a backend reads, writes and ends a room', async () => {
+  const room = await open({ title: 'Login' })
+  await room.set('a/b c+d', null)
+  await room.set('a/1', { list: [1] }, { ttl: 3_600_000 })
+  expect(await room.change('a/1', value => ({ list: [...value.list, 2] }))).toEqual({ list: [1, 2] })
+  expect(await room.entry('a/1')).toMatchObject({ version: 2, by: { role: 'server' }, expires_at: expect.any(String) })
+  expect((await room.entries('a/')).map(entry => entry.key)).toEqual(['a/b c+d', 'a/1'])
+  expect(await room.get('a/b c+d')).toBeNull()
+  await expect(room.set('title', 'x', { absent: true })).rejects.toMatchObject({ code: 'conflict' })
+  await room.change('title', () => DELETE)
+  await room.delete('a/1')
+  await room.store('notes').set('title', 'other')
+  expect([await room.get('title'), await room.store('notes').get('title')]).toEqual([undefined, 'other'])
+
+  const { session } = (await room.info())!
+  expect([await room.end(), await room.end()]).toEqual([true, false])
+  expect([await room.info(), await room.get('a'), await room.entries('')]).toEqual([undefined, undefined, []])
+  expect(await room.transact(tx => tx.get('a'))).toBeUndefined()
+  await expect(room.set('a', 1)).rejects.toMatchObject({ code: 'no_session' })
+  await room.open()
+  expect(await room.end({ session })).toBe(false)
+  expect(await room.info()).toBeDefined()
+})
+
+test('a backend lets a user in, sends messages, changes the role, and removes the user', async () => {
+  const room = await open()
+  const ada = await join(room.name, 'ada')
+  const heard: unknown[] = []
+  ada.onMessage('news', data => heard.push(data))
+  await room.send('news', 'not for ada', { to: { users: ['bob'] } })
+  await room.transact(tx => tx.send('news', 'hello'))
+  await eventually(() => heard).toEqual(['hello'])
+  expect(await room.peers()).toMatchObject([{ user: 'ada', name: 'Zoë 🎉', role: 'guest' }])
+  await room.setRole(ada.self!.peer, 'host')
+  await eventually(() => ada.self?.role).toBe('host')
+  await room.removePeer(ada.self!.peer)
+  await expect(join(room.name, 'ada')).rejects.toMatchObject({ code: 'forbidden' })
+})
+
+test('a backend lists and deletes kept messages', async () => {
+  const room = backend.room('chat')
+  await room.open({ keep: { chat: 2 } })
+  for (const text of ['a', 'b', 'c']) await room.send('chat', text)
+  const messages = await room.messages('chat')
+  expect(messages.map(message => message.data)).toEqual(['b', 'c'])
+  await room.deleteMessage('chat', messages[0]!.id)
+  expect(await room.messages('chat')).toMatchObject([{ data: 'c' }])
+})
+
+describe('a transaction', () => {
+  test('loses no update', async () => {
+    const room = await open({ from: 10, to: 0 })
+    const move = () =>
+      room.transact(async tx => {
+        tx.set('from', (await tx.get('from')) - 1)
+        tx.set('to', (await tx.get('to')) + 1)
+      })
+    await Promise.all(Array.from({ length: 10 }, move))
+    expect([await room.get('from'), await room.get('to')]).toEqual([0, 10])
+  })
+
+  test('counts a vote that arrives while it runs, in a list of several pages', async () => {
+    const room = backend.room('large poll')
+    const state = Object.fromEntries(Array.from({ length: 1200 }, (_, i) => [`vote/${i}`, 1]))
+    await room.open({ state, profile: 'large' })
+    const disturbances = [() => room.set('vote/late', 1), () => room.set('vote/7', 2), () => room.delete('vote/8')]
+    const sums: number[] = []
+    await room.transact(async tx => {
+      let sum = 0
+      for (const { key } of await tx.entries('vote/')) sum += await tx.get(key)
+      sums.push(sum)
+      await disturbances.shift()?.()
+      tx.deletePrefix('vote/')
+      tx.set('vote/new', sum)
+      expect([await tx.get('vote/1'), await tx.entries('vote/')]).toEqual([
+        undefined,
+        [{ key: 'vote/new', value: sum }],
+      ])
+    })
+    expect(sums).toEqual([1200, 1201, 1202, 1201])
+    expect(await room.entries('vote/')).toMatchObject([{ key: 'vote/new', value: 1201 }])
+  })
+
+  test('passes on an error only if the function saw a consistent state', async () => {
+    const room = await open({ a: 0, b: 0 })
+    let disturbed = false
+    const failing = room.transact(async tx => {
+      const a = await tx.get('a')
+      if (!disturbed) await room.transact(other => [other.set('a', 1), other.set('b', 1)])
+      disturbed = true
+      tx.set('written', true)
+      throw new Error(`saw ${a} and ${await tx.get('b')}`)
+    })
+    await expect(failing).rejects.toThrow('saw 1 and 1')
+    expect(await room.get('written')).toBeUndefined()
+  })
+})
+
+describe('a lock', () => {
+  test('makes holders take turns, and outlasts its TTL', async () => {
+    const room = await open({ n: 0 })
+    await room.lock(
+      'n',
+      async ({ store, signal }) => {
+        await expect(room.set('n', 5)).rejects.toMatchObject({ code: 'locked' })
+        await expect(room.lock('n', () => 0, { wait: 0 })).rejects.toMatchObject({ code: 'locked' })
+        await expect(store.lock('n', () => 0)).rejects.toThrow('already held')
+        await expect(room.lock('n', () => 0, { wait: 8_500 })).rejects.toMatchObject({ code: 'lock_timeout' })
+        await store.lock('m', inner =>
+          inner.store.transact(tx => [tx.deletePrefix(''), tx.set('m', 1), tx.set('n', 0)]),
+        )
+        expect(signal.aborted).toBe(false)
+      },
+      { ttl: 8_000 },
+    )
+    const add = () => room.lock('n', async ({ store }) => store.set('n', (await store.get('n')) + 1))
+    await Promise.all([add(), add(), add()])
+    expect(await room.get('n')).toBe(3)
+  })
+
+  test('tells its holder when it cannot be renewed, and its writes are then refused', async () => {
+    const room = await open()
+    let cut = false
+    const holder = await behindProxy(room.name, method => (cut && method === 'PUT' ? 'refuse' : undefined))
+    const work = holder.lock(
+      'job',
+      async ({ signal, store }) => {
+        cut = true
+        await room.lock('job', () => expect(signal.aborted).toBe(true))
+        await expect(store.set('job', 'late')).rejects.toMatchObject({ code: 'stale_fence' })
+      },
+      { ttl: 3_000 },
+    )
+    await expect(work).rejects.toMatchObject({ code: 'not_holder' })
+  })
+})
+
+describe('when responses are lost', () => {
+  test('every call is applied once', async () => {
+    const direct = await open({ n: 0 })
+    const ada = await join(direct.name, 'ada')
+    const heard: unknown[] = []
+    ada.onMessage('tick', data => heard.push(data))
+    let requests = 0
+    const room = await behindProxy(direct.name, () => (['lose', 'bad gateway', undefined] as const)[requests++ % 3])
+    for (let i = 0; i < 3; i++) {
+      await room.change('n', n => n + 1)
+      await room.send('tick', i)
+    }
+    await room.set('once', 1, { absent: true })
+    await room.lock('n', ({ store }) => store.change('n', n => n + 1), { ttl: 120_000 })
+    await direct.lock('n', () => undefined, { wait: 0 })
+    await eventually(() => [heard, ada.get('n')]).toEqual([[0, 1, 2], 4])
+    expect(await direct.entry('n')).toMatchObject({ value: 4, version: 5 })
+    expect(await room.end()).toBe(true)
+    expect(requests).toBeGreaterThanOrEqual(45)
+  })
+
+  test('an error tells whether the write may have been applied', async () => {
+    const direct = await open()
+    const room = await behindProxy(direct.name, () => 'lose', 500)
+    await expect(room.set('k', 1)).rejects.toMatchObject({ code: 'unknown_outcome', retry: 'unknown' })
+    await expect(room.get('k')).rejects.toMatchObject({ code: 'unavailable', retry: 'safe' })
+  })
+
+  test('a dead node is skipped', async () => {
+    const { name } = await open()
+    for (let i = 0; i < 8; i++) {
+      const servers = `${deadServer}, ${conclave.servers[0]}/`
+      await createBackend({ servers, key: conclave.key, timeout: 120_000 }).room(name).set('k', i)
+    }
+    expect(await backend.room(name).entry('k')).toMatchObject({ value: 7, version: 8 })
+  })
+})
+
+test('bad input names its cause, and changes nothing', async () => {
+  const room = await open()
+  const { servers, key } = conclave
+  const claims = { user: 'ada', room: 'r', role: 'guest' }
+  const headers = { Authorization: `Bearer ${conclave.tokenFor('x', 'server')}` }
+  const big = `${servers[0]}/v1/rooms/${encodeURIComponent(room.name)}/stores/default/keys/big`
+  await fetch(big, { method: 'PUT', headers, body: '{"id":12345678901234567890}' })
+  const calls: [string, () => unknown][] = [
+    ['servers', () => createBackend({ servers: undefined as never })],
+    ['32 bytes', () => createBackend({ servers, key: { id: 'app', secret: undefined as never } })],
+    ['signs webhooks', () => signToken({ id: 'a', secret: `whsec_${'a'.repeat(40)}` }, claims)],
+    ['room: must', () => signToken(key, { ...claims, room: undefined as never })],
+    ['ttl', () => signToken(key, { ...claims, ttl: 600 })],
+    ['name of a room', () => backend.room('..')],
+    ['name of a key', () => room.get('..')],
+    ['undefined', () => room.set('k', undefined)],
+    ['"x" is NaN', () => room.set('k', { x: Number.NaN })],
+    ['a Promise', () => room.change('k', async () => 1)],
+    ['"lastnig"', () => room.open({ lastnig: true } as never)],
+    ['would round', () => room.change('big', value => ({ ...value, seen: true }))],
+  ]
+  for (const [cause, call] of calls) {
+    await expect((async () => call())()).rejects.toMatchObject({
+      code: 'bad_request',
+      message: expect.stringContaining(cause),
+    })
+  }
+  const stranger = createBackend({ servers, key: { id: key.id, secret: 'x'.repeat(32) } })
+  await expect(stranger.room(room.name).set('k', 1)).rejects.toMatchObject({ code: 'unauthenticated' })
+  expect(await room.entries('')).toMatchObject([{ key: 'big', version: 1 }])
+})

@@ -1,0 +1,101 @@
+// @vitest-environment jsdom
+import { createRoomHooks, type RoomType } from '@conclave/react'
+import { cleanup, fireEvent, render, screen, waitFor } from '@testing-library/react'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { binary } from '../../test/cluster.js'
+import { startConclave } from '../src/index.js'
+import { createFixedProvider } from '../src/react.js'
+
+type Table = RoomType<{
+  state: { topic?: string; [seat: `seat/${number}`]: unknown; [vote: `vote/${string}`]: number }
+  presence: { x: number }
+  messages: { chat: string }
+  roles: 'host' | 'guest'
+}>
+const hooks = createRoomHooks<Table>()
+const { RoomProvider, useClaim, useEntries, useOthers, usePresence, useSelf, useValue } = hooks
+const FixedRoom = createFixedProvider(hooks)
+afterEach(cleanup)
+
+function View() {
+  const [topic, setTopic] = useValue('topic')
+  const [self] = useSelf()
+  const seat = useClaim('seat/1')
+  const [cursors] = usePresence()
+  return (
+    <>
+      <h1>{`${self?.name} (${self?.role}) and ${useOthers().length} more: ${topic}`}</h1>
+      <p>{`votes ${useEntries('vote/').map(vote => vote.value)}`}</p>
+      <p>{`seat ${seat.mine ? 'mine' : (seat.holder?.name ?? 'free')}`}</p>
+      <p>{`cursors ${[...cursors.values()].map(cursor => cursor.x)}`}</p>
+      <button type="button" onClick={() => setTopic('Search')}>
+        Next
+      </button>
+      <button type="button" onClick={() => seat.take()}>
+        Sit
+      </button>
+    </>
+  )
+}
+
+test('components use a real node under jsdom', async () => {
+  const { servers, tokenFor, stop } = await startConclave({ binary: binary() })
+  onTestFinished(stop)
+  render(
+    <RoomProvider room="table" defaults={{}} servers={servers} token={tokenFor('ada', 'host', { name: 'Ada' })}>
+      <View />
+    </RoomProvider>,
+  )
+  const patience = { timeout: 60_000 }
+  fireEvent.click(await screen.findByText('Sit', {}, patience))
+  fireEvent.click(screen.getByText('Next'))
+  await screen.findByText('seat mine', {}, patience)
+  await screen.findByText('Ada (host) and 0 more: Search', {}, patience)
+})
+
+test('a fixed room shows its fixture, and follows its props', async () => {
+  const story = (topic: string, holder: string) => (
+    <FixedRoom
+      state={{ topic, 'vote/bob': 8, 'vote/ada': 3 }}
+      self={{ user: 'ada', name: 'Ada', role: 'host' }}
+      others={[{ user: 'bob', name: 'Bob', presence: { x: 7 } }]}
+      claims={{ 'seat/1': holder }}
+    >
+      <View />
+    </FixedRoom>
+  )
+  const { rerender } = render(story('Login', 'bob'))
+  for (const text of ['Ada (host) and 1 more: Login', 'votes 8,3', 'seat Bob', 'cursors 7']) {
+    await screen.findByText(text, {}, { timeout: 60_000 })
+  }
+  rerender(story('Logout', 'ada'))
+  for (const text of ['Ada (host) and 1 more: Logout', 'seat mine']) {
+    await screen.findByText(text, {}, { timeout: 60_000 })
+  }
+})
+
+test('a fixed room reports writes, and stays as it is', async () => {
+  const onWrite = vi.fn()
+  render(
+    <FixedRoom state={{ topic: 'Login' }} onWrite={onWrite}>
+      <View />
+    </FixedRoom>,
+  )
+  const patience = { timeout: 60_000 }
+  fireEvent.click(await screen.findByText('Next', {}, patience))
+  fireEvent.click(screen.getByText('Sit'))
+  await waitFor(() => expect(onWrite.mock.calls.map(([op]) => op.key).sort()).toEqual(['seat/1', 'topic']), patience)
+  expect(onWrite).toHaveBeenCalledWith(expect.objectContaining({ do: 'put', key: 'topic', value: 'Search' }))
+  await screen.findByText('me (guest) and 0 more: Login', {}, patience)
+  await screen.findByText('seat free', {}, patience)
+})
+
+// These only have to fail to compile.
+void [
+  // @ts-expect-error the state has no such key
+  <FixedRoom key={1} state={{ tpoic: 'Login' }} />,
+  // @ts-expect-error the room has no such role
+  <FixedRoom key={2} self={{ user: 'ada', role: 'hots' }} />,
+  // @ts-expect-error a chat message is a string
+  <FixedRoom key={3} messages={{ chat: [{ from: 'ada', data: 1 }] }} />,
+]

@@ -1,0 +1,6 @@
+import { defineConfig } from 'vitest/config'
+
+export default defineConfig({
+  esbuild: { jsx: 'automatic' },
+  test: { include: ['test/**/*.test.ts?(x)'], testTimeout: 180_000, hookTimeout: 180_000, fileParallelism: false },
+})
