@@ -6,9 +6,35 @@ const clients = 20
 
 type Way = 'old' | 'conclave'
 
-/** Lets twenty clients vote at the same moment, in one of two ways, and counts the votes that arrive. */
+const name = (i: number) => `Client ${i + 1}`
+const pause = (ms: number) => new Promise(done => setTimeout(done, ms))
+
+/** Lets all clients vote at the same moment in one way, and returns how many votes have arrived. */
+async function race(voters: Room<State>[], way: Way): Promise<number> {
+  // The usual way has a key of its own, so that it cannot overwrite the votes in the lunch poll.
+  if (way === 'old') await voters[0]!.set('lunch-overwritten', {})
+  else {
+    await changeVotes(voters[0]!, votes => {
+      for (let i = 0; i < clients; i++) delete votes[name(i)]
+    })
+  }
+  await pause(300) // so that everybody has the same votes before them
+  await Promise.all(
+    voters.map(async (room, i) => {
+      const choice = options[i % options.length]!
+      await pause(Math.random() * 30) // nobody is as exact as a computer
+      if (way === 'old') return room.set('lunch-overwritten', { ...room.get('lunch-overwritten'), [name(i)]: choice })
+      return room.change('lunch', votes => {
+        votes[name(i)] = choice
+      })
+    }),
+  )
+  const votes = await voters[0]!.transact(s => (way === 'old' ? s['lunch-overwritten'] : s.lunch))
+  return voters.filter((_, i) => votes?.[name(i)]).length
+}
+
+/** Lets twenty clients vote in both ways at once, and shows the two results side by side. */
 export function Race({ servers }: { servers: string[] }) {
-  const [way, setWay] = useState<Way>('old')
   const [arrived, setArrived] = useState<Partial<Record<Way, number>>>({})
   const [running, setRunning] = useState(false)
   const rooms = useRef<Room<State>[]>([])
@@ -20,24 +46,8 @@ export function Race({ servers }: { servers: string[] }) {
       )
     }
     const voters = await Promise.all(rooms.current.map(r => r.ready))
-    const name = (i: number) => `Client ${i + 1}`
-    await changeVotes(voters[0]!, votes => {
-      for (let i = 0; i < clients; i++) delete votes[name(i)]
-    })
-    await new Promise(done => setTimeout(done, 300)) // so that everybody has the same votes before them
-    await Promise.all(
-      voters.map(async (room, i) => {
-        const choice = options[i % options.length]!
-        await new Promise(done => setTimeout(done, Math.random() * 30)) // nobody is as exact as a computer
-        if (way === 'conclave')
-          await room.change('lunch', votes => {
-            votes[name(i)] = choice
-          })
-        else await room.set('lunch', { ...room.get('lunch'), [name(i)]: choice })
-      }),
-    )
-    const votes = await voters[0]!.transact(s => s.lunch)
-    setArrived(a => ({ ...a, [way]: voters.filter((_, i) => votes[name(i)]).length }))
+    const [old, conclave] = await Promise.all([race(voters, 'old'), race(voters, 'conclave')])
+    setArrived({ old, conclave })
   }
 
   const start = () => {
@@ -54,16 +64,8 @@ export function Race({ servers }: { servers: string[] }) {
   return (
     <section className="card race">
       <h2>Twenty people vote at the same moment</h2>
-      <p>Watch the lunch poll above. First as most stores do it, then with Conclave.</p>
+      <p>Each client votes twice: as most stores do it, and with Conclave in the lunch poll above.</p>
       <div className="controls">
-        <fieldset className="switch" aria-label="How the clients write">
-          <button type="button" aria-pressed={way === 'old'} onClick={() => setWay('old')}>
-            Read, change, write back
-          </button>
-          <button type="button" aria-pressed={way === 'conclave'} onClick={() => setWay('conclave')}>
-            Conclave
-          </button>
-        </fieldset>
         <button type="button" className="primary" disabled={running} onClick={start}>
           {running ? 'Voting…' : `Vote with ${clients} clients`}
         </button>

@@ -98,13 +98,9 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
     await ada.getByText('Bob is editing').waitFor()
     while ((await ada.locator('textarea').inputValue()) !== 'Agenda') await sleep(20)
 
-    const vote = page.getByRole('button', { name: 'Vote with 20 clients' })
-    await vote.click()
-    await page.locator('.result.old:not(.none)').waitFor()
-    await page.getByRole('button', { name: 'Conclave' }).click()
-    await vote.click()
-    await page.getByText('20 of 20').waitFor()
-    expect(await page.locator('.result.old strong').innerText()).not.toBe('20 of 20')
+    await page.getByRole('button', { name: 'Vote with 20 clients' }).click()
+    await page.locator('.race .result.conclave').getByText('20 of 20').waitFor()
+    expect(await page.locator('.result.old strong').innerText()).toMatch(/^1?\d of 20$/)
     expect(errors).toEqual([])
 
     await page.getByRole('button', { name: /^Kill n/ }).click()
