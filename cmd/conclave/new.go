@@ -25,14 +25,17 @@ func newNew() *cobra.Command {
 	names := slices.Sorted(maps.Keys(templates.All))
 	cmd := &cobra.Command{
 		Use:   "new FOLDER",
-		Short: "Write a small app in which people race for seats",
-		Long: `Write an app into a new or empty folder. This needs no network. The templates are:
+		Short: "Write a small app to start from",
+		Long: `Write an app into a new or empty directory. This needs no network. The directory may be a fresh
+repository: its README and licence are kept, and its .gitignore is extended. The templates are:
 
-  react     Vite, React and TypeScript, a route that signs tokens, and a policy
-  livekit   the same in a call of LiveKit, with its tokens
+  next      planning poker in Next.js, with a backend, a webhook, chat and tests
+  react     a race for seats in Vite and React, with a route that signs tokens, and a policy
+  livekit   the same race in a LiveKit call, with its tokens
   vanilla   one HTML file that needs no tools
   packages  only the TypeScript packages, for an app that you have already`,
 		Example: `  conclave new my-app
+  conclave new poker --template next
   conclave new my-page --template vanilla
   conclave new vendor/conclave --template packages`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -58,6 +61,13 @@ func newNew() *cobra.Command {
 // emptyFolderFiles are what git, editors and file managers put into a folder that is empty for its user.
 var emptyFolderFiles = []string{".git", ".idea", ".vscode", ".DS_Store", "Thumbs.db", "desktop.ini"}
 
+// repositoryFile matches the files with which a hosting service begins a new repository.
+var repositoryFile = regexp.MustCompile(
+	`(?i)^((readme|licen[cs]e|copying)([.-].*)?|\.gitignore|\.gitattributes|\.github)$`)
+
+// otherReadme is the name of the template's README if the directory already has one.
+const otherReadme = "README.conclave.md"
+
 // writeApp writes a template into a new or empty folder. After an error, the folder has what it had before.
 func writeApp(dir, template string) error {
 	entries, err := os.ReadDir(dir)
@@ -65,7 +75,8 @@ func writeApp(dir, template string) error {
 		return err
 	}
 	for _, e := range entries {
-		if !slices.Contains(emptyFolderFiles, e.Name()) {
+		if !slices.Contains(emptyFolderFiles, e.Name()) && !repositoryFile.MatchString(e.Name()) ||
+			e.Name() == otherReadme {
 			return fmt.Errorf("the folder exists and is not empty (it has %q); name a new or empty one", e.Name())
 		}
 	}
@@ -80,7 +91,7 @@ func writeApp(dir, template string) error {
 	if err := templates.All[template].Write(draft); err != nil {
 		return err
 	}
-	if template == "react" || template == "livekit" {
+	if template == "react" || template == "livekit" || template == "next" {
 		if err := copyProgram(filepath.Join(draft, ".conclave")); err != nil {
 			return err
 		}
@@ -89,11 +100,30 @@ func writeApp(dir, template string) error {
 		return err
 	}
 	for _, e := range entries {
-		if err := os.Rename(filepath.Join(draft, e.Name()), filepath.Join(dir, e.Name())); err != nil {
+		if err := moveInto(dir, draft, e.Name()); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// moveInto moves a file of the draft into the app's directory, without losing a file of that name that is there.
+func moveInto(dir, draft, name string) error {
+	from, to := filepath.Join(draft, name), filepath.Join(dir, name)
+	own, err := os.ReadFile(to)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return os.Rename(from, to)
+	case err != nil:
+		return err
+	case name == "README.md":
+		return os.Rename(from, filepath.Join(dir, otherReadme))
+	}
+	more, err := os.ReadFile(from) // only .gitignore is left
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(to, slices.Concat(own, []byte("\n"), more), 0o666)
 }
 
 // copyProgram copies this program into a folder, for `npm run dev`. The original may not be in the PATH, and `go run`
@@ -125,9 +155,12 @@ func printNextSteps(w io.Writer, dir, template string) {
 		fmt.Fprintf(w, "Your page is %s. Serve it:\n\n  %s dev --static %s\n",
 			path("index.html"), cli.CommandName(), path(""))
 	case "packages":
-		fmt.Fprintf(w, "The packages are client, react, livekit and compat. Keep them inside of your app, "+
-			"and install those that it uses:\n\n  npm install %s %s\n", path("client"), path("react"))
+		fmt.Fprintf(w, "The packages are client, react, server, testing, livekit and compat. Keep them inside of "+
+			"your app, and install those that it uses:\n\n  npm install %s %s\n", path("client"), path("react"))
 	default:
+		if _, err := os.Stat(filepath.Join(dir, otherReadme)); err == nil {
+			fmt.Fprintf(w, "Your README.md is unchanged. The app's own is %s.\n", otherReadme)
+		}
 		fmt.Fprintf(w, "Your app is ready. Start it:\n\n  cd %s\n  npm install\n  npm run dev\n", path(""))
 	}
 }

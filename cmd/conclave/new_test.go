@@ -59,3 +59,23 @@ func TestNew_refuses_and_changes_nothing(t *testing.T) {
 		t.Errorf("the folder has %v, and the page %q", entries, text)
 	}
 }
+
+func TestNew_keeps_the_files_of_a_fresh_repository(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	for _, name := range []string{"README.md", "LICENSE", "licence.txt", ".gitignore"} {
+		if err := os.WriteFile(name, []byte("mine"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if code, out := runNew(t, ".", "--template", "next"); code != cli.ExitDone || !strings.Contains(out, otherReadme) {
+		t.Fatalf("exit %d: %s", code, out)
+	}
+	for name, want := range map[string]string{
+		"README.md": `^mine$`, "LICENSE": `^mine$`, ".gitignore": `(?s)^mine\n.*\.conclave`, otherReadme: "In production",
+	} {
+		if text, err := os.ReadFile(name); !regexp.MustCompile(want).Match(text) {
+			t.Errorf("%s has %q, want %s: %v", name, text, want, err)
+		}
+	}
+}

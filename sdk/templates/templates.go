@@ -10,7 +10,7 @@ import (
 	"conclave/sdk/built"
 )
 
-//go:embed all:vite react livekit vanilla
+//go:embed all:vite all:next react livekit vanilla
 var files embed.FS
 
 // Template is one kind of app.
@@ -22,13 +22,14 @@ type Template struct {
 
 // All are the templates by their names.
 var All = map[string]Template{
-	"react":    {[]string{"vite", "react"}, []string{"client", "react"}, "vendor/conclave"},
-	"livekit":  {[]string{"vite", "livekit"}, []string{"client", "react", "livekit"}, "vendor/conclave"},
+	"react":    {[]string{"vite", "react"}, []string{"client", "react", "server", "testing"}, "vendor/conclave"},
+	"livekit":  {[]string{"vite", "livekit"}, []string{"client", "react", "livekit", "testing"}, "vendor/conclave"},
+	"next":     {[]string{"next"}, []string{"client", "react", "server", "testing"}, "vendor/conclave"},
 	"vanilla":  {folders: []string{"vanilla"}},
-	"packages": {packages: []string{"client", "react", "livekit", "compat"}},
+	"packages": {packages: []string{"client", "react", "livekit", "compat", "server", "testing"}},
 }
 
-// Write writes the app into a folder. It never overwrites a file.
+// Write writes the app into an empty directory.
 func (t Template) Write(dir string) error {
 	for _, name := range t.folders {
 		folder, err := fs.Sub(files, name)
@@ -40,11 +41,7 @@ func (t Template) Write(dir string) error {
 		}
 	}
 	for _, name := range t.packages {
-		folder, err := built.Package(name)
-		if err != nil {
-			return err
-		}
-		if err := os.CopyFS(filepath.Join(dir, t.vendor, name), folder); err != nil {
+		if err := built.WritePackage(filepath.Join(dir, t.vendor, name), name); err != nil {
 			return err
 		}
 	}

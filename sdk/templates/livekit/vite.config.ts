@@ -5,6 +5,6 @@ import { conclave } from './server/dev'
 export default defineConfig(({ mode }) => {
   // Unless .env has a key, it is that of `livekit-server --dev`.
   const key = { LIVEKIT_API_KEY: 'devkey', LIVEKIT_API_SECRET: 'secret' }
-  Object.assign(process.env, key, loadEnv(mode, '.', 'LIVEKIT_'))
+  Object.assign(process.env, key, loadEnv(mode, import.meta.dirname, 'LIVEKIT_'))
   return { plugins: [react(), conclave('--livekit')] }
 })

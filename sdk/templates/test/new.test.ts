@@ -1,54 +1,19 @@
-import { execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, startBrowser } from '../../test/browser.js'
-import { binary, freePorts, sleep } from '../../test/cluster.js'
+import { binary, freePorts } from '../../test/cluster.js'
+import { workbench } from './apps.js'
+
+const { folder, run, write, start } = workbench()
 
 describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, () => {
-  let folder: string
   let browser: Browser
-  let env: NodeJS.ProcessEnv
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'conclave-new-'))
-    env = { ...process.env, npm_config_cache: join(folder, 'empty cache'), NO_COLOR: '1', NODE_ENV: undefined }
     browser = await startBrowser()
   })
-  afterAll(async () => {
-    await browser?.close()
-    rmSync(folder, { recursive: true })
-  })
-
-  const run = (cwd: string, program: string, ...args: string[]) => promisify(execFile)(program, args, { cwd, env })
-
-  async function write(template: string) {
-    await run(folder, binary(), 'new', `my ${template}`, '--template', template)
-    return join(folder, `my ${template}`)
-  }
-
-  /** Runs a command until the test ends. Returns the address of the page that it prints. */
-  async function start(cwd: string, program: string, ...args: string[]) {
-    const [http, peer] = await freePorts(2, 4)
-    const settings = { CONCLAVE_HTTP_PORT: `${http}`, CONCLAVE_PEER_PORT: `${peer}`, LIVEKIT_URL: '' }
-    const child = spawn(program, args, { cwd, env: { ...env, ...settings }, detached: true })
-    const closed = once(child, 'close') // of its output, so dev has ended too
-    onTestFinished(async () => {
-      if (child.exitCode === null) process.kill(-child.pid!, 'SIGINT') // Ctrl-C
-      await closed
-      await expect(fetch(`http://127.0.0.1:${http}/livez`)).rejects.toThrow()
-    })
-    let output = ''
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', text => (output += text))
-    for (; child.exitCode === null; await sleep(50)) {
-      const url = /(?:Local:|Open) +(http:\S+\/)\s/.exec(output)?.[1]
-      if (url) return url
-    }
-    throw new Error(`${program} has ended: ${output}`)
-  }
+  afterAll(() => browser?.close())
 
   const button = (page: Page, name: string) => page.getByRole('button', { name })
   const nameOf = (page: Page) => page.locator('p b').innerText()
@@ -106,7 +71,7 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
 
     // One app runs as in development, the other as it is built for production.
     const script = template === 'react' ? 'dev' : 'preview'
-    const url = await start(app, 'npm', 'run', script, '--', '--port', `${await freePorts(1)}`)
+    const { url, stop } = await start(app, 'npm', 'run', script, '--', '--port', `${await freePorts(1)}`)
     const page = await race(url)
 
     const secret = '.conclave/data/dev.secret'
@@ -123,12 +88,43 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     const flags = '--keys .conclave/data/keys.yaml --key dev --user ada --role host --room lobby'.split(' ')
     const host = await run(app, binary(), 'token', 'new', ...flags)
     await expectToSurviveOddValues(page, servers[0], host.stdout.trim())
+    await stop()
+    if (template === 'react') await expectUsualWorkflows(app)
   })
+
+  /** The app is copied into a monorepo, tested with Vitest, and started from the monorepo's root for other devices. */
+  async function expectUsualWorkflows(app: string) {
+    const copy = join(folder, 'apps/web')
+    cpSync(app, copy, { recursive: true, verbatimSymlinks: true, filter: path => path !== join(app, 'node_modules') })
+    renameSync(join(app, 'node_modules'), join(copy, 'node_modules'))
+
+    writeFileSync(
+      join(copy, 'hosts.test.js'),
+      `import { lanFlags } from './server/dev'
+      test('hosts', () => {
+        expect(process.env.CONCLAVE_KEY).toBeUndefined()
+        for (const host of [true, '0.0.0.0', '::']) expect(lanFlags(host)).toEqual(['--lan'])
+        for (const host of [undefined, 'localhost']) expect(lanFlags(host)).toEqual([])
+      })`,
+    )
+    const vitest = join(import.meta.dirname, '../../node_modules/.bin/vitest')
+    expect((await run(copy, vitest, 'run', '--globals')).stdout).not.toContain('Conclave is ready')
+
+    // A second loopback address stands for one in the network, so the test opens nothing to other machines.
+    const host = process.platform === 'linux' ? '127.0.0.2' : '127.0.0.1'
+    const vite = join(copy, 'node_modules/.bin/vite')
+    const { url } = await start(folder, vite, 'apps/web', '--host', host, '--port', `${await freePorts(1)}`)
+    const login = await fetch(`${url}api/token`, { method: 'POST', headers: { Authorization: 'Bearer eve' } })
+    const { token, servers } = await login.json()
+    expect(new URL(servers[0]).hostname).toBe(host)
+    const vote = `${servers[0]}/v1/rooms/lobby/stores/default/keys/vote%2Flast?raw=true`
+    expect(await (await fetch(vote, { headers: { Authorization: `Bearer ${token}` } })).json()).toBe('Salad')
+  }
 
   test('two people race: vanilla', async () => {
     const app = await write('vanilla')
     expect(readdirSync(app)).toEqual(['index.html'])
-    const url = await start(app, binary(), 'dev', '--static', '.')
+    const { url } = await start(app, binary(), 'dev', '--static', '.')
     await expectToSurviveOddValues(await race(url), url)
   })
 })

@@ -6,9 +6,10 @@ import { userOf } from './user'
 export async function tokenRoute(request: IncomingMessage, response: ServerResponse) {
   const user = userOf(request)
   if (!user) return response.writeHead(401).end()
-  const { ROOM_SERVERS, LIVEKIT_URL, LIVEKIT_API_KEY, LIVEKIT_API_SECRET } = process.env
+  const { CONCLAVE_SERVER, LIVEKIT_URL, LIVEKIT_API_KEY, LIVEKIT_API_SECRET } = process.env
   const token = new AccessToken(LIVEKIT_API_KEY, LIVEKIT_API_SECRET, { identity: user.id, name: user.name, ttl: '10m' })
   token.addGrant({ room: 'lobby', roomJoin: true }) // a guest; roomAdmin would make a host
   response.setHeader('Content-Type', 'application/json')
-  response.end(JSON.stringify({ token: await token.toJwt(), servers: ROOM_SERVERS?.split(','), livekit: LIVEKIT_URL }))
+  const servers = CONCLAVE_SERVER?.split(',')
+  response.end(JSON.stringify({ token: await token.toJwt(), servers, livekit: LIVEKIT_URL }))
 }

@@ -1,42 +1,43 @@
-import { spawn } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { createInterface } from 'node:readline'
+import { isIPv4 } from 'node:net'
+import { startConclave, type TestConclave } from '@conclave/testing'
 import type { Plugin, PreviewServer, ViteDevServer } from 'vite'
 import { tokenRoute } from './token'
 
-/** Runs `conclave dev --auth` and the token route beside Vite. Production needs neither Vite nor this file. */
+// Vite loads this file again when it restarts. The nodes keep running until the process ends.
+const shared = globalThis as { conclave?: TestConclave }
+
+/** Runs three nodes and the token route beside Vite. Production needs neither Vite nor this file. */
 export function conclave(...flags: string[]): Plugin {
-  async function serve({ config, middlewares }: ViteDevServer | PreviewServer) {
-    // The variable outlives a restart of Vite, and so do the nodes.
-    process.env.ROOM_SERVERS ??= await startNodes(config.server.host === true ? [...flags, '--lan'] : flags)
+  async function serve({ config, middlewares }: ViteDevServer | PreviewServer, host?: string | boolean) {
+    const { CONCLAVE_HTTP_PORT = '7410', CONCLAVE_PEER_PORT = '7510' } = process.env
+    const ports = ['--http-port', CONCLAVE_HTTP_PORT, '--peer-port', CONCLAVE_PEER_PORT]
+    const { servers, key } = (shared.conclave ??= await startConclave({
+      root: config.root,
+      nodes: 3,
+      policy: 'policy.yaml',
+      flags: ['--data', '.conclave/data', ...ports, ...lanFlags(host), ...flags],
+      log: console.log,
+    }))
+    console.log(`Conclave is ready: ${servers}`)
+    Object.assign(process.env, { CONCLAVE_SERVER: `${servers}`, CONCLAVE_KEY: key.id, CONCLAVE_SECRET: key.secret })
     middlewares.use('/api/token', (request, response, next) => tokenRoute(request, response).catch(next))
   }
   return {
     name: 'conclave',
+    apply: () => !process.env.VITEST, // Vitest also reads vite.config.ts. Tests start their own node if they need one
     config: () => ({
       server: {
         watch: { ignored: ['**/.conclave/**'] },
         fs: { deny: ['.env', '.env.*', '*.{crt,pem}', '**/.git/**', '**/.conclave/**'] }, // these have secrets
       },
     }),
-    configureServer: serve,
-    configurePreviewServer: serve,
+    configureServer: server => serve(server, server.config.server.host),
+    configurePreviewServer: server => serve(server, server.config.preview.host),
   }
 }
 
-/** Starts three nodes that end with this process. Resolves to their addresses. */
-function startNodes(flags: string[]): Promise<string> {
-  const program = ['.conclave/conclave', '.conclave/conclave.exe'].find(existsSync) ?? 'conclave'
-  const args = ['dev', '--auth', '--policy', 'policy.yaml', '--data', '.conclave/data', '--until-stdin-ends', ...flags]
-  const env = { CONCLAVE_HTTP_PORT: '7410', CONCLAVE_PEER_PORT: '7510', ...process.env }
-  const dev = spawn(program, [...args, '--quiet'], { env, stdio: ['pipe', 'pipe', 'inherit'] })
-  return new Promise((resolve, reject) => {
-    dev.on('error', cause => reject(new Error('Put the program conclave into your PATH.', { cause })))
-    dev.on('exit', () => reject(new Error('conclave dev has ended. The reason is above.')))
-    createInterface(dev.stdout).on('line', line => {
-      console.log(line)
-      const servers = /^Three nodes are up: (\S+)/.exec(line)?.[1]
-      if (servers) resolve(servers)
-    })
-  })
+/** If Vite's `--host` lets other devices load the page, they must reach the nodes too. */
+export function lanFlags(host: string | boolean = false): string[] {
+  if (!host || ['localhost', '127.0.0.1', '::1'].includes(`${host}`)) return []
+  return isIPv4(`${host}`) && host !== '0.0.0.0' ? ['--lan-address', `${host}`] : ['--lan']
 }

@@ -1,0 +1,27 @@
+import { useIsHost, useMessages } from '@/lib/hooks'
+
+/** The policy makes the nodes keep this topic's last messages, so late joiners see them too. */
+export function Chat() {
+  const { messages, send, remove } = useMessages('chat')
+  const isHost = useIsHost()
+  return (
+    <section className="panel chat">
+      <h2>Chat</h2>
+      <div role="log">
+        <ul>
+          {messages.map(({ id, data, from }) => (
+            <li key={id}>
+              {/* A tampered page can send any JSON, and React throws if it is given an object. */}
+              <span><b>{from.name}</b> {typeof data === 'string' && data}</span>
+              {isHost && <button type="button" className="link" onClick={() => remove(id)}>Delete</button>}
+            </li>
+          ))}
+        </ul>
+      </div>
+      <form action={form => void send(String(form.get('text')))}>
+        <input name="text" aria-label="Message" placeholder="Message" maxLength={500} autoComplete="off" required />
+        <button type="submit">Send</button>
+      </form>
+    </section>
+  )
+}

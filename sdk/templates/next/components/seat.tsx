@@ -1,0 +1,41 @@
+import { useClaim, useEntries, useIsHost, useResult, useRoom, useSelf, useValue } from '@/lib/hooks'
+
+/** Reports whether this user has a seat. */
+export function useSeated() {
+  const [self] = useSelf()
+  return useEntries('seat/').some(seat => seat.by.user === self?.user)
+}
+
+/** Only one person gets a seat. It stays theirs through a reload, and is free again when they leave. */
+export function Seat({ number }: { number: number }) {
+  const room = useRoom()
+  const { holder, mine, take, release } = useClaim(`seat/${number}`)
+  const [seated, isHost] = [useSeated(), useIsHost()]
+  const [voted] = useValue(`voted/${holder?.user}`)
+  const card = useResult()?.votes.find(vote => vote.user === holder?.user)?.card
+
+  if (!holder) {
+    const label = `Take seat ${number}`
+    return (
+      <div className="seat">
+        <button type="button" className="card free" aria-label={label} disabled={seated} onClick={() => take()}>
+          {seated ? '' : 'Sit'}
+        </button>
+      </div>
+    )
+  }
+  const { peer, name, role } = holder
+  const state = card ?? (voted ? 'has voted' : 'has not voted')
+  return (
+    <div className="seat">
+      <span role="img" aria-label={`${name}: ${state}`} className={`card ${card ? '' : voted ? 'back' : 'empty'}`}>
+        {card}
+      </span>
+      <b>{name}{role === 'host' && ' ★'}</b>
+      {mine && <button type="button" className="link" onClick={() => release()}>Stand up</button>}
+      {isHost && peer && role !== 'host' && (
+        <button type="button" className="link" onClick={() => room.setRole(peer, 'host')}>Make host</button>
+      )}
+    </div>
+  )
+}

@@ -1,0 +1,64 @@
+'use client'
+import { useEffect, useState } from 'react'
+import { RoomProvider, useEntries, useIsHost, useOthers, useRoom, useStatus } from '@/lib/hooks'
+import { Chat } from './chat'
+import { Cursors } from './cursors'
+import { Results } from './results'
+import { Hand, Round } from './round'
+import { Seat } from './seat'
+
+export function JoinTable({ id, servers }: { id: string; servers: string }) {
+  async function token() {
+    const response = await fetch(`/api/token?table=${id}`, { method: 'POST' })
+    if (!response.ok) throw new Error(await response.text())
+    return response.text()
+  }
+  const joining = (error?: Error) => <main className="panel narrow">{error?.message ?? 'Joining…'}</main>
+  return (
+    <RoomProvider room={id} servers={servers} token={token} defaults={{}} fallback={joining}>
+      <Table />
+    </RoomProvider>
+  )
+}
+
+export function Table() {
+  const room = useRoom()
+  const status = useStatus()
+  const isHost = useIsHost()
+  const people = useOthers().length + 1
+  const results = useEntries('result/').map(entry => entry.value)
+  const [problem, setProblem] = useState('')
+  // Errors of writes that nobody awaits arrive here, such as that of a vote that came too late.
+  useEffect(() => room.onError(error => setProblem(error.message)), [room])
+  const savedResults = <a href={`/table/${room.name}/results`}>Saved results</a>
+
+  if (status === 'closed') {
+    const reason = room.error?.code === 'session_ended' ? 'The host has ended this table.' : room.error?.message
+    return <main className="panel narrow"><h1>{reason}</h1>{savedResults}</main>
+  }
+  return (
+    <main className="room">
+      <header>
+        <h1>Planning poker</h1>
+        <p role="status">{status === 'connected' ? `${people} here. Share this page's URL.` : 'Reconnecting…'}</p>
+        {isHost && <button type="button" onClick={() => confirm('End this table?') && room.end()}>End table</button>}
+      </header>
+      <section>
+        <Cursors>
+          {[1, 2, 3, 4].map(number => <Seat key={number} number={number} />)}
+          <Round />
+          {[5, 6, 7, 8].map(number => <Seat key={number} number={number} />)}
+        </Cursors>
+        <Hand />
+        {problem && <button type="button" className="problem" onClick={() => setProblem('')}>{problem} ×</button>}
+      </section>
+      <aside>
+        <Chat />
+        <section className="panel">
+          <h2>Rounds</h2>
+          {results.length ? <><Results results={results} />{savedResults}</> : <p>Revealed rounds appear here.</p>}
+        </section>
+      </aside>
+    </main>
+  )
+}

@@ -1,0 +1,15 @@
+# What each role may do. The nodes enforce this, so a guest gains nothing by tampering with the page.
+# Whatever is not listed is denied. `npm run dev` applies this file each time you save it.
+keep: {chat: 100}   # late joiners see the last 100 messages
+roles:
+  host: {all: true}
+  guest:
+    join: true
+    peers: true
+    read: [phase, round, result/*, seat/*, voted/*, vote/$user]   # not the votes of the others
+    claim: seat/*
+    write:
+      - {key: vote/$user, value: ['1', '2', '3', '5', '8', '13', '21', '?'], while: {phase: voting}}
+      - {key: voted/$user, value: true, while: {phase: voting}}
+    send: [chat, ~presence]
+    receive: [chat, ~presence]
