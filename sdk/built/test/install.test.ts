@@ -33,12 +33,16 @@ async function expectToWork(app: string, prefix: string) {
     `import { ConclaveError } from '${prefix}/client'
     import { createRoomHooks } from '${prefix}/react'
     import '${prefix}/compat/daily'
+    import { ConclaveError as ServerError } from '${prefix}/server'
+    import '${prefix}/testing'
+    import '${prefix}/testing/react'
     import { createElement } from 'react'
     import { renderToString } from 'react-dom/server'
     const { useRoom } = createRoomHooks<{ votes?: number }>()
     // @ts-expect-error the state has no such key
     const App = () => String(useRoom().get('vote'))
-    try { renderToString(createElement(App)) } catch (e) { console.log(e instanceof ConclaveError) }`,
+    try { renderToString(createElement(App)) }
+    catch (e) { console.log(e instanceof ConclaveError && e instanceof ServerError) }`,
   )
   const tsc = join(root, 'sdk/node_modules/.bin/tsc')
   await run(app, tsc, '--strict', '--skipLibCheck', '--module', 'nodenext', '--types', 'react', 'main.ts')
@@ -59,9 +63,11 @@ test('the packages install from a git URL', async () => {
   await expectToWork(app, '@conclave/sdk')
 })
 
-test('the packages install from the program', async () => {
-  const app = emptyApp('from files')
+// npm links a directory. With --install-links it installs a copy, as Yarn and Bun do.
+test.each([false, true])('the packages install from the program, as copies: %s', async copies => {
+  const app = emptyApp(`from files ${copies}`)
   await run(app, binary(), 'new', 'vendor/conclave', '--template', 'packages')
-  await install(app, '--legacy-peer-deps', ...['client', 'react', 'compat'].map(name => `./vendor/conclave/${name}`))
+  const packages = ['client', 'react', 'compat', 'server', 'testing'].map(name => `./vendor/conclave/${name}`)
+  await install(app, '--legacy-peer-deps', `--install-links=${copies}`, ...packages)
   await expectToWork(app, '@conclave')
 })

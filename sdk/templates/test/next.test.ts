@@ -1,0 +1,117 @@
+import { join } from 'node:path'
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
+import { expect, onTestFinished, test } from 'vitest'
+import { hasBrowser, startBrowser } from '../../test/browser.js'
+import { binary, freePorts } from '../../test/cluster.js'
+import { workbench } from './apps.js'
+
+const { run, write, start } = workbench()
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true })
+
+/** With SHOTS=DIRECTORY, the test saves screenshots there. */
+async function shot(page: Page, name: string) {
+  if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `${name}.png`), fullPage: true })
+}
+
+/** Opens a page in a browser profile of its own, and enters a name. */
+async function enter(browser: Browser, url: string, name: string, errors: string[], options?: BrowserContextOptions) {
+  const page = await (await browser.newContext(options)).newPage()
+  page.on('pageerror', error => errors.push(`${name}: ${error}`))
+  await page.goto(url)
+  await page.getByLabel('Your name').fill(name)
+  await shot(page, `enter-${name}`)
+  await page.getByLabel('Your name').press('Enter')
+  await page.getByText('Take a seat to vote').waitFor()
+  return page
+}
+
+async function say(page: Page, text: string) {
+  await page.getByLabel('Message').fill(text)
+  await button(page, 'Send').click()
+  await page.getByRole('log').getByText(text).waitFor()
+}
+
+async function startRound(host: Page, story: string, time: string) {
+  await host.getByLabel('Story').fill(story)
+  await host.getByLabel('Time').selectOption(time)
+  await button(host, 'Start').click()
+}
+
+async function killLeader(app: string, output: string) {
+  const nodes = [...output.matchAll(/Conclave node (\w+): (\S+), pid (\d+)/g)]
+  const flags = '--keys .conclave/data/keys.yaml --key dev --user eve --role operator'.split(' ')
+  const headers = { Authorization: `Bearer ${(await run(app, binary(), 'token', 'new', ...flags)).stdout.trim()}` }
+  let pid: string | undefined
+  const findLeader = async () => {
+    const { leader } = await (await fetch(`${nodes[0]![2]}/v1/cluster`, { headers })).json()
+    return (pid = nodes.find(node => node[1] === leader)?.[3])
+  }
+  await expect.poll(findLeader, { timeout: 60_000 }).toBeDefined()
+  process.kill(Number(pid), 'SIGKILL')
+}
+
+test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 }, async () => {
+  const app = await write('next')
+  await run(app, 'npm', 'install', '--no-audit', '--prefer-offline')
+  await run(app, 'npm', 'test')
+  await run(app, 'npm', 'run', 'build')
+  const { url, output } = await start(app, 'npm', 'run', 'preview', '--', '--port', `${await freePorts(1)}`)
+  const browser = await startBrowser()
+  onTestFinished(() => browser.close())
+  const errors: string[] = []
+
+  const ada = await enter(browser, url, 'Ada', errors, { viewport: { width: 1240, height: 780 } })
+  const bob = await enter(browser, ada.url(), 'Bob', errors, { colorScheme: 'dark' })
+  await say(ada, 'Welcome! We have two stories today.')
+  await say(bob, 'Buy <b>cheap</b> watches')
+  await ada.getByRole('listitem').filter({ hasText: 'watches' }).getByRole('button').click()
+  await bob.getByText('watches').waitFor({ state: 'detached' })
+  const cy = await enter(browser, ada.url(), 'Cy', errors, { viewport: { width: 375, height: 740 }, isMobile: true })
+  await cy.getByRole('log').getByText('Ada Welcome!').waitFor()
+  expect(await cy.getByText('watches').count()).toBe(0)
+  const everybody = [ada, bob, cy]
+  for (const [i, page] of everybody.entries()) await button(page, `Take seat ${[2, 3, 6][i]}`).click()
+
+  await startRound(ada, 'Sign in with a passkey', '300')
+  await button(bob, '5').click()
+  await cy.getByLabel('Bob: has voted').waitFor()
+  await bob.reload()
+  await bob.getByRole('button', { name: '5', exact: true, pressed: true }).waitFor()
+  await button(bob, 'Stand up').waitFor()
+  // A position may get lost, so Bob moves until Ada sees one.
+  for (let x = 0; !(await ada.locator('.cursor', { hasText: 'Bob' }).isVisible()); x++) {
+    await bob.locator('.felt').hover({ position: { x: 120 + (x % 50), y: 120 } })
+  }
+
+  await killLeader(app, output())
+  await button(cy, '13').click()
+  await button(ada, '3').click()
+  for (const name of ['Ada', 'Cy']) await bob.getByLabel(`${name}: has voted`).waitFor()
+  for (const [i, page] of everybody.entries()) await shot(page, `voting-${i}`)
+  await button(ada, 'Reveal the cards').click()
+  for (const [i, page] of everybody.entries()) {
+    await page.getByText('7 on average').waitFor()
+    for (const card of ['Ada: 3', 'Bob: 5', 'Cy: 13']) await page.getByLabel(card).waitFor()
+    await shot(page, `revealed-${i}`)
+  }
+  expect(await cy.evaluate(() => document.documentElement.scrollWidth)).toBe(375)
+
+  // Bob becomes a host, and the countdown reveals his round.
+  await ada.locator('.seat', { hasText: 'Bob' }).getByRole('button', { name: 'Make host' }).click()
+  await startRound(bob, 'Export as CSV', '10')
+  await cy.getByRole('listitem').filter({ hasText: 'Export as CSV' }).getByText('No votes').waitFor()
+
+  // session.changed saves the results while the table is still open. It comes at most once a minute.
+  const results = `${ada.url()}/results`
+  const saved = () => fetch(results).then(response => response.text())
+  await expect.poll(saved, { timeout: 180_000, interval: 1_000 }).toContain('Sign in with a passkey')
+  ada.once('dialog', dialog => void dialog.accept())
+  await button(ada, 'End table').click()
+  await cy.getByText('The host has ended this table.').waitFor()
+  await expect.poll(saved, { timeout: 120_000, interval: 500 }).toContain('Export as CSV')
+  await cy.reload()
+  await cy.getByText('Ada: 3').waitFor()
+  await shot(cy, 'saved')
+  expect((await fetch(`${url}/api/webhook`, { method: 'POST', body: '{}' })).status).toBe(401)
+  expect(errors).toEqual([])
+})
