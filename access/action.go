@@ -23,8 +23,9 @@ const (
 	Claim                        // take a free key, bound to oneself, and give it back; the name is the key
 
 	DeleteMessage // delete a kept message; the name is the topic
+	Tally         // see the counts of the values under a prefix; the name is the prefix
 
-	actions = int(DeleteMessage) + 1
+	actions = int(Tally) + 1
 )
 
 // actionNames are the names in policies and errors.
@@ -32,6 +33,7 @@ var actionNames = [actions]string{
 	Join: "join", Observe: "observe", Peers: "peers", Open: "open", End: "end", RemovePeer: "remove_peer",
 	SetRole: "set_role", Read: "read", Create: "create", Change: "change", Delete: "delete", Lock: "lock",
 	Break: "break", Send: "send", Receive: "receive", Claim: "claim", DeleteMessage: "delete_message",
+	Tally: "tally",
 }
 
 // String returns the action's name in a policy, such as "remove_peer".
@@ -84,7 +86,7 @@ func (a Action) subject() subject {
 	switch a {
 	case SetRole:
 		return aboutRole
-	case Read, Create, Change, Delete, Lock, Break, Claim:
+	case Read, Create, Change, Delete, Lock, Break, Claim, Tally:
 		return aboutKey
 	case Send, Receive, DeleteMessage:
 		return aboutTopic

@@ -234,7 +234,7 @@ func TestPolicy_decides_like_the_naive_evaluator(t *testing.T) {
 // TestAction_names: each action is in the list of this test, and has its name.
 func TestAction_names(t *testing.T) {
 	seen := map[string]bool{}
-	for _, do := range actions {
+	for _, do := range append([]access.Action{access.DeleteMessage, access.Tally}, actions...) {
 		if got, ok := access.ActionNamed(do.String()); got != do || !ok {
 			t.Errorf("%s is the name of %v", do, got)
 		}

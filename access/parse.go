@@ -119,6 +119,9 @@ func (p *Policy) parseRole(at string, n node, r *role) error {
 			p.keptMessages = cmp.Or(p.keptMessages, at)
 		}
 		rules, err := p.parseRules(at, m.name, allowed[0], m.value)
+		if err == nil && allowed[0] == Tally {
+			p.tallyLine, err = cmp.Or(p.tallyLine, at), exactPrefixes(rules)
+		}
 		if err != nil {
 			return err
 		}
@@ -190,13 +193,15 @@ func (p *Policy) parseRule(at string, do Action, n node) (rule, error) {
 			return r, errorAt(at, "%s takes no conditions", do)
 		case m.name == "while":
 			r.while, err = parseConditions(at, m.value)
+		case m.name == "min_changes":
+			r.minChanges, err = parseMinChanges(at, do, m.value)
 		case m.name == "value" && do != Create && do != Change && do != Claim:
 			return r, errorAt(at, "%s takes no value; create, change, write and claim do", do)
 		case m.name == "value":
 			p.claimOrValue = cmp.Or(p.claimOrValue, at)
 			r.value, err = parseValue(at, m.value)
 		case m.name != "store" && m.name != "key" && m.name != "topic":
-			return r, errorAt(at, "no such member; there are store, key, topic, value and while")
+			return r, errorAt(at, "no such member; there are store, key, topic, value, while and min_changes")
 		case (m.name == "topic") != (do.subject() == aboutTopic):
 			return r, errorAt(at, "%s has no %s", do, m.name)
 		case !isText:

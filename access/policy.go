@@ -61,6 +61,7 @@ type Policy struct {
 
 	claimOrValue string // see ClaimOrValue
 	keptMessages string // see KeptMessages
+	tallyLine    string // see TallyLine
 }
 
 // Limits are bounds of all rooms under a policy together; 0: no bound.
@@ -80,6 +81,7 @@ type rule struct {
 	everywhere  bool // for all stores and names, without conditions
 	while       []condition
 	value       *valueRule // nil: any value. It does not count for Delete
+	minChanges  int        // of Tally; 0: every change may be shown
 }
 
 // condition is that an entry of the same store has a value.
@@ -112,6 +114,11 @@ func (p *Policy) Why(who Who, do Action, store, name string, state State) (line 
 	}
 	if p == nil {
 		p = defaultPolicy
+	}
+	if do == Tally {
+		if line, ok := p.whyReadAll(who, store, name); ok {
+			return line, true
+		}
 	}
 	r := p.roles[who.Role]
 	if r == nil {

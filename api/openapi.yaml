@@ -482,7 +482,7 @@ paths:
               type: object
               properties:
                 set: {$ref: "#/components/schemas/Values"}
-                delete: {type: array, maxItems: 10000, items: {$ref: "#/components/schemas/Key"}}
+                delete: {type: array, maxItems: 20000, items: {$ref: "#/components/schemas/Key"}}
                 fences: {$ref: "#/components/schemas/Fences"}
               anyOf: [{required: [set]}, {required: [delete]}]
               additionalProperties: false
@@ -1792,7 +1792,7 @@ components:
     Owner: {$ref: "#/components/schemas/Key"}
     Label: {type: string, description: At most 256 bytes., maxLength: 256}
     Value: {description: "Any JSON value, nested at most 128 deep, without members named twice."}
-    Values: {type: object, description: Values by key., maxProperties: 10000, additionalProperties: {$ref: "#/components/schemas/Value"}}
+    Values: {type: object, description: Values by key., maxProperties: 20000, additionalProperties: {$ref: "#/components/schemas/Value"}}
     Rev: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991}
     Fence: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: "The revision at which a lock was granted, or the next numbers if several are granted together."}
     Fences: {type: object, description: Fences of locked keys by key., additionalProperties: {$ref: "#/components/schemas/Fence"}}
@@ -2286,7 +2286,7 @@ components:
             do: {const: merge}
             store: {$ref: "#/components/schemas/Store"}
             set: {$ref: "#/components/schemas/Values"}
-            delete: {type: array, maxItems: 10000, items: {$ref: "#/components/schemas/Key"}}
+            delete: {type: array, maxItems: 20000, items: {$ref: "#/components/schemas/Key"}}
             fences: {$ref: "#/components/schemas/Fences"}
           required: [do]
           anyOf: [{required: [set]}, {required: [delete]}]
@@ -2501,6 +2501,21 @@ components:
             bound_to: {$ref: "#/components/schemas/ID"}
             previous: {$ref: "#/components/schemas/Value", description: Only in the history with `all`.}
           required: [type, store, key, value, version, rev, created_rev, by, at]
+        - description: A put on a socket with `deltas`. It applies to the value that this connection has last delivered.
+          type: object
+          properties:
+            type: {const: put}
+            store: {$ref: "#/components/schemas/Store"}
+            key: {$ref: "#/components/schemas/Key"}
+            delta: {$ref: "#/components/schemas/Delta"}
+            version: {$ref: "#/components/schemas/Rev"}
+            rev: {$ref: "#/components/schemas/Rev"}
+            created_rev: {$ref: "#/components/schemas/Rev"}
+            by: {$ref: "#/components/schemas/By"}
+            at: {$ref: "#/components/schemas/Time"}
+            expires_at: {$ref: "#/components/schemas/Time"}
+            bound_to: {$ref: "#/components/schemas/ID"}
+          required: [type, store, key, delta, version, rev, created_rev, by, at]
         - type: object
           properties:
             type: {const: delete}
@@ -2603,6 +2618,34 @@ components:
           properties:
             reset: {enum: [compacted, session, restored, policy, slow]}
           required: [reset]
+        - description: The number of peers, on a socket with `peer_count`. Null without the right `peers`.
+          type: object
+          properties:
+            peer_count: {type: [integer, "null"], minimum: 0}
+          required: [peer_count]
+        - description: The counts of the `tally` request whose id is `for`.
+          type: object
+          properties:
+            tally: {$ref: "#/components/schemas/Tally"}
+            for: {$ref: "#/components/schemas/RequestID"}
+          required: [tally, for]
+    Delta:
+      description: >-
+        `[v]` is the new value, and `[]` removes a field. An object has the deltas of fields, or of an array's items by
+        index. `[from, to, [items], ...]` makes an array of ranges of the old one and new items.
+      type: [object, array]
+    Tally:
+      type: object
+      properties:
+        counts:
+          description: The 64 most frequent values, a string as itself and another scalar as its JSON text. Null if withheld.
+          type: [object, "null"]
+          additionalProperties: {type: integer, minimum: 1}
+        other: {type: integer, minimum: 0, description: How many keys have a value that is not in `counts`.}
+        total: {type: integer, minimum: 0}
+        rev: {$ref: "#/components/schemas/Rev", description: At which the counts are exact. Not a position from which to resume.}
+        withheld: {enum: [while, min_changes, forbidden], description: Why `counts` is null.}
+      required: [counts]
     Snapshot:
       description: One page of the state that the filters of a watch match.
       type: object
@@ -2646,6 +2689,7 @@ components:
         - {$ref: "#/components/schemas/TxnRequest"}
         - {$ref: "#/components/schemas/WatchRequest"}
         - {$ref: "#/components/schemas/UnwatchRequest"}
+        - {$ref: "#/components/schemas/TallyRequest"}
         - {$ref: "#/components/schemas/AcquireRequest"}
         - {$ref: "#/components/schemas/RenewRequest"}
         - {$ref: "#/components/schemas/ReleaseRequest"}
@@ -2719,6 +2763,7 @@ components:
         txn: {$ref: "#/components/schemas/TxnResult"}
         watch: {$ref: "#/components/schemas/Done"}
         unwatch: {$ref: "#/components/schemas/Empty"}
+        tally: {$ref: "#/components/schemas/Empty"}
         acquire: {$ref: "#/components/schemas/AcquireResult"}
         renew: {$ref: "#/components/schemas/RenewResult"}
         release: {$ref: "#/components/schemas/Done"}
@@ -2789,6 +2834,10 @@ components:
         watch: {type: array, maxItems: 64, items: {$ref: "#/components/schemas/Filter"}}
         kept: &kept {type: boolean, description: Also send the kept messages of the topics that `watch` selects.}
         keep: {$ref: "#/components/schemas/Keep"}
+        deltas: {type: boolean, description: A put of a large value may have `delta` in place of `value`.}
+        interval_ms: {type: integer, minimum: 10, maximum: 10000, description: "At most one frame of events per interval, with only the last change of each key."}
+        peer_count: {type: boolean, description: Send the number of peers in place of the other peers.}
+        own_locks: {type: boolean, description: Send only the locks that this peer holds or waits for.}
         lasting: {type: boolean, description: Make the room persistent.}
         silence_ms: {type: integer, minimum: 0, maximum: 315360000000}
         grace_ms: {type: integer, minimum: 0, maximum: 600000}
@@ -2922,8 +2971,18 @@ components:
         kept: *kept
       required: [id, do, watch]
       additionalProperties: false
+    TallyRequest:
+      description: Starts a live tally of the keys under a prefix. Its first frame comes before the response.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: tally}
+        store: {$ref: "#/components/schemas/Store"}
+        prefix: {type: string, maxLength: 256, description: Without a `*`.}
+      required: [id, do, prefix]
+      additionalProperties: false
     UnwatchRequest:
-      description: Removes the filters of an earlier `watch` or `hello`.
+      description: Removes the filters of an earlier `watch` or `hello`, or ends a `tally`.
       type: object
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
@@ -3099,6 +3158,7 @@ components:
         ping_ms: {$ref: "#/components/schemas/Millis"}
         window: {type: integer, description: How many requests may be in flight.}
         ignored: {type: array, items: {type: string}, description: The unknown fields of the request.}
+        options: {type: array, items: {enum: [deltas, interval_ms, own_locks, peer_count]}, description: Those of the request that are in force.}
       required: [v, features, session, rev, now, node, peer_resumed, stream_resumed, ping_ms, window]
     Empty: {type: object, additionalProperties: false}
     GetResult:

@@ -42,6 +42,10 @@ type (
 		Watch []wire.Filter `json:"watch"`
 		Kept  bool          `json:"kept,omitempty"`
 	}
+	tallied struct {
+		Store  string `json:"store,omitempty"`
+		Prefix string `json:"prefix"`
+	}
 	unwatched struct {
 		Watch uint64 `json:"watch"`
 	}
@@ -100,6 +104,7 @@ var verbShapes = map[string]verbShape{
 	"txn":         shapeOf[wire.Txn, wire.TxnResult](),
 	"watch":       shapeOf[watched, wire.Done](),
 	"unwatch":     shapeOf[unwatched, alone](),
+	"tally":       shapeOf[tallied, alone](),
 	"acquire":     shapeOf[acquired, wire.Grant](),
 	"renew":       shapeOf[wire.Op, wire.Renewed](),
 	"release":     shapeOf[wire.Op, wire.Done](),

@@ -72,6 +72,8 @@ type wsFrame struct {
 	More      bool             `json:"more"`
 	Reset     string           `json:"reset"`
 	Ephemeral []wire.Ephemeral `json:"ephemeral"`
+	Tally     *wire.Tally      `json:"tally"`
+	PeerCount json.RawMessage  `json:"peer_count"`
 	raw       string
 }
 

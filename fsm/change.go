@@ -117,8 +117,8 @@ func (c *change) emit(e *Event) {
 var firstPut = &Event{Type: EventPut}
 
 // emitPut adds the event of an entry that this change has made.
-func (c *change) emitPut(store string, e *Entry) {
-	if put := (stored{store, e}); len(c.events) > 0 {
+func (c *change) emitPut(store string, e, old *Entry) {
+	if put := (stored{store, e, replacedBy(e, old)}); len(c.events) > 0 {
 		c.emit(new(put.event()))
 	} else {
 		c.first, c.events, c.changed = put, append(c.events, firstPut), true

@@ -30,8 +30,9 @@ type Event struct {
 	At   int64 // wall time, Unix ms
 	By   By
 
-	Store, Key string // put, delete, lock
-	Entry      *Entry // put
+	Store, Key string    // put, delete, lock
+	Entry      *Entry    // put
+	Replaced   *Replaced // put; nil unless a large value was replaced
 	// State is, for a lock: acquired, released, expired, broken, queue; for a peer: joined, updated, detached,
 	// attached, left; for a session: started, ended.
 	State   string
@@ -61,6 +62,22 @@ type Event struct {
 func (e *Event) Encoded(encode func(*Event) []byte) []byte {
 	e.once.Do(func() { e.encoded = encode(e) })
 	return e.encoded
+}
+
+// Replaced is the entry that a put has replaced. Events keep it for large objects and arrays, so that watchers can be
+// sent the difference. Like events, it is not part of the replicated state.
+type Replaced struct {
+	*Entry
+	unchanged int // about how many bytes of the new value are as they were
+
+	once    sync.Once
+	encoded []byte
+}
+
+// Encoded returns the encoding of the put as a delta. encode is called once, and all watchers share the bytes.
+func (r *Replaced) Encoded(encode func() []byte) []byte {
+	r.once.Do(func() { r.encoded = encode() })
+	return r.encoded
 }
 
 // Recipients says who gets a message. It is immutable.

@@ -28,6 +28,8 @@ var features = []feature{
 	{"prefix_conditions", prefixConditions, prefixConditionIn},
 	{"kept_messages", messagesAreKept, keptMessagesIn},
 	{"session_changed", changesAreTold, sessionChangedIn},
+	{"tally", talliesHaveARight, tallyIn},
+	{"large_stores", storesAreLarger, manyKeysIn},
 	{"presence", nodesRememberPresence, func(*Command) string { return "" }},
 }
 
@@ -81,6 +83,23 @@ func lifetimeIn(cmd *Command) string {
 func webhookIn(cmd *Command) string {
 	if cmd.Webhook != nil || cmd.Call != nil {
 		return "webhook"
+	}
+	return ""
+}
+
+// manyKeysIn finds an operation that names more keys than older programs accept. They do accept a session whose limits
+// allow more keys, because a command carries its limits as numbers.
+func manyKeysIn(cmd *Command) string {
+	const oldMaxKeys = 10_000
+	if cmd.Txn == nil {
+		return ""
+	}
+	for _, ops := range [...][]Operation{cmd.Txn.Then, cmd.Txn.Else} {
+		for i := range ops {
+			if max(len(ops[i].Set), len(ops[i].Delete), len(ops[i].Fences)) > oldMaxKeys {
+				return "more than 10,000 keys"
+			}
+		}
 	}
 	return ""
 }

@@ -23,13 +23,14 @@ type Frame struct {
 
 // stored is an entry that was put into a store. Its event can be made from it.
 type stored struct {
-	store string
-	entry *Entry
+	store    string
+	entry    *Entry
+	replaced *Replaced
 }
 
 func (s stored) event() Event {
 	e := s.entry
-	return Event{Type: EventPut, Rev: e.Rev, At: e.At, By: e.By, Store: s.store, Key: e.Key, Entry: e}
+	return Event{Type: EventPut, Rev: e.Rev, At: e.At, By: e.By, Store: s.store, Key: e.Key, Entry: e, Replaced: s.replaced}
 }
 
 // newFrame makes a frame. One with a single event takes one allocation.

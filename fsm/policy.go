@@ -60,6 +60,9 @@ func (c *change) setPolicy(set *SetPolicy) *Refusal {
 		if line := policy.ClaimOrValue(); line != "" && !c.has(claimsAndValues) {
 			err = &access.Error{Line: line, Problem: "is not known to the rules of this cluster"}
 		}
+		if line := policy.TallyLine(); line != "" && !c.has(talliesHaveARight) {
+			err = &access.Error{Line: line, Problem: "is not known to the rules of this cluster"}
+		}
 		if line := policy.KeptMessages(); line != "" && !c.has(messagesAreKept) {
 			err = &access.Error{Line: line, Problem: "is not known to the rules of this cluster"}
 		}

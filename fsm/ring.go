@@ -12,6 +12,14 @@ import (
 // snapshot. So the client finds all of them in the ring.
 const ringBytes = 1 << 20
 
+// A burst of small changes to a large value would overflow a ring before any watcher could read it, although it is
+// only a few bytes for watchers that take deltas. So the unchanged parts of values do not count while frames are
+// younger than burstTime, in ms of cluster time, and have no more than burstBytes together.
+const (
+	burstTime  = 10_000
+	burstBytes = 16 << 20
+)
+
 // Ring has the recent frames of one session, for watchers and for clients that come back. The machine appends frames,
 // and any goroutine may read. Rings are not part of the replicated state. After a restart, a restored snapshot or a
 // long silence a ring is empty, and its floor is the revision of the last event.
@@ -26,7 +34,9 @@ type Ring struct {
 	slots    []slot // oldest first
 	floor    uint64
 	total    int64 // bytes ever appended
+	changed  int64 // the part of total that was not unchanged: see Frame.ChangedSize
 	events   int   // in the slots
+	replaced int   // bytes of the replaced values that the slots keep
 	activity activity
 	closed   bool
 	restored bool
@@ -37,6 +47,8 @@ type slot struct {
 	frame  *Frame
 	before int64
 	at     int64
+
+	changedBefore int64
 }
 
 func newRing(session string, floor uint64) *Ring { return &Ring{session: session, floor: floor} }
@@ -93,12 +105,22 @@ func (r *Ring) Backlog(after uint64) int {
 	return int(r.total - r.before(r.first(after)))
 }
 
+// ChangedBacklog is Backlog for a watcher that takes deltas.
+func (r *Ring) ChangedBacklog(after uint64) int {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	if i := r.first(after); i < len(r.slots) {
+		return int(r.changed - r.slots[i].changedBefore)
+	}
+	return 0
+}
+
 // memory returns about how many bytes of memory the frames take when they are watched. Then each event is there three
 // times: as a value, encoded by itself, and encoded in its frame. It also takes 480 bytes more than it has on the wire.
 func (r *Ring) memory() int {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return 2*int(r.total-r.before(0)) + 640*r.events
+	return 2*int(r.total-r.before(0)) + 640*r.events + r.replaced
 }
 
 // Closed reports whether nothing will be appended any more: the session has ended, as its last frame says, or restored
@@ -132,11 +154,16 @@ func (r *Ring) append(f *Frame, now int64, most int, last bool) {
 	most = max(most, ringBytes)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.slots = append(r.slots, slot{f, r.total, now})
-	r.total += int64(f.Size())
+	r.slots = append(r.slots, slot{f, r.total, now, r.changed})
+	size := f.Size()
+	kept, unchanged := f.replacedBytes()
+	r.total, r.changed, r.replaced = r.total+int64(size), r.changed+int64(size-unchanged), r.replaced+kept
 	r.events += f.count()
 	r.activity.count(f)
-	r.dropWhile(func(s slot) bool { return r.total-s.before > int64(most) })
+	r.dropWhile(func(s slot) bool {
+		bytes := r.total - s.before
+		return bytes > int64(most) && (r.changed-s.changedBefore > int64(most) || bytes > burstBytes || s.at < now-burstTime)
+	})
 	r.closed = r.closed || last
 }
 
@@ -151,7 +178,8 @@ func (r *Ring) dropBefore(at int64) {
 func (r *Ring) dropWhile(old func(slot) bool) {
 	drop := 0
 	for ; drop < len(r.slots)-1 && old(r.slots[drop]); drop++ {
-		r.events -= r.slots[drop].frame.count()
+		kept, _ := r.slots[drop].frame.replacedBytes()
+		r.events, r.replaced = r.events-r.slots[drop].frame.count(), r.replaced-kept
 	}
 	if drop == 0 {
 		return
@@ -169,7 +197,7 @@ func (r *Ring) dropFrames() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := len(r.slots); n > 0 {
-		r.floor, r.slots, r.events = r.slots[n-1].frame.Rev, nil, 0
+		r.floor, r.slots, r.events, r.replaced = r.slots[n-1].frame.Rev, nil, 0, 0
 	}
 }
 

@@ -54,6 +54,9 @@ const (
 	prefixConditions = 4
 	messagesAreKept  = 4
 	changesAreTold   = 4 // NoticeChanged
+
+	talliesHaveARight = 4
+	storesAreLarger   = 4 // an operation may name up to MaxKeys keys
 )
 
 // has reports whether a rule is in force.

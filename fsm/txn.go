@@ -304,7 +304,7 @@ func (c *change) store(name string, e, old *Entry) {
 		c.deadline(entryDeadline(name, e))
 	}
 	c.put(name, e, old)
-	c.emitPut(name, e)
+	c.emitPut(name, e, old)
 }
 
 // opDelete deletes an entry. If the entry is absent it succeeds and changes nothing, but only if the caller

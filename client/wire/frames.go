@@ -19,6 +19,12 @@ type Hello struct {
 	Watch   []Filter        `json:"watch,omitempty"`
 	Kept    bool            `json:"kept,omitempty"`
 
+	// Options that make the stream cheaper (docs/api.md, "Large rooms").
+	Deltas     bool  `json:"deltas,omitempty"`
+	IntervalMs int64 `json:"interval_ms,omitempty"`
+	PeerCount  bool  `json:"peer_count,omitempty"`
+	OwnLocks   bool  `json:"own_locks,omitempty"`
+
 	// Settings of the session, as in the PUT of a room.
 	Lasting   bool   `json:"lasting,omitempty"`
 	SilenceMs *int64 `json:"silence_ms,omitempty"`
@@ -54,6 +60,7 @@ type Welcome struct {
 	PingMs        int64    `json:"ping_ms"`
 	Window        int      `json:"window"`
 	Ignored       []string `json:"ignored,omitempty"` // members of the hello that the server does not know
+	Options       []string `json:"options,omitempty"` // the options of the hello that are in force
 }
 
 // Frame is any frame that a server sends. The members that are set tell its kind. An answer has ID and one of
@@ -69,6 +76,20 @@ type Frame struct {
 	More      *bool           `json:"more,omitempty"`
 	Events    []Event         `json:"events,omitempty"`
 	Ephemeral []Ephemeral     `json:"ephemeral,omitempty"`
+	Tally     *Tally          `json:"tally,omitempty"`      // with For
+	PeerCount json.RawMessage `json:"peer_count,omitempty"` // a number, or null without the right to see peers
 	Reset     string          `json:"reset,omitempty"`
 	Rev       *uint64         `json:"rev,omitempty"`
+}
+
+// Tally counts the keys under a prefix by their values.
+type Tally struct {
+	// Counts has the most frequent values: a string as itself, any other scalar as its JSON text. It is nil if the
+	// counts are withheld.
+	Counts map[string]int `json:"counts"`
+	Other  *int           `json:"other,omitempty"` // the keys whose values are not in Counts
+	Total  *int           `json:"total,omitempty"`
+	Rev    uint64         `json:"rev,omitempty"` // at which the counts are exact
+	// Withheld says why there are no counts: while, min_changes or forbidden.
+	Withheld string `json:"withheld,omitempty"`
 }

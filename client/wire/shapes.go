@@ -96,6 +96,7 @@ type Event struct {
 	Store      string          `json:"store,omitempty"`
 	Key        string          `json:"key,omitempty"`
 	Value      json.RawMessage `json:"value,omitempty"`
+	Delta      json.RawMessage `json:"delta,omitempty"` // in place of Value, see ApplyDelta
 	Version    uint64          `json:"version,omitempty"`
 	Rev        uint64          `json:"rev"`
 	CreatedRev uint64          `json:"created_rev,omitempty"`

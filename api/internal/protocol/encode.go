@@ -84,7 +84,11 @@ func AppendEntry(b []byte, e *fsm.Entry) []byte {
 
 // appendEntryMembers appends all members of an entry except its key.
 func appendEntryMembers(b []byte, e *fsm.Entry) []byte {
-	b = AppendRaw(b, "value", e.Value)
+	return appendEntryMetadata(AppendRaw(b, "value", e.Value), e)
+}
+
+// appendEntryMetadata appends the fields of an entry that follow its value.
+func appendEntryMetadata(b []byte, e *fsm.Entry) []byte {
 	b = AppendNumber(b, "version", e.Version)
 	b = AppendNumber(b, "rev", e.Rev)
 	b = AppendNumber(b, "created_rev", e.CreatedRev)
@@ -133,6 +137,13 @@ func AppendLock(b []byte, sess *fsm.Session, store, key string, l *lock.Lock, le
 
 // appendLockWith is AppendLock. With who it also says who the owners are.
 func appendLockWith(b []byte, sess *fsm.Session, store, key string, l *lock.Lock, left timeLeft, who bool) []byte {
+	return appendLockOf(b, sess, store, key, l, left, who, "")
+}
+
+// appendLockOf is appendLockWith. Unless peer is "", it leaves out all other holders and waiters.
+func appendLockOf(
+	b []byte, sess *fsm.Session, store, key string, l *lock.Lock, left timeLeft, who bool, peer string,
+) []byte {
 	b = AppendString(append(b, `{"store":`...), store)
 	b = AppendString(AppendName(b, "key"), key)
 	mode := "exclusive"
@@ -144,6 +155,9 @@ func appendLockWith(b []byte, sess *fsm.Session, store, key string, l *lock.Lock
 	b = append(b, `,"holders":[`...)
 	sep := ""
 	for h := range l.Holders() {
+		if peer != "" && h.Owner.Peer != peer {
+			continue
+		}
 		b, sep = append(b, sep...), ","
 		b = AppendString(append(b, `{"owner":`...), sess.ShowOwner(h.Owner))
 		b = AppendNumber(b, "fence", h.Fence)
@@ -170,6 +184,9 @@ func appendLockWith(b []byte, sess *fsm.Session, store, key string, l *lock.Lock
 	b = append(b, `],"queue":[`...)
 	sep = ""
 	for w := range l.Queue() {
+		if peer != "" && w.Owner.Peer != peer {
+			continue
+		}
 		b, sep = append(b, sep...), ","
 		b = AppendString(append(b, `{"owner":`...), sess.ShowOwner(w.Owner))
 		b = AppendTime(AppendName(b, "since"), w.Since)

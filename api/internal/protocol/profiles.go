@@ -143,7 +143,7 @@ var Builtin = map[string]Profile{
 	},
 	"large": {
 		Limits: wire.Limits{
-			ValueBytes: 512 << 10, KeysPerStore: 10_000, Stores: 256, SessionBytes: 16 << 20,
+			ValueBytes: 512 << 10, KeysPerStore: 20_000, Stores: 256, SessionBytes: 16 << 20,
 			Peers: 20_000, PeerDataBytes: 16 << 10, MessageBytes: 64 << 10,
 			Locks: 10_000, LockWaiters: 10_000, WritesPerS: 1_000, WritesBurst: 2_000,
 		},

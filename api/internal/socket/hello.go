@@ -8,6 +8,7 @@ import (
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
+	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -28,6 +29,7 @@ type hello struct {
 	join    fsm.Join
 	key     string // the peer's resume key, of which the log has only a hash
 	watch   protocol.Filters
+	options watch.Options
 	resume  *resume
 
 	forgetsRepeats bool // see socket.mustRepeat
@@ -56,7 +58,7 @@ func ParseHello(r *Request) (*hello, *wire.Error) {
 	h.join = fsm.Join{
 		Name: o.Bounded("name", protocol.MaxPeerName), Ref: o.Bounded("ref", protocol.MaxPeerRef), Data: o.Raw("data"),
 	}
-	h.watch = o.Filters(r.ID)
+	h.watch, h.options = o.Filters(r.ID), watch.ParseOptions(o)
 	if from := o.Object("resume"); from != nil {
 		h.resume = parseResume(from, h.observe)
 	}
@@ -350,6 +352,7 @@ func (k *Socket) startStream(r *Request, h *hello, entered *fsm.Result) {
 	// the same revision.
 	k.Push(Item{answer: true, weight: r.weight, Send: func() error {
 		k.stream = st
+		st.SetOptions(h.options, k)
 		if h.resume != nil && h.resume.rev != nil && st.Resume(h.resume.session, *h.resume.rev) {
 			return k.welcomeAndResume(r, h, entered)
 		}
@@ -362,6 +365,9 @@ func (k *Socket) startStream(r *Request, h *hello, entered *fsm.Result) {
 func (k *Socket) welcomeWithSnapshot(r *Request, h *hello, entered *fsm.Result) error {
 	return k.stream.Add(h.watch, r.ID, func(v *fsm.View, session *fsm.Session) error {
 		if err := k.sendWelcome(r, h, entered, v, session, false); err != nil {
+			return err
+		}
+		if err := k.stream.StartPeerCount(); err != nil {
 			return err
 		}
 		if h.resume != nil && h.resume.rev != nil && len(h.watch) > 0 {
@@ -385,6 +391,9 @@ func (k *Socket) welcomeAndResume(r *Request, h *hello, entered *fsm.Result) err
 	}
 	k.stream.Watch(h.watch)
 	v, session, err := k.stream.Follow()
+	if err == nil {
+		err = k.stream.StartPeerCount()
+	}
 	if err != nil {
 		return err
 	}
@@ -407,7 +416,7 @@ func (k *Socket) sendWelcome(
 	ok := wire.Welcome{
 		V: wire.Version, Features: k.handler.node.View().Features(), Node: k.handler.node.ID(),
 		Rev: v.Rev(), Now: protocol.FormatTime(protocol.WallNow()), StreamResumed: resumed,
-		PingMs: k.hub.Pace.Ping.Milliseconds(), Window: protocol.Window, Ignored: h.ignored,
+		PingMs: k.hub.Pace.Ping.Milliseconds(), Window: protocol.Window, Ignored: h.ignored, Options: h.options.Names(),
 	}
 	if session != nil {
 		ok.Session = &session.ID

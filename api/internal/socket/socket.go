@@ -266,7 +266,7 @@ func (k *Socket) finish() {
 	k.giveBack(k.openBytes)
 	k.mu.Unlock()
 	if k.stream != nil { // the writer has stopped, so this goroutine may use it
-		k.stream.Watch(nil)
+		k.stream.Close()
 	}
 	k.hub.Remove(k, k.remote.Addr)
 }

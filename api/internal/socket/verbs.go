@@ -51,6 +51,7 @@ var Verbs = withComputingVerbs(map[string]func(*Socket, *Request){
 	"txn":         (*Socket).txn,
 	"watch":       (*Socket).watch,
 	"unwatch":     (*Socket).unwatch,
+	"tally":       (*Socket).tally,
 	"acquire":     (*Socket).acquire,
 	"renew":       (*Socket).renew,
 	"release":     (*Socket).release,

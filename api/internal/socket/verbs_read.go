@@ -286,7 +286,7 @@ func (k *Socket) addFilters(r *Request, fs protocol.Filters) error {
 	})
 }
 
-// unwatch removes the filters of an earlier watch or of hello.
+// unwatch removes the filters of an earlier watch or of hello, or ends a tally.
 func (k *Socket) unwatch(r *Request) {
 	id := r.O.Counter("watch", 1)
 	if id == nil {
@@ -299,6 +299,9 @@ func (k *Socket) unwatch(r *Request) {
 
 // removeFilters answers an unwatch. It runs on the writer's goroutine.
 func (k *Socket) removeFilters(r *Request, watch uint64) error {
+	if k.stream.RemoveTally(watch) {
+		return k.sendOK(r, emptyBody)
+	}
 	left := k.stream.Filters.Without(watch)
 	if len(left) == len(k.stream.Filters) {
 		none := wire.Errorf(wire.NotFound, "watch: request %d has no filters to remove", watch)

@@ -94,7 +94,7 @@ func (k *Socket) nextRound() (_ round, ok bool) {
 func (k *Socket) writeRound(w *round) error {
 	var session *fsm.Session
 	if k.stream != nil {
-		v, now, err := k.stream.Follow()
+		v, now, err := k.stream.FollowDue(len(w.items) > 0 || w.closeCode != 0)
 		if err != nil {
 			return err
 		}
@@ -102,6 +102,8 @@ func (k *Socket) writeRound(w *round) error {
 		if code, text := k.checkPeer(v, session); code != 0 {
 			k.closeWith(code, text)
 		} else if err := k.writeEphemeral(w.ephemeral, v, session); err != nil {
+			return err
+		} else if err := k.writeCounts(); err != nil {
 			return err
 		}
 	}
@@ -145,6 +147,19 @@ func (k *Socket) writeEphemeral(messages []*cluster.Ephemeral, v *fsm.View, sess
 		defer k.mu.Unlock()
 		k.inbox.Waiting.Return(early)
 	}
+	return err
+}
+
+// writeCounts sends the peer count and the tallies that have changed, and then a bookmark. A watcher that gets little
+// else would otherwise have only an old revision from which to resume.
+func (k *Socket) writeCounts() error {
+	wrote := k.out.wrote
+	k.out.wrote = false
+	err := k.stream.SendCounts()
+	if err == nil && k.out.wrote && !wrote {
+		err = k.stream.Bookmark()
+	}
+	k.out.wrote = k.out.wrote || wrote
 	return err
 }
 

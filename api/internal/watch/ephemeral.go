@@ -94,7 +94,7 @@ func (s *Stream) SendEphemeral(
 		here := session != nil && session.ID == e.Session &&
 			(e.By.Kind != fsm.CallerPeer || session.Peer(e.By.Peer) != nil)
 		switch {
-		case !here && e.Rev > v.Rev():
+		case !here && e.Rev > v.Rev(), here && s.withholdsJoin(session.Peer(e.By.Peer)):
 			early = append(early, e)
 			continue
 		case !here, !s.passes(e.Event()): // not here: the session has ended, or the sender has left
@@ -112,6 +112,12 @@ func (s *Stream) SendEphemeral(
 	}
 	s.metrics.Ephemeral.Add(float64(sent))
 	return early, s.out.Frame(0, b)
+}
+
+// withholdsJoin reports whether the watcher is yet to be sent the join of a peer, because of its interval. p may be nil.
+func (s *Stream) withholdsJoin(p *fsm.Peer) bool {
+	return s.options.Interval > 0 && p != nil && p.JoinedRev > s.Cursor &&
+		s.match.Types&protocol.TypePeer != 0 && !s.options.PeerCount
 }
 
 // encodeEphemeral encodes an ephemeral message for all watchers.

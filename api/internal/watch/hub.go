@@ -88,6 +88,9 @@ type TickInfo struct {
 type Shard struct {
 	mu    sync.Mutex
 	Rooms map[string]map[Watcher]struct{}
+	feeds map[string]*feed // of the rooms that have followers
+
+	goroutines *sync.WaitGroup // the hub's
 
 	// The goroutine that applies the log appends here. changesMu is held only for a few instructions, so that
 	// goroutine never waits for a watcher.
@@ -135,6 +138,7 @@ func NewHub(cfg Config, node service.Node, svc *service.Service, limits *limit.L
 	for i := range h.shards {
 		shard := &h.shards[i]
 		shard.Rooms = make(map[string]map[Watcher]struct{})
+		shard.feeds, shard.goroutines = make(map[string]*feed), &h.loops
 		shard.signal, shard.ephemeral.signal = make(chan struct{}, 1), make(chan struct{}, 1)
 		h.loops.Go(func() { h.run(shard) })
 	}
@@ -290,6 +294,7 @@ func (h *Hub) deliverEphemeral(s *Shard) {
 func (s *Shard) Wake(list []RoomChange, all bool) {
 	if all {
 		s.each(func(w Watcher) { w.Wake(nil) })
+		s.pokeFeeds()
 		return
 	}
 	// Wake each watcher once, even if its room has changed several times.
@@ -300,9 +305,22 @@ func (s *Shard) Wake(list []RoomChange, all bool) {
 		for next < len(list) && list[next].Room == list[first].Room {
 			next++
 		}
-		for w := range s.Rooms[list[first].Room] {
+		watchers := s.Rooms[list[first].Room]
+		if f := s.feeds[list[first].Room]; f != nil {
+			f.poke(list[first:next], s.goroutines)
+			watchers = f.others
+		}
+		for w := range watchers {
 			w.Wake(list[first:next])
 		}
+	}
+}
+
+func (s *Shard) pokeFeeds() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range s.feeds {
+		f.poke(nil, s.goroutines)
 	}
 }
 
@@ -341,6 +359,9 @@ func (h *Hub) Add(w Watcher, from netip.Addr) (code int, reason string) {
 		s.Rooms[w.WatchedRoom()] = room
 	}
 	room[w] = struct{}{}
+	if f := s.feeds[w.WatchedRoom()]; f != nil {
+		f.others[w] = struct{}{}
+	}
 	return 0, ""
 }
 
@@ -350,6 +371,9 @@ func (h *Hub) Remove(w Watcher, from netip.Addr) {
 	s.mu.Lock()
 	room := s.Rooms[w.WatchedRoom()]
 	delete(room, w)
+	if f := s.feeds[w.WatchedRoom()]; f != nil {
+		delete(f.others, w)
+	}
 	if len(room) == 0 {
 		delete(s.Rooms, w.WatchedRoom())
 	}

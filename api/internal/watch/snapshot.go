@@ -28,6 +28,8 @@ type Snapshot struct {
 	Session *fsm.Session  // nil if the room has none; then the snapshot is empty
 	sight   service.Sight // of the watcher
 	id      string        // of the session
+	options Options
+	self    string // the watcher's peer, "" for an observer
 	Match   *protocol.Matcher
 	request uint64 // id of the hello or watch that it answers; 0 after a reset
 	rev     uint64
@@ -92,7 +94,7 @@ func (s *Snapshot) contents() (err error) {
 	}
 	s.openSection(sectionPeers)
 	if s.Match.Types&protocol.TypePeer != 0 {
-		s.Session.Peers(func(p *fsm.Peer) bool {
+		s.peers(func(p *fsm.Peer) bool {
 			if !s.sight.SeesPeer(p.ID) {
 				return true
 			}
@@ -105,8 +107,12 @@ func (s *Snapshot) contents() (err error) {
 	}
 	s.openSection(sectionLocks)
 	s.Match.Locks(s.Session, func(store, key string, l *lock.Lock) bool {
-		if s.sight.Reads(store, key) {
+		switch {
+		case !s.sight.Reads(store, key):
+		case !s.options.OwnLocks:
 			err = s.item(func(b []byte) []byte { return protocol.AppendLock(b, s.Session, store, key, l, nil) })
+		case s.self != "" && protocol.HasPeer(l, s.self):
+			err = s.item(func(b []byte) []byte { return protocol.AppendOwnLock(b, s.Session, store, key, l, s.self) })
 		}
 		return err == nil
 	})
@@ -128,6 +134,15 @@ func (s *Snapshot) keptMessages() (err error) {
 		return err == nil
 	})
 	return err
+}
+
+// peers calls f for the peers that the watcher has asked for, until f returns false.
+func (s *Snapshot) peers(f func(*fsm.Peer) bool) {
+	if !s.options.PeerCount {
+		s.Session.Peers(f)
+	} else if p := s.Session.Peer(s.self); p != nil {
+		f(p)
+	}
 }
 
 // begin starts a page with its stores section. Every page names the session, so it can be read by itself.

@@ -42,6 +42,7 @@ type sink interface {
 // Invariant: the watcher has been sent everything up to cursor that its filters let through, and nothing
 // beyond it. What it has is of session.
 type Stream struct {
+	hub     *Hub
 	node    service.Node
 	metrics *metrics.Set
 	room    string
@@ -69,6 +70,17 @@ type Stream struct {
 	Peer *fsm.Peer
 
 	Rights *watcherRights // nil if the server wants no tokens: then the watcher sees everything
+
+	options   Options
+	watcher   Watcher   // that owns the stream; set with the options
+	follower  *follower // nil if the hub wakes the watcher for every change of its room
+	selection string    // see selectionKey
+	resumedAt uint64    // the watcher has got the values up to this revision on another connection
+	viewRev   uint64    // of the view that the stream has last followed
+
+	tallies      []*watchedTally
+	peerCount    string // as last sent
+	peerCountRev uint64
 }
 
 // NewStream makes the stream of a watcher, without filters. The caller must remove all filters (watch(nil))
@@ -76,7 +88,7 @@ type Stream struct {
 func (h *Hub) NewStream(room string, out sink, in *Inbox, to limit.Remote, by fsm.Caller) *Stream {
 	st := &Stream{
 		node: h.node, metrics: h.metrics, room: room, backlog: h.cfg.Backlog, out: out, inbox: in, remote: to,
-		match: new(protocol.Matcher), presence: h.Presence,
+		match: new(protocol.Matcher), presence: h.Presence, hub: h,
 	}
 	if h.svc.ChecksTokens() {
 		st.Rights = &watcherRights{by: by}
@@ -92,28 +104,41 @@ func (s *Stream) Watch(fs protocol.Filters) {
 	case len(s.Filters) > 0 && len(fs) == 0:
 		s.metrics.Watchers.Dec()
 	}
-	s.Filters, s.match = fs, fs.Matcher()
+	s.Filters, s.match, s.selection = fs, fs.Matcher(), ""
 	s.inbox.want(s.match)
+	if s.follower != nil {
+		s.subscribe()
+	} else if s.options.Deltas && len(fs) > 0 && s.match.Types&protocol.TypePut == 0 {
+		s.joinFeed()
+	}
 }
 
 // View is the latest view with this stream's session and its ring, both nil if the session is not live.
 // The ring is fetched only if the present one is closed: that takes a lock which the goroutine that
 // applies the log needs too.
 func (s *Stream) View() (*fsm.View, *fsm.Session, *fsm.Ring) {
+	if s.Pinned {
+		return latest(s.node, s.room, s.ring, s.Session)
+	}
+	return latest(s.node, s.room, s.ring, "")
+}
+
+// latest is Stream.View for a reader that has the ring known, and wants only the session pinned unless that is "".
+func latest(node service.Node, room string, known *fsm.Ring, pinned string) (*fsm.View, *fsm.Session, *fsm.Ring) {
 	for {
-		v := s.node.View()
-		session := v.Session(s.room)
-		if session == nil || s.Pinned && session.ID != s.Session {
+		v := node.View()
+		session := v.Session(room)
+		if session == nil || pinned != "" && session.ID != pinned {
 			return v, nil, nil // if the room has a ring, it is of another session, or of one that is not in v yet
 		}
-		ring := s.ring
+		ring := known
 		if ring != nil {
 			if closed, _ := ring.Closed(); closed {
 				ring = nil
 			}
 		}
 		if ring == nil {
-			ring = s.node.Ring(s.room)
+			ring = node.Ring(room)
 		}
 		// If the session begins or ends at this moment, view and ring may differ. The next view has both.
 		if ring != nil && ring.Session() == session.ID {
@@ -128,7 +153,7 @@ func (s *Stream) Resume(session string, rev uint64) bool {
 	if live == nil || live.ID != session || rev < ring.Floor() || rev > v.Rev() || !s.Rights.sameSince(v, live, rev) {
 		return false
 	}
-	s.Session, s.ring, s.Cursor, s.presenceDue = session, ring, rev, true
+	s.Session, s.ring, s.Cursor, s.presenceDue, s.resumedAt = session, ring, rev, true, rev
 	return true
 }
 
@@ -148,20 +173,25 @@ func (s *Stream) Add(fs protocol.Filters, request uint64, tell func(*fsm.View, *
 
 // Follow sends all events up to the latest view, and returns that view with its session. It fails if the
 // sink fails, with ErrSlow, or with a *CutOff.
-func (s *Stream) Follow() (*fsm.View, *fsm.Session, error) {
+func (s *Stream) Follow() (*fsm.View, *fsm.Session, error) { return s.FollowDue(true) }
+
+// FollowDue is Follow. But unless all is set, a stream with an interval withholds events until its interval is over.
+// The cursor stays before them.
+func (s *Stream) FollowDue(all bool) (*fsm.View, *fsm.Session, error) {
 	for resets := 0; ; resets++ {
 		v, session, ring := s.View()
 		s.updatePeer(session)
 		if err := s.Rights.look(v, s.room, session); err != nil {
 			return nil, nil, err
 		}
+		next := s.skip(v, all || s.ring != ring || s.follower != nil && (s.Rights.newRole() || s.Rights.changed()))
 		why, err := protocol.ResetPolicy, error(nil)
 		if !s.Rights.newRole() || len(s.Filters) == 0 {
-			why, err = s.pull(v)
+			why, err = s.pull(v, next)
 		}
 		if why == "" && err == nil && s.ring != ring {
 			if why, err = s.switchRing(session, ring); why == "" && err == nil {
-				why, err = s.pull(v)
+				why, err = s.pull(v, next)
 			}
 		}
 		if why == "" && err == nil && s.Rights.changed() && len(s.Filters) > 0 {
@@ -172,7 +202,7 @@ func (s *Stream) Follow() (*fsm.View, *fsm.Session, error) {
 			return nil, nil, err
 		case why == "":
 			s.Rights.shown()
-			s.Cursor = v.Rev()
+			s.Cursor, s.viewRev = max(s.Cursor, next.reached), v.Rev()
 			if s.presenceDue {
 				s.presenceDue, err = false, s.sendPresence(v, session, s.match)
 			}
@@ -186,29 +216,47 @@ func (s *Stream) Follow() (*fsm.View, *fsm.Session, error) {
 	}
 }
 
-// pull sends the events that the ring has up to v.
-func (s *Stream) pull(v *fsm.View) (protocol.Reset, error) {
-	if s.ring == nil || len(s.Filters) == 0 {
+// pull sends the events that the ring has of a stretch, which ends no later than v.
+func (s *Stream) pull(v *fsm.View, next stretch) (protocol.Reset, error) {
+	if s.ring == nil || len(s.Filters) == 0 || s.follower != nil && next.last <= s.Cursor {
 		return "", nil
+	}
+	bytes, backlog := pullBytes, s.ring.Backlog
+	if s.options.Interval > 0 {
+		bytes = mergeBytes
+	}
+	if s.options.Deltas || s.options.Interval > 0 {
+		backlog = s.ring.ChangedBacklog
 	}
 	for more := true; more; {
 		var frames []*fsm.Frame
 		var ok bool
-		if frames, more, ok = s.ring.After(s.Cursor, v.Rev(), pullBytes); !ok {
+		if frames, more, ok = s.ring.After(s.Cursor, next.last, bytes); !ok {
 			return protocol.ResetSlow, nil
 		}
 		// The first frame does not count: a watcher that is up to date must get any frame, however large.
-		if len(frames) > 0 && s.tooFarBehind(s.ring.Backlog(frames[0].Rev), v) {
+		if len(frames) > 0 && s.tooFarBehind(backlog(frames[0].Rev), v) {
 			return protocol.ResetSlow, nil
 		}
-		for _, f := range frames {
-			if err := s.Send(f); err != nil {
-				return "", err
-			}
-			s.Cursor = f.Rev
+		if err := s.sendFrames(frames, next.shared); err != nil {
+			return "", err
 		}
 	}
 	return "", nil
+}
+
+// sendFrames sends frames and moves the cursor past them.
+func (s *Stream) sendFrames(frames []*fsm.Frame, shared bool) error {
+	if s.options.Interval > 0 {
+		return s.sendMerged(frames, shared)
+	}
+	for _, f := range frames {
+		if err := s.Send(f); err != nil {
+			return err
+		}
+		s.Cursor = f.Rev
+	}
+	return nil
 }
 
 // tooFarBehind reports whether a backlog exceeds both the bound and the size of the snapshot that would
@@ -234,6 +282,9 @@ func (s *Stream) passes(e *fsm.Event) bool {
 	if e.To != nil && s.Peer == nil && s.Self != "" {
 		return false // it has left; without this it would get messages like an observer
 	}
+	if s.options.hides(e, s.Self) {
+		return false
+	}
 	// Whoever has asked for kept messages gets all of them, also its own and those from before its join: its list would
 	// have gaps otherwise.
 	return (s.match.Kept.Passes(e) || s.match.Passes(e) && e.For(s.Peer)) && s.Rights.sees(e)
@@ -243,40 +294,26 @@ func (s *Stream) passes(e *fsm.Event) bool {
 // once for all.
 func (s *Stream) Send(f *fsm.Frame) error {
 	s.Rights.reach(f)
-	passed := 0
+	passed, whole := 0, true
 	for _, e := range f.Events {
 		if s.passes(e) {
-			passed++
+			passed, whole = passed+1, whole && !s.hasValue(e.Replaced)
 		}
 	}
-	switch passed {
-	case 0:
+	switch {
+	case passed == 0:
 		return nil
-	case len(f.Events):
+	case passed == len(f.Events) && whole:
 		s.metrics.Frames.Inc()
 		return s.out.Frame(f.Rev, f.Encoded(protocol.EncodeFrame))
 	}
-	done, bad := s.remote.Reserve(context.Background(), f.Size())
-	if bad != nil {
-		return ErrSlow
-	}
-	defer done()
-	buf := limit.TakeBuffer(0)
-	b := append(*buf, `{"events":[`...)
-	start := len(b)
+	events := make([][]byte, 0, 8)
 	for _, e := range f.Events {
-		if !s.passes(e) {
-			continue
+		if s.passes(e) {
+			events = append(events, s.encoded(f, e))
 		}
-		if len(b) > start {
-			b = append(b, ',')
-		}
-		b = append(b, protocol.EncodedEvent(f, e)...)
 	}
-	b = append(protocol.AppendNumber(append(b, ']'), "rev", f.Rev), '}')
-	defer limit.GiveBuffer(buf, b)
-	s.metrics.Frames.Inc()
-	return s.out.Frame(f.Rev, b)
+	return s.sendEvents(f.Rev, events)
 }
 
 // Messages sends the messages after a revision, up to v, that pass fs. A new peer's stream begins with a
@@ -286,7 +323,7 @@ func (s *Stream) Messages(fs protocol.Filters, after uint64, v *fsm.View) error 
 	s.Filters, s.Cursor = fs.OfMessages(), after
 	s.match = s.Filters.Matcher()
 	// Ignore a reset: the snapshot follows anyway.
-	_, err := s.pull(v)
+	_, err := s.pull(v, stretch{last: v.Rev()})
 	s.Rights.shown() // the snapshot shows the view, not the last of these messages
 	s.Filters, s.match, s.Cursor = filters, match, cursor
 	return err
@@ -344,7 +381,7 @@ func (s *Stream) Reset(why protocol.Reset, request uint64) error {
 		return err
 	}
 	s.Rights.shown()
-	s.ring, s.Cursor, s.Session = ring, v.Rev(), ""
+	s.ring, s.Cursor, s.Session, s.resumedAt = ring, v.Rev(), "", 0
 	if session != nil {
 		s.Session = session.ID
 	}
@@ -355,7 +392,7 @@ func (s *Stream) Reset(why protocol.Reset, request uint64) error {
 func (s *Stream) Snapshot(v *fsm.View, session *fsm.Session, fs protocol.Filters, request uint64) error {
 	snap := Snapshot{
 		Session: session, sight: s.Rights.sight(), Match: fs.Matcher(), request: request, rev: v.Rev(), Out: s.out,
-		Remote: s.remote,
+		Remote: s.remote, options: s.options, self: s.Self,
 	}
 	if session != nil {
 		snap.id = session.ID

@@ -118,6 +118,14 @@ func (w *watcherRights) sight() service.Sight {
 	return w.now
 }
 
+// current returns what the watcher sees as of the last frame.
+func (w *watcherRights) current() service.Sight {
+	if w == nil {
+		return service.Sight{}
+	}
+	return w.at
+}
+
 // sameSince reports whether the watcher has had the same rights since a revision, as far as the state tells. Then it
 // can continue from there.
 func (w *watcherRights) sameSince(v *fsm.View, session *fsm.Session, rev uint64) bool {

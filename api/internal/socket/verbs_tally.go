@@ -1,0 +1,36 @@
+package socket
+
+import (
+	"conclave/api/internal/protocol"
+	"conclave/api/internal/tally"
+	"conclave/fsm"
+)
+
+// tally starts a live tally of the keys under a prefix. Like watch, it waits until this node is up to date, and the
+// writer responds to it.
+func (k *Socket) tally(r *Request) {
+	if bad := k.remote.MayRead(); bad != nil {
+		k.refuse(r, bad)
+		return
+	}
+	prefix, ok := r.O.Str("prefix")
+	switch {
+	case !ok:
+		r.O.Refuse("prefix", "is missing")
+	case !protocol.ValidPattern(prefix + "*"):
+		r.O.Refuse("prefix", `must be the beginning of keys, such as "vote/", without a *`)
+	}
+	scope := tally.Scope{Store: r.O.Store(), Prefix: prefix}
+	k.read(r, read{run: func(*fsm.View) {
+		k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error {
+			refusal, err := k.stream.AddTally(r.ID, scope)
+			switch {
+			case err != nil:
+				return err
+			case refusal != nil:
+				return k.sendError(r, refusal)
+			}
+			return k.sendOK(r, emptyBody)
+		}})
+	}})
+}

@@ -1,0 +1,33 @@
+package fsm
+
+import "conclave/access"
+
+// Tallies are derived from the state by each node. The state machine knows only their right in policies.
+
+// TallyMinimums is access.Policy.TallyMinimums. It is empty for a caller that no policy binds, which may read all keys.
+func (r *Rights) TallyMinimums(store, prefix string, state access.State) []int {
+	if !r.bound {
+		return nil
+	}
+	return r.policy.TallyMinimums(r.Who, store, prefix, state)
+}
+
+// AsState returns the session's entries for the conditions of a policy. s may be nil.
+func (s *Session) AsState() access.State { return asOf{s} }
+
+// ForbiddenTally refuses the tally of a prefix.
+func ForbiddenTally(store, prefix string) *Refusal {
+	return &Refusal{
+		Code:    CodeForbidden,
+		Message: forbiddenMessage("tally") + "; it needs the right tally for exactly this prefix, or read for all its keys",
+		Details: Details{Action: access.Tally.String(), Store: store, Key: prefix},
+	}
+}
+
+func tallyIn(cmd *Command) string {
+	if cmd.Policy == nil {
+		return ""
+	}
+	policy, _ := access.Parse(cmd.Policy.Text) // what it refuses, older programs refuse, too
+	return policy.TallyLine()
+}
