@@ -85,6 +85,8 @@ type JoinOptions struct {
 	// Keep says how many messages each topic keeps, like the OpenOption of this name. Unless the session has the
 	// same already, this needs the right open.
 	Keep map[string]int
+	// Stream reduces what the servers send, for large rooms and large values.
+	Stream StreamOptions
 	// NextSession joins the next session of the room when the present one has ended, or starts it.
 	// Status.NewSession reports it. Without NextSession the Room ends with its session.
 	NextSession bool

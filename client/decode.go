@@ -141,6 +141,8 @@ func (s *scan) event(e *wire.Event) bool {
 				return part(&by.Ref)
 			case "user":
 				return part(&by.User)
+			case "role":
+				return part(&by.Role)
 			}
 			return false
 		})
@@ -155,6 +157,8 @@ func (s *scan) event(e *wire.Event) bool {
 			return part(&e.Key)
 		case "value":
 			e.Value, ok = s.raw()
+		case "delta":
+			e.Delta, ok = s.raw()
 		case "version":
 			e.Version, ok = s.number()
 		case "rev":

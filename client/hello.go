@@ -82,6 +82,8 @@ func (r *Room) newHello(token string) *wire.Hello {
 	if h.Kept = asksForKept(h.Watch); len(r.opts.Keep) > 0 {
 		h.Keep, _ = json.Marshal(r.opts.Keep) // a map of numbers always has an encoding
 	}
+	o := r.opts.Stream
+	h.Deltas, h.IntervalMs, h.PeerCount, h.OwnLocks = o.Deltas, o.Interval.Milliseconds(), o.PeerCount, o.OwnLocks
 	if r.session != "" {
 		h.Resume = &wire.Resume{Session: r.session, Peer: r.peer, Key: r.key, Rev: new(r.stream.rev)}
 	}

@@ -101,6 +101,9 @@ func newRoom(c *Client, name string, opts JoinOptions) (*Room, error) {
 		first:  make(chan struct{}), pending: map[uint64]*request{},
 		locks: map[*Lock]bool{}, turns: map[lockName]*turn{},
 	}
+	if err := tooShort("Interval", opts.Stream.Interval); err != nil {
+		return nil, fmt.Errorf("join %q: %w", name, err)
+	}
 	if opts.Data != nil {
 		data, err := marshal(opts.Data)
 		if err != nil {

@@ -93,8 +93,12 @@ func (r *Room) serve(base serverURL) (lasted time.Duration, err error) {
 	}
 	begun := time.Now()
 	r.attach(c, w)
+	bases, deltas := deltaBases{}, r.StreamOptions().Deltas
 	for {
 		f, err := c.read()
+		if err == nil && deltas {
+			err = bases.expand(f)
+		}
 		if err != nil {
 			r.detach(err)
 			return time.Since(begun), err
@@ -175,6 +179,7 @@ func (r *Room) adopt(w *wire.Welcome) Status {
 	if w.GraceMs != nil {
 		r.grace = time.Duration(*w.GraceMs) * time.Millisecond
 	}
+	r.stream.options = r.opts.Stream.inForce(w)
 	r.stream.attached(r.hello, r.session, w)
 	return s
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"encoding/json"
 	"slices"
 
 	"conclave/client/wire"
@@ -17,6 +18,11 @@ type roomStream struct {
 	watches []*Watch
 	pages   pages // received so far of a snapshot
 	reset   bool  // the next snapshot is for every watch that the server knows
+
+	options       StreamOptions // that the node honours
+	tallies       []*Tally
+	peerCount     json.RawMessage // nil until a node has sent one
+	countsChanged chan struct{}   // see Room.awaitCounts; nil while nobody waits
 }
 
 // filters returns what hello asks for: the filters of every watch that a server has accepted
@@ -61,6 +67,10 @@ func (s *roomStream) attached(hello uint64, session string, w *wire.Welcome) {
 func (s *roomStream) detached() {
 	s.pages.take()
 	s.reset = false
+	for _, t := range s.tallies {
+		t.accepted = false
+	}
+	s.wakeCounts()
 }
 
 // receive handles a frame that is not an answer.
@@ -87,6 +97,11 @@ func (s *roomStream) receive(f *wire.Frame) {
 		}
 		s.reset = false
 		s.session = whole.Session
+	case f.Tally != nil:
+		s.receiveTally(f)
+	case f.PeerCount != nil:
+		s.peerCount = f.PeerCount
+		s.wakeCounts()
 	case len(f.Ephemeral) > 0:
 		for _, w := range s.watches {
 			if w.state == live {
@@ -94,7 +109,7 @@ func (s *roomStream) receive(f *wire.Frame) {
 			}
 		}
 	case len(f.Events) > 0:
-		for _, u := range byRevision(f.Events) {
+		for _, u := range s.updates(f) {
 			s.rev = u.Rev
 			for _, w := range s.watches {
 				if w.state == live {

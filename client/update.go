@@ -16,7 +16,8 @@ type Update struct {
 	// Reset says why there is another Snapshot: one of the Reset… constants. It is empty for the
 	// first one.
 	Reset string
-	// Events are all events of one revision, so a transaction is never split.
+	// Events are all events of one revision, so a transaction is never split. With StreamOptions.Interval they are
+	// those of several revisions.
 	Events []Event
 	// Ephemeral are messages that were sent with Ephemeral. They come alone, and do not change the
 	// state.

@@ -200,10 +200,7 @@ func (w *Watch) unwatch() {
 	}) {
 		return
 	}
-	w.r.post("unwatch", struct {
-		Do    string `json:"do"`
-		Watch uint64 `json:"watch"`
-	}{"unwatch", w.id})
+	w.r.unwatchRequest(w.id)
 }
 
 // reload marks a watch that the server knows: it starts anew. The caller holds mu, as for all

@@ -42,7 +42,11 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 	case "leave":
 		return h.leave(ctx)
 	case "read":
-		room.read(ok, "value", c.Store, c.Key)
+		return room.readAnyKey(ctx, c, ok)
+	case "peer_count":
+		ok["count"], err = room.PeerCount(ctx)
+	case "tally":
+		return h.tally(ctx, room, c.Prefix)
 	case "peers":
 		names := []string{}
 		for _, p := range room.mirror.Peers() {
@@ -116,8 +120,9 @@ func (h *handle) join(ctx context.Context, c call) error {
 	}
 	dialed.Store(true)
 	var attached bool // the protocol leaves out the statuses of the first connection
+	stream, filter := streamOptions(c)
 	room, err := conn.Join(ctx, c.Room, client.JoinOptions{
-		Name: c.Name, NextSession: c.NextSession,
+		Name: c.Name, NextSession: c.NextSession, Stream: stream,
 		OnStatus: func(s client.Status) {
 			if attached {
 				h.notifyStatus(s)
@@ -128,7 +133,7 @@ func (h *handle) join(ctx context.Context, c call) error {
 	if err != nil {
 		return err
 	}
-	mirror, err := room.Mirror(ctx, client.Filter{Kept: true})
+	mirror, err := room.Mirror(ctx, filter)
 	if err != nil {
 		room.Close()
 		return err

@@ -25,7 +25,7 @@ type call struct {
 	ID                             int
 	Client, Do                     string
 	Room, Name                     string
-	Servers, Tokens                []string
+	Servers, Tokens, Keys          []string
 	Store, Key, Value, Topic       string
 	Field, Other, Listener, Prefix string
 	Plus, Count                    int
@@ -33,6 +33,8 @@ type call struct {
 	NextSession                    bool `json:"next_session"`
 	DeadlineMs                     int  `json:"deadline_ms"`
 	WaitMs                         *int `json:"wait_ms"`
+	IntervalMs                     int  `json:"interval_ms"`
+	PeerCount                      bool `json:"peer_count"`
 }
 
 type fields = map[string]any
