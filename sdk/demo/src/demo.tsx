@@ -9,7 +9,7 @@ import { defaults, hooks, type Node, nodes, roomName } from './state.js'
 /** Ada and Bob, on different servers: Bob joins after Ada, and not where she is. */
 function People({ nodes }: { nodes: Node[] }) {
   const [taken, setTaken] = useState<string>()
-  const others = nodes.filter(n => n.id !== taken)
+  const others = nodes.length === 1 ? nodes : nodes.filter(n => n.id !== taken)
   const empty = <section className="card person" />
   const join = (name: string, nodes: Node[], onJoin?: (node: string) => void) => (
     <hooks.RoomProvider
@@ -44,7 +44,7 @@ function Demo() {
     <main>
       <header className="top">
         <div>
-          <h1>One room, two people, three servers</h1>
+          <h1>One room, two people, {list.length === 1 ? 'one server' : 'three servers'}</h1>
           <p>
             Conclave keeps what the people in a call share, on your own servers, and loses no update.{' '}
             <span className="wide">Type, vote, raise a hand, and look at the other side. </span>
@@ -65,7 +65,7 @@ function Demo() {
           <People nodes={list} />
           <div className="proofs">
             <Race servers={servers} />
-            <Kill nodes={list} />
+            {list.length > 1 && <Kill nodes={list} />}
           </div>
           <NextStep server={servers[0]!} />
         </>

@@ -1,7 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { joinRoom } from '@conclave/client'
+import { startConclave } from '@conclave/testing'
 import type { Browser } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, startBrowser } from '../../test/browser.js'
 import { binary, freePorts, sleep } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
@@ -68,6 +69,18 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
     const lines = await page.locator('pre').first().innerText()
     await page.addScriptTag({ type: 'module', content: lines.replace(/<\/?script.*>/g, '') })
     await page.getByLabel('Bob', { exact: true }).getByRole('button', { name: 'Salad 1' }).waitFor()
+    await page.close()
+  })
+
+  test('both people also share a single node', async () => {
+    const [http] = await freePorts(1, 4)
+    const { stop } = await startConclave({ binary: binary(), auth: false, flags: ['--http-port', `${http}`] })
+    onTestFinished(stop)
+    const page = await browser.newPage()
+    await page.goto(`http://127.0.0.1:${http! + 3}/demo/`)
+    await page.getByLabel('Bob', { exact: true }).getByRole('button', { name: 'Raise your hand' }).click()
+    await page.getByLabel('Ada', { exact: true }).getByRole('listitem').getByText('Bob').waitFor()
+    expect(await page.getByRole('button', { name: /^Kill/ }).count()).toBe(0)
     await page.close()
   })
 
