@@ -73,6 +73,12 @@ browse
 await ls /var/lib/conclave-server/backups/conclave-rooms-example-com-*.backup
 `+oneServerPage(t, "Copy backups off the machine")+`
 conclave snapshot inspect "$WORK"/machines/vault.example.com/srv/*.backup
+conclave snapshot save newest.backup
+systemctl stop conclave
+rm -r /var/lib/conclave-server/data
+`+oneServerPage(t, "Recover from a lost disk")+`
+await prints '^"forbidden"' conclave get lobby vote/ada --raw
+sed -i '/^restore:/d' node/conclave.yaml
 
 (n=0; until [ -e "$WORK/grown" ]; do conclave put lobby tick "$((++n))" >/dev/null; sleep 0.5; done) &
 writer=$!
@@ -122,7 +128,10 @@ func TestProduction_the_blocks_for_Caddy_and_Traefik_work(t *testing.T) {
 	for name, start := range map[string]string{
 		"Caddy": `printf '{\nacme_ca %s\nadmin off\n}\nimport block.yaml\n' "$CONCLAVE_ACME_URL" >Caddyfile
 "$proxy" run --config Caddyfile`,
-		"Traefik": `"$proxy" --global.checkNewVersion=false --entryPoints.websecure.address=:443 \
+		// With a certificate at hand, Traefik orders none, which would take it up to a minute.
+		"Traefik": `echo 'tls: {certificates: [{certFile: /srv/n2.pem, keyFile: /srv/n2.pem}]}' >>block.yaml
+tee -a pebble/root.crt "$SSL_CERT_FILE" </srv/ca.crt >/dev/null
+"$proxy" --global.checkNewVersion=false --entryPoints.websecure.address=:443 \
   --providers.file.filename=block.yaml --certificatesResolvers.acme.acme.caServer="$CONCLAVE_ACME_URL" \
   --certificatesResolvers.acme.acme.tlsChallenge=true --certificatesResolvers.acme.acme.storage=acme.json`,
 	} {
@@ -139,7 +148,7 @@ func TestProduction_the_blocks_for_Caddy_and_Traefik_work(t *testing.T) {
 			inWorld(t, "proxy="+path+"\ncat >block.yaml <<'END'\n"+block+`END
 install_conclave
 printf '192.0.2.3 n1.internal n3.internal\n192.0.2.1 n2.internal\n' >>/etc/hosts
-conclave cert new --nodes n2 --out /srv
+conclave cert new --nodes n2 --hosts rooms.example.com --out /srv
 env -u CONCLAVE_ACME_URL \
   conclave serve --id n2 --data data --bootstrap-expect 1 --cert /srv/n2.pem --auth none --http 192.0.2.1:7400 \
   --cors-origin https://rooms.example.com --trusted-proxies 192.0.2.1/32 >node.log 2>&1 &
@@ -172,5 +181,18 @@ prints 'conclave_certificate_renewal_failing 1' curl -s --cacert node/ca.crt htt
 cd node
 prints 'address already in use; stop the program that listens there' \
   conclave serve --config conclave.yaml --data "$WORK/second"
+`)
+}
+
+func TestProduction_a_node_with_only_an_ACME_certificate_keeps_it_across_a_restart(t *testing.T) {
+	t.Parallel()
+	inWorld(t, `for start in first second; do
+  /run/conclave serve --id n1 --data data --bootstrap-expect 1 --timeout 200ms --auth none --http 192.0.2.1:443 \
+    --acme-domain rooms.example.com --acme-url "$CONCLAVE_ACME_URL" --acme-ca pebble/ca.crt >$start.log 2>&1 &
+  await public rooms.example.com /readyz
+  kill $!
+  wait $!
+done
+test "$(grep -c 'Issued certificate' pebble.log)" = 1
 `)
 }

@@ -48,6 +48,9 @@ func (o *serveOptions) checkEffects(ctx context.Context, flags *pflag.FlagSet, l
 			return check.err
 		}
 	}
+	if o.auth != cli.AuthTokens { // the line may be meant for dev, in a config file that both commands share
+		o.files.policy = ""
+	}
 	if o.replica && (o.bootstrapExpect > 0 || o.restore != "") { // it may share its settings with the voters
 		logger.Warn("--bootstrap-expect and --restore are ignored: a replica only joins a cluster")
 		o.bootstrapExpect, o.restore = 0, ""
