@@ -49,6 +49,15 @@ var wrongSettings = map[string][]string{
 	"tls-min":            {"1.1", "1.2"},
 	"cors-origin":        {"app.example", "localhost:3000", "https://*.example", "https://app.example/rooms"},
 	"trusted-proxies":    {"nginx"},
+	"proxy-protocol":     {"true", "10.0.0.1"},
+	"idle-timeout":       {"0", "620"},
+	"policy":             {"file", "absent"},
+	"webhooks":           {"file", "absent"},
+	"acme-domain":        {"https://a.example" + ownCA, "192.0.2.1" + ownCA, "a.example --tls off" + ownCA},
+	"acme-url":           {"https://127.0.0.1:1", "http://127.0.0.1:1 --acme-domain a.example"},
+	"acme-email":         {"eve@example.com"},
+	"acme-ca":            {"file", "file --acme-domain a.example" + ownCA, "absent --acme-domain a.example" + ownCA},
+	"acme-dir":           {"acme", "~/acme --acme-domain a.example" + ownCA, "file --acme-domain a.example" + ownCA},
 	"timeout":            {"1ms", "5"},
 	"deadline":           {"0", "1ns"},
 	"compare-interval":   {"-1s"},
@@ -69,6 +78,9 @@ var wrongSettings = map[string][]string{
 	"log-level":          {"loud"},
 	"log-format":         {"xml"},
 }
+
+// ownCA keeps a node that starts by mistake away from the public certificate authority.
+const ownCA = " --acme-url https://127.0.0.1:1"
 
 // runWithInput runs a command line.
 func runWithInput(ctx context.Context, stdin string, args ...string) (code int, stdout, stderr string) {

@@ -119,7 +119,7 @@ func TestRun_mistakes_on_the_command_line_are_usage(t *testing.T) {
 		"cluster", "cluster nonsense", "cluster join n4", "cluster join n4 host:port", "serve", "serve --id n1", "serve --id n1 --data d --auth jwt",
 		"serve --id n1 --data d --auth whatever", "serve --id n1 --data d --http 0.0.0.0", "serve --id n1 --data d --peer :7500",
 		"serve --id n1 --data d --peer 192.0.2.1", "serve --id n1 --data d --timeout 0s", "serve --id n1 --data d --bootstrap-expect 3",
-		"serve --id n1 --data d --log-level loud", "serve --id n1 --data d --http 127.0.0.1:99999", "dev --http-port 0", "dev 3", "version 1",
+		"serve --id n1 --data d --log-level loud", "serve --id n1 --data d --http 127.0.0.1:99999", "dev --http-port -1", "dev 3", "version 1",
 		"get a b --server ftp://x", "get a b --config /nowhere.yaml",
 	} {
 		var stdout, stderr bytes.Buffer

@@ -16,6 +16,7 @@ const firstWinsock = 10000
 // onWindows maps POSIX errors to the Windows system error codes with the same meaning.
 var onWindows = map[syscall.Errno][]syscall.Errno{
 	syscall.EACCES:        {10013},       // WSAEACCES
+	syscall.EADDRINUSE:    {10048},       // WSAEADDRINUSE
 	syscall.EADDRNOTAVAIL: {10049},       // WSAEADDRNOTAVAIL
 	syscall.ECONNREFUSED:  {10061, 1225}, // WSAECONNREFUSED, ERROR_CONNECTION_REFUSED
 	syscall.ECONNRESET:    {10054, 64},   // WSAECONNRESET, ERROR_NETNAME_DELETED

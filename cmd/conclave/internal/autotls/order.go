@@ -136,11 +136,14 @@ func (m *Manager) authorize(ctx context.Context, client *acme.Client, url string
 }
 
 // finalize returns the certificate chain of an authorized order.
-func (m *Manager) finalize(ctx context.Context, c *acme.Client, order *acme.Order, key crypto.Signer) ([][]byte, error) {
+func (m *Manager) finalize(
+	ctx context.Context, c *acme.Client, order *acme.Order, key crypto.Signer,
+) ([][]byte, error) {
 	if _, err := c.WaitOrder(ctx, order.URI); err != nil {
 		return nil, err
 	}
-	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{DNSNames: []string{m.cfg.Domain}}, key)
+	request := &x509.CertificateRequest{DNSNames: []string{m.cfg.Domain}}
+	csr, err := x509.CreateCertificateRequest(rand.Reader, request, key)
 	if err != nil {
 		return nil, err
 	}

@@ -89,6 +89,7 @@ func (p *plan) addMachine(host, parent string, shared files, ca *cert.Authority)
 	if m.files[nodeCertFile], err = ca.IssueLasting(m.ID, []string{host}, nil, time.Now()); err != nil {
 		return nil, err
 	}
+	m.files[".gitignore"] = []byte("# This directory contains secrets.\n*\n") // init often runs in an app's repository
 	service := unitFile
 	if p.Compose {
 		service = composeFile
