@@ -21,7 +21,7 @@ func SignWithPrivateKey(id, privateFile string, c Claims) (string, error) {
 	token.Header["kid"] = id
 	text, err := token.SignedString(private)
 	if err != nil {
-		return "", fmt.Errorf("%s: want an Ed25519 key, as from openssl genpkey -algorithm ed25519: %w", privateFile, err)
+		return "", fmt.Errorf("%s: want an Ed25519 key (openssl genpkey -algorithm ed25519): %w", privateFile, err)
 	}
 	return text, nil
 }

@@ -39,7 +39,8 @@ webhooks without a file stay as they are.`,
 				return err
 			}
 			out := cmd.OutOrStdout()
-			err = conn.Print(out, map[string]any{"changes": append([]declared.Change{}, changes...)}, func(w io.Writer) {
+			result := map[string]any{"changes": append([]declared.Change{}, changes...)}
+			err = conn.Print(out, result, func(w io.Writer) {
 				if changes == nil {
 					cli.PrintLine(w, "The cluster already matches the files.")
 				}

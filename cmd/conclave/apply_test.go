@@ -16,7 +16,8 @@ func TestApply_policy_and_webhooks_from_files(t *testing.T) {
 	os.Mkdir(in("webhooks"), 0o700)
 	for name, text := range map[string]string{
 		"app.secret": strings.Repeat("s", 32), "hook.secret": secret,
-		"keys.yaml":             "keys: [{id: app, secret_file: app.secret, roles: [operator]}, {id: hook, secret_file: hook.secret}]",
+		"keys.yaml": "keys: [{id: app, secret_file: app.secret, roles: [operator]}, " +
+			"{id: hook, secret_file: hook.secret}]",
 		"policy.yaml":           "roles: {guest: {read: true, join: true}}",
 		"webhooks/results.yaml": "key: hook\nevents: [session.ended, session.started]\nurl: " + url + "?token=hidden",
 	} {
@@ -40,7 +41,8 @@ func TestApply_policy_and_webhooks_from_files(t *testing.T) {
 		return func() bool {
 			out, errs, code := c.conclave(c.urls(0)[:1], append(args, "--token", strings.TrimSpace(token.String()))...)
 			t.Logf("%v: %d\n%s%s", args, code, out, errs)
-			return code == wantCode && regexp.MustCompile(want).MatchString(out+errs) && !strings.Contains(out, "hidden")
+			return code == wantCode && regexp.MustCompile(want).MatchString(out+errs) &&
+				!strings.Contains(out, "hidden")
 		}
 	}
 	must := func(want string, wantCode int, args ...string) {

@@ -139,7 +139,8 @@ tee -a pebble/root.crt "$SSL_CERT_FILE" </srv/ca.crt >/dev/null
 			program := strings.ToLower(name)
 			path, err := exec.LookPath(program)
 			if err != nil {
-				if path, err = exec.LookPath(filepath.Join(home, ".cache/conclave", program, "bin", program)); err != nil {
+				cached := filepath.Join(home, ".cache/conclave", program, "bin", program)
+				if path, err = exec.LookPath(cached); err != nil {
 					t.Skipf("this test needs %s: run .ci/toolchains proxies", program)
 				}
 			}

@@ -139,7 +139,8 @@ func TestParseDomain(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"https://" + domain: "without https://", domain + ":443": "a port", "192.0.2.1": "IP address",
-		"localhost": "fully qualified", "*.example.com": "wildcards", "räume.example.com": "Punycode", "../a.b": "a path",
+		"localhost": "fully qualified", "*.example.com": "wildcards", "räume.example.com": "Punycode",
+		"../a.b": "a path",
 	} {
 		if _, err := ParseDomain(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", text, err, want)

@@ -119,8 +119,9 @@ func (l *listener) readHeader(ctx context.Context, conn net.Conn) net.Conn {
 	header, err := proxyproto.Read(reader)
 	if err != nil {
 		l.warning.Do(func() {
-			l.log.Warn("a connection from a network in --proxy-protocol has no valid PROXY header: enable the protocol "+
-				"on the load balancer, or list only its addresses", "from", conn.RemoteAddr().String(), "error", err)
+			l.log.Warn("a connection from a network in --proxy-protocol has no valid PROXY header: enable the "+
+				"protocol on the load balancer, or list only its addresses",
+				"from", conn.RemoteAddr().String(), "error", err)
 		})
 		return nil
 	}

@@ -42,9 +42,9 @@ func TestListen(t *testing.T) {
 		"version 2": {
 			"127.0.0.0/8", v2 + "\x21\x11\x00\x0c\xc0\x00\x02\x08\xc0\x00\x02\x01\x13\x88\x01\xbbhi", "192.0.2.8", "hi",
 		},
-		"a health check names no client":    {"127.0.0.0/8", v2 + "\x20\x00\x00\x00hi", "127.0.0.1", "hi"},
-		"a second header is only data":      {"127.0.0.0/8", v1 + "PROXY UNKNOWN\r\n", "192.0.2.7", "PROXY UNKNOWN\r\n"},
-		"other networks cannot name anyone": {"10.0.0.0/8", v1, "127.0.0.1", v1},
+		"a health check":             {"127.0.0.0/8", v2 + "\x20\x00\x00\x00hi", "127.0.0.1", "hi"},
+		"a second header is data":    {"127.0.0.0/8", v1 + "PROXY UNKNOWN\r\n", "192.0.2.7", "PROXY UNKNOWN\r\n"},
+		"other networks name nobody": {"10.0.0.0/8", v1, "127.0.0.1", v1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := listen(t, c.balancers)

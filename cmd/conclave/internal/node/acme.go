@@ -89,7 +89,9 @@ func (o *acmeOptions) open(data string, w *warnings, logger *slog.Logger) (*auto
 // serveACME makes the server for clients present the manager's certificate, and export its state.
 func serveACME(m *autotls.Manager, o *tlsOptions, cfg *api.Config) {
 	if cfg.TLS == nil {
-		cfg.TLS = &tls.Config{MinVersion: o.oldest(), NextProtos: []string{"http/1.1"}, DynamicRecordSizingDisabled: true}
+		cfg.TLS = &tls.Config{
+			MinVersion: o.oldest(), NextProtos: []string{"http/1.1"}, DynamicRecordSizingDisabled: true,
+		}
 		cfg.PlainToo = o.http == tlsOptional
 	}
 	m.Configure(cfg.TLS)

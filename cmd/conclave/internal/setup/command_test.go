@@ -72,7 +72,8 @@ func TestInit_with_Compose_a_webhook_and_later_more_machines(t *testing.T) {
 	os.WriteFile("hook.yaml", []byte("url: http://localhost/\nkey: dev\nevents: [session.started]"), 0o600)
 	out, err := runInit("--domain a.example.com --compose --image registry.example/conclave:1 " +
 		"--webhook-file hook.yaml --webhook https://app.example/hook")
-	if err != nil || !strings.Contains(out, "docker compose") || !strings.Contains(out, read(t, "a.example.com/app.env")) {
+	if err != nil || !strings.Contains(out, "docker compose") ||
+		!strings.Contains(out, read(t, "a.example.com/app.env")) {
 		t.Fatalf("got %v\n%s", err, out)
 	}
 	t.Chdir("a.example.com")

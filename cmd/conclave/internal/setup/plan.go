@@ -121,7 +121,7 @@ func (p *plan) write() (err error) {
 			return err
 		}
 		if err := os.Mkdir(m.Dir, 0o700); errors.Is(err, fs.ErrExist) {
-			return fmt.Errorf("%s already exists, and init overwrites nothing: move it away, or pass another --out", m.Dir)
+			return fmt.Errorf("%s already exists, and init overwrites nothing: move it, or pass another --out", m.Dir)
 		} else if err != nil {
 			return err
 		}
