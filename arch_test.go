@@ -53,13 +53,14 @@ var allowed = map[string][]string{
 	"conclave/api/webhook":       {"conclave/fsm"},
 	// The parts of api. Only service may verify a token, so that no handler can trust one that was refused.
 	"conclave/api":                   partsOfAPI("rooms", "admin", "socket", "web", "watch", "service", "limit", "metrics", "protocol"),
-	"conclave/api/internal/rooms":    append(partsOfAPI("web", "watch", "service", "limit", "metrics", "protocol"), "conclave/sdk/built"),
+	"conclave/api/internal/rooms":    append(partsOfAPI("web", "watch", "service", "recent", "limit", "metrics", "protocol"), "conclave/sdk/built"),
 	"conclave/api/internal/socket":   partsOfAPI("web", "watch", "tally", "service", "limit", "metrics", "protocol"),
 	"conclave/api/internal/web":      partsOfAPI("service", "limit", "metrics", "protocol"),
 	"conclave/api/internal/delta":    {"conclave/fsm/jsontext"},
 	"conclave/api/internal/tally":    {"conclave/fsm", "conclave/fsm/jsontext"},
 	"conclave/api/internal/watch":    partsOfAPI("delta", "tally", "service", "limit", "metrics", "protocol"),
-	"conclave/api/internal/service":  append(partsOfAPI("limit", "metrics", "protocol"), "conclave/access/token"),
+	"conclave/api/internal/service":  append(partsOfAPI("recent", "limit", "metrics", "protocol"), "conclave/access/token"),
+	"conclave/api/internal/recent":   partsOfAPI("protocol"),
 	"conclave/api/internal/limit":    partsOfAPI("metrics", "protocol"),
 	"conclave/api/internal/metrics":  partsOfAPI("protocol"),
 	"conclave/api/internal/protocol": append(partsOfAPI(), "conclave/access/token"), // only for the type of its errors

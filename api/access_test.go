@@ -94,6 +94,8 @@ var routeRules = map[string]struct {
 	"DELETE /v1/rooms/:room/barred/:user":   {who: hosts},
 
 	"POST /v1/rooms/:room/messages":              {body: `{"topic":"t","data":1}`, who: participants},
+	"GET /v1/rooms/:room/refusals":               {who: backends},
+	"GET /v1/sessions":                           {who: backends},
 	"GET /v1/rooms/:room/messages/:topic":        {path: "/v1/rooms/r/messages/t", who: participants},
 	"DELETE /v1/rooms/:room/messages/:topic/:id": {path: "/v1/rooms/r/messages/t/m1", who: hosts},
 	"GET /v1/rooms/:room/events":                 {who: watchers},

@@ -407,6 +407,45 @@ paths:
           description: The latest events, oldest first.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/History"}}}
+  /v1/rooms/{room}/refusals:
+    parameters:
+      - {$ref: "#/components/parameters/room"}
+      - {$ref: "#/components/parameters/Conclave-Peer"}
+      - {$ref: "#/components/parameters/Conclave-Peer-Key"}
+    get:
+      operationId: listRefusals
+      tags: [rooms]
+      summary: Writes that were refused recently, and why
+      description: From the memory of all nodes, for up to a day. It needs no live session. For servers and operators.
+      responses:
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthenticated"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/RateLimited"}
+        "500": {$ref: "#/components/responses/Internal"}
+        "200":
+          description: The refused writes, oldest first.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/RefusedWrites"}}}
+  /v1/sessions:
+    get:
+      operationId: listSessions
+      tags: [rooms]
+      summary: Sessions that have ended recently, or those of a user
+      description: From the memory of this node, for up to a day. For servers and operators, in the rooms of their tokens.
+      parameters:
+        - {name: room, in: query, description: "Only this room: at most 20 sessions, with their users.", schema: {$ref: "#/components/schemas/Key"}}
+        - {name: contains, in: query, description: Only rooms whose names contain this text., schema: {$ref: "#/components/schemas/Key"}}
+        - {name: user, in: query, description: "Only sessions in which this user is or was, including live ones.", schema: {$ref: "#/components/schemas/Key"}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {$ref: "#/components/parameters/consistency"}
+        - {$ref: "#/components/parameters/min_rev"}
+      responses:
+        <<: *any
+        "200":
+          description: Live sessions first, then those that have ended, newest first.
+          headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Sessions"}}}
   /v1/rooms/{room}/stores:
     parameters: *inRoom
     get:
@@ -1905,6 +1944,74 @@ components:
         next: {type: string}
         total: {type: integer, description: "With `offset` or `contains`: the rooms of all pages."}
       required: [rooms]
+    RefusedWrites:
+      type: object
+      properties:
+        refusals:
+          type: array
+          items:
+            description: A refused request, with all its repetitions at one node.
+            type: object
+            properties:
+              at: {$ref: "#/components/schemas/Time", description: Of the last repetition.}
+              count: {type: integer}
+              node: {type: string}
+              session: {type: string}
+              user: {type: string}
+              peer: {type: string}
+              name: {type: string}
+              role: {type: string}
+              do: {type: string}
+              store: {type: string}
+              key: {type: string}
+              topic: {type: string}
+              code: {$ref: "#/components/schemas/Code"}
+              message: {type: string}
+              why: {type: string, description: "For `forbidden`: the line of the policy that decided, or that none allows it."}
+            required: [at, count, node, do, code, message]
+        missing: {type: array, items: {type: string}, description: The members that did not respond.}
+      required: [refusals, missing]
+    Sessions:
+      type: object
+      properties:
+        sessions:
+          type: array
+          items:
+            description: A live session has no `ended_at`, and none of the fields after it.
+            type: object
+            properties:
+              room: {$ref: "#/components/schemas/Key"}
+              session: {$ref: "#/components/schemas/ID"}
+              started_at: {$ref: "#/components/schemas/Time"}
+              present: {type: boolean, description: The `user` of the search is in the session now.}
+              ended_at: {$ref: "#/components/schemas/Time"}
+              reason: {enum: [ended, empty, idle]}
+              ended_by: {type: string, description: The user or peer whose request ended the session.}
+              user_count: {type: integer}
+              users:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    user: {type: string, description: "The token's user, or else the peer's `ref`, `name` or id."}
+                    name: {type: string}
+                    first_at: {$ref: "#/components/schemas/Time"}
+                    last_at: {$ref: "#/components/schemas/Time"}
+                  required: [user, first_at, last_at]
+              more_users: {type: boolean, description: "There were more than 1,000."}
+              webhooks:
+                type: array
+                items:
+                  description: What became of the session's `session.ended` at one webhook.
+                  type: object
+                  properties:
+                    webhook: {type: string}
+                    state: {enum: [waiting, delivered, gone, expired, dropped]}
+                    last: {$ref: "#/components/schemas/WebhookAnswer"}
+                  required: [webhook, state]
+            required: [room, session, started_at]
+        more: {type: boolean, description: The limit has cut the list short.}
+      required: [sessions]
     History:
       type: object
       properties:

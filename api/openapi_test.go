@@ -250,6 +250,8 @@ var requests = map[string]struct {
 	"unrevokeTokens":     {"POST", "/v1/policy/unrevoke", `{"user":"ada"}`, nil, 200},
 	"revokeTokens":       {"POST", "/v1/policy/revoke", `{"user":"ada"}`, nil, 200},
 	"send":               {"POST", "/v1/rooms/r/messages", `{"topic":"chat","data":1,"to":{"roles":["host"]},"echo":true}`, nil, 200},
+	"listRefusals":       {"GET", "/v1/rooms/r/refusals", "", nil, 200},
+	"listSessions":       {"GET", "/v1/sessions?room=r&contains=r&user=ada&limit=5", "", nil, 200},
 	"listMessages":       {"GET", "/v1/rooms/r/messages/chat?limit=1&after=m1", "", nil, 200},
 	"deleteMessage":      {"DELETE", "/v1/rooms/r/messages/chat/m1", "", nil, 200},
 	"listWebhooks":       {"GET", "/v1/webhooks", "", nil, 200},

@@ -72,12 +72,14 @@ func (s *Server) clientRoutes(g *gin.Engine) {
 	g.POST("/v1/livekit/webhook", s.front.Handle(s.rooms.PostLiveKit)) // its token is of another kind
 	known := g.Group("", s.front.Authenticate)
 	s.front.Read(known, "/v1/rooms", s.rooms.ListRooms)
+	s.front.Read(known, "/v1/sessions", s.rooms.ListSessions)
 	room := known.Group("/v1/rooms/:room")
 	s.front.Read(room, "", s.rooms.GetRoom)
 	room.PUT("", s.front.Handle(s.rooms.PutRoom))
 	room.DELETE("", s.front.Handle(s.rooms.DeleteRoom))
 
 	s.front.Read(room, "/history", s.rooms.GetHistory)
+	s.front.Read(room, "/refusals", s.rooms.ListRefusals)
 	s.front.Read(room, "/results/:id", s.admin.GetResult)
 	s.front.Read(room, "/stores", s.rooms.ListStores)
 	s.front.Read(room, "/stores/:store", s.rooms.GetStore)

@@ -133,6 +133,7 @@ var answerShapes = map[string]func() any{
 	"listStores": into[wire.Stores], "listEntries": into[wire.Entries], "replaceStore": into[wire.Done], "mergeStore": into[wire.Done],
 	"getKey": into[wire.Entry], "putKey": into[wire.Written], "patchKey": into[wire.Computed], "deleteKey": into[wire.Deleted],
 	"transact": into[wire.TxnResult], "send": into[wire.Done],
+	"listRefusals": into[wire.RefusedWrites], "listSessions": into[wire.Sessions],
 	"listMessages": into[wire.Messages], "deleteMessage": into[wire.Deleted],
 	"listLocks": into[wire.Locks], "getLock": into[wire.Lock], "acquireLock": into[wire.Grant], "renewLock": into[wire.Renewed], "releaseLock": into[wire.Done],
 	"listPeers": into[wire.Peers], "join": into[wire.Joined], "getPeer": into[wire.Peer], "setPeer": into[wire.Done], "removePeer": into[wire.Done],

@@ -38,7 +38,7 @@ type Server struct {
 	handler http.Handler
 	remove  []func() // each removes an observer of the node
 
-	running   sync.WaitGroup // KeepPoints
+	running   sync.WaitGroup // KeepPoints, Recent.Run
 	draining  atomic.Bool    // set by Drain
 	Closing   chan struct{}  // closed when Close begins
 	closeOnce sync.Once
@@ -61,6 +61,7 @@ func New(cfg Config, node Node) *Server {
 	svc := service.New(service.Config{
 		Auth: cfg.Auth, Profile: cfg.Profile, Profiles: protocol.Profiles(cfg.Profiles), AddressShare: cfg.AddressShare,
 		TokenQuota: limit.Quota{PerS: cfg.TokenWritesPerS, Burst: cfg.TokenWritesBurst}, Log: cfg.Logger,
+		Wall: cfg.wall,
 	}, node, limits)
 	hub := watch.NewHub(watch.Config{
 		MaxSockets: cfg.MaxSockets, AddressShare: cfg.AddressShare, Backlog: cfg.Backlog, Pace: cfg.Pace,
@@ -80,7 +81,9 @@ func New(cfg Config, node Node) *Server {
 		DebugFiles: cfg.DebugFiles, WebhookSecret: cfg.WebhookSecret, Clock: cfg.clock, Wall: cfg.wall,
 	}, node, front, hub, svc, m)
 	s.running.Go(s.admin.KeepPoints)
-	s.remove = append(s.remove, node.Observe(svc.Grants.Observe), node.Observe(m.Observe))
+	s.running.Go(func() { svc.Recent.Run(svc.Closing) })
+	s.remove = append(s.remove, node.Observe(svc.Grants.Observe), node.Observe(m.Observe),
+		node.Observe(svc.Recent.Observe))
 	s.handler = s.routes()
 	return s
 }

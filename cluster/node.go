@@ -64,6 +64,7 @@ type Node struct {
 	applying    time.Time                  // when the present publication began; set if commands are traced
 	leaderless  atomic.Pointer[string]     // why there is no leader; nil if there is one, or it is not known
 	loadReport  atomic.Pointer[func() []byte]
+	refusals    atomic.Pointer[func(room string) []byte]
 	reporter    atomic.Pointer[DebugReporter]
 	removed     atomic.Bool   // the cluster has said that this node is no member
 	promiseLock chan struct{} // holds one while the promise is read or changed: see lockPromise

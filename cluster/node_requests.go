@@ -32,6 +32,7 @@ const (
 	methodDebug      Method = 16 // to a member: its debug report
 	methodSettings   Method = 20 // by address, to a member: these are my settings, which are yours
 	methodLoad       Method = 21 // to a member: who causes its load
+	methodRefusals   Method = 22 // to a member: the writes to a room that it has refused
 )
 
 type probeAnswer struct {
@@ -213,7 +214,8 @@ func terminal(err error) bool {
 
 // serve answers the requests of other nodes. It is called in the order of arrival per node, and does not block.
 func (n *Node) serve(from Identity, m Method, req []byte, reply func([]byte, error)) {
-	if m == methodRenew || m == methodMember || m == methodTrace || m == methodDebug || m == methodLoad {
+	if m == methodRenew || m == methodMember || m == methodTrace || m == methodDebug || m == methodLoad ||
+		m == methodRefusals {
 		if _, member := n.member(from.ServerID()); !member {
 			reply(nil, errNotMember)
 			return
@@ -300,6 +302,8 @@ func (n *Node) serve(from Identity, m Method, req []byte, reply func([]byte, err
 		})
 	case methodLoad:
 		serveAsync(n, req, reply, n.serveLoad)
+	case methodRefusals:
+		serveAsync(n, req, reply, n.serveRefusals)
 	case methodSettings:
 		serveAsync(n, req, reply, func(_ context.Context, s Settings) (any, error) { return n.settings.serve(from, s) })
 	case methodLeaderLost:

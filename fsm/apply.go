@@ -9,6 +9,7 @@ type Outcome struct {
 	WaitEnds  []WaitEnd
 	Deadlines []Deadline
 	Hashes    []HashRequest
+	Results   []ResultFate
 }
 
 // HashRequest asks all replicas to hash their states, so that these can be compared. Each uses its state as of the same
@@ -24,9 +25,11 @@ type RoomFrame struct {
 	Room, Session string
 	Floor         uint64 // revision of the session's event before this frame; StartedRev-1 for the first
 	Frame         *Frame
-	Ended         bool // it is the session's last frame
+	Ended         bool     // it is the session's last frame
+	Last          *Session // the session as it has ended, if it has
 
 	sessionBytes int // of a snapshot of the session after the frame, 0 if it has ended
+	lasting      bool
 }
 
 // Apply applies one log entry: first its controls, then its batches. index and term are those of the raft entry.

@@ -152,3 +152,42 @@ func TestRegression_RingsOfBusyRoomsAreBounded(t *testing.T) {
 		}
 	}
 }
+
+func TestMachine_APersistentRoomKeepsItsLastEventsWhileItIsSilent(t *testing.T) {
+	defer func(before int) { minFrameBytes = before }(minFrameBytes)
+	minFrameBytes = 1 << 20 // all tails together may have an eighth of it
+	d := newDriven(t)
+	d.m.Apply(d.at(1000, Command{Kind: CommandLimits, Limits: &Totals{Bytes: 1 << 20}}))
+	write := func(now int64, room string) {
+		d.m.Apply(d.at(now, openLasting(room, Caller{}, 0)))
+		for range 50 {
+			d.m.Apply(d.at(now, single(room, Caller{}, putOp("k", `"`+strings.Repeat("x", 800)+`"`))))
+		}
+		d.m.Apply(d.at(now + idleTime))
+	}
+	kept := func(room string) int {
+		ring := d.m.Ring(room)
+		frames, _, _ := ring.After(ring.Floor(), 1<<60, 1<<30)
+		if n := len(frames); n > 0 && frames[n-1].Rev != d.m.View().Session(room).LastEventRev {
+			t.Errorf("%s lacks its last event", room)
+		}
+		return len(frames)
+	}
+	write(1000, "first")
+	if n := kept("first"); n != tailBytes/1000 {
+		t.Errorf("%d frames of 1 kB are kept", n)
+	}
+	for i := range int64(4) {
+		write((i+2)*idleTime, fmt.Sprint("later", i))
+	}
+	if kept("first") != 0 || kept("later3") == 0 || d.m.idle.tailsBytes > minFrameBytes/8 {
+		t.Errorf("all tails have %d bytes, the oldest %d frames", d.m.idle.tailsBytes, kept("first"))
+	}
+	d.m.Apply(d.at(7*idleTime, single("later3", Caller{}, putOp("k", "1"))))
+	for i := range 4 {
+		d.m.Apply(d.at(7*idleTime, Command{Kind: CommandEnd, Room: fmt.Sprint("later", i)}))
+	}
+	if q := &d.m.idle; q.bytes != 0 || q.tailsBytes != 0 || q.tails.Len() != 0 {
+		t.Errorf("after their end, rings count %d and %d bytes", q.bytes, q.tailsBytes)
+	}
+}

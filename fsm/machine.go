@@ -43,6 +43,7 @@ type Published struct {
 	WaitEnds  []WaitEnd
 	Deadlines []Deadline
 	Hashes    []HashRequest
+	Results   []ResultFate
 	Restored  bool // the whole state was replaced (an installed snapshot or a restore)
 }
 
@@ -57,6 +58,9 @@ type RoomChange struct {
 	// EndedRings are those of the sessions that commands have ended, in order. Machine.Ring does not find them any
 	// more, and the simulation records every frame.
 	EndedRings []*Ring
+
+	// Departures are the frames in which a peer has left or the session has ended.
+	Departures []RoomFrame
 }
 
 // NewMachine returns a machine with an empty state. It calls fatal once, when a log entry cannot be read: to
@@ -126,6 +130,7 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 			p.WaitEnds = append(p.WaitEnds, out.WaitEnds...)
 			p.Deadlines = append(p.Deadlines, out.Deadlines...)
 			p.Hashes = append(p.Hashes, out.Hashes...)
+			p.Results = append(p.Results, out.Results...)
 		} else {
 			break
 		}
@@ -198,11 +203,16 @@ func (c *RoomChange) add(f *RoomFrame, r *Ring) {
 	if f.Frame.isSinglePut() {
 		return
 	}
+	departs := f.Ended
 	for _, e := range f.Frame.Events {
+		departs = departs || e.Type == EventPeer && e.State == "left"
 		if e.Type == EventPeer && (e.State == "attached" || e.State == "detached" || e.State == "left") {
 			c.Moved = append(c.Moved, e.Peer.ID)
 		}
 		c.Queues = c.Queues || e.Type == EventLock && e.State == "queue"
+	}
+	if departs {
+		c.Departures = append(c.Departures, *f)
 	}
 }
 
@@ -229,6 +239,7 @@ func (m *Machine) append(f *RoomFrame, most int) *Ring {
 		delete(m.rings, f.Room)
 		return r
 	}
+	r.lasting = f.lasting
 	m.idle.appended(r, m.state.now)
 	return r
 }

@@ -133,11 +133,15 @@ func (c *change) tellWebhooks(ses *Session) {
 	}
 }
 
-// newNotice returns a notice without a state. NoticeChanged takes the number of NoticeStarted, since no change causes
-// both.
+// noticeNumber returns Notice.Number. NoticeChanged takes the number of NoticeStarted, since no change causes both.
+func noticeNumber(rev uint64, t NoticeType) uint64 {
+	return rev*uint64(len(NoticeTypes)) + uint64(max(0, slices.Index(NoticeTypes[:], t)))
+}
+
+// newNotice returns a notice without a state.
 func (c *change) newNotice(t NoticeType, ses *Session, holder, tenant string) *Notice {
 	return &Notice{
-		Number: c.rev*uint64(len(NoticeTypes)) + uint64(max(0, slices.Index(NoticeTypes[:], t))), Type: t, At: c.wall,
+		Number: noticeNumber(c.rev, t), Type: t, At: c.wall,
 		Room: c.room, Session: ses.ID, StartedAt: ses.StartedAt, Present: ses.peers.len(),
 		Restored: ses.StartedRev <= c.s.restored, Holder: holder, Tenant: tenant,
 	}

@@ -110,10 +110,40 @@ func (w *Webhook) countDrop(count *uint64, wall int64) {
 	w.Counts.DroppedAt = wall
 }
 
+// ResultFate tells observers what has become of the notice of a session's end. It is no part of the state.
+type ResultFate struct {
+	Webhook, Session string
+	Fate             Fate
+	Dropped          bool    // from a full outbox
+	Last             Attempt // zero if there was none
+}
+
+// tellFate tells observers of a report about a notice that waits. A nil report means that the notice is dropped.
+func (c *change) tellFate(w *Webhook, n *Notice, r *Report) {
+	if n.Type != NoticeEnded || n.KeptAt != 0 {
+		return
+	}
+	fate := ResultFate{Webhook: w.Name, Session: n.Session, Dropped: r == nil}
+	if r != nil {
+		if fate.Fate = r.Fate; r.Last != nil {
+			fate.Last = *r.Last
+		}
+	}
+	c.out.Results = append(c.out.Results, fate)
+}
+
+// WaitsWithEnd reports whether the notice of the session that has ended at a revision still waits.
+func (w *Webhook) WaitsWithEnd(rev uint64) bool {
+	return w.outbox.waiting.has(requestKey(noticeNumber(rev, NoticeEnded)))
+}
+
 // applyReport takes the notices of a report out of the outbox of a copy of a webhook.
 func (c *change) applyReport(w *Webhook, r *Report) {
 	o, gen := &w.outbox, c.s.gen
 	for _, number := range r.Numbers {
+		if n, waits := o.waiting.get(requestKey(number)); waits {
+			c.tellFate(w, n, r)
+		}
 		if r.Fate == FateWaits || r.Fate == FateExpired && o.remove(gen, &o.kept, number) != nil {
 			continue
 		}

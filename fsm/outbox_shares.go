@@ -121,6 +121,7 @@ func (c *change) dropNotice(w *Webhook, n *Notice) {
 	if n.KeptAt != 0 {
 		from, count = &w.outbox.kept, &w.Counts.Evicted
 	}
+	c.tellFate(w, n, nil)
 	w.outbox.remove(c.s.gen, from, n.Number)
 	w.countDrop(count, c.wall)
 }

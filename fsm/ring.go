@@ -29,6 +29,8 @@ type Ring struct {
 	place    *list.Element // among the rings that hold frames, nil if it has none; the machine's mu guards it
 	newestAt int64         // cluster time of the newest frame; likewise
 	size     int           // memory when the newest frame came; likewise
+	lasting  bool          // its session is persistent; likewise
+	isTail   bool          // place is in idleRings.tails; likewise
 
 	mu       sync.RWMutex
 	slots    []slot // oldest first
@@ -198,6 +200,17 @@ func (r *Ring) dropFrames() {
 	defer r.mu.Unlock()
 	if n := len(r.slots); n > 0 {
 		r.floor, r.slots, r.events, r.replaced = r.slots[n-1].frame.Rev, nil, 0, 0
+	}
+}
+
+// keepTail drops all but the newest frames, which have at most so many bytes together.
+func (r *Ring) keepTail(bytes int64) {
+	r.mu.Lock()
+	r.dropWhile(func(s slot) bool { return r.total-s.before > bytes })
+	tooLarge := r.total-r.before(0) > bytes
+	r.mu.Unlock()
+	if tooLarge {
+		r.dropFrames()
 	}
 }
 

@@ -38,6 +38,9 @@ var verbs = [...]Verb{
 	OpDeleteMessage: {Name: "delete_message"},
 }
 
+// Name returns the verb of an operation in the protocol.
+func (kind OpKind) Name() string { return verbs[kind].Name }
+
 // Computes reports whether an operation computes the value that it stores from the stored one.
 func (kind OpKind) Computes() bool { return int(kind) < len(verbs) && verbs[kind].passes > 0 }
 

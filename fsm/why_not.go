@@ -27,6 +27,34 @@ func (v *View) WhyNot(room string, by *Caller, do access.Action, store, name str
 	return ""
 }
 
+// WhyRefused tells an operator which line of the policy has decided about a forbidden request. action and reason are
+// those of the refusal. It is "" if the policy has not decided.
+func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name string) string {
+	r, no := v.Rights(room, by)
+	actions := actionsBehind(action)
+	if no != nil || !r.bound || actions == nil {
+		return ""
+	}
+	if s := v.Session(room); action == "write" { // the caller was not told whether there is an entry
+		actions = []access.Action{access.Create, access.Claim}
+		if s != nil && s.Entry(store, name) != nil {
+			actions[0] = access.Change
+		}
+	}
+	for _, do := range actions {
+		if line, ok := r.policy.Why(r.Who, do, store, name, access.Whatever); ok && reason == "value" {
+			return line + " would allow this, but not with this value"
+		}
+		if why := v.WhyNot(room, by, do, store, name); why != "" {
+			return why
+		}
+	}
+	if r.May(actions[0], store, name, asOf{v.Session(room)}) {
+		return "" // the room has changed since
+	}
+	return fmt.Sprintf("no line of roles.%s allows %s here", r.Who.Role, actions[0])
+}
+
 // WhyValue returns the line that allows a value, for a Create, Change or Claim that Why allows. A nil value stands for
 // every value. The line is "" if the caller needs none.
 func (v *View) WhyValue(room string, by *Caller, do access.Action, store, key string, value []byte) (string, bool) {

@@ -22,8 +22,8 @@ func newHistory() *cobra.Command {
 		Use:   "history ROOM [KEY]",
 		Short: "Show who has changed and deleted keys lately",
 		Long: `Show who has changed and deleted a key, or any key of a room, oldest first. A node keeps
-about a megabyte of a room's events, until the room is silent for ten minutes or the node
-restarts.`,
+about a megabyte of a room's events, until the room has been inactive for ten minutes or
+the node restarts. Of an inactive persistent room, it keeps the last 16 KiB.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) (err error) {
 			if q.Key, err = optionalKey(args); err != nil {

@@ -21,11 +21,12 @@ func newRoom() *cobra.Command {
 		Short: "Open, show, list and end rooms",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return cli.Usagef("want one of open, show, list, end")
+			return cli.Usagef("want one of open, show, list, end, ended, find, refusals")
 		},
 	}
 	conn.Flags(cmd)
-	cmd.AddCommand(newRoomOpen(&conn), newRoomShow(&conn), newRoomList(&conn), newRoomEnd(&conn))
+	cmd.AddCommand(newRoomOpen(&conn), newRoomShow(&conn), newRoomList(&conn), newRoomEnd(&conn),
+		newRoomEnded(&conn), newRoomFind(&conn), newRoomRefusals(&conn))
 	return cmd
 }
 

@@ -30,7 +30,7 @@ try {
   })
   await shoot('webhooks', 'webhooks', [1200, 930], async page => {
     await page.getByRole('switch').click()
-    await page.getByRole('button', { name: 'Show what waits' }).click()
+    await page.getByRole('button', { name: 'Show pending deliveries' }).click()
   })
   await shootPhones()
 } finally {

@@ -65,7 +65,7 @@ export async function send(target: string, request: Request = {}): Promise<{ tex
   const isProblem = !!answer?.headers.get('Content-Type')?.startsWith('application/problem+json')
   nodeAnswers.set(!!answer && (answer.status < 500 || isProblem)) // otherwise it is the answer of a proxy
   if (!answer || !nodeAnswers.get()) {
-    throw new ConclaveError('unavailable', 'the node does not answer', method === 'GET' ? 'safe' : 'unknown')
+    throw new ConclaveError('unavailable', 'the node does not respond', method === 'GET' ? 'safe' : 'unknown')
   }
   const ahead = Date.parse(answer.headers.get('Date') ?? '') + 500 - Date.now()
   clockAhead = Math.abs(ahead) > 2000 ? ahead : 0 // the header has whole seconds

@@ -19,13 +19,13 @@ import { Empty, Failure } from './ui/parts.js'
 import { WebhooksPage } from './webhooks/page.js'
 
 const pages: (Page & { needs: Caller['may'][number]; show: (route: Route) => ReactNode })[] = [
-  { page: 'cluster', title: 'Cluster', needs: 'monitor', show: () => <ClusterPage /> },
   {
     page: 'rooms',
     title: 'Rooms',
     needs: 'inspect',
     show: ({ name, query }) => (name ? <RoomPage name={name} /> : <RoomsPage query={query} />),
   },
+  { page: 'cluster', title: 'Cluster', needs: 'monitor', show: () => <ClusterPage /> },
   { page: 'policies', title: 'Policies', needs: 'operate', show: ({ query }) => <PoliciesPage query={query} /> },
   { page: 'webhooks', title: 'Webhooks', needs: 'operate', show: () => <WebhooksPage /> },
 ]
@@ -81,7 +81,7 @@ function Console() {
     <>
       <Bar pages={open} current={page?.page} acting={acting} setActing={setActing} />
       <main ref={main} tabIndex={-1}>
-        <Trouble every={page?.page === 'cluster' ? 5000 : 15_000} />
+        <Trouble page={page?.page} every={page?.page === 'cluster' ? 5000 : 15_000} />
         <Boundary key={place} instead={error => <Failure error={error} />}>
           <Acts on={acting}>
             {page && open.includes(page) ? (

@@ -39,7 +39,7 @@ export function Bar({ pages, current, acting, setActing }: Props) {
       <User />
       {mayAct && (
         <button type="button" role="switch" className="switch" aria-checked={acting} onClick={() => setActing(!acting)}>
-          Act
+          Allow changes
         </button>
       )}
     </header>

@@ -204,3 +204,44 @@ export interface Webhook {
   /** The oldest that wait, if one webhook was asked for. */
   next?: { id: string; type: string; room: string; at: string }[]
 }
+
+export interface RefusedWrite {
+  at: string
+  count: number
+  session?: string
+  user?: string
+  peer?: string
+  name?: string
+  role?: string
+  do: string
+  store?: string
+  key?: string
+  topic?: string
+  code: string
+  message: string
+  why?: string
+}
+
+export interface RefusedWrites {
+  refusals: RefusedWrite[]
+  missing: string[]
+}
+
+export interface SessionRecord {
+  room: string
+  session: string
+  started_at: string
+  present?: boolean
+  ended_at?: string
+  reason?: 'ended' | 'empty' | 'idle'
+  ended_by?: string
+  user_count?: number
+  users?: { user: string; name?: string; first_at: string; last_at: string }[]
+  more_users?: boolean
+  webhooks?: { webhook: string; state: 'waiting' | 'delivered' | 'gone' | 'expired' | 'dropped'; last?: WebhookAnswer }[]
+}
+
+export interface Sessions {
+  sessions: SessionRecord[]
+  more?: boolean
+}

@@ -1,5 +1,6 @@
 import type { ConclaveError } from '@conclave/client'
 import { type FormEvent, useState } from 'react'
+import { server } from './api.js'
 import { sentence } from './format.js'
 import { parseRoute, useTitle } from './route.js'
 import type { Caller } from './shapes.js'
@@ -31,8 +32,11 @@ export function SignIn({ refused, caller }: { refused?: ConclaveError; caller?: 
             <Text>{why}</Text>
           </p>
         )}
-        <p>This cluster checks tokens. This command opens the console with one that lives for an hour:</p>
-        <pre>conclave console --server {location.origin} --keys keys.yaml --key ops</pre>
+        <p>This cluster checks tokens. This command opens the console with a token that is valid for an hour:</p>
+        <pre>conclave console --server {server} --keys keys.yaml --key ops</pre>
+        <p className="soft">
+          In a directory made by <code>conclave init</code>, run <code>conclave console</code> without flags.
+        </p>
         <Field label="Or paste an operator's token, or the secret for monitoring">
           <input name="token" type="password" required autoComplete="off" />
         </Field>
@@ -48,7 +52,7 @@ function whyNot(refused?: ConclaveError, caller?: Caller): string {
   if (!token.get()) return ''
   if (!refused) return `The console is for operators. This token has the role ${caller?.role ?? 'of a user'}.`
   if (refused.details.reason === 'expired') {
-    return 'Your token has expired. To go on where you were, run the command with --print, and paste what it prints.'
+    return 'Your token has expired. To continue where you were, run the command with --print, and paste what it prints.'
   }
   return `The node refuses this token. ${sentence(refused.message)}`
 }

@@ -12,23 +12,22 @@ import { Text } from './ui/text.js'
 const leaderlessEvery = 3000
 
 /** Reads the status every so many ms, and says on every page if the node is gone or has no leader. */
-export function Trouble({ every }: { every: number }) {
+export function Trouble({ page, every }: { page?: string; every: number }) {
   const leaderless = useCluster().data?.leader === null
   const cluster = useCluster({ every: leaderless ? leaderlessEvery : every }).data
   useRead(useMay('monitor') ? null : '/v1/caller', every)
   const consoles = useConsoles(cluster)
   const answers = useSignal(nodeAnswers)
-  const { page } = useRoute()
   if (!answers) {
     const others = cluster?.members.filter(({ id }) => id !== cluster.id && consoles[id]) ?? []
     return (
       <div className="note bad banner gone" role="alert">
         <p>
           <strong>
-            <Text>{cluster?.id ?? 'This node'}</Text> does not answer.
+            <Text>{cluster?.id ?? 'This node'}</Text> does not respond.
           </strong>{' '}
           This page comes from it, so what you see is old.{' '}
-          {cluster && !isMember(cluster) ? 'The node is not a member.' : 'It goes on when the node is back.'}
+          {cluster && !isMember(cluster) ? 'The node is not a member.' : 'It updates again when the node is back.'}
         </p>
         {others.map(({ id }) => (
           <OtherConsole key={id} id={id} address={consoles[id]!} />
@@ -36,12 +35,12 @@ export function Trouble({ every }: { every: number }) {
       </div>
     )
   }
-  if (!cluster || cluster.leader || page === 'cluster' || !page) return null
+  if (!cluster || cluster.leader || page === 'cluster') return null
   return (
     <div className="note bad banner" role="alert">
       <p>
         <strong>
-          <Text>{cluster.id}</Text> knows no leader.
+          <Text>{cluster.id}</Text> has no leader.
         </strong>{' '}
         Nothing can be changed, and what you see may be old.
       </p>
@@ -89,7 +88,7 @@ function OtherConsole({ id, address }: { id: string; address: string }) {
   }
   return (
     <a href={to()} onClick={go}>
-      Go on at <Text>{id}</Text>
+      Continue on <Text>{id}</Text>
     </a>
   )
 }

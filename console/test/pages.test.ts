@@ -2,6 +2,7 @@
 // nodes come last.
 import './pages/rooms.js'
 import './pages/room.js'
+import './pages/support.js'
 import './pages/text.js'
 import './pages/access.js'
 import './pages/policies.js'

@@ -12,7 +12,7 @@ export class Receiver {
     for await (const part of request) body += part
     const event = JSON.parse(body)
     if (status === 200) this.taken.push(event.test ? 'test' : `${event.type} ${event.data.room}`)
-    // A long pause, so that only "Send again" can end it.
+    // A long pause, so that only "Retry now" can end it.
     answer.writeHead(status, { 'Retry-After': 600 }).end()
   })
 

@@ -11,6 +11,7 @@ import (
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/metrics"
+	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/api/internal/watch"
 	"conclave/api/internal/web"
@@ -40,5 +41,8 @@ func New(
 	cfg Config, node service.Node, front *web.Front, hub *watch.Hub, svc *service.Service, limits *limit.Limits,
 	m *metrics.Set,
 ) *Handlers {
+	if node, ok := node.(refusalExchange); ok {
+		node.ServeRefusals(func(room string) []byte { return protocol.Marshal(svc.Recent.Refusals(room)) })
+	}
 	return &Handlers{cfg: cfg, node: node, front: front, hub: hub, svc: svc, limits: limits, metrics: m}
 }

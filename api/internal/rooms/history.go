@@ -92,7 +92,7 @@ func appendCircumstances(b []byte, e *fsm.Event, previous []byte) []byte {
 		if previous != nil {
 			b = protocol.AppendRaw(b, "previous", previous)
 		}
-	case fsm.EventLock, fsm.EventPeer, fsm.EventSession:
+	case fsm.EventLock, fsm.EventPeer, fsm.EventSession, fsm.EventMessageDeleted:
 		b = protocol.AppendBy(protocol.AppendName(b, "by"), e.By)
 		b = protocol.AppendTime(protocol.AppendName(b, "at"), e.At)
 		b = protocol.AppendText(b, "user", e.Owner.Subject)

@@ -31,6 +31,14 @@ type Ticket struct {
 // capacity (of large commands), rates. It leaves rights and capacity to the state machine if the command is a repeat or
 // pipelined. A refused command costs its caller nothing.
 func (s *Service) Admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket, error) {
+	t, err := s.admit(ctx, c, a)
+	if err != nil {
+		s.Recent.Refused(s.node.View(), c, err)
+	}
+	return t, err
+}
+
+func (s *Service) admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket, error) {
 	size := c.Size()
 	a.From.Wrote(c.Room, c.Caller.User, size)
 	if err := s.CheckFeatures(ctx, c); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
+	"conclave/api/internal/recent"
 )
 
 // Config has the settings of a Service. api.Config documents them; here only Auth may be zero.
@@ -21,11 +22,13 @@ type Config struct {
 	TokenQuota   limit.Quota
 	AddressShare int
 	Log          *slog.Logger
+	Wall         func() int64 // Unix ms
 }
 
 // Service serves the requests of one node. Its methods may be called from any goroutine.
 type Service struct {
 	Grants     *Grants
+	Recent     *recent.Records
 	TokenQuota limit.Quota   // of the writes of one token's subject in a room
 	Closing    chan struct{} // closed when the server begins to close
 
@@ -37,10 +40,12 @@ type Service struct {
 	profiles map[string]protocol.Profile
 }
 
-// New returns the service of a node. The caller must pass the node's publications to Grants.Observe.
+// New returns the service of a node. The caller must pass the node's publications to Grants.Observe and
+// Recent.Observe, and run Recent.Run.
 func New(cfg Config, node Node, limits *limit.Limits) *Service {
 	return &Service{
-		Grants: NewGrants(), TokenQuota: cfg.TokenQuota, Closing: make(chan struct{}),
+		Grants: NewGrants(), Recent: recent.New(node.ID(), cfg.Wall),
+		TokenQuota: cfg.TokenQuota, Closing: make(chan struct{}),
 		cfg: cfg, node: node, limits: limits, log: cfg.Log, auth: cfg.Auth, profiles: cfg.Profiles,
 	}
 }

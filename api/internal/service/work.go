@@ -56,6 +56,9 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 // unknown. It must be called for every command that writes values. Those that only release or cancel over a
 // socket cost about what was estimated.
 func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
+	if r != nil && r.Refusal != nil && !r.Repeated {
+		s.Recent.Refused(s.node.View(), c, r.Refusal)
+	}
 	session, charged := t.session, t.work
 	if charged > 0 && c.Txn != nil {
 		s.limits.Meter.TrackPending(c.Room, c.Txn, -1)

@@ -30,7 +30,7 @@ const rows: [string, (quorum: Quorum) => number | string][] = [
   ['Voters', ({ voters }) => voters],
   ['Needed for a majority', ({ needed }) => needed],
   ['Answer', ({ up }) => up],
-  ['May still fail', ({ spare }) => (spare < 0 ? 'no majority' : spare)],
+  ['Failure tolerance', ({ spare }) => (spare < 0 ? 'no majority' : spare)],
 ]
 
 /** The majority now and after a change. It follows the nodes while the dialog is open. */
@@ -73,7 +73,7 @@ export function AddNode({ cluster }: { cluster: Cluster }) {
   }
   return (
     <Ask title="Add a node" confirm="Add" run={run}>
-      <p>The node must run already, with an empty data folder. It gets its vote when it has caught up.</p>
+      <p>The node must already be running, with an empty data directory. It gets its vote when it has caught up.</p>
       <div className="pair">
         <Field label="Id">
           <input name="id" placeholder="n4" required {...verbatim} />
@@ -115,7 +115,7 @@ export function ChangeVote({ cluster, member: { id, voter } }: Props) {
   }
   return (
     <Ask title={`${verb} ${id} to a ${voter ? 'replica' : 'voter'}?`} confirm={`${verb} ${id}`} run={run}>
-      <p>{voter ? 'It goes on serving clients, but no longer votes.' : 'It counts for the majority, and may lead.'}</p>
+      <p>{voter ? 'It keeps serving clients, but no longer votes.' : 'It counts towards the quorum, and can become the leader.'}</p>
       <Effect change={members => members.map(member => (member.id === id ? { ...member, voter: !voter } : member))} />
     </Ask>
   )
@@ -128,7 +128,7 @@ export function HandOver({ cluster, member: { id } }: Props) {
     return leader && term > cluster.term ? `${leader} leads.` : 'The nodes are electing a leader.'
   }
   return (
-    <Ask title={`Hand leadership from ${cluster.leader} to ${id}?`} confirm={`Hand over to ${id}`} run={run}>
+    <Ask title={`Transfer leadership from ${cluster.leader} to ${id}?`} confirm={`Transfer to ${id}`} run={run}>
       <p>Writes wait for a moment. No client is disconnected, and no lock is lost.</p>
       <Effect change={members => members} />
     </Ask>

@@ -23,7 +23,7 @@ const subjects: Subject[] = [
   { title: 'Writes', about: 'per second, in all rooms', of: p => p.writes_per_s, format: figure, once: true },
   {
     title: 'Latency',
-    about: '99 of 100 writes are faster',
+    about: 'of writes, 99th percentile (p99)',
     of: p => p.write_p99_ms,
     format: millis,
     limit: () => slowWriteMs,

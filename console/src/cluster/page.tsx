@@ -68,7 +68,7 @@ export function ClusterPage() {
 /** Answers "what may fail now?". */
 function Verdict({ cluster }: { cluster: Cluster }) {
   const { leader, failure_tolerance: spare } = cluster
-  const noLeader = isMember(cluster) ? 'Nobody leads, so nothing can be written' : `${cluster.id} is not a member`
+  const noLeader = isMember(cluster) ? 'There is no leader, so nothing can be written' : `${cluster.id} is not a member`
   const level = !leader ? 'bad' : spare ? 'good' : 'warn'
   const may = spare ? `${some(spare, 'more voter')} may fail` : 'no voter may fail now'
   return (

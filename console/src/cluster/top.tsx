@@ -26,7 +26,7 @@ export function Heaviest() {
     </>
   )
   return (
-    <Card title="Who causes the load?" tools={tools} className="heaviest">
+    <Card title="Top sources of load" tools={tools} className="heaviest">
       <ReadFailure error={error} />
       {open && data && (
         <div className="loads">

@@ -24,7 +24,7 @@ export function NewPolicy({ begin }: { begin(rooms: string): void }) {
     return 'Nothing changes until you set the policy.'
   }
   return (
-    <Ask title="New policy" confirm="Begin a draft" run={run}>
+    <Ask title="New policy" confirm="Start a draft" run={run}>
       <Field label="Rooms" hint="The name of a room, or a prefix and *, such as acme:*">
         <input name="rooms" dir="auto" required {...verbatim} />
       </Field>
@@ -56,7 +56,7 @@ export function SetPolicy({ rooms, text, rev, closes, done }: SetPolicyProps) {
   return (
     <Ask title={title} confirm={closes ? 'Close the rooms' : 'Set the policy'} danger={closes} run={run}>
       {closes && <p className="note warn">No role has a right in this policy. Everybody has to leave, hosts too.</p>}
-      <p>It counts at once, on all nodes. People whose role may no longer join are disconnected.</p>
+      <p>It takes effect at once, on all nodes. People whose role may no longer join are disconnected.</p>
       <p>The nodes keep no comments, and sort the lines.</p>
     </Ask>
   )

@@ -2,6 +2,7 @@ import { useId } from 'react'
 import type { PolicyCheck } from '../shapes.js'
 import { verbatim } from '../ui/parts.js'
 import { printable } from '../ui/text.js'
+import { tokens } from './syntax.js'
 
 interface Props {
   text: string
@@ -13,7 +14,7 @@ interface Props {
   onChange?(text: string): void
 }
 
-/** A plain text field over a copy of its text. The copy is invisible, and has the numbers and colours of lines. */
+/** A plain text field over a copy of its text. Only the copy is visible: it has line numbers and colours. */
 export function Editor({ text, check, deciding, onChange }: Props) {
   const id = useId()
   const remarks = [
@@ -27,7 +28,12 @@ export function Editor({ text, check, deciding, onChange }: Props) {
         <div aria-hidden>
           {text.split('\n').map((line, i) => (
             // biome-ignore lint/suspicious/noArrayIndexKey: a line is known by its number
-            <div key={i} className={levelOf(i + 1)} data-line={i + 1} data-text={line} />
+            <div key={i} className={levelOf(i + 1)} data-line={i + 1}>
+              {tokens(line).map(({ text, kind }, at) => (
+                // biome-ignore lint/suspicious/noArrayIndexKey: the pieces of a line have no other name
+                <span key={at} className={kind} data-text={text} />
+              ))}
+            </div>
           ))}
         </div>
         <textarea

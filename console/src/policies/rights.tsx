@@ -18,6 +18,7 @@ export const actions: Record<string, 'Key' | 'Topic' | 'Role' | ''> = {
   break: 'Key',
   send: 'Topic',
   receive: 'Topic',
+  delete_message: 'Topic',
   open: '',
   end: '',
   remove_peer: '',

@@ -36,7 +36,7 @@ export function SendMessage({ room, session, to }: InRoom & { to?: Peer }) {
       <Field label="Message">
         <textarea name="data" dir="auto" rows={3} required />
       </Field>
-      <Check name="json">The message is JSON, not a text</Check>
+      <Check name="json">The message is JSON, not plain text</Check>
     </Ask>
   )
 }
@@ -73,11 +73,11 @@ export function AdmitUser({ room, session, user }: InRoom & { user: string }) {
   }
   const title = (
     <>
-      Let <Text>{user}</Text> come back?
+      Unban <Text>{user}</Text>?
     </>
   )
   return (
-    <Ask title={title} confirm="Let in" run={run}>
+    <Ask title={title} confirm="Unban" run={run}>
       <p>The user can join this session again.</p>
     </Ask>
   )

@@ -9,12 +9,14 @@ import { link, useTitle } from '../route.js'
 import type { RoomInfo } from '../shapes.js'
 import { signalOf, useSignal } from '../signal.js'
 import { ActButton } from '../ui/acts.js'
-import { Choice, Empty, Meter, ReadFailure } from '../ui/parts.js'
+import { Choice, Meter, ReadFailure } from '../ui/parts.js'
 import { Text } from '../ui/text.js'
 import { Ago } from '../ui/time.js'
 import { SendMessage } from './acts.js'
 import { Connection } from './connection.js'
+import { useHasLeader } from './leader.js'
 import { Locks } from './locks.js'
+import { Past } from './past.js'
 import { People } from './people.js'
 import { useRoomInfo } from './reads.js'
 import { Revisions } from './revisions.js'
@@ -67,11 +69,7 @@ export function RoomPage({ name }: { name: string }) {
           leave or the next session begins.
         </p>
       )}
-      {seen.session === null && !ended && (
-        <div className="card">
-          <Empty title="This room has no session">It appears here as soon as somebody joins or opens it.</Empty>
-        </div>
-      )}
+      {seen.session === null && <Past room={name} seen={ended} />}
       {(seen.session || ended) && (
         <>
           {!narrow && fullness}
@@ -96,15 +94,21 @@ export function RoomPage({ name }: { name: string }) {
 const statusWords = {
   connecting: 'Connecting to',
   connected: 'Live on',
-  reconnecting: 'Connecting again to',
-  closed: 'Cut off from',
+  reconnecting: 'Reconnecting to',
+  closed: 'Disconnected from',
+  leaderless: 'Not live: no leader at',
+  empty: 'No session. Watching on',
 }
 
 function Head({ name, seen, info }: { name: string; seen: Seen; info?: RoomInfo }) {
   const cluster = useCluster().data
   const { session } = seen
   // A socket takes longer than a request to notice that its node hangs.
-  const status = useSignal(nodeAnswers) || seen.status !== 'connected' ? seen.status : 'reconnecting'
+  const [answers, hasLeader] = [useSignal(nodeAnswers), useHasLeader()]
+  let status: keyof typeof statusWords = seen.status
+  if (status === 'connected' && !answers) status = 'reconnecting'
+  else if (status === 'connected' && !hasLeader) status = 'leaderless'
+  else if (status === 'connected' && session === null) status = 'empty'
   return (
     <div className="head">
       <div>
@@ -121,12 +125,12 @@ function Head({ name, seen, info }: { name: string; seen: Seen; info?: RoomInfo 
           {info && (
             <>
               <span>
-                began <Ago at={info.started_at} />
+                started <Ago at={info.started_at} />
               </span>
               <span>
                 profile <Text>{info.profile}</Text>
               </span>
-              {info.lasting && <span>lasts</span>}
+              {info.lasting && <span>persistent</span>}
               <span>session {info.session}</span>
             </>
           )}

@@ -1,7 +1,9 @@
 import { useMemo, useRef, useState } from 'react'
 import { clock, count, moment } from '../format.js'
+import type { RefusedWrite } from '../shapes.js'
 import { List, useUnfolded } from '../ui/list.js'
 import { Card, matches, Search } from '../ui/parts.js'
+import { hasText, idOf, Refused, useRefusals } from './refusals.js'
 import { OneStep } from './step.js'
 import type { Earlier, Revision } from './timeline.js'
 import type { RoomWatch, Seen } from './watch.js'
@@ -13,12 +15,12 @@ interface Props {
   setSearch(text: string): void
 }
 
-const keyOf = (revision: Revision): number => revision.rev
+const keyOf = (item: Revision | RefusedWrite): number | string => ('rev' in item ? item.rev : idOf(item))
 
 const endings: Record<Earlier, string> = {
   more: 'Loading earlier revisions…',
   nothing: 'The session has nothing earlier.',
-  forgotten: 'The node has forgotten what came earlier. It keeps about a megabyte, until ten silent minutes pass.',
+  forgotten: 'The node has forgotten earlier events. It keeps about a megabyte until it restarts or the room is inactive for ten minutes, and then only the last ones of a persistent room.',
   dropped: 'This page keeps only the newest revisions. conclave history may have earlier changes.',
 }
 
@@ -31,13 +33,19 @@ export function Revisions({ watch, seen, search, setSearch }: Props) {
   const { revisions, earlier } = seen
   const [held, setHeld] = useState<{ revisions: readonly Revision[]; byScrolling: boolean }>()
   const [isOpen, toggle] = useUnfolded<string>()
+  const refusals = useRefusals(watch.name)
   const scroller = useRef<HTMLDivElement>(null)
 
   const shown = useMemo(() => {
     const oldest = held?.revisions.at(-1)?.rev ?? 0
     const all = held ? [...held.revisions, ...revisions.filter(({ rev }) => rev < oldest)] : revisions
-    return search ? all.flatMap(revision => narrowed(revision, search, watch)) : all
-  }, [held, revisions, search, watch])
+    // Refusals that are older than the loaded revisions would seem to come right before them.
+    const [from, to] = [earlier === 'more' ? (all.at(-1)?.at ?? '') : '', held ? (all[0]?.at ?? '') : '9']
+    const refused = refusals?.refusals.filter(
+      no => no.session === watch.session && no.at >= from && no.at <= to && hasText(no, search),
+    )
+    return byTime(search ? all.flatMap(revision => narrowed(revision, search, watch)) : all, refused ?? [])
+  }, [held, revisions, search, watch, refusals, earlier])
 
   const scrolled = (top: number) => {
     if (top > 0 && !held) setHeld({ revisions, byScrolling: true })
@@ -52,21 +60,25 @@ export function Revisions({ watch, seen, search, setSearch }: Props) {
     <>
       <Search label="Key or name" value={search} onChange={setSearch} />
       <button type="button" onClick={pauseOrResume}>
-        {!held ? 'Pause' : waiting ? `Show ${count(waiting)} new` : 'Go on'}
+        {!held ? 'Pause' : waiting ? `Show ${count(waiting)} new` : 'Resume'}
       </button>
     </>
   )
   const footer = earlier && (
     <p className="footer">
-      {search && shown.length === 0 && earlier !== 'more' && 'Nothing fits. '}
+      {search && shown.length === 0 && earlier !== 'more' && 'Nothing matches. '}
       {endings[earlier]}
+      {!!refusals?.missing.length && ` Refused writes at ${refusals.missing.join(', ')} are missing.`}
     </p>
   )
   const list = { items: shown, keyOf, footer, scroller, onScroll: scrolled, onEnd: watch.loadEarlier }
   return (
     <Card title="Timeline" tools={tools} className="part">
       <List label="Revisions" height={64} {...list}>
-        {({ rev, at, by, steps }) => (
+        {item => {
+          if (!('rev' in item)) return <Refused refused={item} />
+          const { rev, at, by, steps } = item
+          return (
           <div className="revision">
             <p className="when">
               <time dateTime={at} title={moment(at)}>
@@ -88,10 +100,20 @@ export function Revisions({ watch, seen, search, setSearch }: Props) {
               {isOpen(`${rev}`) && steps.length > mostSteps && <small> Search to find the others.</small>}
             </div>
           </div>
-        )}
+        )}}
       </List>
     </Card>
   )
+}
+
+/** Sorts refusals, the oldest first, in among revisions, the newest first. */
+function byTime(revisions: readonly Revision[], refusals: RefusedWrite[]): (Revision | RefusedWrite)[] {
+  const items: (Revision | RefusedWrite)[] = []
+  for (const revision of revisions) {
+    while (refusals.length && refusals.at(-1)!.at >= revision.at) items.push(refusals.pop()!)
+    items.push(revision)
+  }
+  return [...items, ...refusals.reverse()]
 }
 
 /** Returns a revision with only the events that somebody searches, or nothing. */
@@ -99,7 +121,7 @@ function narrowed(revision: Revision, search: string, watch: RoomWatch): Revisio
   if (revision.by && matches(search, watch.who(revision.by), revision.by.user)) return [revision]
   const steps = revision.steps.filter(({ event }) => {
     if (event.type === 'session') return false
-    if (event.type === 'message') return matches(search, event.topic)
+    if ('topic' in event) return matches(search, event.topic)
     if (event.type === 'peer') return matches(search, event.peer.name, event.peer.user, event.peer.peer)
     return matches(search, event.key, event.type === 'lock' ? watch.names.get(event.owner ?? '') : undefined)
   })

@@ -33,7 +33,7 @@ export function OneStep({ step: { event, before }, by, watch, session, open, tog
         {said}
         {removed && session && (
           <ActButton on={removed} opens={<AdmitUser room={watch.name} session={session} user={removed} />}>
-            Let back in
+            Unban
           </ActButton>
         )}
       </div>
@@ -110,7 +110,7 @@ const sentences: Record<string, string> = {
   'delete deleted': 'WHO deleted KEY',
   'delete replaced': 'WHO replaced the store, and so deleted KEY',
   'delete expired': 'KEY expired',
-  'delete unbound': 'KEY went with the peer that it was bound to',
+  'delete unbound': 'KEY was deleted, because the peer that it was bound to left',
   'lock acquired': 'OWNER got the lock of KEY',
   'lock released': 'OWNER released the lock of KEY',
   'lock expired': 'OWNER lost the lock of KEY, because the lease ran out',
@@ -123,9 +123,11 @@ const sentences: Record<string, string> = {
   'peer left': 'OWNER left',
   'peer removed': 'WHO removed OWNER',
   'peer grace': 'OWNER did not come back in time',
-  'peer expired': 'OWNER gave no sign of life, and left',
+  'peer expired': 'OWNER left, because its TTL expired',
   'message sent': 'WHO sent a message on KEY',
-  'session started': 'WHO began the session',
+  'message_deleted deleted': 'WHO deleted a message on KEY',
+  'message_deleted dropped': 'The oldest kept message on KEY was dropped',
+  'session started': 'WHO started the session',
   'session ended': 'The session was ended',
   'session empty': 'The session ended, because everybody had left',
   'session idle': 'The session ended, because nobody used it',
@@ -134,7 +136,7 @@ const sentences: Record<string, string> = {
 function kindOf(event: PastEvent): string {
   if (event.type === 'put') return event.version === 1 ? 'created' : 'changed'
   if (event.type === 'message') return 'sent'
-  if (event.type === 'delete') return event.reason
+  if (event.type === 'delete' || event.type === 'message_deleted') return event.reason
   return ('reason' in event && event.reason) || event.state
 }
 
@@ -146,7 +148,7 @@ function describe(event: PastEvent, by: By | undefined, watch: RoomWatch): React
   )
   const words: Record<string, ReactNode> = { WHO: by ? person(watch.who(by)) : 'Somebody' }
   if ('key' in event) words.KEY = <Key store={event.store} name={event.key} />
-  if (event.type === 'message') words.KEY = <Key store="default" name={event.topic} />
+  if ('topic' in event) words.KEY = <Key store="default" name={event.topic} />
   if (event.type === 'peer') words.OWNER = person(nameOf(event.peer))
   if (event.type === 'lock') {
     const named = (owner: string) => watch.names.get(owner) ?? (owner.startsWith('h:') ? 'A server' : owner)

@@ -50,7 +50,7 @@ export class RoomWatch {
   private room?: Source
   private timeline = new Timeline()
   /** The session that the timeline is of. */
-  private session?: string
+  session?: string
   /** The events of the newest revision. They come one by one. */
   private coming: [PastEvent, Entry?][] = []
   /** `undefined` when a key has come or gone, so that they must be sorted again. */

@@ -21,7 +21,7 @@ export function OpenRoom() {
       <Field label="Profile" hint="It sets the limits of the room. Leave it empty for the nodes' default.">
         <input name="profile" {...verbatim} />
       </Field>
-      <Check name="lasting">The room lasts. Otherwise it ends after five minutes without people and writes</Check>
+      <Check name="lasting">Persistent. Otherwise the room ends after five minutes without people or writes</Check>
     </Ask>
   )
 }

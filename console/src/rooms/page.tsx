@@ -2,10 +2,11 @@ import { useEffect, useState } from 'react'
 import { some } from '../format.js'
 import { link, replaceRoute, useTitle } from '../route.js'
 import { ActButton } from '../ui/acts.js'
-import { Empty, Search } from '../ui/parts.js'
+import { Choice, Empty, Search } from '../ui/parts.js'
 import { Text } from '../ui/text.js'
 import { useSettled } from '../ui/time.js'
 import { OpenRoom } from './acts.js'
+import { SessionList } from './sessions.js'
 import { type Order, orders, RoomTable } from './table.js'
 
 /** All rooms. The node sorts and searches. Both are in the address, so the Back button finds them again. */
@@ -14,14 +15,11 @@ export function RoomsPage({ query }: { query: URLSearchParams }) {
   const asked = query.get('sort') ?? ''
   const sort = (Object.hasOwn(orders, asked) ? asked : 'peers') as Order
   const search = query.get('search') ?? ''
+  const [user, show] = [query.get('user') ?? '', query.get('show') === 'ended' ? 'ended' : 'live'] as const
   const [total, setTotal] = useState<number>()
-  const [typed, setTyped] = useState(search)
-  const settled = useSettled(typed.trim(), 200)
-  useEffect(() => setTyped(typed => (typed.trim() === search ? typed : search)), [search])
-  // biome-ignore lint/correctness/useExhaustiveDependencies: only typing changes the address here
-  useEffect(() => {
-    if (settled !== search) replaceRoute(link('rooms', '', { sort: asked, search: settled }))
-  }, [settled])
+  const change = (changed: Record<string, string>) =>
+    replaceRoute(link('rooms', '', { ...Object.fromEntries(query), ...changed }))
+  const listsLive = show === 'live' && !user
   const counted = (n: number) => (search ? `${some(n, 'room has', 'rooms have')} this in the name` : some(n, 'room'))
   return (
     <>
@@ -29,16 +27,27 @@ export function RoomsPage({ query }: { query: URLSearchParams }) {
         <div>
           <h1>Rooms</h1>
           <p className="facts" role="status">
-            {total !== undefined && counted(total)}
+            {listsLive && total !== undefined && counted(total)}
+            {user && 'The live and recently ended rooms of this user'}
           </p>
         </div>
         <div className="buttons">
-          <Search label="Find a room" value={typed} onChange={setTyped} />
+          {!user && (
+            <Choice
+              label="Which rooms"
+              options={{ live: 'Live', ended: 'Recently ended' }}
+              value={show}
+              onChange={chosen => change({ show: chosen === 'live' ? '' : chosen })}
+            />
+          )}
+          <SearchInAddress label="Find a room" value={search} onSettled={search => change({ search })} />
+          <SearchInAddress label="Find a user" value={user} onSettled={user => change({ user })} />
           <ActButton opens={<OpenRoom />}>Open a room</ActButton>
         </div>
       </div>
-      <RoomTable sort={sort} search={search} total={total} setTotal={setTotal} />
-      {total === 0 && (
+      {!listsLive && <SessionList contains={search} user={user} />}
+      {listsLive && <RoomTable sort={sort} search={search} total={total} setTotal={setTotal} />}
+      {listsLive && total === 0 && (
         <div className="card">
           <NoRooms search={search} />
         </div>
@@ -47,13 +56,25 @@ export function RoomsPage({ query }: { query: URLSearchParams }) {
   )
 }
 
+/** A search field whose text goes into the address when the typing pauses, and follows the address otherwise. */
+function SearchInAddress({ label, value, onSettled }: { label: string; value: string; onSettled(text: string): void }) {
+  const [typed, setTyped] = useState(value)
+  const settled = useSettled(typed.trim(), 200)
+  useEffect(() => setTyped(typed => (typed.trim() === value ? typed : value)), [value])
+  // biome-ignore lint/correctness/useExhaustiveDependencies: only typing changes the address here
+  useEffect(() => {
+    if (settled !== value) onSettled(settled)
+  }, [settled])
+  return <Search label={label} value={typed} onChange={setTyped} />
+}
+
 function NoRooms({ search }: { search: string }) {
   if (search) {
     return (
       <Empty title="No room has this in its name">
-        Only rooms with a session are listed.{' '}
+        Only rooms with a live session are listed.{' '}
         <a href={link('rooms', search)}>
-          Wait for <Text>{search}</Text>
+          See the earlier sessions of <Text>{search}</Text>, or wait for a new one
         </a>
       </Empty>
     )

@@ -95,10 +95,10 @@ function Columns({ sort, search, acting }: { sort: Order; search: string; acting
             </button>
           </th>
         ))}
-        <th className="began">Began</th>
+        <th className="began">Started</th>
         {acting && (
           <th className="acts">
-            <span className="unseen">Acts</span>
+            <span className="unseen">Actions</span>
           </th>
         )}
       </tr>
@@ -114,7 +114,7 @@ function Row({ room, index, acting }: { room: RoomSummary; index: number; acting
           <a href={link('rooms', room.room)} className="cut">
             <Text>{room.room}</Text>
           </a>
-          {room.lasting && <span className="badge">lasts</span>}
+          {room.lasting && <span className="badge">persistent</span>}
         </div>
       </td>
       <td className={room.peers ? undefined : 'soft'}>{count(room.peers)}</td>

@@ -1,4 +1,4 @@
-// Everything that changes something goes through this file: a button that exists only while "Act" is on, and a dialog
+// Everything that changes something goes through this file: a button that exists only while changes are allowed, and a dialog
 // that says what will happen. The dialog belongs to the page, so it stays when the row of its button moves or goes.
 import type { Retry } from '@conclave/client'
 import { createContext, type FormEvent, type ReactNode, useContext, useEffect, useId, useRef, useState } from 'react'
@@ -166,6 +166,6 @@ export function checkedJson(text: string): string {
     JSON.parse(text)
     return text
   } catch (error) {
-    throw new Error(`This is not JSON. A text needs "quotes". ${(error as Error).message}`)
+    throw new Error(`This is not JSON. A string needs "quotes". ${(error as Error).message}`)
   }
 }

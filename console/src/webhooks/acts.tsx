@@ -14,11 +14,11 @@ export function answerOf({ status, error }: WebhookAnswer): string {
 export function TestWebhook({ webhook: { name } }: { webhook: Webhook }) {
   const run = async () => {
     const answer = await act<WebhookAnswer>('POST', path`/v1/webhooks/${name}/test`, { patience: testPatience })
-    if (!answer.ok) throw new Error(`The receiver has not taken the example: ${answerOf(answer)}`)
-    return `The receiver has taken the example: ${answerOf(answer)}.`
+    if (!answer.ok) throw new Error(`The receiver rejected the test event: ${answerOf(answer)}`)
+    return `The receiver accepted the test event: ${answerOf(answer)}.`
   }
   return (
-    <Ask title={`Test ${name}`} confirm="Send an example" run={run}>
+    <Ask title={`Test ${name}`} confirm="Send a test event" run={run}>
       <p>
         The receiver gets a signed example with <code>"test": true</code>. Its answer may take 15 seconds.
       </p>
@@ -29,10 +29,10 @@ export function TestWebhook({ webhook: { name } }: { webhook: Webhook }) {
 export function Redeliver({ webhook: { name, waiting } }: { webhook: Webhook }) {
   const run = async () => {
     await act('POST', path`/v1/webhooks/${name}/redeliver`)
-    return `What waits for ${name} is sent again.`
+    return `Pending deliveries of ${name} is sent again.`
   }
   return (
-    <Ask title={`Send again what waits for ${name}?`} confirm="Send again" run={run}>
+    <Ask title={`Retry the pending deliveries of ${name}?`} confirm="Retry now" run={run}>
       <p>
         The leader tries {some(waiting, 'result')} now, and does not wait for the end of its pauses. What was delivered
         or dropped cannot be sent again.
@@ -51,7 +51,7 @@ export function PauseOrStart({ webhook: { name, paused } }: { webhook: Webhook }
     <Ask title={`${verb} ${name}?`} confirm={`${verb} ${name}`} run={run}>
       <p>
         {paused
-          ? 'The receiver gets what waits, and all later results. Do not start it if this cluster is a copy of another.'
+          ? 'The receiver gets the pending deliveries, and all later results. Do not start it if this cluster is a copy of another.'
           : 'The receiver gets nothing. Results wait in the outbox, and the oldest are dropped when that is full.'}
       </p>
     </Ask>

@@ -11,7 +11,7 @@ import { answerOf, PauseOrStart, Redeliver, TestWebhook } from './acts.js'
 
 const every = 5000
 
-/** What waits for each receiver, and how it has answered. */
+/** Pending deliveries of each receiver, and how it has answered. */
 export function WebhooksPage() {
   useTitle('Webhooks')
   const { data, error } = useRead<{ webhooks: Webhook[] }>(stale('/v1/webhooks'), every)
@@ -20,7 +20,7 @@ export function WebhooksPage() {
       <div className="head">
         <div>
           <h1>Webhooks</h1>
-          <p className="facts">Results of rooms wait here until their receiver takes them, for up to three days.</p>
+          <p className="facts">Results of rooms wait here until their receiver accepts them, for up to three days.</p>
         </div>
       </div>
       <ReadFailure error={error} />
@@ -74,7 +74,7 @@ function OneWebhook({ webhook }: { webhook: Webhook }) {
       </div>
       {last && (
         <p className={last.ok ? 'note good' : 'note bad'}>
-          Last answer, <Ago at={last.at} />:{' '}
+          Last response, <Ago at={last.at} />:{' '}
           <strong>
             <Text>{answerOf(last)}</Text>
           </strong>
@@ -84,7 +84,7 @@ function OneWebhook({ webhook }: { webhook: Webhook }) {
       <div className="buttons">
         {waiting > 0 && (
           <button type="button" aria-expanded={open} onClick={() => setOpen(!open)}>
-            {open ? 'Hide' : 'Show'} what waits
+            {open ? 'Hide' : 'Show'} pending deliveries
           </button>
         )}
         <ActButton on={name} opens={<TestWebhook webhook={webhook} />}>
@@ -92,7 +92,7 @@ function OneWebhook({ webhook }: { webhook: Webhook }) {
         </ActButton>
         {waiting > 0 && !paused && (
           <ActButton on={name} opens={<Redeliver webhook={webhook} />}>
-            Send again
+            Retry now
           </ActButton>
         )}
         <ActButton on={name} opens={<PauseOrStart webhook={webhook} />}>
@@ -169,7 +169,7 @@ function Waiting({ name }: { name: string }) {
   return (
     <div className="loads">
       <ReadFailure error={error} />
-      <table aria-label={`What waits for ${name}`}>
+      <table aria-label={`Pending deliveries of ${name}`}>
         <thead>
           <tr>
             <th>Room</th>

@@ -17,7 +17,7 @@ test('a node is added, promoted, demoted and removed, and leadership moves, afte
   const next = (await stage.status()).members.find(({ leader }) => !leader)!.id
   await press(button(page, `Hand over: ${next}`))
   await sees(dialog, 'The majority stays as it is')
-  await confirm(page, `Hand over to ${next}`, { action: 'transfer_leadership', member: next })
+  await confirm(page, `Transfer to ${next}`, { action: 'transfer_leadership', member: next })
   await expect.poll(async () => (await stage.status()).leader).toBe(next)
 
   await expect.poll(() => stage.cluster.log(n4)).toContain('listening')

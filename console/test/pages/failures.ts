@@ -38,12 +38,12 @@ test('a room misses nothing when the leader is killed, and leads to another node
   await sees(page.getByRole('status'), 'Live')
 
   cluster.kill(own)
-  await sees(page.getByRole('alert'), `n${own + 1} does not answer`)
-  const way = page.getByRole('link', { name: `Go on at n${third + 1}` })
+  await sees(page.getByRole('alert'), `n${own + 1} does not respond`)
+  const way = page.getByRole('link', { name: `Continue on n${third + 1}` })
   expect(await way.getAttribute('href')).toBe(`${cluster.servers[third]}/console/#/rooms/storm`)
   await expectAccessible(page)
   await press(way)
-  await sees(page.getByRole('alert'), `n${third + 1} knows no leader`)
+  await sees(page.getByRole('alert'), `n${third + 1} has no leader`)
   await sees(page.getByRole('main'), new RegExp(`own copy.*version ${writes}Ada.*${writes - 1}→${writes}`))
   await press(page.getByRole('link', { name: 'See why' }))
   await sees(page.getByRole('main'), 'No leader: 2 of 3 voters are needed, 1 answers.')
@@ -52,4 +52,8 @@ test('a room misses nothing when the leader is killed, and leads to another node
   await page.goBack()
   await sees(page.getByRole('status'), 'Live')
   await sees(part(page, 'State'), `version ${writes}`)
+
+  // The socket stays open for ten seconds without a leader. Only the node's probe can say this while it does.
+  cluster.kill(own)
+  await sees(page.getByRole('status'), `Not live: no leader at n${third + 1}`)
 })

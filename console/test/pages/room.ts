@@ -45,8 +45,8 @@ test('a room shows its state, people, locks and timeline, and an operator acts o
   await confirm(page, 'Remove', { action: 'remove_peer', bar: true })
   await expect(stage.join('call', 'Bob')).rejects.toMatchObject({ details: { reason: 'barred' } })
   await sees(timeline, 'eve removed Bob')
-  await press(button(page, 'Let back in: bob'))
-  await confirm(page, 'Let in', { action: 'admit_user', target: 'bob' })
+  await press(button(page, 'Unban: bob'))
+  await confirm(page, 'Unban', { action: 'admit_user', target: 'bob' })
   await stage.join('call', 'Bob')
 
   await press(button(page, 'End the room'))

@@ -21,7 +21,7 @@ test('the list of rooms asks only for the pages in sight, and searches, sorts, e
   await page.evaluate(() => scrollTo(0, 0))
   await press(button(page, 'Size'))
   await sees(rows.first(), /zebra.*4\.89 KiB/)
-  await type(page.getByRole('searchbox'), 'QUIZ-100')
+  await type(page.getByLabel('Find a room'), 'QUIZ-100')
   await sees(page.getByRole('status'), '2 rooms have this')
   await switchToAct(page)
   await expectAccessible(page)
