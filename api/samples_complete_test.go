@@ -161,7 +161,7 @@ func into[T any]() any { return new(T) }
 // which have files of their own.
 var unsampled = []string{
 	"getClientJS", "getMetrics", "getDebugReport", "getOpenAPI", "getProfile", "getSnapshot", "openSocket",
-	"findConsole", "getConsole", "getConsoleFile",
+	"getHome", "findConsole", "getConsole", "getConsoleFile",
 }
 
 // found is everything that was seen in samples, by a name that says what it is.

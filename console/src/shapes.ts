@@ -238,7 +238,11 @@ export interface SessionRecord {
   user_count?: number
   users?: { user: string; name?: string; first_at: string; last_at: string }[]
   more_users?: boolean
-  webhooks?: { webhook: string; state: 'waiting' | 'delivered' | 'gone' | 'expired' | 'dropped'; last?: WebhookAnswer }[]
+  webhooks?: {
+    webhook: string
+    state: 'waiting' | 'delivered' | 'gone' | 'expired' | 'dropped'
+    last?: WebhookAnswer
+  }[]
 }
 
 export interface Sessions {

@@ -115,7 +115,11 @@ export function ChangeVote({ cluster, member: { id, voter } }: Props) {
   }
   return (
     <Ask title={`${verb} ${id} to a ${voter ? 'replica' : 'voter'}?`} confirm={`${verb} ${id}`} run={run}>
-      <p>{voter ? 'It keeps serving clients, but no longer votes.' : 'It counts towards the quorum, and can become the leader.'}</p>
+      <p>
+        {voter
+          ? 'It keeps serving clients, but no longer votes.'
+          : 'It counts towards the quorum, and can become the leader.'}
+      </p>
       <Effect change={members => members.map(member => (member.id === id ? { ...member, voter: !voter } : member))} />
     </Ask>
   )

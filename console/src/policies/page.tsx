@@ -36,7 +36,9 @@ export function PoliciesPage({ query }: { query: URLSearchParams }) {
       <div className="head">
         <div>
           <h1>Policies</h1>
-          <p className="facts">Only the longest pattern that matches a room applies. What it does not list is denied.</p>
+          <p className="facts">
+            Only the longest pattern that matches a room applies. What it does not list is denied.
+          </p>
         </div>
         <div className="buttons">
           <ActButton opens={<NewPolicy begin={begin} />}>New policy</ActButton>

@@ -20,7 +20,8 @@ const keyOf = (item: Revision | RefusedWrite): number | string => ('rev' in item
 const endings: Record<Earlier, string> = {
   more: 'Loading earlier revisions…',
   nothing: 'The session has nothing earlier.',
-  forgotten: 'The node has forgotten earlier events. It keeps about a megabyte until it restarts or the room is inactive for ten minutes, and then only the last ones of a persistent room.',
+  forgotten:
+    'The node has forgotten earlier events. It keeps about a megabyte until it restarts or the room is inactive for ten minutes, and then only the last ones of a persistent room.',
   dropped: 'This page keeps only the newest revisions. conclave history may have earlier changes.',
 }
 
@@ -79,28 +80,29 @@ export function Revisions({ watch, seen, search, setSearch }: Props) {
           if (!('rev' in item)) return <Refused refused={item} />
           const { rev, at, by, steps } = item
           return (
-          <div className="revision">
-            <p className="when">
-              <time dateTime={at} title={moment(at)}>
-                {clock(at)}
-              </time>
-              <small>rev {count(rev)}</small>
-            </p>
-            <div>
-              {steps.slice(0, isOpen(`${rev}`) ? mostSteps : firstSteps).map((step, i) => {
-                const id = `${rev}/${i}`
-                const fold = { open: isOpen(id), toggle: () => toggle(id) }
-                return <OneStep key={id} step={step} by={by} watch={watch} session={seen.session} {...fold} />
-              })}
-              {steps.length > firstSteps && (
-                <button type="button" className="quiet" onClick={() => toggle(`${rev}`)}>
-                  {isOpen(`${rev}`) ? 'Show fewer' : `Show more of ${count(steps.length)} events`}
-                </button>
-              )}
-              {isOpen(`${rev}`) && steps.length > mostSteps && <small> Search to find the others.</small>}
+            <div className="revision">
+              <p className="when">
+                <time dateTime={at} title={moment(at)}>
+                  {clock(at)}
+                </time>
+                <small>rev {count(rev)}</small>
+              </p>
+              <div>
+                {steps.slice(0, isOpen(`${rev}`) ? mostSteps : firstSteps).map((step, i) => {
+                  const id = `${rev}/${i}`
+                  const fold = { open: isOpen(id), toggle: () => toggle(id) }
+                  return <OneStep key={id} step={step} by={by} watch={watch} session={seen.session} {...fold} />
+                })}
+                {steps.length > firstSteps && (
+                  <button type="button" className="quiet" onClick={() => toggle(`${rev}`)}>
+                    {isOpen(`${rev}`) ? 'Show fewer' : `Show more of ${count(steps.length)} events`}
+                  </button>
+                )}
+                {isOpen(`${rev}`) && steps.length > mostSteps && <small> Search to find the others.</small>}
+              </div>
             </div>
-          </div>
-        )}}
+          )
+        }}
       </List>
     </Card>
   )

@@ -69,7 +69,8 @@ export async function type(field: Locator, text: string): Promise<void> {
   await field.page().keyboard.insertText(text)
 }
 
-export const switchToAct = (page: Page): Promise<void> => press(page.getByRole('switch', { name: 'Allow changes' }), 'Space')
+export const switchToAct = (page: Page): Promise<void> =>
+  press(page.getByRole('switch', { name: 'Allow changes' }), 'Space')
 
 /** Confirms the open dialog, and waits until the act is done and in the audit log under the user of the token. */
 export async function confirm(page: Page, name: string, line: Record<string, unknown>): Promise<void> {

@@ -7,7 +7,8 @@ test('a support call: the refused writes of all nodes, then the ended session, f
   const dora = await stage.join('support', 'Dora', 'guest', { servers: stage.cluster.servers[2] })
   await expect(dora.set('vote/dora', 1)).rejects.toMatchObject({ code: 'forbidden' })
   let page = await open('rooms/support')
-  const refused = /Refused Dora \(dora, guest\): put vote\/dora.*roles\.guest\.create\[0\] would allow this.*open is not true/
+  const refused =
+    /Refused Dora \(dora, guest\): put vote\/dora.*roles\.guest\.create\[0\] would allow this.*open is not true/
   await sees(part(page, 'Timeline'), new RegExp(`${refused.source}.*Dora joined`))
   await expectAccessible(page)
 
