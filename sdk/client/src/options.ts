@@ -8,7 +8,7 @@ import type { CallOptions } from './writer.js'
 
 /** The keys of a state whose types do not allow `undefined`. */
 type RequiredKeys<S> = {
-  [K in keyof S]-?: object extends Pick<S, K> ? never : undefined extends S[K] ? never : K
+  [K in keyof S]-?: Record<never, never> extends Pick<S, K> ? never : undefined extends S[K] ? never : K
 }[keyof S]
 
 /** What an absent key reads as. Keys that are never `undefined` need a default. */

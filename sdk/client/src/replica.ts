@@ -1,5 +1,5 @@
 import { patched } from './delta.js'
-import { freeze } from './json.js'
+import { freeze, getOrMake } from './json.js'
 import type { Schemas } from './protocol.js'
 import type { LockEvent, MessageEvent, WireEvent } from './wire.js'
 
@@ -78,14 +78,17 @@ export const isSamePerson = (a: Partial<Peer> | undefined, b: Partial<Peer> | un
 
 const none: readonly KeptMessage[] = []
 
+const keptMessage = ({ id, data, from, name, at }: MessageEvent): KeptMessage =>
+  freeze({ id: id!, data, from: { ...from, name }, at })
+
 /** The room as the servers have it at one revision. */
 export class Replica {
   session: string | null = null
   readonly entries = new Map<string, Entry>()
   readonly peers = new Map<string, Peer>()
   readonly locks = new Map<string, Lock>()
-  /** The kept messages by topic, oldest first. A list is replaced when it changes. */
-  readonly keptByTopic = new Map<string, readonly KeptMessage[]>()
+  /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
+  readonly keptByTopic = new Map<string, KeptMessage[]>()
 
   /**
    * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
@@ -104,7 +107,7 @@ export class Replica {
       for (const e of entries) this.entries.set(`${store}\0${e.key}`, Object.assign(e, { type: 'put', store }))
     }
     for (const p of page.peers) this.peers.set(p.peer, p)
-    for (const m of page.messages ?? []) this.addKept(m)
+    for (const m of page.messages ?? []) getOrMake(this.keptByTopic, m.topic, () => []).push(keptMessage(m))
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -120,7 +123,7 @@ export class Replica {
       case 'put':
         return this.applyPut(at, e as Entry)
       case 'message':
-        return this.addKept(e)
+        return void (e.id && this.keptByTopic.set(e.topic, [...this.keptOf(e.topic), keptMessage(e)]))
       case 'message_deleted':
         return void this.keptByTopic.set(e.topic, this.keptOf(e.topic).filter(m => m.id !== e.id))
       case 'delete':
@@ -147,10 +150,6 @@ export class Replica {
 
   keptOf(topic: string): readonly KeptMessage[] {
     return this.keptByTopic.get(topic) ?? none
-  }
-
-  private addKept({ topic, id, data, from, name, at }: MessageEvent) {
-    if (id) this.keptByTopic.set(topic, [...this.keptOf(topic), freeze({ id, data, from: { ...from, name }, at })])
   }
 
   private applyLock(at: string, e: LockEvent) {

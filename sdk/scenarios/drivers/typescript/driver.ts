@@ -18,6 +18,7 @@ interface Call {
   key: string
   value: string
   topic: string
+  prefix: string
   plus: number
   count: number
   field?: string
@@ -150,10 +151,23 @@ class Client {
     append: c => this.change(c, old => [...(old ?? []), ...parse(c.value)]),
     remove: c => this.change(c, old => old.filter((item: unknown) => !parse(c.value).includes(item))),
     add: c => this.change(c, old => (old ?? 0) + parse(c.value)),
+    count: c =>
+      this.room.transact(
+        (state, tx) => {
+          state[c.key] = tx.entries(c.prefix).length
+          tx.deletePrefix(c.prefix)
+        },
+        { deadline: 120_000 },
+      ),
 
     listen: c =>
       void this.room.onMessage(c.topic, data => this.notify('message', { topic: c.topic, value: text(data) })),
     send: c => this.room.send(c.topic, parse(c.value), { ephemeral: c.ephemeral, deadline: 120_000 }),
+    kept: c => ({ value: text(this.room.messages(c.topic).map(m => m.data)) }),
+    delete_message: c => {
+      const { id } = this.room.messages(c.topic).find(m => text(m.data) === text(parse(c.value)))!
+      return this.room.deleteMessage(c.topic, id, { deadline: 120_000 })
+    },
     set_presence: c => this.room.setPresence(parse(c.value)),
     presence: c => ({ value: text(this.room.presence.get(this.room.peers.find(p => p.name === c.name)?.peer ?? '')) }),
 
