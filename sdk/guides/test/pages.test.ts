@@ -37,6 +37,7 @@ test('the servers accept the signed token, if the file of the secret ends with a
 const clicks = {
   breakout: ['red: 0', 'blue: 0', 'red: 0', 'red: 1'],
   chat: ['Send', 'Ada: Hello', 'Delete'],
+  crowd: ['Ask', 'soup: 0', 'soup: 1', '1 in the room'],
   election: ['Lead', 'Next', 'Slide 2'],
   hands: ['Raise', 'Waiting: Ada', 'Call', 'Speaking: Ada'],
   pinned: ['Pin', 'Unpin Welcome'],

@@ -39,12 +39,14 @@ export class Actor {
   constructor(
     private readonly name: string,
     private readonly run: Run,
+    /** With an interval, it receives only the latest values. */
+    private readonly interval?: number,
   ) {}
 
   async join() {
     const { name, run, proxy } = this
     const options = { servers: run.servers, WebSocket: proxy.WebSocket, name, grace, timeout: 120_000 }
-    const room = await joinRoom(run.room, options)
+    const room = await joinRoom(run.room, { ...options, keep: { chat: 20 }, watch: { interval: this.interval } })
     room.onError(e => run.ledger.note('no error goes unhandled', `${name}: ${e}`))
     const heard = new Set<string>()
     room.onMessage<string>('chat', id => {
@@ -91,8 +93,26 @@ export class Actor {
       () => [1, 2, 3].map(() => set(`item/${random.below(200)}`, true)),
       () => void outcomeOf(room.delete(`item/${random.below(200)}`, options)),
       () => set(`shape/${random.below(4)}`, Object.fromEntries(random.shuffled(['x', 'y', 'z']).map(k => [k, 0]))),
+      () => this.editDocument(random),
+      () => this.editDocument(random),
       () => room.setPresence((this.shows = random.below(1e6))),
     ])()
+  }
+
+  /** Changes a small part of a large value over HTTP, which can carry numbers that JavaScript would round. */
+  private editDocument(random: Random) {
+    const { steadyServer, room, ledger } = this.run
+    const field = random.pick(['a', 'b', 'c', '7', '3', '__proto__'])
+    const value = random.pick(['1', '1.50', `1234567890123456789${random.below(10)}`, '"text"', 'null', '[]', '{}'])
+    const path = random.pick([`/${field}`, `/nested/${field}`, `/list/${random.below(6)}`, `/rows/1/${field}`])
+    const nested = random.pick([value, `{"${field}":${value}}`, `[${value}]`])
+    const op = `{"op":"${random.pick(['add', 'add', 'replace', 'remove'])}","path":"${path}","value":${nested}}`
+    const body = `{"then":[{"do":"patch","key":"document","ops":[${op}]}]}`
+    // A patch for a path that is not there is refused, and so is any while there is no leader.
+    const edited = fetch(`${steadyServer}/v1/rooms/${room}/txn`, { method: 'POST', body }).then(
+      response => response.ok && ledger.count('edit'),
+    )
+    ledger.waitFor(edited)
   }
 
   /** Writes a key, and then deletes whatever `entries` lists inside a transaction. */
@@ -100,9 +120,14 @@ export class Actor {
     const { room, name } = this
     const key = `vote/${name}/${random.below(1e9)}`
     if ((await outcomeOf(room.set(key, 1))) !== 'acknowledged') return
-    const sweep = room.transact(s => {
-      for (const item of room.entries(`vote/${name}/`)) delete s[item.key]
-    })
+    const prefix = `vote/${name}/`
+    const sweep = room.transact(
+      random.pick<Parameters<Room['transact']>[0]>([
+        s => room.entries(prefix).forEach(item => delete s[item.key]),
+        (s, tx) => tx.entries(prefix).forEach(item => delete s[item.key]),
+        (_, tx) => tx.deletePrefix(prefix),
+      ]),
+    )
     if ((await outcomeOf(sweep)) === 'acknowledged') this.swept.push(key)
   }
 

@@ -20,8 +20,8 @@ beforeAll(async () => {
 })
 afterAll(() => cluster?.stop())
 
-const observe = (run: Run) =>
-  joinRoom(run.room, { servers: run.steadyServer, WebSocket: new FaultProxy().WebSocket, observe: true, timeout: 1e5 })
+const observe = (run: Run, proxy = new FaultProxy()) =>
+  joinRoom(run.room, { servers: run.steadyServer, WebSocket: proxy.WebSocket, observe: true, timeout: 1e5 })
 
 test.each(seeds([1, 2]))('the history of seed %i keeps every promise', { timeout }, async seed => {
   const random = new Random(seed)
@@ -29,7 +29,10 @@ test.each(seeds([1, 2]))('the history of seed %i keeps every promise', { timeout
   const spared = ((await cluster.leader()) + 1) % 3
   let end = Infinity
   // On a busy machine, the run goes on until it has seen enough to mean something.
-  const enough = () => ['change acknowledged', 'grant of lock', 'grant of claim'].every(what => ledger.counts[what])
+  const witnessProxy = new FaultProxy()
+  const enough = () =>
+    witnessProxy.deltas > 0 &&
+    ['change acknowledged', 'grant of lock', 'grant of claim', 'edit'].every(what => ledger.counts[what])
   const run: Run = {
     room: `history-${seed}`,
     servers: cluster.servers,
@@ -37,9 +40,12 @@ test.each(seeds([1, 2]))('the history of seed %i keeps every promise', { timeout
     ledger,
     goesOn: () => performance.now() < end || !enough(),
   }
-  const actors = ['ada', 'bob', 'eve', 'kim', 'lee'].map(name => new Actor(name, run))
+  const actors = ['ada', 'bob', 'eve', 'kim', 'lee'].map((name, i) => new Actor(name, run, i < 2 ? 100 : undefined))
   await Promise.all(actors.map(a => a.join()))
-  const witness = await observe(run)
+  const padding = 'x'.repeat(500)
+  const document = { padding, nested: { padding }, list: Array(8).fill(padding), rows: [{ padding }, { padding }] }
+  await actors[0]!.room.set('document', document, { deadline: 120_000 })
+  const witness = await observe(run, witnessProxy)
   const messages: string[] = []
   witness.onMessage<string>('chat', id => messages.push(id))
   witness.onSnapshot(() => ledger.note('the witness misses no event', 'it got a snapshot'))

@@ -1,4 +1,4 @@
-import type { ConclaveError, Room } from '../../src/index.js'
+import { type ConclaveError, exactNumber, type Room } from '../../src/index.js'
 
 /** `refused`: the client has said that the call was not applied. `unknown`: it has said that it does not know. */
 type Outcome = 'acknowledged' | 'refused' | 'unknown' | 'pending'
@@ -41,6 +41,10 @@ export class Ledger {
     })
     this.open.push(done)
     return done
+  }
+
+  waitFor(call: Promise<unknown>) {
+    this.open.push(call)
   }
 
   settled() {
@@ -91,6 +95,10 @@ export function partsOf(room: Room): Record<string, string> {
     values: JSON.stringify(values, sorted),
     'the order of entries': JSON.stringify([items.map(i => i.key), Object.keys(room.getState())]),
     'the order of fields': JSON.stringify(values),
+    digits: JSON.stringify(values, function (this: object, field, value) {
+      return exactNumber(this, field) ?? value
+    }),
+    'kept messages': JSON.stringify(room.messages('chat'), sorted),
     '`by` and `at`': JSON.stringify(byKey.map(i => [i.key, i.by, i.at]), sorted),
     allEntries: JSON.stringify(room.allEntries(), sorted),
     peers: JSON.stringify(room.peers, sorted),

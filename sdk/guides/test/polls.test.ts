@@ -1,0 +1,97 @@
+// The polls of the guides, under the policies that their pages show.
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type ConclaveError, joinRoom, type Room, type Tally } from '@conclave/client'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { parse } from 'yaml'
+import { type Cluster, sleep } from '../../test/cluster.js'
+import { FaultProxy } from '../../test/proxy.js'
+import { clusterWithTokens, setPolicy, sign } from '../../test/tokens.js'
+import * as crowd from '../src/crowd.js'
+import { reveal, startRound, vote } from '../src/reveal.js'
+
+// For a long run: POLL_ROOMS=5 POLL_ROUNDS=40, or POLL_GUESTS=900 POLL_ROUNDS=1.
+const { POLL_ROOMS = 1, POLL_ROUNDS = 2, POLL_GUESTS = 50 } = process.env
+const [rounds, guestCount] = [Number(POLL_ROUNDS), Number(POLL_GUESTS)]
+const until = (what: () => unknown) => vi.waitUntil(what, { timeout: 60_000, interval: 20 })
+
+let cluster: Cluster
+beforeAll(async () => {
+  cluster = await clusterWithTokens(['--address-share', '100'])
+  for (const page of ['poll', 'crowd']) {
+    const text = readFileSync(join(import.meta.dirname, `../../../docs/guides/${page}.md`), 'utf8')
+    await setPolicy(cluster, `${page}*`, parse(/```yaml\n(.*?)```/s.exec(text)![1]!))
+  }
+})
+afterAll(() => cluster?.stop())
+
+async function enter(name: string, user: string, role: string, options: object = {}, proxy = new FaultProxy()) {
+  const connection = { servers: cluster.servers, WebSocket: proxy.WebSocket, timeout: 120_000 }
+  const room = await joinRoom<any>(name, { ...options, ...connection, token: sign(user, role) })
+  onTestFinished(() => room.leave())
+  return room
+}
+
+/** Plays one round, and returns how many votes were acknowledged after the host began to reveal. */
+async function playRound(host: Room<any>, guests: Room<any>[], round: number): Promise<number> {
+  await startRound(host)
+  const acknowledged: Record<string, string> = {}
+  let late = 0
+  let revealing = false
+  const cast = async (guest: Room<any>, choice: string) => {
+    await vote(guest, guest.self!.user!, choice)
+    acknowledged[guest.self!.user!] = choice
+    late += Number(revealing)
+  }
+  // Everybody votes once. Then up to fifty keep changing their minds, until the servers refuse it.
+  for (let i = 0; i < guests.length; i += 50) await Promise.all(guests.slice(i, i + 50).map(g => cast(g, `${round}`)))
+  const voting = guests.slice(0, 50).map(async guest => {
+    for (let i = 0; ; i++) {
+      await sleep(Math.random() * 200)
+      const refusal = await cast(guest, `${round}.${i}`).catch((e: ConclaveError) => e)
+      if (refusal) return refusal.code
+    }
+  })
+  revealing = true
+  const [codes] = await Promise.all([Promise.all(voting), reveal(host)])
+  expect(new Set(codes)).toEqual(new Set(['forbidden']))
+  expect(Object.keys(acknowledged)).toHaveLength(guests.length)
+  expect(host.get('result')).toEqual(acknowledged)
+  return late
+}
+
+test('a host on a slow connection reveals every acknowledged vote', { timeout: 180_000 + rounds * 30_000 }, async () => {
+  const play = async (name: string) => {
+    const slow = new FaultProxy()
+    const host = await enter(name, 'host', 'host', {}, slow)
+    const guests: Room<any>[] = []
+    for (let i = 0; i < guestCount; i++) guests.push(await enter(name, `guest${i}`, 'guest'))
+    slow.delay = 300
+    let late = 0
+    for (let round = 0; round < rounds; round++) late += await playRound(host, guests, round)
+    await until(() => guests.every(guest => guest.get('result')?.guest0 === host.get('result').guest0))
+    if (process.env.POLL_ROUNDS) console.log(`${name}: ${rounds} rounds, ${late} votes while the host revealed`)
+  }
+  await Promise.all(Array.from({ length: Number(POLL_ROOMS) }, (_, i) => play(`poll${i}`)))
+})
+
+test('a crowd sees the counts after the close, and never a vote', async () => {
+  const host = await enter('crowd', 'host', 'host', crowd.options)
+  const guests = await Promise.all(['ada', 'bob', 'kim'].map(user => enter('crowd', user, 'guest', crowd.options)))
+  const [ada] = guests as [Room<any>]
+  const seen: (Tally | undefined)[] = []
+  ada.onTally('vote/', tally => seen.push(tally))
+  await crowd.ask(host, ['pizza', 'soup'])
+  await Promise.all(guests.map((guest, i) => crowd.vote(guest, i ? 'soup' : 'pizza')))
+  await expect(crowd.vote(ada, 'soup')).rejects.toMatchObject({ code: 'forbidden' })
+  await expect(ada.read('vote/bob')).rejects.toMatchObject({ code: 'forbidden' })
+  expect(await ada.read('vote/ada')).toBe('pizza')
+  await until(() => ada.peerCount === 4 && seen.length)
+  expect(seen.filter(Boolean)).toEqual([])
+
+  await crowd.close(host)
+  await until(() => seen.at(-1))
+  expect(seen.at(-1)).toMatchObject({ counts: { pizza: 1, soup: 2 }, total: 3 })
+  await crowd.ask(host, ['tea', 'coffee'])
+  await until(() => !seen.at(-1))
+})
