@@ -51,7 +51,7 @@ export function fromWire({ code, message = code, retry, details }: WireError) {
     message += ` (${details.actual ? `${details.actual}, ` : ''}at most ${details.max})`
   }
   if (code === 'forbidden' && details?.key) message += ` (key ${JSON.stringify(details.key)})`
-  if (message.includes('unknown verb')) message = `the node is too old for this call; upgrade the cluster (${message})`
+  if (message.startsWith('do: unknown verb')) message = `the node is too old; upgrade the cluster (${message})`
   return new ConclaveError(code, message, retry, details)
 }
 

@@ -1,18 +1,15 @@
 'use client'
 import { createRoomHooks } from '@conclave/react'
-import { useEffect, useState } from 'react'
-import { options, type State, startTimer, timeLeft } from './timer'
+import { options, type State, startTimer } from './timer'
 
-const { RoomProvider, useRoom } = createRoomHooks<State>()
+const { RoomProvider, useRoom, useEntries, useCountdown } = createRoomHooks<State>()
 
 function Timer() {
   const room = useRoom()
-  const [left, setLeft] = useState<number>()
-  useEffect(() => {
-    const tick = setInterval(() => setLeft(timeLeft(room)), 100)
-    return () => clearInterval(tick)
-  }, [room])
-  if (left !== undefined) return <p>{Math.ceil(left / 1000)} seconds left</p>
+  const [timer] = useEntries('timer')
+  const length = timer?.value ?? 0
+  const left = useCountdown(timer?.at ? Date.parse(timer.at) + length : undefined)
+  if (timer?.at) return <p>{Math.min(left, length) / 1000} seconds left</p>
   return <button type="button" onClick={() => startTimer(room, 300_000)}>Start</button>
 }
 
