@@ -2,9 +2,9 @@
 import ts from 'typescript'
 
 /**
- * Returns the names that are safe to rename everywhere. Each use of such a name refers to a private or protected member,
- * or to a member of a class or interface that is not exported. Names that also occur in frames, in stored data, in the
- * public API or in the platform's objects keep their spelling.
+ * Returns the names that are safe to rename everywhere. Each use of such a name refers to a private or protected
+ * member, to a member of a class that is not exported, or to one of an interface that is tagged `@inMemory`. Names that
+ * also occur in frames, in stored data, in the public API or in the platform's objects keep their spelling.
  */
 export function internalNames(entry) {
   const program = ts.createProgram([entry], { module: ts.ModuleKind.NodeNext, strict: true, types: [] })

@@ -112,7 +112,8 @@ class Link {
       return this.carry('down', () => this.refuse(frame.id, fault, 'safe'))
     }
     if (fault) this.doomed.set(frame.id, fault)
-    if (frame.do === 'txn' && proxy.beforeWrite) this.lanes.up = this.lanes.up.then(proxy.beforeWrite).then(() => undefined)
+    const { beforeWrite } = proxy
+    if (frame.do === 'txn' && beforeWrite) this.lanes.up = this.lanes.up.then(async () => void (await beforeWrite()))
     this.carry('up', () => this.upstream?.readyState === WebSocket.OPEN && this.upstream.send(text))
   }
 

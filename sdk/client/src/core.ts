@@ -1,10 +1,10 @@
 import { now } from './clock.js'
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js'
 import { Emitter } from './emitter.js'
-import { badRequest, ConclaveError, roomLeft } from './errors.js'
-import { checkOptions, freeze, type Obj, reuse } from './json.js'
+import { badRequest, type ConclaveError, roomLeft } from './errors.js'
+import { freeze, type Obj, reuse } from './json.js'
 import { Lease } from './lease.js'
-import type { RequestOf, Schemas, Verb } from './protocol.js'
+import type { RequestOf, Schemas } from './protocol.js'
 import { type By, type Entry, isSamePerson, type Peer, Replica } from './replica.js'
 import { type Base, type Place, placeId } from './transaction.js'
 import type { Watch } from './watch.js'
@@ -188,25 +188,6 @@ export class Core extends Emitter implements Base, Handler {
     let stop!: () => void
     const disconnected = new Promise<void>(done => (stop = this.on('status', done)))
     return Promise.race([what, disconnected]).then(stop)
-  }
-
-  /** Sends a request that belongs to this peer, and waits for up to 10 s. */
-  async ask<V extends Verb>(body: { do: V } & RequestOf) {
-    const stop = new AbortController()
-    const timer = setTimeout(() => stop.abort(), 10_000)
-    const error = new ConclaveError('unavailable', 'no server has answered in time', 'unknown')
-    try {
-      return await this.connection.request<V>(body, { stop: { signal: stop.signal, error } })
-    } finally {
-      clearTimeout(timer)
-    }
-  }
-
-  /** Like `ask`, for a request that must not overtake the writes that were made before it. */
-  async askInOrder<V extends Verb>(body: { do: V } & RequestOf) {
-    checkOptions(body)
-    await this.writer.call(() => undefined)
-    return this.ask<V>(body)
   }
 
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */

@@ -8,6 +8,7 @@ export type { Claim, ClaimState } from './claim.js'
 export type { Status, WebSocketClass, WebSocketLike } from './connection.js'
 export type { Sender, StatusDetail } from './core.js'
 export { ConclaveError, type ErrorCode, type Retry } from './errors.js'
+export type { Item, Items } from './items.js'
 export { exactNumber, parse as parseJSON } from './json.js'
 export type { SetOptions } from './key-draft.js'
 export type { HeldLock, LockOptions } from './lock.js'
@@ -32,7 +33,7 @@ export type {
   TopicOf,
   UntypedTopicOf,
 } from './room-type.js'
-export { type Changer, DELETE, type Item, type Items, type Store } from './store.js'
+export { type Changer, DELETE, type Store } from './store.js'
 export type { Tally } from './tally.js'
 export { type Token, tokenUser } from './token.js'
 export type { Tx } from './tx.js'

@@ -76,7 +76,8 @@ export interface SendOptions<Role extends string = string> extends CallOptions {
 /** A misspelt `lasting` would lose the data. It is no error, because apps may pass an object that has more in it. */
 export function warnOfUnknown(options: object) {
   const known =
-    'servers, token, name, ref, data, observe, profile, lasting, grace, linger, keep, watch, timeout, defaults, WebSocket'
+    'servers, token, name, ref, data, observe, profile, lasting, grace, linger, keep, watch, timeout, defaults, ' +
+    'WebSocket'
   for (const option of Object.keys(options)) {
     if (!known.split(', ').includes(option))
       console.warn(`Conclave ignores the option ${JSON.stringify(option)}. A room has: ${known}`)

@@ -52,7 +52,7 @@ export type ClaimOf<S> = RoomParts<S>['claim'] & string
 /** The keys that can be locked: those of the state and `locks` for a {@link RoomType}, and otherwise any string. */
 export type LockOf<S> = RoomParts<S>['lock'] & string
 
-/** The prefixes that can be listed. For a {@link RoomType}, these are `''`, a key, or a key up to one of its slashes. */
+/** The prefixes that can be listed. For a {@link RoomType}: `''`, a key, or a key up to one of its slashes. */
 export type PrefixOf<S> = RoomParts<S>['prefix'] & string
 
 /** The names of the key families of the form `name/${string}`, which can hold a queue of people. */

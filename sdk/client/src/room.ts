@@ -1,3 +1,4 @@
+import { ask, askInOrder } from './ask.js'
 import { now } from './clock.js'
 import type { Status, WebSocketClass } from './connection.js'
 import { Core, type Sender, type StatusDetail } from './core.js'
@@ -188,7 +189,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   private async changeSelf(self: { name?: string; ref?: string; data?: unknown }) {
     const own = copy(self, 'self')
     Object.assign(this.wanted, own)
-    await this.core.ask({ ...own, do: 'set_self' })
+    await ask(this.core, { ...own, do: 'set_self' })
     Object.assign(this.own, own)
   }
 
@@ -199,7 +200,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   auth(token: string): Promise<RoleOf<S>> {
     return this.attempt(async () => {
       if (typeof token !== 'string') throw badRequest('token: must be a string')
-      const { role } = await this.core.ask({ do: 'auth', token: token.trim() })
+      const { role } = await ask(this.core, { do: 'auth', token: token.trim() })
       const { tokens } = this.core.connection
       if (typeof tokens.source === 'string') tokens.source = token
       return role as RoleOf<S>
@@ -214,7 +215,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   end(): Promise<void> {
     return this.attempt(async () => {
       // If the response is lost, the client learns from its next connection that the session is over.
-      await this.core.askInOrder({ do: 'end' }).catch((e: ConclaveError) => {
+      await askInOrder(this.core, { do: 'end' }).catch((e: ConclaveError) => {
         if (e.code !== 'session_ended') throw e
       })
       if (this.core.self) this.core.connection.close(sessionEnded)
@@ -229,7 +230,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
    * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer: string, options: { bar?: boolean } = {}): Promise<void> {
-    return this.attempt(async () => void (await this.core.askInOrder({ ...options, do: 'remove_peer', peer })))
+    return this.attempt(async () => void (await askInOrder(this.core, { ...options, do: 'remove_peer', peer })))
   }
 
   /**
@@ -238,7 +239,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
    * @param peer - The peer's id, such as `room.others[0].peer`.
    */
   setRole(peer: string, role: RoleOf<S>): Promise<void> {
-    return this.attempt(async () => void (await this.core.askInOrder({ do: 'set_role', peer, role })))
+    return this.attempt(async () => void (await askInOrder(this.core, { do: 'set_role', peer, role })))
   }
 
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */

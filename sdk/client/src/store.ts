@@ -1,11 +1,12 @@
 import { Answer } from './answer.js'
+import { askInOrder } from './ask.js'
 import { Claim } from './claim.js'
 import type { Core } from './core.js'
 import { badRequest, type ConclaveError } from './errors.js'
+import type { Item, Items } from './items.js'
 import { checkOptions, copy, equal, freeze, getOrMake, kind, type Obj, put } from './json.js'
 import { type KeyDraft, keyExists, type SetOptions } from './key-draft.js'
 import type { HeldLock, LockOptions, Locks } from './lock.js'
-import type { By } from './replica.js'
 import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
 import { type Tally, watchTally } from './tally.js'
 import { type Place, placeId, placeOf } from './transaction.js'
@@ -18,24 +19,6 @@ export const DELETE: unique symbol = Symbol.for('conclave.delete')
 /** What the function of `change` gets: a draft that it may change, or a value like a number that it replaces. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a function that changes its draft returns nothing
 export type Changer<V> = (value: V) => V | typeof DELETE | void
-
-/** An entry in a list. */
-export interface Item<V = unknown, K extends string = string> {
-  key: K
-  value: V
-  /** Who has written it last. */
-  by: By
-  /** When it was written; absent until the servers have it. */
-  at?: string
-}
-
-/** The keys of a state that begin with a prefix. */
-type Under<S, P extends string> = {
-  [K in KeyOf<S>]: K extends `${P}${string}` ? K : P extends K ? K : never
-}[KeyOf<S>]
-
-/** The entries of a state whose keys begin with a prefix. */
-export type Items<S, P extends string> = readonly Item<S[Under<S, P>], Under<S, P>>[]
 
 /** One store of a room: named values that everybody in the room shares. */
 export class Store<S extends object> {
@@ -70,7 +53,7 @@ export class Store<S extends object> {
   read<K extends KeyOf<S>>(key: K): Promise<S[K]> {
     return this.attempt(async () => {
       const at = placeOf(this.storeName, key)
-      const found = await this.core.askInOrder({ do: 'get', ...at }).catch((e: ConclaveError) => {
+      const found = await askInOrder(this.core, { do: 'get', ...at }).catch((e: ConclaveError) => {
         if (e.code !== 'no_session') throw e // an observer's room may be empty
       })
       return (found?.entry ? found.entry.value : this.defaults?.[key]) as S[K]
@@ -174,8 +157,8 @@ export class Store<S extends object> {
 
   /**
    * Subscribes to the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
-   * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right `tally`
-   * for exactly this prefix. A refusal goes to `onError`.
+   * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right
+   * `tally` for exactly this prefix. A refusal goes to `onError`.
    *
    * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
    * policy hides the counts.

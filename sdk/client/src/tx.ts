@@ -1,9 +1,9 @@
 import type { Core } from './core.js'
 import { badRequest } from './errors.js'
+import type { Item, Items } from './items.js'
 import { checkOptions, copy, freeze, has, type Obj } from './json.js'
 import type { SetOptions } from './key-draft.js'
 import type { KeyOf, PrefixOf } from './room-type.js'
-import type { Item, Items } from './store.js'
 import { placeId, placeOf, type Transaction } from './transaction.js'
 
 /** What the function of `transact` can do besides changing its draft. */

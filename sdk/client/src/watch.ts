@@ -13,7 +13,7 @@ export interface WatchOptions<Key extends string = string, Topic extends string 
    * `change`, a claim or a lock on it. `set`, `delete` and `read` work for every key.
    */
   keys?: readonly Key[]
-  /** The patterns of the keys to watch in other stores, by store. With `keys` or `stores`, no other store is watched. */
+  /** The patterns to watch in other stores, by store. With `keys` or `stores`, no other store is watched. */
   stores?: Record<string, readonly string[]>
   /** The patterns of the topics to receive. Listening to another topic throws. Presence uses the topic `~presence`. */
   topics?: readonly (Topic | `${string}*` | '~presence')[]

@@ -27,14 +27,15 @@ test('a list has what was created, changed or deleted, also if that has not arri
 test('900 keys take one condition and one operation', async () => {
   const [host, proxy] = await enter()
   const set = Object.fromEntries(Array.from({ length: 900 }, (_, i) => [`vote/${i}`, 1]))
-  expect((await http('POST', '/txn', JSON.stringify({ then: [{ do: 'merge', set }] }))).status).toBe(200)
+  expect((await http('POST', '/txn', `{"then":[${JSON.stringify({ do: 'merge', set })}]}`)).status).toBe(200)
   await until(() => keys(host).length === 900)
   await host.transact((state, tx) => {
     state.sum = tx.entries('vote/').reduce((n, { key }) => n + state[key], 0)
     tx.deletePrefix('vote/')
   })
   expect(host.getState()).toEqual({ sum: 900 })
-  expect(proxy.sent.at(-1)).toMatchObject({ if: [{ prefix: 'vote/', count: 900 }], then: [{ prefix: 'vote/' }, {}] })
+  expect(proxy.sent.at(-1)!.if).toMatchObject([{ prefix: 'vote/', count: 900 }])
+  expect(proxy.sent.at(-1)!.then).toMatchObject([{ do: 'delete', prefix: 'vote/' }, { key: 'sum' }])
 })
 
 test('Object.keys lists the store with its defaults and the own writes, and depends on all of it', async () => {

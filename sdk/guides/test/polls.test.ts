@@ -13,6 +13,7 @@ import { reveal, startRound, vote } from '../src/reveal.js'
 // For a long run: POLL_ROOMS=5 POLL_ROUNDS=40, or POLL_GUESTS=900 POLL_ROUNDS=1.
 const { POLL_ROOMS = 1, POLL_ROUNDS = 2, POLL_GUESTS = 50 } = process.env
 const [rounds, guestCount] = [Number(POLL_ROUNDS), Number(POLL_GUESTS)]
+const timeout = 180_000 + rounds * 30_000
 const until = (what: () => unknown) => vi.waitUntil(what, { timeout: 60_000, interval: 20 })
 
 let cluster: Cluster
@@ -60,7 +61,7 @@ async function playRound(host: Room<any>, guests: Room<any>[], round: number): P
   return late
 }
 
-test('a host on a slow connection reveals every acknowledged vote', { timeout: 180_000 + rounds * 30_000 }, async () => {
+test('a host on a slow connection reveals every acknowledged vote', { timeout }, async () => {
   const play = async (name: string) => {
     const slow = new FaultProxy()
     const host = await enter(name, 'host', 'host', {}, slow)

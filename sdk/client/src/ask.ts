@@ -1,0 +1,24 @@
+// Requests that go to the servers one by one, outside of the queue of writes.
+import type { Core } from './core.js'
+import { ConclaveError } from './errors.js'
+import { checkOptions } from './json.js'
+import type { RequestOf, Verb } from './protocol.js'
+
+/** Sends a request that belongs to this peer, and waits for up to 10 s. */
+export async function ask<V extends Verb>(core: Core, body: { do: V } & RequestOf) {
+  const stop = new AbortController()
+  const timer = setTimeout(() => stop.abort(), 10_000)
+  const error = new ConclaveError('unavailable', 'no server has answered in time', 'unknown')
+  try {
+    return await core.connection.request<V>(body, { stop: { signal: stop.signal, error } })
+  } finally {
+    clearTimeout(timer)
+  }
+}
+
+/** Like `ask`, for a request that must not overtake the writes that were made before it. */
+export async function askInOrder<V extends Verb>(core: Core, body: { do: V } & RequestOf) {
+  checkOptions(body)
+  await core.writer.call(() => undefined)
+  return ask<V>(core, body)
+}
