@@ -59,7 +59,12 @@ describe.skipIf(!hasBrowser)('in a browser', () => {
       const { room } = window as any
       const type = (letter: string) => room.change('text', (text = '') => text + letter, { deadline: 120_000 })
       await type('a')
-      room.core.connection.socket.onmessage = null // the page goes before the next answer
+      const { send } = WebSocket.prototype
+      WebSocket.prototype.send = function (data) {
+        WebSocket.prototype.send = send
+        this.onmessage = null // the page goes before the next answer
+        this.send(data)
+      }
       const writes = [type('b')]
       await Promise.resolve()
       writes.push(type('c'))

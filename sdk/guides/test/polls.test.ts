@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ConclaveError, joinRoom, type Room, type Tally } from '@conclave/client'
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { type Cluster, sleep } from '../../test/cluster.js'
 import { FaultProxy } from '../../test/proxy.js'
@@ -16,6 +16,7 @@ const [rounds, guestCount] = [Number(POLL_ROUNDS), Number(POLL_GUESTS)]
 const timeout = 180_000 + rounds * 30_000
 const until = (what: () => unknown) => vi.waitUntil(what, { timeout: 60_000, interval: 20 })
 
+const rooms: Room<any>[] = []
 let cluster: Cluster
 beforeAll(async () => {
   cluster = await clusterWithTokens(['--address-share', '100'])
@@ -25,11 +26,12 @@ beforeAll(async () => {
   }
 })
 afterAll(() => cluster?.stop())
+afterEach(() => Promise.all(rooms.splice(0).map(room => room.leave())))
 
 async function enter(name: string, user: string, role: string, options: object = {}, proxy = new FaultProxy()) {
   const connection = { servers: cluster.servers, WebSocket: proxy.WebSocket, timeout: 120_000 }
   const room = await joinRoom<any>(name, { ...options, ...connection, token: sign(user, role) })
-  onTestFinished(() => room.leave())
+  rooms.push(room)
   return room
 }
 
