@@ -19,6 +19,9 @@ interface Call {
   value: string
   topic: string
   prefix: string
+  keys?: string[]
+  peer_count?: boolean
+  interval_ms?: number
   plus: number
   count: number
   field?: string
@@ -45,6 +48,8 @@ function liveHeap() {
 
 class Client {
   private room!: Room
+  /** The patterns of the keys that it watches, if it does not watch all. */
+  private keys?: string[]
   /** By key: ends the scope of the lock that is held, and resolves when `lock` has returned. */
   private readonly held = new Map<string, () => Promise<unknown>>()
   private readonly waits = new Map<string, AbortController>()
@@ -62,7 +67,11 @@ class Client {
   /** Runs a write, and reads its key as soon as it has returned. */
   private async written(c: Call, start: (options: { deadline: number }) => Promise<void>) {
     await start({ deadline: c.deadline_ms ?? 120_000 })
-    return { value: text(this.store(c).get(c.key)) }
+    return { value: text(this.isWatched(c.key) ? this.store(c).get(c.key) : undefined) }
+  }
+
+  private isWatched(key: string) {
+    return this.keys?.some(p => (p.endsWith('*') ? key.startsWith(p.slice(0, -1)) : p === key)) ?? true
   }
 
   /** This client has no methods for the server's operations. It derives them from what a function does to a draft. */
@@ -78,12 +87,14 @@ class Client {
       return next
     }
     const { servers, name } = c
+    this.keys = c.keys
     const begun = performance.now()
     this.room = await joinRoom(c.room, {
       servers,
       name,
       token,
       timeout: 120_000,
+      watch: { keys: c.keys, peers: c.peer_count ? 'count' : undefined, interval: c.interval_ms },
       WebSocket: WebSocket as unknown as WebSocketClass,
     })
     this.room.onError(e => this.notify('error', { code: e.code }))
@@ -133,6 +144,9 @@ class Client {
     wake: () => this.room.wake(),
     read: c => ({ value: text(this.store(c).get(c.key)) }),
     peers: () => ({ names: this.room.peers.map(p => p.name).sort() }),
+    peer_count: () => ({ count: this.room.peerCount }),
+    tally: c =>
+      void this.room.onTally(c.prefix, tally => this.notify('tally', { prefix: c.prefix, value: text(tally?.counts) })),
     subscribe: c =>
       void this.room.subscribe(c.key, value => {
         this.notify('value', { key: c.key, value: text(value), other: c.other && text(this.room.get(c.other)) })
