@@ -11,7 +11,7 @@ type WithoutId<R> = R extends unknown ? Omit<R, "id"> : never;
 export interface components {
     schemas: {
         /** @description A frame that a client sends. */
-        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["DeleteMessageRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["SetRoleRequest"] | components["schemas"]["EndRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
+        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["TallyRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["DeleteMessageRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["SetRoleRequest"] | components["schemas"]["EndRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
         /** @description The first request on a socket. The server ignores unknown fields and lists them in `ignored`. */
         HelloRequest: {
             id: components["schemas"]["RequestID"];
@@ -39,6 +39,14 @@ export interface components {
             /** @description Also send the kept messages of the topics that `watch` selects. */
             kept?: boolean;
             keep?: components["schemas"]["Keep"];
+            /** @description A put of a large value may have `delta` in place of `value`. */
+            deltas?: boolean;
+            /** @description At most one frame of events per interval, with only the last change of each key. */
+            interval_ms?: number;
+            /** @description Send the number of peers in place of the other peers. */
+            peer_count?: boolean;
+            /** @description Send only the locks that this peer holds or waits for. */
+            own_locks?: boolean;
             /** @description Make the room persistent. */
             lasting?: boolean;
             silence_ms?: number;
@@ -455,12 +463,21 @@ export interface components {
             /** @description Also send the kept messages of the topics that `watch` selects. */
             kept?: boolean;
         };
-        /** @description Removes the filters of an earlier `watch` or `hello`. */
+        /** @description Removes the filters of an earlier `watch` or `hello`, or ends a `tally`. */
         UnwatchRequest: {
             id: components["schemas"]["RequestID"];
             /** @constant */
             do: "unwatch";
             watch: components["schemas"]["RequestID"];
+        };
+        /** @description Starts a live tally of the keys under a prefix. Its first frame comes before the response. */
+        TallyRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "tally";
+            store?: components["schemas"]["Store"];
+            /** @description Without a `*`. */
+            prefix: string;
         };
         /** @description Acquires a lock. While it waits, `SocketWaiting` frames report its position. */
         AcquireRequest: {
@@ -702,6 +719,11 @@ export interface components {
         } | {
             /** @enum {unknown} */
             reset: "compacted" | "session" | "restored" | "policy" | "slow";
+        } | {
+            peer_count: number | null;
+        } | {
+            tally: components["schemas"]["Tally"];
+            for: components["schemas"]["RequestID"];
         };
         /** @description One page of the state that the filters of a watch match. */
         Snapshot: {
@@ -825,6 +847,19 @@ export interface components {
             previous?: components["schemas"]["Value"];
         } | {
             /** @constant */
+            type: "put";
+            store: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            delta: components["schemas"]["Delta"];
+            version: components["schemas"]["Rev"];
+            rev: components["schemas"]["Rev"];
+            created_rev: components["schemas"]["Rev"];
+            by: components["schemas"]["By"];
+            at: components["schemas"]["Time"];
+            expires_at?: components["schemas"]["Time"];
+            bound_to?: components["schemas"]["ID"];
+        } | {
+            /** @constant */
             type: "delete";
             store: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
@@ -910,11 +945,29 @@ export interface components {
             by?: components["schemas"]["By"];
             at?: components["schemas"]["Time"];
         };
+        /** @description `[v]` is the new value, and `[]` removes a field. An object has the deltas of fields, or of an array's items by index. `[from, to, [items], ...]` makes an array of ranges of the old one and new items. */
+        Delta: Record<string, never> | unknown[];
         /** @description A message that is not logged and has no revision. */
         Ephemeral: {
             topic: components["schemas"]["Key"];
             data: components["schemas"]["Value"];
             from: components["schemas"]["By"];
+        };
+        Tally: {
+            /** @description The 64 most frequent values, a string as itself and another scalar as its JSON text. Null if withheld. */
+            counts: {
+                [key: string]: number;
+            } | null;
+            /** @description How many keys have a value that is not in `counts`. */
+            other?: number;
+            total?: number;
+            /** @description At which the counts are exact. Not a position from which to resume. */
+            rev?: components["schemas"]["Rev"];
+            /**
+             * @description Why `counts` is null.
+             * @enum {unknown}
+             */
+            withheld?: "while" | "min_changes" | "forbidden";
         };
         /** @description Not a frame, but a table. Each field is a verb, and its schema is that of `ok` in the response. */
         SocketResults: {
@@ -933,6 +986,7 @@ export interface components {
             txn?: components["schemas"]["TxnResult"];
             watch?: components["schemas"]["Done"];
             unwatch?: components["schemas"]["Empty"];
+            tally?: components["schemas"]["Empty"];
             acquire?: components["schemas"]["AcquireResult"];
             renew?: components["schemas"]["RenewResult"];
             release?: components["schemas"]["Done"];
@@ -972,6 +1026,8 @@ export interface components {
             window: number;
             /** @description The unknown fields of the request. */
             ignored?: string[];
+            /** @description Those of the request that are in force. */
+            options?: ("deltas" | "interval_ms" | "own_locks" | "peer_count")[];
         };
         Limits: {
             value_bytes: number;

@@ -28,7 +28,7 @@ export function watchTally(core: Core, store: string, prefix: string, listener: 
     clearTimeout(timer)
     if (id || !stops.length || connection.status !== 'connected') return
     const options = { once: true, numbered: (given: number) => (id = given) }
-    connection.request({ do: 'tally', store, prefix } as never, options).catch((e: ConclaveError) => {
+    connection.request({ do: 'tally', store, prefix }, options).catch((e: ConclaveError) => {
       id = undefined
       if (!stops.length || connection.status !== 'connected') return
       if (e.retry === 'never') core.report(e)

@@ -8,14 +8,10 @@ type ValueOf<U, K extends PropertyKey> = U extends unknown ? (K extends keyof U 
 type AnyOf<U> = { [K in FieldsOf<U>]?: ValueOf<U, K> }
 
 /** A frame without an id: a part of the stream. The client adds a `reset` of its own after a reconnect. */
-export type Frame = Omit<AnyOf<Schemas['Frame']>, 'reset'> & {
-  reset?: string
-  peer_count?: number | null
-  tally?: { counts: Record<string, number> | null; withheld?: string; other?: number; total?: number; rev?: number }
-}
+export type Frame = Omit<AnyOf<Schemas['Frame']>, 'reset'> & { reset?: string }
 /** A frame with the id of a request. */
 export type Reply = AnyOf<Schemas['SocketSuccess' | 'SocketFailure' | 'SocketWaiting']>
-export type Welcome = Schemas['Welcome'] & { options?: string[] }
+export type Welcome = Schemas['Welcome']
 export type WireEvent = Schemas['Event']
 export type MessageEvent = Extract<WireEvent, { type: 'message' }>
 export type LockEvent = Extract<WireEvent, { type: 'lock' }>

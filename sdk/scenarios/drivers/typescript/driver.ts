@@ -48,8 +48,6 @@ function liveHeap() {
 
 class Client {
   private room!: Room
-  /** The patterns of the keys that it watches, if it does not watch all. */
-  private keys?: string[]
   /** By key: ends the scope of the lock that is held, and resolves when `lock` has returned. */
   private readonly held = new Map<string, () => Promise<unknown>>()
   private readonly waits = new Map<string, AbortController>()
@@ -67,11 +65,7 @@ class Client {
   /** Runs a write, and reads its key as soon as it has returned. */
   private async written(c: Call, start: (options: { deadline: number }) => Promise<void>) {
     await start({ deadline: c.deadline_ms ?? 120_000 })
-    return { value: text(this.isWatched(c.key) ? this.store(c).get(c.key) : undefined) }
-  }
-
-  private isWatched(key: string) {
-    return this.keys?.some(p => (p.endsWith('*') ? key.startsWith(p.slice(0, -1)) : p === key)) ?? true
+    return { value: text(this.store(c).get(c.key)) }
   }
 
   /** This client has no methods for the server's operations. It derives them from what a function does to a draft. */
@@ -87,7 +81,6 @@ class Client {
       return next
     }
     const { servers, name } = c
-    this.keys = c.keys
     const begun = performance.now()
     this.room = await joinRoom(c.room, {
       servers,
