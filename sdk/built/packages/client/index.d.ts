@@ -153,6 +153,21 @@ export declare class ConclaveError extends Error {
 export type ErrorCode = 'bad_request' | 'unauthenticated' | 'forbidden' | 'not_found' | 'no_session' | 'conflict' | 'locked' | 'stale_fence' | 'not_holder' | 'lock_timeout' | 'wrong_type' | 'limit_exceeded' | 'rate_limited' | 'session_ended' | 'unavailable' | 'unknown_outcome' | 'internal';
 /** `never`: the same request gets the same error. `safe`: it was not applied. `unknown`: it may have been applied. */
 export type Retry = 'never' | 'safe' | 'unknown';
+/** An entry in a list. */
+export interface Item<V = unknown, K extends string = string> {
+    key: K;
+    value: V;
+    /** Who has written it last. */
+    by: By;
+    /** When it was written; absent until the servers have it. */
+    at?: string;
+}
+/** The entries of a state whose keys begin with a prefix. */
+export type Items<S, P extends string> = readonly Item<S[Under<S, P>], Under<S, P>>[];
+/** The keys of a state that begin with a prefix. */
+type Under<S, P extends string> = {
+    [K in KeyOf<S>]: K extends `${P}${string}` ? K : P extends K ? K : never;
+}[KeyOf<S>];
 /**
  * Returns the digits that the servers have for a member of an object or array, if JavaScript has rounded that number.
  * Otherwise it returns `undefined`. The object must be one of a room, such as an entry, or of `parseJSON`.
@@ -245,7 +260,7 @@ export interface WatchOptions<Key extends string = string, Topic extends string 
      * `change`, a claim or a lock on it. `set`, `delete` and `read` work for every key.
      */
     keys?: readonly Key[];
-    /** The patterns of the keys to watch in other stores, by store. With `keys` or `stores`, no other store is watched. */
+    /** The patterns to watch in other stores, by store. With `keys` or `stores`, no other store is watched. */
     stores?: Record<string, readonly string[]>;
     /** The patterns of the topics to receive. Listening to another topic throws. Presence uses the topic `~presence`. */
     topics?: readonly (Topic | `${string}*` | '~presence')[];
@@ -263,7 +278,7 @@ export interface WatchOptions<Key extends string = string, Topic extends string 
 export type Defaults<S> = Partial<S> & Pick<S, RequiredKeys<S>>;
 /** The keys of a state whose types do not allow `undefined`. */
 type RequiredKeys<S> = {
-    [K in keyof S]-?: object extends Pick<S, K> ? never : undefined extends S[K] ? never : K;
+    [K in keyof S]-?: Record<never, never> extends Pick<S, K> ? never : undefined extends S[K] ? never : K;
 }[keyof S];
 /** `defaults` may be left out if every key may be absent. */
 export type RoomOptions<S extends object> = BaseOptions<PeerDataOf<S>, LockOf<S> | `${PrefixOf<S>}*`, TopicOf<S>> & ([RequiredKeys<S>] extends [never] ? {
@@ -273,7 +288,7 @@ export type RoomOptions<S extends object> = BaseOptions<PeerDataOf<S>, LockOf<S>
 });
 /** The keys that can be locked: those of the state and `locks` for a {@link RoomType}, and otherwise any string. */
 export type LockOf<S> = RoomParts<S>['lock'] & string;
-/** The prefixes that can be listed. For a {@link RoomType}, these are `''`, a key, or a key up to one of its slashes. */
+/** The prefixes that can be listed. For a {@link RoomType}: `''`, a key, or a key up to one of its slashes. */
 export type PrefixOf<S> = RoomParts<S>['prefix'] & string;
 /** The topics of a room's messages. */
 export type TopicOf<S> = RoomParts<S>['topic'] & string;
@@ -508,8 +523,8 @@ declare class Store<S extends object> {
     subscribeAll(listener: () => void): () => void;
     /**
      * Subscribes to the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
-     * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right `tally`
-     * for exactly this prefix. A refusal goes to `onError`.
+     * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right
+     * `tally` for exactly this prefix. A refusal goes to `onError`.
      *
      * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
      * policy hides the counts.
@@ -543,21 +558,6 @@ declare class Store<S extends object> {
     /** Who holds the lock of a key, and how many wait. */
     lockOf(key: LockOf<S>): Lock | undefined;
 }
-/** The entries of a state whose keys begin with a prefix. */
-export type Items<S, P extends string> = readonly Item<S[Under<S, P>], Under<S, P>>[];
-/** An entry in a list. */
-export interface Item<V = unknown, K extends string = string> {
-    key: K;
-    value: V;
-    /** Who has written it last. */
-    by: By;
-    /** When it was written; absent until the servers have it. */
-    at?: string;
-}
-/** The keys of a state that begin with a prefix. */
-type Under<S, P extends string> = {
-    [K in KeyOf<S>]: K extends `${P}${string}` ? K : P extends K ? K : never;
-}[KeyOf<S>];
 /** How often each value occurs among the keys under a prefix. The servers count, and the result is exact at `rev`. */
 export interface Tally {
     /**

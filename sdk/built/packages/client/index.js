@@ -13,7 +13,7 @@ function fromWire({ code, message = code, retry, details }) {
     message += ` (${details.actual ? `${details.actual}, ` : ""}at most ${details.max})`;
   }
   if (code === "forbidden" && details?.key) message += ` (key ${JSON.stringify(details.key)})`;
-  if (message.includes("unknown verb")) message = `the node is too old for this call; upgrade the cluster (${message})`;
+  if (message.startsWith("do: unknown verb")) message = `the node is too old; upgrade the cluster (${message})`;
   return new ConclaveError(code, message, retry, details);
 }
 var badRequest = (message) => new ConclaveError("bad_request", message);
@@ -143,6 +143,23 @@ function decimal(token) {
   return short && `${sign}${short}e${Number(exponent) - part.length + digits.length - short.length}`;
 }
 
+// src/ask.ts
+async function ask(core, body) {
+  const stop = new AbortController();
+  const timer = setTimeout(() => stop.abort(), 1e4);
+  const error = new ConclaveError("unavailable", "no server has answered in time", "unknown");
+  try {
+    return await core.d.request(body, { stop: { signal: stop.signal, error } });
+  } finally {
+    clearTimeout(timer);
+  }
+}
+async function askInOrder(core, body) {
+  checkOptions(body);
+  await core.e.call(() => void 0);
+  return ask(core, body);
+}
+
 // src/clock.ts
 var slept = 0;
 var last;
@@ -207,11 +224,11 @@ async function probe(url, servers, signal) {
 var Requests = class {
   constructor(line) {
     this.D = line;
-    this.ic = 0;
+    this.gc = 0;
     this.n = /* @__PURE__ */ new Set();
   }
-  Sa() {
-    return ++this.ic;
+  Qa() {
+    return ++this.gc;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
@@ -219,7 +236,7 @@ var Requests = class {
       const r = { ...options, body, H: 0, resolve, reject };
       const { stop } = options;
       this.n.add(r);
-      if (this.D.Ta()) this.Y(r);
+      if (this.D.Ra()) this.X(r);
       const abandon = () => {
         if (!this.n.delete(r)) return;
         reject(stop.error);
@@ -231,16 +248,16 @@ var Requests = class {
   }
   /** Sends something that is lost if there is no connection. */
   qa(body) {
-    if (this.D.Ta()) this.w(JSON.stringify({ id: this.Sa(), ...body }), (e) => this.D.o(e));
+    if (this.D.Ra()) this.w(JSON.stringify({ id: this.Qa(), ...body }), (e) => this.D.o(e));
   }
   /** Sends all open requests over a new socket. */
-  jc() {
-    for (const r of [...this.n]) this.Y(r);
+  hc() {
+    for (const r of [...this.n]) this.X(r);
   }
-  Y(r) {
+  X(r) {
     if (r.m) r.m.repeats++;
     else {
-      const id = this.Sa();
+      const id = this.Qa();
       r.m = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
       r.numbered?.(id);
     }
@@ -253,7 +270,7 @@ var Requests = class {
     else this.D.send(text);
   }
   /** Takes a frame that has an id. */
-  kc(frame) {
+  ic(frame) {
     const r = [...this.n].find((r2) => r2.m?.id === frame.id);
     if (!r) {
       if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.D.o(fromWire(frame.error));
@@ -261,28 +278,28 @@ var Requests = class {
       r.H = Infinity;
       r.waiting?.();
     } else if (frame.error) {
-      this.Z(r, fromWire(frame.error));
+      this.Y(r, fromWire(frame.error));
     } else {
       this.n.delete(r);
       r.resolve(frame.ok);
     }
   }
-  Z(r, e) {
+  Y(r, e) {
     const { repeats } = r.m;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.D.lc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.D.jc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
       r.m = void 0;
       r.H = Infinity;
-      const again = () => this.D.Ta() && this.n.has(r) && !r.m && this.Y(r);
-      return this.D._(again, (50 + wait) * (1 + Math.random()));
+      const again = () => this.D.Ra() && this.n.has(r) && !r.m && this.X(r);
+      return this.D.Z(again, (50 + wait) * (1 + Math.random()));
     }
     this.n.delete(r);
     r.reject(repeats && r.body.do === "txn" && e.code === "forbidden" ? mayBeApplied(e) : e);
   }
   /** Reports whether a request that was sent before this time still waits for its response. */
-  mc(time) {
+  kc(time) {
     return [...this.n].some((r) => r.H < time);
   }
   p(which, e) {
@@ -300,11 +317,11 @@ var Tokens = class {
   constructor(source) {
     this.ra = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    this.$ = true;
+    this._ = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.Ua = false;
+    this.Sa = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.yb = false;
+    this.wb = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
@@ -312,7 +329,7 @@ var Tokens = class {
     const { ra: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this.$) return void 0;
+      if (resumes && !this._) return void 0;
       try {
         token = await (this.I = Promise.race(this.I ? [this.I, source()] : [source()]));
       } catch (e) {
@@ -320,24 +337,24 @@ var Tokens = class {
       } finally {
         this.I = void 0;
       }
-      this[_a = "yb"] || (this[_a] = token != null);
+      this[_a = "wb"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  nc() {
-    this.$ = this.Ua = false;
+  lc() {
+    this._ = this.Sa = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  Z(e) {
+  Y(e) {
     if (typeof this.ra !== "function") return e;
-    if (this.$ && this.yb && /^(missing|malformed)$/.test(String(e.details.reason))) {
+    if (this._ && this.wb && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.Ua) return e;
-    this.Ua = this.$;
-    this.$ = true;
+    if (this.Sa) return e;
+    this.Sa = this._;
+    this._ = true;
   }
 };
 function tokenUser(token = "") {
@@ -364,21 +381,21 @@ var Connection = class {
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.zb = 0;
+    this.xb = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.Ab = Date.now() - now();
+    this.yb = Date.now() - now();
     this.sa = 0;
     /** The attempts since a socket has last opened. */
-    this.ba = 0;
+    this.aa = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.Cb = true;
+    this.Ab = true;
     this.ta = 2e4;
     this.ua = 0;
-    this.Db = now();
-    this.Va = /* @__PURE__ */ new Set();
-    this.Wa = false;
+    this.Bb = now();
+    this.Ta = /* @__PURE__ */ new Set();
+    this.Ua = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.uc = () => {
+    this.sc = () => {
       if (this.status === "connected") this.wa(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
@@ -386,22 +403,22 @@ var Connection = class {
       if (this.status === "connected" && !this.ping) {
         this.ping = { until: now() + pingTimeout };
         this.qa({ do: "ping" });
-        this._(() => this.s(), pingTimeout + 50);
-      } else if (this.status === "reconnecting" ? !this.J : this.status === "connecting" && this.wc) {
-        this.Za();
+        this.Z(() => this.s(), pingTimeout + 50);
+      } else if (this.status === "reconnecting" ? !this.J : this.status === "connecting" && this.uc) {
+        this.Xa();
       }
     };
-    this.aa = new Tokens(options.token);
+    this.$ = new Tokens(options.token);
     this.r = new Requests({
-      Ta: () => this.status === "connected",
+      Ra: () => this.status === "connected",
       send: (text) => this.send(text),
-      lc: (e, pause) => this.Wa || this.retry(e, pause),
-      _: (f, ms) => this._(f, ms),
+      jc: (e, pause) => this.Ua || this.retry(e, pause),
+      Z: (f, ms) => this.Z(f, ms),
       o: (e) => handler.o(e)
     });
-    this.Bb = Math.floor(Math.random() * options.servers.length);
-    this.Eb = setInterval(() => this.s(), 1e3);
-    queueMicrotask(() => void this.Xa());
+    this.zb = Math.floor(Math.random() * options.servers.length);
+    this.Cb = setInterval(() => this.s(), 1e3);
+    queueMicrotask(() => void this.Va());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
@@ -414,7 +431,7 @@ var Connection = class {
     this.r.qa(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get oc() {
+  get mc() {
     return this.status === "connected" && now() - this.ua < 1.25 * this.ta;
   }
   send(text) {
@@ -425,15 +442,15 @@ var Connection = class {
       queueMicrotask(() => this.J === socket && this.wa());
     }
   }
-  async Xa() {
+  async Va() {
     if (this.status === "closed") return;
     const { options } = this;
     const { room, servers } = options;
-    const url = `${servers[this.Bb++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
+    const url = `${servers[this.zb++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
     this.i = new AbortController();
     const { signal } = this.i;
     let found = { answers: true, error: unreachable(servers) };
-    if (this.ba >= 3) {
+    if (this.aa >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -441,16 +458,16 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.ba;
-    if (!found.answers && this.Cb && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.aa;
+    if (!found.answers && this.Ab && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.ba--;
+      this.aa--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not answered")));
     try {
-      token = await this.aa.get(!!this.resume?.key);
+      token = await this.$.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
@@ -470,27 +487,27 @@ var Connection = class {
     }
     this.J = socket;
     const isCurrent = () => this.J === socket;
-    const end = (code, reason) => this.ba ? this.retry(failure) : this.wa(code, reason);
+    const end = (code, reason) => this.aa ? this.retry(failure) : this.wa(code, reason);
     this.after(helloTimeout, () => end());
     socket.onopen = () => {
       if (!isCurrent()) return socket.close(givenUp);
-      this.ba = 0;
+      this.aa = 0;
       const { resume } = this;
-      this.hello ?? (this.hello = { id: this.r.Sa(), ...resume && { resume: { ...resume, rev: this.E.rev() } } });
-      this.zb = now();
+      this.hello ?? (this.hello = { id: this.r.Qa(), ...resume && { resume: { ...resume, rev: this.E.rev() } } });
+      this.xb = now();
       this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
     };
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.E.Ya();
+      this.E.Wa();
       this.ua = now();
       this.ping = void 0;
       try {
         const frame = parse(String(e.data));
-        if (frame.ok?.now) this.Ab = Date.parse(String(frame.ok.now)) - now();
-        if (frame.id === void 0) this.E.pc(frame);
-        else if (frame.id === this.hello?.id) this.qc(frame);
-        else this.r.kc(frame);
+        if (frame.ok?.now) this.yb = Date.parse(String(frame.ok.now)) - now();
+        if (frame.id === void 0) this.E.nc(frame);
+        else if (frame.id === this.hello?.id) this.oc(frame);
+        else this.r.ic(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
@@ -503,11 +520,11 @@ var Connection = class {
     clearTimeout(this.va);
     this.va = setTimeout(f, ms);
   }
-  qc(frame) {
+  oc(frame) {
     clearTimeout(this.va);
-    if (frame.error) return this.rc(fromWire(frame.error));
+    if (frame.error) return this.pc(fromWire(frame.error));
     this.hello = void 0;
-    this.aa.nc();
+    this.$.lc();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
@@ -519,27 +536,27 @@ var Connection = class {
     this.sa = 0;
     this.K = void 0;
     this.status = "connected";
-    this.r.jc();
-    this.E.sc(ok, anew);
+    this.r.hc();
+    this.E.qc(ok, anew);
     this.E.status("connected");
   }
-  rc(e) {
+  pc(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
       this.r.p(() => true, sessionEnded);
-      this.E.tc(sessionEnded);
-      return this.Za();
+      this.E.rc(sessionEnded);
+      return this.Xa();
     }
-    const error = e.code === "unauthenticated" ? this.aa.Z(e) : e;
-    if (!error) return this.Za();
+    const error = e.code === "unauthenticated" ? this.$.Y(e) : e;
+    if (!error) return this.Xa();
     const mayBeBack = e.details.action === "call" && !resume && this.sa < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
   wa(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Wa) return;
+    if (this.status === "closed" || this.Ua) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -555,11 +572,11 @@ var Connection = class {
     this.p();
     if (this.status === "closed") return;
     const pause = this.sa++ ? Math.min(3300, 50 * 2 ** this.sa) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Xa());
-    this.vc(e);
+    this.after(Math.max(pause, atLeast), () => void this.Va());
+    this.tc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  vc(e) {
+  tc(e) {
     const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.K?.message;
     this.K = e;
     if (this.status === "connected") this.status = "reconnecting";
@@ -574,37 +591,37 @@ var Connection = class {
     clearTimeout(this.va);
     socket?.close(code);
   }
-  Za() {
+  Xa() {
     this.p();
-    void this.Xa();
+    void this.Va();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get wc() {
+  get uc() {
     return !!this.i?.signal.aborted;
   }
   s() {
     const time = now();
-    const slept2 = time > this.Db + answerTimeout;
-    this.Db = time;
+    const slept2 = time > this.Bb + answerTimeout;
+    this.Bb = time;
     if (this.status !== "connected") return;
     if (this.ping && time > this.ping.until || time - this.ua > 2 * this.ta + 1e3) return this.wa();
     const late = time - answerTimeout;
-    if (slept2 || this.ua < late && this.r.mc(late)) this.wake();
+    if (slept2 || this.ua < late && this.r.kc(late)) this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  _(f, ms) {
+  Z(f, ms) {
     const timer = setTimeout(() => {
-      this.Va.delete(timer);
+      this.Ta.delete(timer);
       f();
     }, ms);
-    this.Va.add(timer);
+    this.Ta.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Wa = true;
+    this.Ua = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this._(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this.Z(done, 1e3))]);
     }
     this.close();
   }
@@ -612,8 +629,8 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.Eb);
-    this.Va.forEach(clearTimeout);
+    clearInterval(this.Cb);
+    this.Ta.forEach(clearTimeout);
     this.p(1e3);
     this.K = error;
     this.r.p(() => true, error ?? roomLeft);
@@ -632,18 +649,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    this.ca = /* @__PURE__ */ new Map();
+    this.ba = /* @__PURE__ */ new Map();
   }
   b(topic, f) {
-    const set = getOrMake(this.ca, topic, () => /* @__PURE__ */ new Set());
+    const set = getOrMake(this.ba, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.ca.get(topic) === set) this.ca.delete(topic);
+      if (!set.size && this.ba.get(topic) === set) this.ba.delete(topic);
     };
   }
   g(topic, ...args) {
-    for (const f of [...this.ca.get(topic) ?? []]) {
+    for (const f of [...this.ba.get(topic) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -660,14 +677,14 @@ var Lease = class {
   constructor(connection, changed, isDetached) {
     this.d = connection;
     this.t = changed;
-    this.zc = isDetached;
+    this.xc = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
     this.P = false;
     this.grace = 15e3;
     this.until = 0;
     this.xa = -Infinity;
-    this._a = -Infinity;
-    this.da = Infinity;
+    this.Ya = -Infinity;
+    this.ca = Infinity;
     this.Q = /* @__PURE__ */ new Map();
     this.x = false;
   }
@@ -676,18 +693,18 @@ var Lease = class {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
-  get ea() {
-    return this.P || now() >= this.until && !this.xc;
+  get da() {
+    return this.P || now() >= this.until && !this.vc;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get xc() {
-    return this._a <= this.xa && this.d.oc;
+  get vc() {
+    return this.Ya <= this.xa && this.d.mc;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  yc(sentAt) {
+  wc(sentAt) {
     return now() - sentAt < this.ya / 2;
   }
   za(name, probe2) {
@@ -698,21 +715,21 @@ var Lease = class {
     if (this.Q.delete(name)) this.s();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  fa(sentAt) {
-    if (this.x || sentAt <= this.xa || this.zc()) return;
+  ea(sentAt) {
+    if (this.x || sentAt <= this.xa || this.xc()) return;
     this.xa = sentAt;
     this.until = Math.max(this.until, sentAt + this.ya);
-    this.$a(this.P && now() >= this.until);
+    this.Za(this.P && now() >= this.until);
     this.s();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  Ac(helloSentAt, grace = this.grace) {
+  yc(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.P || !this.Q.size) this.fa(helloSentAt);
-    this.R();
+    if (!this.P || !this.Q.size) this.ea(helloSentAt);
+    this.Db();
     this.s();
   }
-  Bc() {
+  zc() {
     this.until = Math.min(this.until, now() + this.grace);
     this.s();
   }
@@ -721,41 +738,41 @@ var Lease = class {
     var _a;
     this[_a = "x"] || (this[_a] = forGood);
     this.until = 0;
-    this.$a(true);
+    this.Za(true);
     this.s();
   }
   /** Frames arrive on time even where timers do not. */
-  Ya() {
-    if (now() >= this.da) this.s();
+  Wa() {
+    if (now() >= this.ca) this.s();
   }
   s() {
     clearTimeout(this.z);
-    this.da = Infinity;
+    this.ca = Infinity;
     if (this.x || !this.Q.size) return;
     const time = now();
-    if (this.ea) this.$a(true);
+    if (this.da) this.Za(true);
     else if (time >= this.until) this.until = time + Math.min(2e3, this.ya);
-    const askAt = () => Math.max(this._a, this.xa) + this.ya / 3;
-    if (time >= askAt()) this.R();
-    this.da = Math.min(this.P ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
+    const askAt = () => Math.max(this.Ya, this.xa) + this.ya / 3;
+    if (time >= askAt()) this.Db();
+    this.ca = Math.min(this.P ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
     clearTimeout(this.z);
-    if (this.da < Infinity && !this.x) this.z = setTimeout(() => this.s(), this.da - time);
+    if (this.ca < Infinity && !this.x) this.z = setTimeout(() => this.s(), this.ca - time);
   }
-  R() {
+  Db() {
     if (this.d.status !== "connected" || !this.Q.size) return;
-    const sentAt = this._a = now();
+    const sentAt = this.Ya = now();
     for (const probe2 of this.Q.values()) {
       this.d.request(probe2.body, { once: true }).then(
         (ok) => {
           if ("valid" in ok && !ok.valid) probe2.invalid?.();
-          this.fa(sentAt);
+          this.ea(sentAt);
         },
         // A peer may hold a key that it may not read. The servers decide that on their present state, too.
-        (e) => e.code === "forbidden" && this.fa(sentAt)
+        (e) => e.code === "forbidden" && this.ea(sentAt)
       );
     }
   }
-  $a(lapsed) {
+  Za(lapsed) {
     if (lapsed === this.P) return;
     this.P = lapsed;
     this.t();
@@ -780,19 +797,20 @@ function patched(old, delta) {
 // src/replica.ts
 var isSamePerson = (a, b) => a?.user ? a.user === b?.user : !!a?.ref && a.ref === b?.ref;
 var none = [];
+var keptMessage = ({ id, data, from, name, at }) => freeze({ id, data, from: { ...from, name }, at });
 var Replica = class {
   constructor() {
     this.session = null;
     this.entries = /* @__PURE__ */ new Map();
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
-    /** The kept messages by topic, oldest first. A list is replaced when it changes. */
-    this.Aa = /* @__PURE__ */ new Map();
+    /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
+    this.fa = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.Fb = (a, b) => {
+    this.Eb = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -804,7 +822,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) this.Gb(m);
+    for (const m of page.messages ?? []) getOrMake(this.fa, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -813,21 +831,21 @@ var Replica = class {
       });
     }
   }
-  ab(e) {
+  _a(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.Cc(at, e);
+        return this.Ac(at, e);
       case "message":
-        return this.Gb(e);
+        return void (e.id && this.fa.set(e.topic, [...this.$a(e.topic), keptMessage(e)]));
       case "message_deleted":
-        return void this.Aa.set(e.topic, this.bb(e.topic).filter((m) => m.id !== e.id));
+        return void this.fa.set(e.topic, this.$a(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.Dc(at, e);
+        return this.Bc(at, e);
       case "session":
-        this.Aa.clear();
+        this.fa.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
         if (e.state === "left") this.peers.delete(e.peer.peer);
@@ -835,20 +853,17 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  Cc(at, e) {
+  Ac(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
     }
     this.entries.set(at, e);
   }
-  bb(topic) {
-    return this.Aa.get(topic) ?? none;
+  $a(topic) {
+    return this.fa.get(topic) ?? none;
   }
-  Gb({ topic, id, data, from, name, at }) {
-    if (id) this.Aa.set(topic, [...this.bb(topic), freeze({ id, data, from: { ...from, name }, at })]);
-  }
-  Dc(at, e) {
+  Bc(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -889,10 +904,10 @@ var Draft = class _Draft {
     this.f = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
     this.ga = /* @__PURE__ */ new Map();
-    this.db = /* @__PURE__ */ new Map();
+    this.bb = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
     this.ha = false;
-    this.cb = new Proxy(
+    this.ab = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -916,11 +931,11 @@ var Draft = class _Draft {
       return void 0;
     }
     const v = this.h[k];
-    if (isObject(v)) return getOrMake(this.ga, k, () => new _Draft(v)).cb;
+    if (isObject(v)) return getOrMake(this.ga, k, () => new _Draft(v)).ab;
     refuseInexact(this.h, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.db, k, () => {
+    return getOrMake(this.bb, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -947,36 +962,36 @@ var Draft = class _Draft {
     return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  eb() {
+  cb() {
     const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.db) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
+    for (const [k, { value }] of this.bb) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
   B() {
-    for (const part of [this.ga, this.db, this.f]) part.forEach((v) => v?.B());
+    for (const part of [this.ga, this.bb, this.f]) part.forEach((v) => v?.B());
   }
   get t() {
-    return this.eb().size > 0 || [...this.ga].some(([k, d]) => !this.f.has(k) && d.t);
+    return this.cb().size > 0 || [...this.ga].some(([k, d]) => !this.f.has(k) && d.t);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
     if (!this.t) return this.h;
     const result = { ...this.h };
     for (const [k, d] of this.ga) put(result, k, d.value());
-    for (const [k, v] of this.eb()) {
+    for (const [k, v] of this.cb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  Hb(patch, path, tested = false) {
+  Fb(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
-        patch.Ba = true;
-      else patch.Ca.push({ op: "test", path: path2, value });
+        patch.Aa = true;
+      else patch.Ba.push({ op: "test", path: path2, value });
     };
     if (this.ha) {
       test(path, this.h);
@@ -985,13 +1000,13 @@ var Draft = class _Draft {
     for (const k of this.read) test(pointer(path, k), this.h[k]);
     for (const [k, d] of this.ga) {
       const { length } = patch.ia;
-      const size = () => patch.Ca.length + patch.ia.length + Number(patch.Ba);
+      const size = () => patch.Ba.length + patch.ia.length + Number(patch.Aa);
       const before2 = size();
-      d.Hb(patch, pointer(path, k), tested);
+      d.Fb(patch, pointer(path, k), tested);
       if (size() === before2) test(pointer(path, k), this.h[k]);
       if (this.f.has(k)) patch.ia.length = length;
     }
-    for (const [k, v] of this.eb()) {
+    for (const [k, v] of this.cb()) {
       const at = pointer(path, k);
       patch.ia.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
@@ -1019,17 +1034,17 @@ var KeyDraft = class {
     /** A function has read the key through the room, not through its draft. */
     this.ja = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.Da = false;
+    this.Ca = false;
   }
   /** The value before the transaction. */
-  get Ib() {
+  get Gb() {
     return this.entry ? this.entry.value : this.absent;
   }
   get() {
     var _a;
-    const { entry, Ib: old } = this;
+    const { entry, Gb: old } = this;
     if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "L"] ?? (this[_a] = new Draft(old))).cb;
+      if (entry && isObject(old)) return (this[_a = "L"] ?? (this[_a] = new Draft(old))).ab;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
@@ -1038,8 +1053,8 @@ var KeyDraft = class {
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  Ec() {
-    if (this.entry && !this.f) this.Da = true;
+  Cc() {
+    if (this.entry && !this.f) this.Ca = true;
     return this.exists;
   }
   set(value, options) {
@@ -1071,41 +1086,41 @@ var KeyDraft = class {
     return this.F() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  fb(peer, self = peer) {
+  db(peer, self = peer) {
     this.read = true;
     const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get Jb() {
+  get Hb() {
     if (this.f) return false;
-    return this.L ? this.L.t : !!this.value && !equal(this.value.value, this.Ib);
+    return this.L ? this.L.t : !!this.value && !equal(this.value.value, this.Gb);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
   F() {
     if (this.L && !this.f) return this.L.value();
-    const value = this.f || this.Jb ? this.value?.value : this.entry?.value;
+    const value = this.f || this.Hb ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  gb(ifs, then, peeks) {
-    const { entry, L: draft, options, fence, f: written, Jb: changedInPlace } = this;
+  eb(ifs, then, peeks) {
+    const { entry, L: draft, options, fence, f: written, Hb: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { Ca: [], ia: [], Ba: this.read || this.ja || !!draft?.ha };
-    draft?.Hb(patch, "", patch.Ba);
+    const patch = { Ba: [], ia: [], Aa: this.read || this.ja || !!draft?.ha };
+    draft?.Fb(patch, "", patch.Aa);
     if (!written && !changedInPlace) {
       if (this.read || draft) ifs.push({ ...this.l, ...unchanged });
-      else if (this.Da && !this.ja) ifs.push({ ...this.l, exists: true });
-      else if (this.ja) (this.Da ? ifs : peeks).push({ ...this.l, ...unchanged });
+      else if (this.Ca && !this.ja) ifs.push({ ...this.l, exists: true });
+      else if (this.ja) (this.Ca ? ifs : peeks).push({ ...this.l, ...unchanged });
       return;
     }
-    if (this.Da) ifs.push({ ...this.l, exists: true });
+    if (this.Ca) ifs.push({ ...this.l, exists: true });
     const patches = !written && draft;
-    const depends = patch.Ba || !patches && patch.Ca.length;
+    const depends = patch.Aa || !patches && patch.Ba.length;
     const rest = { ...this.l, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.Ca, ...patch.ia], ...rest });
+      then.push({ do: "patch", ops: [...patch.Ba, ...patch.ia], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1134,47 +1149,47 @@ var _Transaction = class _Transaction {
     this.M = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.Ea = /* @__PURE__ */ new Map();
+    this.Da = /* @__PURE__ */ new Map();
     /** The prefixes that the functions have deleted, each with its operation. */
-    this.Fa = /* @__PURE__ */ new Map();
+    this.Ea = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
     this.A = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.Fc = /* @__PURE__ */ new Map();
+    this.Dc = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.hb = false;
+    this.fb = false;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.M.has(id)) this.A.set(id, this.Ga(at));
+    if (!this.M.has(id)) this.A.set(id, this.Fa(at));
     this.M.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.entry(at), this.h.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  Ga(at) {
+  Fa(at) {
     const id = placeId(at);
-    return this.M.has(id) ? this.A.get(id) : this.Kb(at);
+    return this.M.has(id) ? this.A.get(id) : this.Ib(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  Kb(at) {
+  Ib(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.F() : this.h.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  Lb(at) {
+  Jb(at) {
     this.key(at).ja = true;
-    return freeze(this.Ga(at));
+    return freeze(this.Fa(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  Gc(at) {
+  Ec(at) {
     const entries = this.h.entriesUnder(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.Ea.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.Da.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
@@ -1183,28 +1198,28 @@ var _Transaction = class _Transaction {
     for (const { key } of this.h.entriesUnder(at)) this.key({ store: store2, key });
     for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.l).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.Fa.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.Ea.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
-  S(call) {
+  R(call) {
     this.M.clear();
     this.A.clear();
     _Transaction.q = true;
     try {
       const result = call(this);
       for (const id of this.M) this.keys.get(id).B();
-      this.Hc();
+      this.Fc();
       return result;
     } finally {
       _Transaction.q = false;
     }
   }
-  Hc() {
+  Fc() {
     var _a;
-    const { Fc: created } = this;
+    const { Dc: created } = this;
     const made = [...this.M].filter((id) => this.A.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "hb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
+    this[_a = "fb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
     for (const { l: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
@@ -1212,7 +1227,7 @@ var _Transaction = class _Transaction {
     this.others.push(op);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  Ic() {
+  Gc() {
     const { h: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
@@ -1227,19 +1242,19 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.Ea.size + this.Fa.size;
+    return this.keys.size + this.others.length + this.Da.size + this.Ea.size;
   }
-  gb() {
-    const ifs = [...this.Ea.values()];
-    const then = [...this.Fa.values()];
+  eb() {
+    const ifs = [...this.Da.values()];
+    const then = [...this.Ea.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.Ea) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.Da) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.gb(ownIfs, ops, ownPeeks);
+      k.eb(ownIfs, ops, ownPeeks);
       for (const op of ops) {
-        if (isUnder(this.Fa)) {
+        if (isUnder(this.Ea)) {
           if (op.if) ownIfs.push({ ...k.l, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
@@ -1260,21 +1275,21 @@ var Transaction = _Transaction;
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.Mb = false;
+    this.Kb = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.Mb = true;
+    this.Kb = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.Mb || report(e));
+      setTimeout(() => answer.Kb || report(e));
     });
     return answer;
   }
@@ -1290,18 +1305,18 @@ var Writer = class {
     this.O = link;
     this.waiting = [];
     /** They end together, when the last answer is there. */
-    this.Ha = [];
-    this.Ia = false;
+    this.Ga = [];
+    this.Ha = false;
     this.N = false;
     /** So many calls are sent one by one, because one of them was refused. */
+    this.S = 0;
     this.T = 0;
-    this.U = 0;
-    this.ib = 0;
-    this.Nb = [];
+    this.gb = 0;
+    this.Lb = [];
     this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get Ob() {
+  get Mb() {
     return this.N;
   }
   /** Reports whether any write has no answer yet. */
@@ -1309,10 +1324,10 @@ var Writer = class {
     return this.N || this.waiting.length > 0;
   }
   get m() {
-    return this.Ha.flatMap((f) => f.jb);
+    return this.Ga.flatMap((f) => f.hb);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  Pb(place) {
+  Nb(place) {
     return this.j.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}) {
@@ -1321,61 +1336,61 @@ var Writer = class {
         const refused = Transaction.q ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.x;
         if (refused) return reject(refused);
         const call = {
-          S: run,
+          R: run,
           optimistic,
           ka: false,
           until: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.z = setTimeout(() => this.Jc(), deadline);
-        if (!this.I) this.ib = 0;
+        if (deadline < 2 ** 31) call.z = setTimeout(() => this.Hc(), deadline);
+        if (!this.I) this.gb = 0;
         this.waiting.push(call);
-        if (optimistic) this.kb(call);
-        if (!call.ka) this.W();
+        if (optimistic) this.ib(call);
+        if (!call.ka) this.V();
       },
       (e) => this.O.o(e)
     );
   }
-  S(tx, call) {
+  R(tx, call) {
     this.q = tx;
     try {
-      return tx.S(call.S);
+      return tx.R(call.R);
     } finally {
       this.q = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  kb(call) {
+  ib(call) {
     try {
-      this.S(this.j, call);
+      this.R(this.j, call);
     } catch (e) {
       this.C([call], e);
-      return this.X();
+      return this.W();
     }
     this.O.t(this.j.M);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
-  X() {
+  W() {
     const before2 = this.j;
-    this.j = this.Qb([...this.m, ...this.waiting].filter((c) => c.optimistic)).tx;
+    this.j = this.Ob([...this.m, ...this.waiting].filter((c) => c.optimistic)).tx;
     this.O.t(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  Qb(calls, enough = Infinity, base = this.h) {
+  Ob(calls, enough = Infinity, base = this.h) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       try {
-        const splits = enough < Infinity && this.ib < maxSplits;
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.hb))
-          results.push(this.S(tx, calls[results.length]));
+        const splits = enough < Infinity && this.gb < maxSplits;
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.fb))
+          results.push(this.R(tx, calls[results.length]));
         calls.length = results.length;
-        if (!splits || !tx.hb || calls.length < 2) return { tx, results };
-        this.ib++;
+        if (!splits || !tx.fb || calls.length < 2) return { tx, results };
+        this.gb++;
         calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
@@ -1384,32 +1399,32 @@ var Writer = class {
     }
   }
   /** Sends what waits, if nothing is under way. */
-  W() {
-    if (!this.O.Rb() || !this.waiting.length) return;
-    if (this.Ia) return queueMicrotask(() => this.lb(this.Ia));
-    if (this.N || this.V) return;
+  V() {
+    if (!this.O.Pb() || !this.waiting.length) return;
+    if (this.Ha) return queueMicrotask(() => this.jb(this.Ha));
+    if (this.N || this.U) return;
     this.N = true;
-    queueMicrotask(() => this.Ha.length || this.Sb());
+    queueMicrotask(() => this.Ga.length || this.Qb());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  lb(on) {
-    this.Ia = on;
-    while (on && this.O.Rb() && this.waiting.length) void this.Sb();
-    this.Ja();
-    this.W();
+  jb(on) {
+    this.Ha = on;
+    while (on && this.O.Pb() && this.waiting.length) void this.Qb();
+    this.Ia();
+    this.V();
   }
-  async Sb() {
-    const { Ha: flights } = this;
-    const base = flights[flights.length - 1]?.tx.Ic();
-    let calls = this.waiting.slice(0, this.T > flights.length ? 1 : void 0);
+  async Qb() {
+    const { Ga: flights } = this;
+    const base = flights[flights.length - 1]?.tx.Gc();
+    let calls = this.waiting.slice(0, this.S > flights.length ? 1 : void 0);
     let body;
     let flight;
     for (; ; ) {
-      flight = { jb: calls, ...this.Qb(calls, maxOperations, base) };
-      body = flight.tx.gb();
+      flight = { hb: calls, ...this.Ob(calls, maxOperations, base) };
+      body = flight.tx.eb();
       if (calls.length < 2 || flight.tx.size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
       calls = calls.slice(0, calls.length >> 1);
     }
@@ -1426,46 +1441,46 @@ var Writer = class {
     } catch (e) {
       flight.error = e;
     }
-    flight.mb = true;
-    if (flights.every((f) => f.mb)) this.Kc();
+    flight.kb = true;
+    if (flights.every((f) => f.kb)) this.Ic();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  Kc() {
-    const flights = this.Ha.splice(0);
-    for (const { jb: calls, results } of flights.filter((f) => !f.error)) {
-      this.U = 0;
-      this.T = Math.max(0, this.T - 1);
+  Ic() {
+    const flights = this.Ga.splice(0);
+    for (const { hb: calls, results } of flights.filter((f) => !f.error)) {
+      this.T = 0;
+      this.S = Math.max(0, this.S - 1);
       for (const [i, c] of calls.entries()) this.B(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
-    for (const { jb: calls, error } of flights.reverse()) {
+    for (const { hb: calls, error } of flights.reverse()) {
       if (error && overtaken) this.C(calls, error);
-      else if (error) this.Z(calls, error);
+      else if (error) this.Y(calls, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
     this.N = false;
-    this.O.mb();
-    this.W();
-    this.Ja();
+    this.O.kb();
+    this.V();
+    this.Ia();
   }
-  Z(calls, e) {
+  Y(calls, e) {
     const open = calls.filter((c) => !c.ka);
-    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.U < 3) {
+    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.T < 3) {
       this.waiting.unshift(...open);
-      this.U++;
+      this.T++;
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.U > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.U) : 0;
+      const more = this.T > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.T) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.V);
-      this.V = setTimeout(() => {
-        this.V = void 0;
-        this.W();
+      clearTimeout(this.U);
+      this.U = setTimeout(() => {
+        this.U = void 0;
+        this.V();
       }, wait + more);
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
-      this.T = open.length;
+      this.S = open.length;
     } else {
-      this.T = Math.max(0, this.T - 1);
+      this.S = Math.max(0, this.S - 1);
       this.C(open, e);
     }
   }
@@ -1478,10 +1493,10 @@ var Writer = class {
   C(calls, e) {
     for (const c of calls) this.B(c, () => c.reject(e));
     this.waiting = this.waiting.filter((c) => !c.ka);
-    this.Ja();
+    this.Ia();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  Jc() {
+  Hc() {
     const due = (c) => performance.now() + 5 >= c.until;
     this.C(
       this.m.filter(due),
@@ -1491,33 +1506,33 @@ var Writer = class {
     if (!waiting.length) return;
     this.C(
       waiting,
-      this.U > 3 ? new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe") : new ConclaveError("unavailable", "no server has answered in time; the write was not sent", "safe")
+      this.T > 3 ? new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe") : new ConclaveError("unavailable", "no server has answered in time; the write was not sent", "safe")
     );
-    this.X();
+    this.W();
   }
   /** Rejects the writes that were not sent. */
   p(e) {
     this.C(this.waiting, e);
-    this.X();
+    this.W();
   }
   /** Rejects everything that has no answer, also in the future. */
   end(e) {
     this.x = e;
-    clearTimeout(this.V);
-    this.V = void 0;
+    clearTimeout(this.U);
+    this.U = void 0;
     this.C(this.m, e.code === "session_ended" ? e : mayBeApplied(e));
     this.C(this.waiting, e);
-    this.X();
+    this.W();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  Lc() {
+  Jc() {
     return new Promise((done) => {
-      this.Nb.push(done);
-      this.Ja();
+      this.Lb.push(done);
+      this.Ia();
     });
   }
-  Ja() {
-    if ((this.Ia || !this.N) && !this.waiting.length) this.Nb.splice(0).forEach((done) => done());
+  Ia() {
+    if ((this.Ha || !this.N) && !this.waiting.length) this.Lb.splice(0).forEach((done) => done());
   }
 };
 
@@ -1531,20 +1546,20 @@ var Core = class extends Emitter {
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this.Ka = /* @__PURE__ */ new Map();
+    this.Ja = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.La = 0;
+    this.Ka = 0;
     /** What the unanswered writes show. */
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
     this.la = /* @__PURE__ */ new Map();
-    this.Tb = 0;
+    this.Rb = 0;
     /** Frames that wait for the answer of the transaction under way. */
     this.ma = [];
-    this.Ma = false;
+    this.La = false;
     /** Reports whether the last page of the snapshot has arrived. */
     this.G = false;
     this.detail = {};
@@ -1553,11 +1568,11 @@ var Core = class extends Emitter {
         try {
           const sentAt = now();
           const ok = await this.d.request(body);
-          this.k.fa(sentAt);
+          this.k.ea(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
-          throw lists ? this.Ub(e, "prefix_conditions") : e;
+          throw lists ? this.Sb(e, "prefix_conditions") : e;
         } finally {
           if (!this.G) {
             await new Promise((done) => {
@@ -1566,15 +1581,15 @@ var Core = class extends Emitter {
           }
         }
       },
-      Rb: () => this.d?.status === "connected" && this.G,
+      Pb: () => this.d?.status === "connected" && this.G,
       o: (e) => this.o(e),
       t: (places) => this.update(() => {
-        for (const p of places) this.kb(p);
+        for (const p of places) this.ib(p);
       }),
-      mb: () => this.update(() => {
-        this.Ma = false;
-        this.Vb();
-        this.e.X();
+      kb: () => this.update(() => {
+        this.La = false;
+        this.Tb();
+        this.e.W();
       })
     });
     this.d = new Connection(options, this);
@@ -1596,35 +1611,35 @@ var Core = class extends Emitter {
     return this.j.has(place) ? this.j.get(place) : this.c.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  Wb(peer) {
+  Ub(peer) {
     const self = this.c.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  kb(place) {
-    this.ob(place);
-    const written = this.e.Pb(place);
+  ib(place) {
+    this.mb(place);
+    const written = this.e.Nb(place);
     if (written) this.j.set(place, written.F());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  ob(place) {
+  mb(place) {
     if (!this.la.has(place)) this.la.set(place, [this.value(place), this.c.entries.get(place)]);
-    this.Xb(place);
+    this.Vb(place);
   }
-  Xb(place) {
+  Vb(place) {
     const store2 = storeOf(place);
-    this.Ka.set(store2, (this.Ka.get(store2) ?? 0) + 1);
+    this.Ja.set(store2, (this.Ja.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.Tb++;
+    this.Rb++;
     try {
       change();
     } finally {
-      if (!--this.Tb) this.Mc();
+      if (!--this.Rb) this.Kc();
     }
   }
-  Mc() {
+  Kc() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
     for (const [place, [old, entry]] of this.la) {
@@ -1637,7 +1652,7 @@ var Core = class extends Emitter {
       freeze(value);
       if (value !== old) changed.push(place);
       else if (entry?.rev !== this.c.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Xb(place);
+      this.Vb(place);
     }
     const touched = [...this.la.keys()];
     this.la.clear();
@@ -1648,55 +1663,38 @@ var Core = class extends Emitter {
     for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Yb(what) {
+  Wb(what) {
     if (this.d.status !== "connected") return Promise.resolve();
     let stop;
     const disconnected = new Promise((done) => stop = this.b("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
-  /** Sends a request that belongs to this peer, and waits for up to 10 s. */
-  async R(body) {
-    const stop = new AbortController();
-    const timer = setTimeout(() => stop.abort(), 1e4);
-    const error = new ConclaveError("unavailable", "no server has answered in time", "unknown");
-    try {
-      return await this.d.request(body, { stop: { signal: stop.signal, error } });
-    } finally {
-      clearTimeout(timer);
-    }
-  }
-  /** Like `ask`, for a request that must not overtake the writes that were made before it. */
-  async Na(body) {
-    checkOptions(body);
-    await this.e.call(() => void 0);
-    return this.R(body);
-  }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  Ub(e, feature) {
-    return e.code === "bad_request" && !this.features.includes(feature) ? this.Oa(feature) : e;
+  Sb(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this.Ma(feature) : e;
   }
   /** The error for a feature that the node lacks. */
-  Oa(feature) {
+  Ma(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   o(e) {
-    if (this.ca.has("error")) this.g("error", e);
+    if (this.ba.has("error")) this.g("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.G ? this.nb : void 0;
+    return this.G ? this.lb : void 0;
   }
-  sc(ok, anew) {
+  qc(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.La++;
+    this.Ka++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.o(this.Oa("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.o(this.Ma("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.o(this.Oa("lasting, grace and linger"));
+      this.o(this.Ma("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.g("locks lost");
@@ -1705,30 +1703,30 @@ var Core = class extends Emitter {
       this.G = false;
       this.ma.push({ reset: "reconnected" });
     }
-    this.Ma = this.e.Ob;
-    this.k.Ac(this.d.zb, ok.grace_ms);
+    this.La = this.e.Mb;
+    this.k.yc(this.d.xb, ok.grace_ms);
   }
-  Ya() {
-    this.k.Ya();
+  Wa() {
+    this.k.Wa();
   }
-  tc(e) {
+  rc(e) {
     this.detail.newSession = true;
     this.k.end();
     this.e.p(e);
     this.G = false;
     this.ma = [];
-    this.Ma = false;
+    this.La = false;
   }
   status(status, error) {
     if (status === "closed" || !this.d.resume?.peer) this.k.end(status === "closed");
-    else if (status === "reconnecting") this.k.Bc();
+    else if (status === "reconnecting") this.k.zc();
     if (status === "closed") this.e.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.g("status", status, { ...detail, ...error && { error } });
-    this.e.W();
+    this.e.V();
   }
-  pc(frame) {
+  nc(frame) {
     if (frame.tally) return this.g("tally", frame);
     if (frame.peer_count !== void 0) {
       this.peerCount = frame.peer_count;
@@ -1738,32 +1736,32 @@ var Core = class extends Emitter {
     this.ma.push(frame);
     if (frame.reset) this.G = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.nb = frame.rev;
+      this.lb = frame.rev;
       if (frame.snapshot) this.G = true;
     }
-    this.update(() => this.Vb());
+    this.update(() => this.Tb());
     if (frame.snapshot && this.G) {
       this.g("complete");
-      this.e.W();
+      this.e.V();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  Nc(frame) {
-    if (!this.e.Ob) return false;
-    return this.Ma || this.watch.Zb || // somebody else's later write may stand for this client's
+  Lc(frame) {
+    if (!this.e.Mb) return false;
+    return this.La || this.watch.Xb || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  Vb() {
+  Tb() {
     let frame;
     let below = false;
-    while ((frame = this.ma[0]) && !this.Nc(frame)) {
+    while ((frame = this.ma[0]) && !this.Lc(frame)) {
       this.ma.shift();
-      below = this.ab(frame) || below;
+      below = this._a(frame) || below;
     }
-    if (below) this.e.X();
+    if (below) this.e.W();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  ab(frame) {
+  _a(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -1771,9 +1769,9 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.c.entries.keys(), ...next.entries.keys()]) this.ob(at);
+      for (const at of [...this.c.entries.keys(), ...next.entries.keys()]) this.mb(at);
       this.c = next;
-      this.La++;
+      this.Ka++;
       this.g("replaced", frame.rev);
       this.g("peers");
       this.g("locks");
@@ -1789,11 +1787,11 @@ var Core = class extends Emitter {
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
         before2 = this.c.entries.get(at);
-        this.ob(at);
-        below || (below = !!this.e.Pb(at));
+        this.mb(at);
+        below || (below = !!this.e.Nb(at));
       }
-      if (e.type === "peer") this.La++;
-      this.c.ab(e);
+      if (e.type === "peer") this.Ka++;
+      this.c._a(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
@@ -1826,10 +1824,10 @@ var Locks = class {
     this.a = core;
     this.na = /* @__PURE__ */ new Map();
     this.oa = /* @__PURE__ */ new Map();
-    core.b("locks lost", () => this._b(notInRoom));
+    core.b("locks lost", () => this.Yb(notInRoom));
     core.b("lease", () => {
       const { status } = core.d;
-      if (core.k.ea) this._b(status === "closed" || core.e.x ? notInRoom : unconfirmed);
+      if (core.k.da) this.Yb(status === "closed" || core.e.x ? notInRoom : unconfirmed);
     });
     core.b("lock received", (e) => {
       const held = this.oa.get(placeId(e));
@@ -1837,25 +1835,25 @@ var Locks = class {
     });
     core.b("replaced", (rev) => {
       for (const [place, held] of this.oa) {
-        if (held.visible && held.fence <= rev && !this.$b(place, held.fence)) held.lose(gone);
+        if (held.visible && held.fence <= rev && !this.Zb(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.c.locks.keys()) this.pb(place);
+      for (const place of core.c.locks.keys()) this.nb(place);
     });
-    core.b("locks", (e) => e && this.pb(placeId(e)));
+    core.b("locks", (e) => e && this.nb(placeId(e)));
   }
-  $b(place, fence) {
+  Zb(place, fence) {
     return !!this.a.c.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  _b(why) {
+  Yb(why) {
     for (const h of this.oa.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  pb(place) {
+  nb(place) {
     const { c: replica, self } = this.a;
     const stray = !this.na.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.ac(place, this.release(place, stray.fence));
+    if (stray) void this._b(place, this.release(place, stray.fence));
   }
-  async ac(place, turn) {
+  async _b(place, turn) {
     this.na.set(place, turn);
     await turn;
     if (this.na.get(place) === turn) this.na.delete(place);
@@ -1864,13 +1862,13 @@ var Locks = class {
     const [store2, key] = place.split("\0");
     return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
   }
-  async Oc(at, work, { wait = longest2, signal }) {
+  async Mc(at, work, { wait = longest2, signal }) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.na.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.ac(
+    const turnOver = this._b(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -1896,7 +1894,7 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.pb(place));
+      void turnOver.then(() => this.nb(place));
       throw e;
     } finally {
       clearTimeout(timer);
@@ -1913,8 +1911,8 @@ var Locks = class {
     let unsure = false;
     const waiting = () => unsure = true;
     const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
-    unsure || (unsure = !this.$b(placeId(at), fence));
-    while (unsure || !lease.yc(sentAt)) {
+    unsure || (unsure = !this.Zb(placeId(at), fence));
+    while (unsure || !lease.wc(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
       try {
@@ -1925,7 +1923,7 @@ var Locks = class {
       }
       unsure = false;
     }
-    lease.fa(sentAt);
+    lease.ea(sentAt);
     return { fence, visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
@@ -1949,13 +1947,13 @@ var Locks = class {
     this.oa.set(place, { ...grant, lose });
     core.fences.set(place, fence);
     core.k.za(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
-    if (core.k.ea) lose(unconfirmed);
+    if (core.k.da) lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       return await work({ fence, signal: stop.signal });
     } finally {
       core.fences.delete(place);
-      await core.Yb(release().then(endTurn));
+      await core.Wb(release().then(endTurn));
     }
   }
 };
@@ -2028,24 +2026,24 @@ function watchPage(room, core, self) {
     if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.x);
   };
   const hide = () => {
-    writer.lb(true);
+    writer.jb(true);
     save();
   };
   const back = () => {
-    writer.lb(false);
+    writer.jb(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.Cb = false;
+    if (e.effectiveDirective === "connect-src") connection.Ab = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.uc, { signal });
+  addEventListener("offline", connection.sc, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2065,7 +2063,7 @@ var Presence = class {
     /** Who needs the own value: everybody, or only these peers. */
     this.pa = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.Pa = false;
+    this.Na = false;
     core.b(`message ${presenceTopic}`, (data, { peer }) => {
       if (!peer || !core.c.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
@@ -2092,7 +2090,7 @@ var Presence = class {
     return this.list ?? (this.list = this.j());
   }
   j() {
-    return new Map([...this.values].filter(([peer]) => this.a.Wb(this.a.c.peers.get(peer))));
+    return new Map([...this.values].filter(([peer]) => this.a.Ub(this.a.c.peers.get(peer))));
   }
   t() {
     this.list = void 0;
@@ -2105,28 +2103,28 @@ var Presence = class {
     this.send("all");
   }
   retry() {
-    if (this.Pa) this.send("all");
+    if (this.Na) this.send("all");
   }
   send(to, pause = this.H + interval - now()) {
     var _a;
     if (this.y === void 0 || this.a.d.status !== "connected") return;
     this.pa = to === "all" || this.pa === "all" ? "all" : [...this.pa, ...to];
-    this[_a = "z"] ?? (this[_a] = setTimeout(() => this.Y(), Math.max(0, pause)));
+    this[_a = "z"] ?? (this[_a] = setTimeout(() => this.X(), Math.max(0, pause)));
   }
-  Y() {
+  X() {
     const { pa: audience, a: core } = this;
     this.stop();
     this.H = now();
     const to = audience === "all" ? void 0 : { peers: audience };
     const body = { do: "send", topic: presenceTopic, data: this.y, to, ephemeral: true };
     core.d.request(body, { once: true }).then(
-      () => this.Pa = false,
+      () => this.Na = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
         if (core.d.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.Pa) core.o(e);
-        this[_a = "Pa"] || (this[_a] = e.code === "forbidden");
+        if (e.code !== "forbidden" || !this.Na) core.o(e);
+        this[_a = "Na"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
@@ -2145,15 +2143,15 @@ var Claim = class {
     this.a = core;
     this.at = at;
     this.i = attempt;
-    this.qb = free;
-    this.bc = false;
+    this.ob = free;
+    this.$b = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.cc(this.a.entry(this.at));
+      const holder = this.ac(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
-      const now2 = mine && this.a.k.ea ? free : { mine, holder };
-      if (!equal(now2, this.qb)) this.qb = now2;
-      return this.qb;
+      const now2 = mine && this.a.k.da ? free : { mine, holder };
+      if (!equal(now2, this.ob)) this.ob = now2;
+      return this.ob;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
@@ -2165,26 +2163,26 @@ var Claim = class {
       const taken = await this.w((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.fb(self.peer);
-        const holder = this.cc(key.entry);
+        const mine = key.db(self.peer);
+        const holder = this.ac(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
         else if (!mine) key.set(key.exists ? key.F() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       });
-      const lost = taken.mine && (this.a.k.ea || taken.holder?.peer !== this.a.self);
+      const lost = taken.mine && (this.a.k.da || taken.holder?.peer !== this.a.self);
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
     this.release = () => this.w((key) => {
-      if (key.fb(this.a.self)) key.delete();
+      if (key.db(this.a.self)) key.delete();
     });
     /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
     this.subscribe = (listener) => {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.Pc();
+        this.Nc();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
@@ -2213,12 +2211,12 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  Pc() {
-    if (this.bc || !this.self) return;
-    this.bc = true;
+  Nc() {
+    if (this.$b || !this.self) return;
+    this.$b = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.w((key) => key.fb(holder.peer, this.a.self) && key.set(key.F(), { bind: true }));
+    void this.w((key) => key.db(holder.peer, this.a.self) && key.set(key.F(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   w(run) {
@@ -2228,7 +2226,7 @@ var Claim = class {
   get self() {
     return this.a.c.peers.get(this.a.self ?? "");
   }
-  cc(entry) {
+  ac(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
@@ -2282,7 +2280,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.rb(draft.l);
+    core.watch.pb(draft.l);
     return draft;
   };
   const under = (prefix) => {
@@ -2291,7 +2289,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.Gc(under(prefix));
+    tx.Ec(under(prefix));
     return freeze(list(prefix));
   };
   const state = new Proxy(
@@ -2345,17 +2343,17 @@ var Store = class {
     this.locks = locks;
     this.u = storeName;
     this.defaults = defaults;
-    this.sb = /* @__PURE__ */ new Map();
-    this.Qc = /* @__PURE__ */ new Map();
+    this.qb = /* @__PURE__ */ new Map();
+    this.Oc = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.rb(placeOf(this.u, key));
+    return this.a.watch.pb(placeOf(this.u, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
     const { q: running } = this.a.e;
-    const value = running ? running.Lb(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const value = running ? running.Jb(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2365,7 +2363,7 @@ var Store = class {
   read(key) {
     return this.i(async () => {
       const at = placeOf(this.u, key);
-      const found = await this.a.Na({ do: "get", ...at }).catch((e) => {
+      const found = await askInOrder(this.a, { do: "get", ...at }).catch((e) => {
         if (e.code !== "no_session") throw e;
       });
       return found?.entry ? found.entry.value : this.defaults?.[key];
@@ -2377,12 +2375,12 @@ var Store = class {
    */
   getState() {
     const { q: running } = this.a.e;
-    const version = this.a.Ka.get(this.u) ?? 0;
+    const version = this.a.Ja.get(this.u) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.dc(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.bc(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2399,10 +2397,10 @@ var Store = class {
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
     if (this.a.e.q) {
-      return this.list(prefix).map((item2) => this.dc(item2, "value", item2.key));
+      return this.list(prefix).map((item2) => this.bc(item2, "value", item2.key));
     }
-    const version = this.a.Ka.get(this.u) ?? 0;
-    const old = this.sb.get(prefix);
+    const version = this.a.Ja.get(this.u) ?? 0;
+    const old = this.qb.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2410,31 +2408,31 @@ var Store = class {
       return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.sb.set(prefix, { version, items: same ? old.items : items });
+    this.qb.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
     const { a: core, u: store2 } = this;
-    core.watch.rb({ store: store2, key: `${prefix}*` });
-    const { entries, Fb: byAge } = core.c;
+    core.watch.pb({ store: store2, key: `${prefix}*` });
+    const { entries, Eb: byAge } = core.c;
     const { q: running } = core.e;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.Kb({ store: store2, key }) : running?.Ga({ store: store2, key });
+      const pending = withOwnWrites ? running?.Ib({ store: store2, key }) : running?.Fa({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  dc(holder, field, key) {
+  bc(holder, field, key) {
     const { e: writer } = this.a;
     const tx = writer.q;
     const at = { store: this.u, key };
-    const value = tx.Ga(at);
+    const value = tx.Fa(at);
     const get = () => {
-      if (writer.q === tx) tx.Lb(at);
+      if (writer.q === tx) tx.Jb(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2442,7 +2440,7 @@ var Store = class {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.ec(`key ${place}`, () => listener(this.get(key)));
+    return this.cc(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2450,15 +2448,15 @@ var Store = class {
    */
   subscribeAll(listener) {
     const stops = [
-      this.ec(`store ${this.u}`, listener),
-      this.a.b(`metadata ${this.u}`, () => this.sb.size && listener())
+      this.cc(`store ${this.u}`, listener),
+      this.a.b(`metadata ${this.u}`, () => this.qb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
   /**
    * Subscribes to the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
-   * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right `tally`
-   * for exactly this prefix. A refusal goes to `onError`.
+   * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right
+   * `tally` for exactly this prefix. A refusal goes to `onError`.
    *
    * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
    * policy hides the counts.
@@ -2467,7 +2465,7 @@ var Store = class {
   onTally(prefix, listener) {
     return watchTally(this.a, this.u, prefix, listener);
   }
-  ec(topic, listener) {
+  cc(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
@@ -2486,7 +2484,7 @@ var Store = class {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const taken = await this.w(key, (tx) => options.absent && tx.Ec() || tx.set(own, options), options);
+      const taken = await this.w(key, (tx) => options.absent && tx.Cc() || tx.set(own, options), options);
       if (taken) throw keyExists(key);
     });
   }
@@ -2553,7 +2551,7 @@ var Store = class {
   }
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
-    return getOrMake(this.Qc, key, () => new Claim(this.a, this.at(key), (make) => this.i(make)));
+    return getOrMake(this.Oc, key, () => new Claim(this.a, this.at(key), (make) => this.i(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. Nobody else can write the key meanwhile. The
@@ -2561,7 +2559,7 @@ var Store = class {
    * itself.
    */
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Oc(this.at(key), work, options));
+    return this.i(() => this.locks.Mc(this.at(key), work, options));
   }
   /** Who holds the lock of a key, and how many wait. */
   lockOf(key) {
@@ -2578,8 +2576,8 @@ function refusePromise(returned) {
 var matches = (patterns, name) => patterns?.some((p) => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
 var Watch = class {
   constructor(options = {}) {
-    this.Qa = copy(options, "watch");
-    const { keys, stores, topics, peers, locks, interval: interval2, ...unknown } = this.Qa;
+    this.Oa = copy(options, "watch");
+    const { keys, stores, topics, peers, locks, interval: interval2, ...unknown } = this.Oa;
     const lists = [keys ?? [], topics ?? [], ...Object.values(stores ?? {})];
     const valid = lists.every(Array.isArray) && (peers ?? "count") === "count" && (locks ?? "own") === "own";
     if (!valid || Object.keys(unknown).length) {
@@ -2590,8 +2588,8 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.tb = patterns;
-    this.Zb = !!interval2;
+    this.rb = patterns;
+    this.Xb = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
@@ -2602,21 +2600,21 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  rb(at) {
-    if (!this.tb || matches(this.tb[at.store], at.key)) return at;
+  pb(at) {
+    if (!this.rb || matches(this.rb[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  Ra(topic) {
-    if (!matches(this.Qa.topics ?? ["*"], topic))
+  Pa(topic) {
+    if (!matches(this.Oa.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  fc() {
-    if (this.Qa.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  dc() {
+    if (this.Oa.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Rc() {
-    this.fc();
-    this.Ra(presenceTopic);
+  Pc() {
+    this.dc();
+    this.Pa(presenceTopic);
   }
 };
 
@@ -2655,15 +2653,15 @@ var Room = class extends Store {
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
     this.y = self;
-    this.xb = copy({ name: options.name, ref, data });
-    this.vb = new Presence(core);
+    this.vb = copy({ name: options.name, ref, data });
+    this.tb = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
       core.b("complete", () => resolve(this));
       core.b("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.wb = watchPage(name, core, self);
-    core.b("self differs", () => this.gc({ name: "", data: null, ...this.xb }).catch(() => void 0));
+    this.ub = watchPage(name, core, self);
+    core.b("self differs", () => this.ec({ name: "", data: null, ...this.vb }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
@@ -2679,11 +2677,11 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.nb ?? 0;
+    return this.a.lb ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.d.Ab);
+    return Math.round(now() + this.a.d.yb);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
@@ -2703,24 +2701,24 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.hc().peers;
+    return this.fc().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.fc();
-    return this.hc().others;
+    this.a.watch.dc();
+    return this.fc().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
     return this.a.peerCount ?? this.a.c.peers.size;
   }
-  hc() {
-    const { La: version, c: replica } = this.a;
-    if (this.ub?.version !== version) {
+  fc() {
+    const { Ka: version, c: replica } = this.a;
+    if (this.sb?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.ub = { version, peers, others: peers.filter((p) => this.a.Wb(p)) };
+      this.sb = { version, peers, others: peers.filter((p) => this.a.Ub(p)) };
     }
-    return this.ub;
+    return this.sb;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -2740,7 +2738,7 @@ var Room = class extends Store {
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, Fb: byAge } = this.a.c;
+    const { entries, Eb: byAge } = this.a.c;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
@@ -2753,12 +2751,12 @@ var Room = class extends Store {
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.i(() => this.gc(self));
+    return this.i(() => this.ec(self));
   }
-  async gc(self) {
+  async ec(self) {
     const own = copy(self, "self");
-    Object.assign(this.xb, own);
-    await this.a.R({ ...own, do: "set_self" });
+    Object.assign(this.vb, own);
+    await ask(this.a, { ...own, do: "set_self" });
     Object.assign(this.y, own);
   }
   /**
@@ -2768,8 +2766,8 @@ var Room = class extends Store {
   auth(token) {
     return this.i(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
-      const { role } = await this.a.R({ do: "auth", token: token.trim() });
-      const { aa: tokens2 } = this.a.d;
+      const { role } = await ask(this.a, { do: "auth", token: token.trim() });
+      const { $: tokens2 } = this.a.d;
       if (typeof tokens2.ra === "string") tokens2.ra = token;
       return role;
     });
@@ -2781,7 +2779,7 @@ var Room = class extends Store {
    */
   end() {
     return this.i(async () => {
-      await this.a.Na({ do: "end" }).catch((e) => {
+      await askInOrder(this.a, { do: "end" }).catch((e) => {
         if (e.code !== "session_ended") throw e;
       });
       if (this.a.self) this.a.d.close(sessionEnded);
@@ -2795,7 +2793,7 @@ var Room = class extends Store {
    * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer, options = {}) {
-    return this.i(async () => void await this.a.Na({ ...options, do: "remove_peer", peer }));
+    return this.i(async () => void await askInOrder(this.a, { ...options, do: "remove_peer", peer }));
   }
   /**
    * Gives a peer another role, whose rights apply immediately. It needs the right `set_role`, which hosts have.
@@ -2803,7 +2801,7 @@ var Room = class extends Store {
    * @param peer - The peer's id, such as `room.others[0].peer`.
    */
   setRole(peer, role) {
-    return this.i(async () => void await this.a.Na({ do: "set_role", peer, role }));
+    return this.i(async () => void await askInOrder(this.a, { do: "set_role", peer, role }));
   }
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
   send(topic, data, options = {}) {
@@ -2816,7 +2814,7 @@ var Room = class extends Store {
     });
   }
   onMessage(topic, listener) {
-    this.a.watch.Ra(topic);
+    this.a.watch.Pa(topic);
     return this.a.b(`message ${topic}`, listener);
   }
   /**
@@ -2824,15 +2822,15 @@ var Room = class extends Store {
    * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
    */
   messages(topic) {
-    this.a.watch.Ra(topic);
-    return this.a.c.bb(topic);
+    this.a.watch.Pa(topic);
+    return this.a.c.$a(topic);
   }
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
     const { a: core } = this;
-    core.watch.Ra(topic);
+    core.watch.Pa(topic);
     const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.b(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.o(core.Oa("kept_messages"));
+    const check = () => core.features.includes("kept_messages") || core.o(core.Ma("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -2844,18 +2842,18 @@ var Room = class extends Store {
     return this.i(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
       await this.a.e.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.Ub(e, "kept_messages");
+        throw this.a.Sb(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.vb.set(value);
+    this.tb.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.Rc();
-    return this.vb.others;
+    this.a.watch.Pc();
+    return this.tb.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
@@ -2865,14 +2863,14 @@ var Room = class extends Store {
   giveUp() {
     const { d: connection } = this.a;
     connection.close(connection.K ?? unreachable(connection.options.servers));
-    this.wb();
+    this.ub();
   }
   /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
   async leave() {
     this.a.e.x = roomLeft;
-    await this.a.Yb(this.a.e.Lc());
+    await this.a.Wb(this.a.e.Jc());
     this.a.k.end(true);
-    this.wb();
+    this.ub();
     await this.a.d.leave();
   }
 };

@@ -71,7 +71,7 @@ export interface RoomHooks<S extends object> {
     useSelf: () => [PeerOf<S> | undefined, Room<S>['setSelf']];
     /** Returns everybody else in the room, in the order in which they joined. */
     useOthers: () => readonly PeerOf<S>[];
-    /** Returns the number of peers, including this one. Unlike `useOthers`, it works with `watch={{ peers: 'count' }}`. */
+    /** Returns the number of peers, including this one. It also works with `watch={{ peers: 'count' }}`. */
     usePeerCount: () => number;
     /** Returns the presence of the others by peer id, and a function that sets this peer's presence. */
     usePresence: <T extends PresenceOf<S> = PresenceOf<S>>() => [ReadonlyMap<string, T>, (value: T) => void];

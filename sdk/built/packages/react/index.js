@@ -340,7 +340,7 @@ function warnUnlessKept(room, topic) {
     stop();
     if (e.id) return;
     const option = `keep={{ ${JSON.stringify(topic)}: 100 }}`;
-    console.warn(`Conclave: useMessages shows nothing, because the topic is not kept. Set ${option}, or keep in the policy`);
+    console.warn(`Conclave: useMessages stays empty: the topic is not kept. Set ${option}, or keep in the policy`);
   });
 }
 
