@@ -13,7 +13,6 @@ func TestApply_policy_and_webhooks_from_files(t *testing.T) {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	secret, url, _ := webhookReceiver(t)
-	os.Mkdir(in("webhooks"), 0o700)
 	for name, text := range map[string]string{
 		"app.secret": strings.Repeat("s", 32), "hook.secret": secret,
 		"keys.yaml": "keys: [{id: app, secret_file: app.secret, roles: [operator]}, " +

@@ -16,12 +16,14 @@ func TestServe_behind_a_TCP_balancer(t *testing.T) {
 	_, n := one(t, "--proxy-protocol", "127.0.0.1/32", "--idle-timeout", "100ms", "--timeout", "200ms", "--tls", "off")
 	n.start()
 	eventually(t, "the node is ready", func() bool { return strings.Contains(n.log.String(), " ready\n") })
-	conn, err := net.Dial("tcp", n.http)
+	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", n.http)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
+	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+		t.Fatal(err)
+	}
 	fmt.Fprint(conn, "PROXY TCP4 192.0.2.7 192.0.2.1 5000 443\r\n"+
 		"PUT /v1/rooms/demo/stores/default/keys/k?open_ms=60000 HTTP/1.1\r\nHost: localhost\r\nConclave-Audit: test\r\n"+
 		"X-Forwarded-For: 198.51.100.1\r\nContent-Type: application/json\r\nContent-Length: 1\r\n\r\n1")

@@ -15,7 +15,8 @@ func TestDeploy_the_samples_require_tokens_and_their_keys(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	saveFile(t, filepath.Join(dir, "policy.yaml"), "roles: {guest: {join: true}}")
-	steps := exec.Command("sh", "-ec", commandsUnder(t, "../../deploy/README.md", "Keys and policy")[0])
+	script := commandsUnder(t, "../../deploy/README.md", "Keys and policy")[0]
+	steps := exec.CommandContext(t.Context(), "sh", "-ec", script)
 	steps.Dir = dir
 	if out, err := steps.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

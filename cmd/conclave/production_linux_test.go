@@ -19,7 +19,8 @@ func inWorld(t *testing.T, script string) {
 		}
 	}
 	isolated := []string{"--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"}
-	if out, err := exec.Command("unshare", append(isolated, "true")...).CombinedOutput(); err != nil {
+	probe := exec.CommandContext(t.Context(), "unshare", append(isolated, "true")...)
+	if out, err := probe.CombinedOutput(); err != nil {
 		t.Skipf("this test needs root and namespaces: %v: %s", err, out)
 	}
 	repo, err := filepath.Abs("../..")

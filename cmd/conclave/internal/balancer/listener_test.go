@@ -11,7 +11,7 @@ import (
 
 func listen(t *testing.T, balancers string) net.Listener {
 	t.Helper()
-	inner, err := net.Listen("tcp", "127.0.0.1:0")
+	inner, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +27,9 @@ func send(t *testing.T, l net.Listener, text string) *net.TCPConn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(time.Minute))
+	if err := conn.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := io.WriteString(conn, text); err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +50,9 @@ func TestListen(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := listen(t, c.balancers)
-			send(t, l, c.sent).CloseWrite()
+			if err := send(t, l, c.sent).CloseWrite(); err != nil {
+				t.Fatal(err)
+			}
 			conn, err := l.Accept()
 			if err != nil {
 				t.Fatal(err)

@@ -28,6 +28,13 @@ func runInit(args string) (string, error) {
 	return out.String(), err
 }
 
+func write(t *testing.T, path, text string) {
+	t.Helper()
+	if err := writeFile(".", path, []byte(text)); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func read(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -40,8 +47,7 @@ func read(t *testing.T, path string) string {
 func TestInit_refuses_and_leaves_nothing_behind(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("LIVEKIT_API_KEY", "")
-	os.Mkdir("c.example.com", 0o700)
-	os.WriteFile("c.example.com/bad.yaml", []byte("roles: {guest: {raed: true}}"), 0o600)
+	write(t, "c.example.com/bad.yaml", "roles: {guest: {raed: true}}")
 	const one = "--domain a.example.com "
 	for args, want := range map[string]string{
 		"":                                     "--domain rooms.example.com",
@@ -69,7 +75,7 @@ func TestInit_refuses_and_leaves_nothing_behind(t *testing.T) {
 
 func TestInit_with_Compose_a_webhook_and_later_more_machines(t *testing.T) {
 	t.Chdir(t.TempDir())
-	os.WriteFile("hook.yaml", []byte("url: http://localhost/\nkey: dev\nevents: [session.started]"), 0o600)
+	write(t, "hook.yaml", "url: http://localhost/\nkey: dev\nevents: [session.started]")
 	out, err := runInit("--domain a.example.com --compose --image registry.example/conclave:1 " +
 		"--webhook-file hook.yaml --webhook https://app.example/hook")
 	if err != nil || !strings.Contains(out, "docker compose") ||
