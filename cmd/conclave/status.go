@@ -22,9 +22,10 @@ func newStatus(conn *cli.Connection) *cobra.Command {
 		Short: "Show the members, who leads, who is down, and who can be stopped",
 		Long: `Show the members and who leads, how far each member lags, and whether it can be stopped
 now. This works without a leader, too. Then it tells who is down and what to do, and the
-exit code is 3.`,
+exit code is 3. It warns if the servers in --server belong to different clusters.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			defer checkCells(cmd.Context(), conn, cellsLimit)(cmd.ErrOrStderr())
 			status, err := askCluster(cmd.Context(), conn)
 			if err != nil {
 				return err
