@@ -26,6 +26,7 @@ type conclaveShape struct {
 	voters, replicas int
 	rooms            int // opened at the start, for the clients that dial
 	flags            []string
+	token            client.TokenSource // of an operator, if the flags ask for tokens
 }
 
 // newConclave builds Conclave from the source around this module.
@@ -74,7 +75,7 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 			p.args = append(p.args, shape.flags...)
 			r.procs = append(r.procs, p)
 		}
-		admin, err := client.NewHTTP(client.Config{Servers: r.servers})
+		admin, err := client.NewHTTP(client.Config{Servers: r.servers, Token: shape.token})
 		if err != nil {
 			return nil, err
 		}

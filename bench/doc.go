@@ -8,6 +8,8 @@
 // nodes. "bench join" lets all peers join or reconnect at once. "bench ephemeral" moves cursors. See
 // docs/benchmarks.md and results/growth.md.
 //
+// "bench crowd" plays a poll in one large room, on all three systems.
+//
 // The load generator is that of `conclave bench`: package conclave/cmd/conclave/load.
 //
 // The command is a module of its own, so that Conclave does not depend on the modules of the other systems.

@@ -26,7 +26,7 @@ func newEtcd(bin string) (*system, error) {
 			endpoints = append(endpoints, fmt.Sprintf("http://127.0.0.1:%d", clients[i]))
 			cluster = append(cluster, fmt.Sprintf("n%d=http://127.0.0.1:%d", i, peers[i]))
 		}
-		r := &running{}
+		r := &running{servers: endpoints}
 		for i := range nodes {
 			peer := fmt.Sprintf("http://127.0.0.1:%d", peers[i])
 			r.procs = append(r.procs, &process{

@@ -51,6 +51,8 @@ func main() {
 		err = benchJoin(ctx, os.Args[2:])
 	case "ephemeral":
 		err = benchEphemeral(ctx, os.Args[2:])
+	case "crowd":
+		err = benchCrowd(ctx, os.Args[2:])
 	default:
 		err = bench(ctx)
 	}

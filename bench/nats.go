@@ -27,7 +27,7 @@ func newNATS(bin string) (*system, error) {
 			urls = append(urls, fmt.Sprintf("nats://127.0.0.1:%d", clients[i]))
 			routes = append(routes, fmt.Sprintf("nats-route://127.0.0.1:%d", peers[i]))
 		}
-		r := &running{}
+		r := &running{servers: urls}
 		for i := range nodes {
 			config := filepath.Join(dir, fmt.Sprintf("n%d.conf", i))
 			text := fmt.Sprintf(`

@@ -66,7 +66,7 @@ type running struct {
 	// leader is the index of the node that leads.
 	leader  func(ctx context.Context) (int, error)
 	close   func()   // closes what the clients share
-	servers []string // only of Conclave: the nodes' URLs
+	servers []string // the nodes' URLs
 }
 
 // session is one client. Methods that a system does not have return errUnsupported.

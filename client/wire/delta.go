@@ -4,132 +4,137 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strconv"
 )
 
 var errDelta = errors.New("the delta does not match the value")
 
 // ApplyDelta returns the value that the Delta of a put event makes of the key's previous value (docs/api.md, "Deltas").
-// The result has the same digits, escapes and order of fields as the value on the servers.
+// Both are compact JSON, as the servers send it. The result has the same digits, escapes and order of fields as the
+// value on the servers.
 func ApplyDelta(old, delta json.RawMessage) (json.RawMessage, error) {
-	value, err := applyDelta(old, delta)
-	if err == nil && value == nil {
-		return nil, errDelta // only a field can be removed
+	if json.Valid(delta) {
+		if value, ok := appendApplied(make([]byte, 0, len(old)+len(delta)), old, delta); ok {
+			return value, nil
+		}
 	}
-	return value, err
+	return nil, errDelta
 }
 
-// applyDelta returns nil for a delta that removes a field. old is nil for a field that is new.
-func applyDelta(old, delta json.RawMessage) (json.RawMessage, error) {
-	changes, err := splitJSON(delta)
+// appendApplied appends the new value. old is empty for a new field.
+func appendApplied(b, old, delta []byte) (_ []byte, ok bool) {
+	var changes []jsonPart
+	if !eachPart(delta, func(p jsonPart) { changes = append(changes, p) }) {
+		return nil, false
+	}
 	switch {
-	case err != nil:
-		return nil, err
-	case delta[0] == '[' && len(changes) == 0:
-		return nil, nil
 	case delta[0] == '[' && len(changes) == 1:
-		return changes[0].value, nil
-	}
-	parts, err := splitJSON(old)
-	switch {
-	case err != nil:
+		return append(b, changes[0].value...), true
+	case len(old) == 0:
+		return nil, false
 	case delta[0] == '{':
-		parts, err = editParts(parts, changes, old[0] == '{')
-	case old[0] == '[':
-		parts, err = rebuildItems(parts, changes)
-	default:
-		err = errDelta
+		return appendEdited(b, old, changes)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return joinJSON(old, parts), nil
+	return appendRebuilt(b, old, changes)
 }
 
-// jsonPart is a field of an object or an item of an array.
-type jsonPart struct {
-	name   string // without its quotes; the index of an item
-	quoted []byte // the name as it is written, nil for an item
-	value  json.RawMessage
-}
-
-// splitJSON splits an object or an array, one level deep.
-func splitJSON(text []byte) (parts []jsonPart, err error) {
-	if len(text) == 0 || text[0] != '{' && text[0] != '[' {
-		return nil, errDelta
+// appendEdited appends an object or array with some of its parts changed.
+func appendEdited(b, old []byte, changes []jsonPart) ([]byte, bool) {
+	unused := make(map[string][]byte, len(changes)) // a server spells the name of a field as the value does
+	for _, c := range changes {
+		unused[string(c.name)] = c.value
 	}
-	dec := json.NewDecoder(bytes.NewReader(text))
-	for _, err = dec.Token(); err == nil && dec.More(); {
-		p := jsonPart{name: strconv.Itoa(len(parts))}
-		if text[0] == '{' {
-			from := dec.InputOffset()
-			if _, err = dec.Token(); err != nil {
-				break
-			}
-			// A server spells the name of an existing field as the value does.
-			p.quoted = bytes.TrimLeft(text[from:dec.InputOffset()], ", \t\r\n")
-			p.name = string(p.quoted[1 : len(p.quoted)-1])
+	b = append(b, old[0])
+	isObject, first, ok := old[0] == '{', len(b), true
+	add := func(p jsonPart, change []byte) {
+		if !ok || isObject && string(change) == "[]" {
+			return
 		}
-		err = dec.Decode(&p.value)
-		parts = append(parts, p)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("apply delta: %w", err)
-	}
-	return parts, nil
-}
-
-// joinJSON joins parts with the brackets of the text like. It leaves out those that were removed.
-func joinJSON(like []byte, parts []jsonPart) json.RawMessage {
-	b := append(make([]byte, 0, len(like)+64), like[0])
-	for _, p := range parts {
-		if p.value == nil {
-			continue
-		}
-		if len(b) > 1 {
+		if len(b) > first {
 			b = append(b, ',')
 		}
-		if p.quoted != nil {
-			b = append(append(b, p.quoted...), ':')
+		if isObject {
+			b = append(append(b, p.name...), ':')
 		}
-		b = append(b, p.value...)
+		if change == nil {
+			b = append(b, p.value...)
+		} else {
+			b, ok = appendApplied(b, p.value, change)
+		}
 	}
-	return append(b, like[len(like)-1])
+	var index []byte
+	n := 0
+	split := eachPart(old, func(p jsonPart) {
+		if !isObject {
+			index = append(strconv.AppendInt(append(index[:0], '"'), int64(n), 10), '"')
+			p.name, n = index, n+1
+		}
+		change := unused[string(p.name)]
+		if change != nil {
+			delete(unused, string(p.name))
+		}
+		add(p, change)
+	})
+	for _, c := range changes {
+		if unused[string(c.name)] != nil {
+			add(jsonPart{name: c.name}, c.value)
+		}
+	}
+	return append(b, old[len(old)-1]), ok && split && (isObject || len(unused) == 0)
 }
 
-func editParts(parts, changes []jsonPart, isObject bool) (_ []jsonPart, err error) {
-	index := make(map[string]int, len(parts))
-	for i, p := range parts {
-		index[p.name] = i
+// appendRebuilt appends an array of ranges of the old one and new items.
+func appendRebuilt(b, old []byte, triples []jsonPart) ([]byte, bool) {
+	var before, after [][]byte
+	if old[0] != '[' || len(triples) == 0 || len(triples)%3 != 0 ||
+		!eachPart(old, func(p jsonPart) { before = append(before, p.value) }) {
+		return nil, false
 	}
-	for _, change := range changes {
-		i, exists := index[change.name]
-		if !exists {
-			i, parts = len(parts), append(parts, jsonPart{quoted: change.quoted})
-		}
-		if parts[i].value, err = applyDelta(parts[i].value, change.value); err != nil {
-			return nil, err
-		}
-		if !isObject && (!exists || parts[i].value == nil) {
-			return nil, errDelta
-		}
-	}
-	return parts, nil
-}
-
-func rebuildItems(old, triples []jsonPart) (items []jsonPart, _ error) {
-	for ; len(triples) >= 3; triples = triples[3:] {
+	for ; len(triples) > 0; triples = triples[3:] {
 		from, badFrom := strconv.Atoi(string(triples[0].value))
 		to, badTo := strconv.Atoi(string(triples[1].value))
-		added, err := splitJSON(triples[2].value)
-		if errors.Join(badFrom, badTo, err) != nil || triples[2].value[0] != '[' || from < 0 || from > to || to > len(old) {
-			return nil, errDelta
+		added := triples[2].value
+		if badFrom != nil || badTo != nil || from < 0 || from > to || to > len(before) || added[0] != '[' {
+			return nil, false
 		}
-		items = append(append(items, old[from:to]...), added...)
+		if after = append(after, before[from:to]...); len(added) > len("[]") {
+			after = append(after, added[1:len(added)-1])
+		}
 	}
-	if len(triples) > 0 {
-		return nil, errDelta
+	return append(append(append(b, '['), bytes.Join(after, []byte(","))...), ']'), true
+}
+
+// jsonPart is a field of an object, with its quoted name, or an item of an array.
+type jsonPart struct{ name, value []byte }
+
+// eachPart calls f for the parts of a compact object or array, and returns false for any other text. A watcher does
+// this for every change of a large value, and encoding/json would take ten times as long.
+func eachPart(text []byte, f func(jsonPart)) bool {
+	if len(text) < 2 || text[0] != '{' && text[0] != '[' {
+		return false
 	}
-	return items, nil
+	var name []byte
+	from, depth := 1, 0
+	for i := 1; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '"':
+			for i++; i < len(text) && text[i] != '"'; i++ {
+				if text[i] == '\\' {
+					i++
+				}
+			}
+		case c == '{' || c == '[':
+			depth++
+		case depth > 0 && (c == '}' || c == ']'):
+			depth--
+		case depth == 0 && c == ':':
+			name, from = text[from:i], i+1
+		case depth == 0 && (c == ',' || i == len(text)-1):
+			if i > from {
+				f(jsonPart{name, text[from:i]})
+			}
+			from = i + 1
+		}
+	}
+	return from == len(text)
 }

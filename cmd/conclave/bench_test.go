@@ -39,6 +39,20 @@ func TestBench_by_its_command_line(t *testing.T) {
 		r := benchJSON(t, c, "ephemeral", "--clients", "2", "--peers", "3", "--duration", "400ms", "--warm-up", "100ms")
 		equal(t, "revisions", r.Counts["revisions"], r.Counts["puts"])
 	})
+	for _, args := range []string{"tally", "tally --plain", "object", "lock --quiet-room"} {
+		t.Run("crowd "+args, func(t *testing.T) {
+			t.Parallel()
+			line := strings.Fields("bench crowd --json --people 12 --over 100ms --load " + args)
+			stdout, stderr, code := c.conclave(c.urls(0), line...)
+			var r load.PollReport
+			if err := json.Unmarshal([]byte(stdout), &r); err != nil || code != 0 {
+				t.Fatalf("exit code %d, %v: %s", code, err, stderr)
+			}
+			if r.People != 12 || r.JoinBytes == 0 || r.VoteBytes == 0 || r.MostBytes < r.JoinBytes+r.VoteBytes {
+				t.Errorf("got %+v", r)
+			}
+		})
+	}
 	t.Run("what no run can do ends it", func(t *testing.T) {
 		_, stderr, code := c.conclave(c.urls(0), "bench", "put", "--connections", "2", "--profile", "100ms", "--size", "2000", "--prefix", "too-large")
 		if code != cli.ExitRefused || !strings.HasPrefix(stderr, "limit_exceeded") {
@@ -165,6 +179,8 @@ func TestBench_refuses_bad_flags(t *testing.T) {
 		{"watch --subscribers 0", "--subscribers is 0"},
 		{"watch --size 20", "--size is 20"},
 		{"join --connections 0", "--connections is 0"},
+		{"crowd --people 0", "--people is 0"},
+		{"crowd --load quiz", "want tally, object or lock"},
 		{"ephemeral --rate 0", "--rate is 0"},
 		{"ephemeral --clients 0", "--clients is 0"},
 		{"ephemeral --peers 0", "--peers is 0"},

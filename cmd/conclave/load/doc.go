@@ -2,6 +2,6 @@
 //
 // It uses only the Go client. A run opens its own rooms, ends them afterwards, and waits for its goroutines.
 //
-// It is also the load generator of the module in the folder bench, which runs Join and Ephemeral, and measures other
-// systems with Pacer and Times.
+// It is also the load generator of the module in the folder bench, which runs Join, Ephemeral and Crowd, and measures
+// other systems with Pacer, Poll and Times.
 package load
