@@ -42,7 +42,7 @@ test('components use a real node under jsdom', async () => {
   const { servers, tokenFor, stop } = await startConclave({ binary: binary() })
   onTestFinished(stop)
   render(
-    <RoomProvider room="table" defaults={{}} servers={servers} token={tokenFor('ada', 'host', { name: 'Ada' })}>
+    <RoomProvider room="table" servers={servers} token={tokenFor('ada', 'host', { name: 'Ada' })}>
       <View />
     </RoomProvider>,
   )

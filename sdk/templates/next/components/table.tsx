@@ -15,7 +15,7 @@ export function JoinTable({ id, servers }: { id: string; servers: string }) {
   }
   const joining = (error?: Error) => <main className="panel narrow">{error?.message ?? 'Joining…'}</main>
   return (
-    <RoomProvider room={id} servers={servers} token={token} defaults={{}} fallback={joining}>
+    <RoomProvider room={id} servers={servers} token={token} fallback={joining}>
       <Table />
     </RoomProvider>
   )

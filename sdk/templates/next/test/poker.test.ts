@@ -9,7 +9,7 @@ afterAll(conclave.stop)
 
 async function join(table: string, user: string, role: 'host' | 'guest') {
   const token = conclave.tokenFor(user, role)
-  const room = await joinRoom<Poker>(table, { servers: conclave.servers, token, defaults: {} })
+  const room = await joinRoom<Poker>(table, { servers: conclave.servers, token })
   onTestFinished(() => room.leave())
   return room
 }
