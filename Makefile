@@ -99,7 +99,7 @@ $(CONSOLE_CI): console/package-lock.json
 	@touch $@
 
 # The built files that are committed, because they are part of the program.
-BUILT      = sdk/built/packages sdk/demo/page/demo.js console/page
+BUILT      = sdk/built/packages sdk/demo/page/demo.js console/page docs/site/page docs/reference
 BUILT_SUMS = find $(BUILT) -type f -exec cksum {} + | sort
 
 sdk: sdk-build ## the TypeScript packages, the demo and the console: lint, build, types, tests in Node and in a browser

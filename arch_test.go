@@ -73,7 +73,7 @@ var allowed = map[string][]string{
 		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/dev", "conclave/cmd/conclave/load",
 		"conclave/cmd/conclave/internal/node", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
-		"conclave/cmd/conclave/internal/setup",
+		"conclave/cmd/conclave/internal/setup", "conclave", "conclave/docs/site",
 	},
 	// Only this package runs a node.
 	"conclave/cmd/conclave/internal/node": {
@@ -81,7 +81,7 @@ var allowed = map[string][]string{
 		"conclave/fsm", "conclave/client", "conclave/client/wire", "conclave/access/token", "conclave/access/usertext",
 		"conclave/access", "conclave/internal/errno", "conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
-		"conclave/cmd/conclave/internal/balancer", "conclave/cmd/conclave/internal/autotls",
+		"conclave/cmd/conclave/internal/balancer", "conclave/cmd/conclave/internal/autotls", "conclave", "conclave/docs/site",
 	},
 	"conclave/cmd/conclave/internal/autotls": {"conclave/cmd/conclave/cli"},
 	"conclave/cmd/conclave/internal/setup": {
@@ -110,6 +110,7 @@ var allowed = map[string][]string{
 	},
 	"conclave/cmd/conclave/load": {"conclave/cmd/conclave/cli", "conclave/client", "conclave/client/wire"},
 	"conclave/console":           {},
+	"conclave/docs/site":         {},
 	"conclave/sdk/built":         {},
 	"conclave/sdk/demo":          {},
 	"conclave/sdk/templates":     {"conclave/sdk/built"},

@@ -1,4 +1,4 @@
-// Package conclave has the version of this source tree. The Go client is in [conclave/client].
+// Package conclave has the version and the manual of this source tree. The Go client is in [conclave/client].
 package conclave
 
 import (

@@ -39,6 +39,8 @@ type Config struct {
 	// Dev also allows pages from localhost, at any port.
 	Origins []string
 	Dev     bool
+	// Manual is served below /docs/, with that prefix removed from the paths. nil serves no manual.
+	Manual http.Handler
 	// NoClientJS switches GET /sdk/client.js off.
 	NoClientJS bool
 	// Hosts are further addresses of this server, with or without a port, that clients on this machine may use

@@ -64,7 +64,7 @@ func TestConsole_IsOnThePortForOperators(t *testing.T) {
 		t.Errorf("the home page of the admin port does not link to the console: %s", home)
 	}
 	if home := s.do("GET", "/", "").want(200).body; !strings.Contains(home, "--admin") ||
-		!strings.Contains(home, `href="docs/"`) {
+		strings.Contains(home, `href="docs/"`) {
 		t.Errorf("the home page of the client port does not lead to the console and the manual: %s", home)
 	}
 	if got := answerAs[wire.Caller](t, s.do("GET", "/v1/caller", "")).May; !slices.Equal(got, []string{"inspect"}) {
@@ -125,6 +125,28 @@ func TestG13_AChangeIsAuditedOnRequest(t *testing.T) {
 			if !strings.Contains(line, want) || strings.Count(line, "\n") != 1 || strings.Contains(line, "private") {
 				t.Errorf("%s %s: want one line with %s and no value, got %q", c.method, c.path, want, line)
 			}
+		}
+	}
+}
+
+func TestManual_IsServedWithoutATokenUnlessItIsSwitchedOff(t *testing.T) {
+	manual := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.URL.Path) })
+	for _, test := range []struct {
+		manual     http.Handler
+		path, want string
+	}{
+		{manual, "/", `href="docs/"`},
+		{manual, "/docs", "/"},
+		{manual, "/docs/guides/", "/guides/"},
+		{nil, "/docs/api.html", "no such route"},
+	} {
+		got, err := http.Get(newTestServer(t, Config{Auth: tokens{}, Manual: test.manual}).http.URL + test.path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, _ := io.ReadAll(got.Body)
+		if got.Body.Close(); !strings.Contains(string(body), test.want) {
+			t.Errorf("%s: %d %s", test.path, got.StatusCode, body)
 		}
 	}
 }

@@ -35,7 +35,11 @@ func (s *Server) getHome(c *gin.Context, _ *web.Input) error {
 	if s.cfg.Admin && !c.GetBool(web.OnAdminPort) {
 		console = consoleElsewhere
 	}
+	links := "<li>" + console
+	if s.cfg.Manual != nil {
+		links += "\n<li>" + manualLink
+	}
 	c.Data(http.StatusOK, "text/html; charset=utf-8",
-		[]byte(homeHead+"<ul>\n<li>"+console+"\n<li>"+manualLink+"\n</ul>\n</html>\n"))
+		[]byte(homeHead+"<ul>\n"+links+"\n</ul>\n</html>\n"))
 	return nil
 }

@@ -60,6 +60,7 @@ func (s *Server) engine(first ...gin.HandlerFunc) *gin.Engine {
 	s.front.Probe(g, "/livez", s.getLive)
 	s.front.Probe(g, "/readyz", s.getReady)
 	s.front.Read(g, "/", s.getHome)
+	s.manualRoutes(g)
 	s.front.Read(g, "/v1", s.getServer)
 	s.front.Read(g, "/openapi.json", s.getOpenAPI)
 	return g

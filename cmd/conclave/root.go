@@ -84,7 +84,7 @@ Exit codes:
 	root.AddCommand(
 		newNew(), dev.Command(), setup.Command(), node.ServeCommand(), node.RecoverCommand(),
 		newGet(), newPut(), newUpdate(), newDelete(), newWatch(), newLock(),
-		newRoom(), newPeers(), newSend(), newHistory(), newLocks(), newTop(), newConsole(),
+		newRoom(), newPeers(), newSend(), newHistory(), newLocks(), newTop(), newConsole(), newDocs(),
 		newCluster(), newHealth(), newLogLevel(), newDebug(), newSnapshot(),
 		newToken(), newPolicy(), newApply(), newWebhook(), newCert(), load.Command(), newVersion(),
 	)

@@ -1,4 +1,3 @@
-import axe from 'axe-core'
 import type { Locator, Page } from 'playwright-core'
 import { afterAll, afterEach, test as always, beforeAll, expect } from 'vitest'
 import { hasBrowser } from '../../../sdk/test/browser.js'
@@ -82,21 +81,4 @@ export async function confirm(page: Page, name: string, line: Record<string, unk
   expect(added).toContainEqual(expect.objectContaining({ user: 'eve', note: 'console', ...line }))
 }
 
-/** Runs all rules of axe-core: those of WCAG 2.2 AA, and its best practices. */
-export async function expectAccessible(page: Page): Promise<void> {
-  if (!(await page.evaluate('!!window.axe'))) await page.evaluate(axe.source)
-  const findings = await page.evaluate(async () => {
-    await Promise.allSettled(document.getAnimations().map(animation => animation.finish()))
-    const rules = { 'target-size': { enabled: true } }
-    const result = await (window as unknown as { axe: typeof axe }).axe.run({
-      rules,
-      preload: false,
-      resultTypes: ['violations'],
-    })
-    return result.violations.flatMap(({ id, nodes }) => nodes.map(n => `${id}: ${n.html} ${n.failureSummary}`))
-  })
-  expect(findings).toEqual([])
-  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(
-    page.viewportSize()!.width,
-  )
-}
+export { expectAccessible } from '../accessible.js'

@@ -15,11 +15,13 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"conclave"
 	"conclave/api"
 	"conclave/cluster"
 	"conclave/cluster/disk"
 	"conclave/cluster/tcp"
 	"conclave/cmd/conclave/cli"
+	"conclave/docs/site"
 	"conclave/fsm"
 )
 
@@ -114,6 +116,9 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 			return map[string][]byte{"settings.txt": o.settings, "log.txt": o.recent.text()}
 		},
 		Metrics: append(folderMetrics(o.data, &o.backups), writes),
+	}
+	if !o.noDocs {
+		config.Manual = site.Handler(conclave.Manual(), conclave.Version())
 	}
 	if verifier != nil {
 		config.WebhookSecret = verifier.WebhookSecret

@@ -33,7 +33,7 @@ type serveOptions struct {
 	proxies                        proxyOptions
 	files                          fileOptions
 	warnings                       warnings
-	dev, noSDK                     bool
+	dev, noSDK, noDocs             bool
 	timeout, deadline, diskLimit   time.Duration
 	compareInterval                time.Duration
 	snapshotThreshold, trailingLog uint64
@@ -140,6 +140,7 @@ Start it again after 3. After 2 and 4 somebody has to change something first.`,
 	f.StringSliceVar(&o.origins, "cors-origin", nil, "web `origins` whose pages may connect")
 	f.BoolVar(&o.dev, "cors-localhost", false, "let the pages of every localhost origin connect")
 	f.BoolVar(&o.noSDK, "no-sdk", false, "do not hand out the client for web pages at /sdk/client.js")
+	f.BoolVar(&o.noDocs, "no-docs", false, "do not serve the manual at /docs/")
 	o.proxies.flags(cmd)
 	o.files.flags(cmd)
 	f.DurationVar(&o.timeout, "timeout", time.Second,

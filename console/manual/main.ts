@@ -1,0 +1,14 @@
+// The script of the manual's pages, which package docs/site serves. They can be read without it.
+import { decorate } from './code.js'
+import { connectSearch } from './search-box.js'
+
+const narrow = matchMedia('(max-width: 860px)')
+const pages = document.querySelector('details')!
+const foldIfNarrow = () => (pages.open = !narrow.matches)
+narrow.addEventListener('change', foldIfNarrow)
+foldIfNarrow()
+const current = pages.querySelector<HTMLElement>('[aria-current]')
+if (current) pages.parentElement!.scrollTop = current.offsetTop - innerHeight / 2
+
+connectSearch(document.querySelector('search')!)
+for (const code of document.querySelectorAll<HTMLElement>('pre > code')) decorate(code)

@@ -1,0 +1,79 @@
+// The manual as `conclave docs` serves it: its search, and its pages in a browser.
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createInterface } from 'node:readline'
+import type { Browser } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { hasBrowser, startBrowser } from '../../sdk/test/browser.js'
+import { createSearch } from '../manual/search.js'
+import { expectAccessible } from './accessible.js'
+import { questions } from './questions.js'
+import { narrow, wide } from './stage.js'
+
+let docs: ChildProcess
+let site: string
+let search: ReturnType<typeof createSearch>
+let browser: Browser | undefined
+
+beforeAll(async () => {
+  docs = spawn(process.env.CONCLAVE ?? '../bin/conclave', ['docs', '--print'], { stdio: ['ignore', 'pipe', 'ignore'] })
+  ;[site] = await once(createInterface(docs.stdout!), 'line')
+  search = createSearch(await (await fetch(`${site}search.json`)).json())
+})
+afterAll(async () => {
+  docs.kill()
+  await browser?.close()
+})
+
+test.each(Object.entries(questions))('%s', (question, answers) => {
+  const first = search(question)
+    .slice(0, 3)
+    .map(({ url }) => url)
+  expect(
+    first.filter(url => answers.includes(url)),
+    `found ${first.join(', ')}`,
+  ).not.toEqual([])
+})
+
+test.skipIf(!hasBrowser)(
+  'a reader searches, copies code and follows the contents, on a desktop and a phone',
+  async () => {
+    browser = await startBrowser()
+    const context = await browser.newContext({ viewport: wide, permissions: ['clipboard-read', 'clipboard-write'] })
+    const page = await context.newPage()
+    const faults: string[] = []
+    page.on('request', request => request.url().startsWith(site) || faults.push(`a request to ${request.url()}`))
+    page.on('console', message => message.type() === 'error' && faults.push(message.text()))
+    page.on('pageerror', error => faults.push(error.message))
+
+    await page.goto(site)
+    await page.keyboard.press('/')
+    await page.keyboard.insertText('kept messages <img src=x>')
+    await page.locator('.results mark').first().waitFor()
+    await expectAccessible(page)
+    await page.goto(`${site}?search=sign+a+token`)
+    await page.getByRole('link', { name: /Sign a token/ }).click()
+    await page.waitForURL(/guides\/web.html#sign-a-token$/)
+    await page.locator('.hljs-keyword').first().waitFor()
+    await page.getByRole('button', { name: 'Copy' }).first().click()
+    await page.getByRole('button', { name: 'Copied' }).waitFor()
+    expect(await page.evaluate(() => navigator.clipboard.readText())).toBe(
+      await page.locator('pre').first().textContent(),
+    )
+    await expectAccessible(page)
+
+    await page.setViewportSize(narrow)
+    await page.emulateMedia({ colorScheme: 'dark' })
+    // PAGES=all checks every page, which takes minutes.
+    const all = await page.locator('.pages a').allTextContents()
+    for (const name of process.env.PAGES ? all : ['Webhooks', '@conclave/react', 'The console']) {
+      await page.getByText('Contents', { exact: true }).click()
+      await page.locator('.pages').getByRole('link', { name, exact: true }).click()
+      await page.locator('.pages [aria-current]').filter({ hasText: name }).waitFor({ state: 'attached' })
+      await page.waitForLoadState()
+      await expectAccessible(page)
+    }
+    expect(faults).toEqual([])
+  },
+  900_000,
+)

@@ -1,0 +1,91 @@
+package site
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"html/template"
+	"io/fs"
+	"path"
+	"strings"
+)
+
+// contents is the page whose lists of links are the navigation.
+const contents = "docs/README.md"
+
+var layout = template.Must(template.ParseFS(assets, "page/layout.tmpl"))
+
+// urlOf returns where the site has a file of the source tree.
+func urlOf(source string) string {
+	inDocs, ok := strings.CutPrefix(source, "docs/")
+	if !ok {
+		inDocs = "source/" + source
+	}
+	if dir, name := path.Split(inDocs); name == "README.md" {
+		return dir + "index.html"
+	}
+	if name, ok := strings.CutSuffix(inDocs, ".md"); ok {
+		return name + ".html"
+	}
+	return inDocs
+}
+
+// rootOf returns the relative URL of the site's root, as seen from a URL of the site.
+func rootOf(url string) string { return strings.Repeat("../", strings.Count(url, "/")) }
+
+// render returns all files of the site by their URLs.
+func render(manual fs.FS, version string) (map[string]*file, error) {
+	files := map[string]*file{}
+	var pages []*page
+	err := fs.WalkDir(manual, ".", func(source string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		text, err := fs.ReadFile(manual, source)
+		if err == nil && path.Ext(source) == ".md" {
+			var p *page
+			p, err = parse(manual, source, text)
+			pages = append(pages, p)
+		} else {
+			files[urlOf(source)] = newFile(text)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range []string{"manual.js", "manual.css", "icon.svg"} {
+		text, err := assets.ReadFile("page/" + name)
+		if err != nil {
+			return nil, err
+		}
+		files[name] = newFile(text)
+	}
+	return files, addPages(files, pages, version)
+}
+
+// addPages adds the pages in their layout, and the sections that the search indexes.
+func addPages(files map[string]*file, pages []*page, version string) error {
+	var navigation []group
+	var sections []section
+	for _, p := range pages {
+		if sections = append(sections, p.sections...); p.source == contents {
+			navigation = p.groups
+		}
+	}
+	for _, p := range pages {
+		var html bytes.Buffer
+		err := layout.Execute(&html, struct {
+			*page
+			Root, Version string
+			Navigation    []group
+		}{p, rootOf(p.URL), version, navigation})
+		if err != nil {
+			return fmt.Errorf("%s: %w", p.source, err)
+		}
+		files[p.URL] = newFile(html.Bytes())
+	}
+	index, err := json.Marshal(sections)
+	files["search.json"] = newFile(index)
+	return err
+}

@@ -1,0 +1,19 @@
+package conclave
+
+import (
+	"embed"
+	"io/fs"
+)
+
+//go:embed README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md
+//go:embed docs/*.md docs/*.png docs/*.svg docs/guides/*.md docs/reference/*.md
+//go:embed deploy/README.md deploy/systemd deploy/kubernetes deploy/prometheus deploy/grafana deploy/docker/compose.yaml
+//go:embed sdk/README.md sdk/client/README.md sdk/react/README.md sdk/server/README.md sdk/testing/README.md
+//go:embed sdk/livekit/README.md sdk/compat/README.md sdk/scenarios/README.md
+//go:embed sdk/python/README.md sdk/dart/README.md sdk/kotlin/README.md sdk/swift/README.md
+//go:embed api/openapi.yaml
+var manual embed.FS
+
+// Manual returns the pages of the manual, with their pictures and the sample files that they link to. The paths are
+// those of the source tree.
+func Manual() fs.FS { return manual }
