@@ -12,7 +12,7 @@ import (
 	"conclave/client/wire"
 )
 
-// The methods and headers that pages of other origins may use (docs/api.md, "Origins").
+// The methods and headers that pages of other origins may use (docs/api.md, "CORS and allowed origins").
 const (
 	corsMethods = "GET, HEAD, PUT, POST, PATCH, DELETE"
 	corsHeaders = "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, " +
