@@ -6,12 +6,12 @@ import (
 	"conclave/fsm"
 )
 
-// Counts are sent at most every countPeriodEach times the number of followers, within these bounds. So the work for
-// counts takes a bounded share of a node's time.
+// Counts are sent at most every countPeriodEach times the number of followers, within these bounds. Each update
+// costs a system call for each follower, which is most of what a large poll costs.
 const (
 	minCountPeriod  = 100 * time.Millisecond
 	maxCountPeriod  = time.Second
-	countPeriodEach = 150 * time.Microsecond
+	countPeriodEach = 2 * time.Millisecond
 )
 
 // Withheld events are sent before their interval is over if so many bytes of changes, or of whole values, have come

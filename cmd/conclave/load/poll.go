@@ -39,6 +39,9 @@ type Person struct {
 	waiting  *sync.WaitGroup
 }
 
+// joinAtOnce is how many people are joining at any time.
+const joinAtOnce = 500
+
 // The quiet room gets quietRate writes per second, and has the cluster to itself for quietTime.
 const (
 	quietRate = 100
@@ -115,7 +118,7 @@ func (p *Poll) Run(ctx context.Context) (*PollReport, error) {
 func (p *Poll) play(ctx context.Context, people []*Person, waiting *sync.WaitGroup, report *PollReport) error {
 	begun := time.Now()
 	votes := make([]func(context.Context) error, p.People)
-	err := InParallel(p.People, func(i int) (err error) {
+	err := inParallel(p.People, joinAtOnce, func(i int) (err error) {
 		votes[i], err = p.Join(ctx, people[i])
 		return err
 	})

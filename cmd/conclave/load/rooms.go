@@ -103,13 +103,15 @@ func (s *benchRooms) close() error {
 }
 
 // InParallel runs f for 0 to n-1, some at a time. After an error it starts no more, and returns that error.
-func InParallel(n int, f func(i int) error) error {
+func InParallel(n int, f func(i int) error) error { return inParallel(n, setUpAtOnce, f) }
+
+func inParallel(n, atOnce int, f func(i int) error) error {
 	var (
 		mu    sync.Mutex
 		first error
 		all   sync.WaitGroup
 	)
-	slots := make(chan struct{}, setUpAtOnce)
+	slots := make(chan struct{}, atOnce)
 	for i := range n {
 		slots <- struct{}{}
 		mu.Lock()
