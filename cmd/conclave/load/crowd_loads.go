@@ -56,6 +56,9 @@ func (r *crowdRun) pollWithTally(ctx context.Context) error {
 			return err
 		}, err
 	}
+	if !r.Plain { // people who are sent every join would not keep up with so many
+		r.JoinAtOnce = 500
+	}
 	_, err := r.host.Put(ctx, "question", "What shall we have for lunch?")
 	return err
 }

@@ -13,9 +13,10 @@ import (
 // Poll is a load in which many people join, each acts once, and all wait for the result. It knows no particular system,
 // so that the module bench can measure others with it.
 type Poll struct {
-	People   int
-	Over     time.Duration // the votes are spread evenly over this time
-	Patience time.Duration // for a vote, and for the result
+	People     int
+	Over       time.Duration // the votes are spread evenly over this time
+	Patience   time.Duration // for a vote, and for the result
+	JoinAtOnce int           // how many people are joining at any time; at least 64
 
 	// Prepare is called for each person before the measurement begins. It may be nil.
 	Prepare func(ctx context.Context, p *Person) error
@@ -38,9 +39,6 @@ type Person struct {
 	doneAt   time.Time
 	waiting  *sync.WaitGroup
 }
-
-// joinAtOnce is how many people are joining at any time.
-const joinAtOnce = 500
 
 // The quiet room gets quietRate writes per second, and has the cluster to itself for quietTime.
 const (
@@ -118,7 +116,7 @@ func (p *Poll) Run(ctx context.Context) (*PollReport, error) {
 func (p *Poll) play(ctx context.Context, people []*Person, waiting *sync.WaitGroup, report *PollReport) error {
 	begun := time.Now()
 	votes := make([]func(context.Context) error, p.People)
-	err := inParallel(p.People, joinAtOnce, func(i int) (err error) {
+	err := inParallel(p.People, max(p.JoinAtOnce, setUpAtOnce), func(i int) (err error) {
 		votes[i], err = p.Join(ctx, people[i])
 		return err
 	})
