@@ -29,7 +29,7 @@ asyncio.run(main(*sys.argv[1:]))
 
 def readme_code(marker):
     blocks = re.findall(r"```python\n(.*?)```", (PACKAGE / "README.md").read_text(), re.DOTALL)
-    assert len(blocks) == 5, "each block of the README needs a test"
+    assert len(blocks) == 6, "each block of the README needs a test"
     [block] = [block for block in blocks if marker in block]
     return block
 
@@ -48,6 +48,13 @@ async def test_lock(node):
     exec("async def main():\n" + textwrap.indent(readme_code("transcriber"), "    "), names)
     await names["main"]()
     assert node.client.room("standup").get("transcript") == ["Good morning"]
+
+
+async def test_large_room(node, capsys):
+    names = {"conclave": conclave, "SERVERS": node.servers}
+    exec("async def main():\n" + textwrap.indent(readme_code("keynote"), "    "), names)
+    await names["main"]()
+    assert capsys.readouterr().out == "1 ['I have voted']\n{'pizza': 1}\n"
 
 
 def test_blocking(node, capsys):

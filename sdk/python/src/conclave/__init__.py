@@ -10,13 +10,14 @@ from ._claim import Claim
 from ._connection import VERSION as __version__  # noqa: N811
 from ._errors import ConclaveError, LockLost, Retry
 from ._locks import Lock
-from ._model import Author, Change, Entry, Message, Peer, Status, StatusChange
+from ._model import Author, Change, Entry, KeptMessage, Message, Peer, Status, StatusChange, Tally
 from ._operations import WriteOptions
 from ._room import ConclaveRoom, Joining, join
 from ._signing import sign_token, verify_webhook
 from ._socket import Socket, SocketClosed
 from ._store import Store
 from ._streams import Stream
+from ._watch import Watch
 
 __all__ = [
     "Author",
@@ -30,6 +31,7 @@ __all__ = [
     "ConclaveRoom",
     "Entry",
     "Joining",
+    "KeptMessage",
     "Lock",
     "LockLost",
     "Message",
@@ -41,6 +43,8 @@ __all__ = [
     "StatusChange",
     "Store",
     "Stream",
+    "Tally",
+    "Watch",
     "WriteOptions",
     "__version__",
     "join",

@@ -15,20 +15,26 @@ from ._model import Place, StatusChange
 from ._presence import TOPIC, Presence
 from ._replica import Replica, place_of
 from ._streams import Feed
+from ._tally import Tallies
 from ._tasks import stop
+from ._watch import Selection
 from ._writer import Writer
 
 _NOT_IN_ROOM = "this peer is no longer in the room"
 
 
 class Core:
-    def __init__(self, connect: Callable[[Handler], Connection], timeout: float) -> None:
+    def __init__(self, connect: Callable[[Handler], Connection], timeout: float, selection: Selection) -> None:
+        self.selection = selection
+        self.features: Collection[str] = ()
+        self.peer_count: int | None = None  # if the node sends it instead of the list
         self.timeout = timeout
         self.peer: str | None = None
         self.replica = Replica()
         self.complete = False  # false from a reset until the last page of the next snapshot
         self.changes: Feed[Collection[Place]] = Feed()
         self.messages: Feed[Object] = Feed()
+        self.kept_changes: Feed[None] = Feed()
         self.statuses: Feed[StatusChange] = Feed()
         self.peer_changes: Feed[None] = Feed()
         self.presence_changes: Feed[None] = Feed()
@@ -37,9 +43,9 @@ class Core:
         self.lease = Lease(self)
         self.locks = Locks(self)
         self.presence = Presence(self)
+        self.tallies = Tallies(self.connection)
         self._snapshot: Replica | None = None  # the pages that have arrived
         self._new_session = False
-        self._remembers_presence = False
 
     @property
     def ready(self) -> bool:
@@ -61,13 +67,16 @@ class Core:
     def on_welcome(self, welcome: Object) -> None:
         new_peer = self.peer is not None and not welcome["peer_resumed"]
         self.peer = welcome.get("peer")
-        self._remembers_presence = "presence" in welcome.get("features", ())
+        self.features = welcome.get("features", ())
+        if "peer_count" not in welcome.get("options", ()):
+            self.peer_count = None
         if new_peer:
             self._lose_holdings()
         if not welcome["stream_resumed"]:
             self._reset()
         self.lease.connected(welcome.get("grace_ms", 0) / 1000)
         self.presence.resend()
+        self.tallies.connected(self._new_session)
         self.statuses.publish(StatusChange("connected", None, new_peer, self._new_session))
         self._new_session = False
 
@@ -91,7 +100,8 @@ class Core:
         self.statuses.publish(StatusChange("closed", error))
         self.statuses.end(None)
         feeds: list[Feed[Any]] = [self.changes, self.messages, self.peer_changes, self.presence_changes]
-        for feed in feeds:
+        self.tallies.end(error)
+        for feed in [*feeds, self.kept_changes]:
             feed.end(error)
 
     def _lose_holdings(self) -> None:
@@ -113,6 +123,13 @@ class Core:
         elif "ephemeral" in frame:
             for message in frame["ephemeral"]:
                 self._deliver(message)
+        elif "tally" in frame:
+            self.tallies.receive(frame)
+        elif "peer_count" in frame:
+            self.peer_count = frame["peer_count"]
+            self.peer_changes.publish(None)
+        elif self.selection.throttled and "events" in frame:  # only the state after the whole frame has existed
+            self._apply(frame["events"], frame.get("rev", 0))
         else:
             for rev, events in itertools.groupby(frame.get("events", ()), lambda event: event.get("rev", 0)):
                 self._apply(events, rev)
@@ -123,6 +140,7 @@ class Core:
         self.replica, self.complete, self._snapshot = snapshot, True, None
         changed = [at for at in old | new if at not in old or at not in new or old[at]["rev"] != new[at]["rev"]]
         self.changes.publish(changed)
+        self.kept_changes.publish(None)
         self._peers_changed()
         for place in {*self.locks.held, *snapshot.holders}:
             self.locks.review(place)
@@ -143,14 +161,18 @@ class Core:
         self.replica.rev = max(self.replica.rev, rev)
         if changed:
             self.changes.publish(changed)
+        if any("id" in event or event["type"] == "session" for event in others):
+            self.kept_changes.publish(None)
         for event in others:
             if event["type"] == "message":
-                self._deliver(event)
+                # The sender gets a kept message for its list, even if it has not asked for an echo.
+                if not (self.peer and "id" in event and event["from"].get("peer") == self.peer):
+                    self._deliver(event)
             elif event["type"] == "lock":
                 self.locks.review(place_of(event), f"it was {event['state']}")
             elif event["type"] in ("peer", "session"):
                 self._peers_changed()
-                if not self._remembers_presence and event["state"] in ("joined", "attached"):
+                if "presence" not in self.features and event["state"] in ("joined", "attached"):
                     self.presence.resend()
 
     def _peers_changed(self) -> None:

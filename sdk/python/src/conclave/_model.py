@@ -74,6 +74,34 @@ class Message:
 
 
 @dataclass(frozen=True)
+class KeptMessage:
+    """A message that its topic keeps. `name` is that of the sending peer, which may have left since."""
+
+    id: str
+    topic: str
+    data: Any
+    sender: Author
+    name: str | None = None
+
+
+@dataclass(frozen=True)
+class Tally:
+    """How often each value occurs among the keys under a prefix.
+
+    Attributes:
+        counts: The number of keys with each value. Strings appear as they are, and other scalars as their JSON text.
+        other: The number of keys with an object, an array, a value over 64 bytes, or none of the 64 most frequent.
+        total: The number of keys under the prefix.
+        rev: The revision at which the counts are exact.
+    """
+
+    counts: dict[str, int]
+    other: int
+    total: int
+    rev: int
+
+
+@dataclass(frozen=True)
 class StatusChange:
     """What has happened to the connection.
 
@@ -98,6 +126,10 @@ def to_entry(e: Object) -> Entry:
     at, expires_at = _to_time(e["at"]), _to_time(e["expires_at"]) if "expires_at" in e else None
     value, by = clone(e["value"]), to_author(e["by"])
     return Entry(e["key"], value, e["version"], e["rev"], by, at, expires_at, e.get("bound_to"))
+
+
+def to_kept(m: Object) -> KeptMessage:
+    return KeptMessage(m["id"], m["topic"], clone(m["data"]), to_author(m["from"]), m.get("name"))
 
 
 def to_peer(p: Object) -> Peer:

@@ -12,6 +12,7 @@ class Replica:
         self.entries: dict[Place, Object] = {}
         self.peers: dict[str, Object] = {}
         self.holders: dict[Place, dict[int, str]] = {}  # the owners of each lock, by fence
+        self.kept: dict[str, dict[str, Object]] = {}  # the messages of each topic by id, oldest first
 
     def add_page(self, page: Object) -> None:
         for store, entries in page["stores"].items():
@@ -19,6 +20,8 @@ class Replica:
         self.peers.update((peer["peer"], peer) for peer in page["peers"])
         for lock in page["locks"]:
             self.holders[lock["store"], lock["key"]] = {h["fence"]: h["owner"] for h in lock["holders"]}
+        for message in page.get("messages", ()):
+            self.apply(message)
 
     def apply(self, event: Object) -> None:
         match event["type"], event.get("state"):
@@ -37,8 +40,12 @@ class Replica:
                 holders.pop(event["fence"], None)
                 if not holders:
                     self.holders.pop(place_of(event), None)
+            case "message", _ if "id" in event:
+                self.kept.setdefault(event["topic"], {})[event["id"]] = event
+            case "message_deleted", _:
+                self.kept.get(event["topic"], {}).pop(event["id"], None)
             case "session", "ended":  # everything ends with it, without events of its own
-                self.entries, self.peers, self.holders = {}, {}, {}
+                self.entries, self.peers, self.holders, self.kept = {}, {}, {}, {}
 
 
 def place_of(event: Object) -> Place:

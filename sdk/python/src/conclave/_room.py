@@ -14,14 +14,15 @@ from ._arguments import millis, present, seconds, segment, server_list
 from ._connection import Connection, room_left
 from ._core import Core
 from ._credentials import Credentials, Token
-from ._errors import ConclaveError
+from ._errors import ConclaveError, bad_request
 from ._json import Object, clone, dumps, loads, same
-from ._model import Message, Peer, Status, StatusChange, to_author, to_peer
+from ._model import KeptMessage, Message, Peer, Status, StatusChange, to_author, to_kept, to_peer
 from ._operations import message
 from ._socket import AiohttpSocket, Connect
-from ._store import Store, matches
+from ._store import Store
 from ._streams import Stream
 from ._tasks import finishes, stop
+from ._watch import Selection, Watch, matches
 from ._writer import Write
 
 
@@ -67,8 +68,18 @@ class ConclaveRoom(Store):
         return self._core.peer_changes.follow(lambda: self.peers, operator.eq, copy.deepcopy)
 
     @property
+    def peer_count(self) -> int:
+        """The number of peers, including this one. It is also available with `Watch(peer_count=True)`."""
+        return len(self._core.replica.peers) if self._core.peer_count is None else self._core.peer_count
+
+    def watch_peer_count(self) -> Stream[int]:
+        """Yield `peer_count` now, and whenever it changes."""
+        return self._core.peer_changes.follow(lambda: self.peer_count, operator.eq, int)
+
+    @property
     def presence(self) -> dict[str, Any]:
         """The presence values of the other peers, by peer id."""
+        self._core.selection.check_presence()
         return {peer: clone(value) for peer, value in self._core.presence.others.items()}
 
     def watch_presence(self) -> Stream[dict[str, Any]]:
@@ -106,11 +117,55 @@ class ConclaveRoom(Store):
 
     def messages(self, topic: str = "*") -> Stream[Message]:
         """Yield the later messages on a topic, or on all topics that match a prefix and `*`."""
+        if topic != "*":
+            self._core.selection.check_topic(topic)
 
         def select(m: Object) -> list[Message]:
             return [Message(m["topic"], clone(m["data"]), to_author(m["from"]))] if matches(topic, m["topic"]) else []
 
         return self._core.messages.subscribe(select, None)
+
+    def kept(self, topic: str) -> list[KeptMessage]:
+        """Return the messages that a topic keeps, oldest first. They include this client's own."""
+        return [to_kept(m) for m in self._kept(topic)]
+
+    def watch_kept(self, topic: str) -> Stream[list[KeptMessage]]:
+        """Yield `kept(topic)` now, and whenever it changes."""
+        last: list[Object] | None = None
+        self._kept(topic)
+
+        def select(_: None) -> list[list[KeptMessage]]:
+            nonlocal last
+            before, last = last, list(self._core.replica.kept.get(topic, {}).values())
+            return [] if before == last else [[to_kept(m) for m in last]]
+
+        return self._core.kept_changes.subscribe(select, lambda _: None, [None])
+
+    def _kept(self, topic: str) -> list[Object]:
+        self._core.selection.check_topic(topic)
+        if "kept_messages" not in self._core.features:
+            raise bad_request("the servers are too old for kept messages")
+        return list(self._core.replica.kept.get(topic, {}).values())
+
+    async def delete_message(self, topic: str, message_id: str) -> bool:
+        """Delete a kept message for everybody, and return whether it existed."""
+        return bool((await self._call("delete_message", topic=topic, message=message_id)).get("existed"))
+
+    async def remove_peer(self, peer_id: str, *, bar: bool = True) -> None:
+        """Remove a peer from the room. Its user is also banned, unless `bar` is false."""
+        await self._call("remove_peer", peer=peer_id, bar=bar)
+
+    async def set_role(self, peer_id: str, role: str) -> None:
+        """Give a peer another role."""
+        await self._call("set_role", peer=peer_id, role=role)
+
+    async def end(self) -> None:
+        """End the session, which deletes its data and closes the room for everybody."""
+        await self._call("end")
+
+    async def _call(self, do: str, **fields: object) -> Object:
+        body = dumps({"do": do, **fields})
+        return await self._submit(Write(lambda: body), {})
 
     def wake(self) -> None:
         """Check the connection now, or end the pause between two attempts. Call it when the network has changed."""
@@ -172,6 +227,8 @@ def join(
     grace: float | None = None,
     linger: float | None = None,
     profile: str | None = None,
+    keep: Mapping[str, int] | None = None,
+    watch: Watch | None = None,
     timeout: float = 10,
     ssl: SSLContext | None = None,
     connect: Connect | None = None,
@@ -190,6 +247,8 @@ def join(
         grace: How many seconds a peer without a connection keeps its place and its locks.
         linger: How many seconds the session lasts after the last peer has left.
         profile: The limits of the session. Like `grace` and `linger`, it applies only if this client starts it.
+        keep: How many messages each topic keeps for late joiners, such as `{"chat": 100}`. It needs the right `open`.
+        watch: Limits what this client receives. By default, it receives everything.
         timeout: How many seconds joining may take, and the default for each write.
         ssl: The TLS settings, for example with a private certificate authority.
         connect: Opens a `Socket` to a `ws://` or `wss://` URL, in place of aiohttp.
@@ -199,10 +258,15 @@ def join(
     """
     urls = [f"ws{server[4:]}/v1/rooms/{segment('room', room)}/socket" for server in server_list(servers)]
     hello = present(name=name, ref=ref, data=data, observe=observe or None, lasting=lasting or None, profile=profile)
-    hello |= present(grace_ms=millis("grace", grace), linger_ms=millis("linger", linger), watch=[{}])
+    hello |= present(grace_ms=millis("grace", grace), linger_ms=millis("linger", linger), keep=keep)
+    selection = Selection(Watch() if watch is None else watch)
+    hello |= selection.hello
     hello = loads(dumps(hello))  # a repeated hello must be the same, even if the caller modifies `data`
     seconds("timeout", timeout)
     open_socket = connect or partial(AiohttpSocket.connect, ssl=ssl)
-    return Joining(
-        lambda: ConclaveRoom(Core(partial(Connection, urls, hello, Credentials(token), open_socket), timeout), room)
-    )
+
+    def create() -> ConclaveRoom:
+        connection = partial(Connection, urls, hello, Credentials(token), open_socket)
+        return ConclaveRoom(Core(connection, timeout, selection), room)
+
+    return Joining(create)

@@ -88,7 +88,11 @@ class Client:
             self._notify("status", status=s.status, new_peer=s.new_peer, new_session=s.new_session, **code)
 
         begun = time.perf_counter()
-        self.room = await conclave.join(c["room"], servers=c["servers"], name=c["name"], token=token, timeout=TIMEOUT)
+        interval = c["interval_ms"] / 1000 if "interval_ms" in c else None
+        watch = conclave.Watch(keys=c.get("keys"), peer_count=c.get("peer_count", False), interval=interval)
+        self.room = await conclave.join(
+            c["room"], servers=c["servers"], name=c["name"], token=token, timeout=TIMEOUT, watch=watch
+        )
         consume(self.room.status_changes(), report)
         return {"took_us": microseconds_since(begun)}
 
@@ -104,6 +108,22 @@ class Client:
 
     async def peers(self, _: Fields) -> Fields:
         return {"names": sorted(peer.name or "" for peer in self.room.peers)}
+
+    async def peer_count(self, _: Fields) -> Fields:
+        return {"count": self.room.peer_count}
+
+    async def tally(self, c: Fields) -> None:
+        def report(tally: conclave.Tally | None) -> None:
+            self._notify("tally", prefix=c["prefix"], value=dumps(tally and tally.counts))
+
+        consume(self.room.tally(c["prefix"]), report)
+
+    async def kept(self, c: Fields) -> Fields:
+        return text("value", [message.data for message in self.room.kept(c["topic"])])
+
+    async def delete_message(self, c: Fields) -> None:
+        message = next(m for m in self.room.kept(c["topic"]) if m.data == loads(c["value"]))
+        await self.room.delete_message(c["topic"], message.id)
 
     async def subscribe(self, c: Fields) -> None:
         def report(value: object) -> None:
