@@ -135,7 +135,9 @@ export interface Locks {
 }
 
 /** An event with what only the history tells. */
-export type PastEvent = RoomEvent & { at?: string; by?: By; user?: string; previous?: unknown }
+type MessageDeleted = { type: 'message_deleted'; rev: number; topic: string; reason: string }
+
+export type PastEvent = (RoomEvent | MessageDeleted) & { at?: string; by?: By; user?: string; previous?: unknown }
 
 export interface History {
   events: PastEvent[]

@@ -339,7 +339,8 @@ export class Core extends Emitter implements Base, Handler {
       if (e.type === 'session') this.emit('session')
       if (e.type === 'peer') this.emit('peers', e.state)
       if (e.type === 'lock') this.emit('locks', e)
-      this.emit('event', e, entriesBefore[i])
+      // Apps handle every type of RoomEvent, so it gets no new one. onMessages reports these.
+      if (e.type !== 'message_deleted') this.emit('event', e, entriesBefore[i])
     }
     return below
   }

@@ -68,7 +68,6 @@ export type RoomEvent = { rev: number } & (
   | { type: 'lock'; store: string; key: string; state: string; waiting: number; owner?: string; next?: string[] }
   | { type: 'peer'; state: string; peer: Peer; reason?: string }
   | { type: 'message'; topic: string; data: unknown; from: By; at: string; id?: string }
-  | { type: 'message_deleted'; topic: string; id: string; reason: string }
   | { type: 'session'; state: 'started' | 'ended'; session: string; reason?: string }
 )
 
