@@ -17,8 +17,8 @@ export interface Found extends Section {
 
 /** The words of a question that say nothing about its subject. */
 const filler = new Set(
-  `a an and are as at be by can do does for from how i if in is it its me my of on or our should that the their there
-  this to we what when where which why will with you your`.split(/\s+/),
+  `a an and are as at be by can do does for from how i if in is it its many me much my of on or our should that the their
+  there this to was we were what when where which why will with you your`.split(/\s+/),
 )
 
 export const stemOf = (word: string): string | null =>

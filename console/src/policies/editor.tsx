@@ -31,7 +31,7 @@ export function Editor({ text, check, deciding, onChange }: Props) {
             <div key={i} className={levelOf(i + 1)} data-line={i + 1}>
               {tokens(line).map(({ text, kind }, at) => (
                 // biome-ignore lint/suspicious/noArrayIndexKey: the pieces of a line have no other name
-                <span key={at} className={kind} data-text={text} />
+                <span key={at} data-kind={kind} data-text={text} />
               ))}
             </div>
           ))}

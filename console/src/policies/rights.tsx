@@ -16,6 +16,7 @@ export const actions: Record<string, 'Key' | 'Topic' | 'Role' | ''> = {
   claim: 'Key',
   lock: 'Key',
   break: 'Key',
+  tally: 'Key',
   send: 'Topic',
   receive: 'Topic',
   delete_message: 'Topic',

@@ -14,7 +14,7 @@ import { Text } from '../ui/text.js'
 import { Ago } from '../ui/time.js'
 import { SendMessage } from './acts.js'
 import { Connection } from './connection.js'
-import { useHasLeader } from './leader.js'
+import { useNodeIsReady } from './ready.js'
 import { Locks } from './locks.js'
 import { Past } from './past.js'
 import { People } from './people.js'
@@ -96,7 +96,7 @@ const statusWords = {
   connected: 'Live on',
   reconnecting: 'Reconnecting to',
   closed: 'Disconnected from',
-  leaderless: 'Not live: no leader at',
+  unready: 'Not live. Waiting for',
   empty: 'No session. Watching on',
 }
 
@@ -104,10 +104,10 @@ function Head({ name, seen, info }: { name: string; seen: Seen; info?: RoomInfo 
   const cluster = useCluster().data
   const { session } = seen
   // A socket takes longer than a request to notice that its node hangs.
-  const [answers, hasLeader] = [useSignal(nodeAnswers), useHasLeader()]
+  const [answers, ready] = [useSignal(nodeAnswers), useNodeIsReady()]
   let status: keyof typeof statusWords = seen.status
   if (status === 'connected' && !answers) status = 'reconnecting'
-  else if (status === 'connected' && !hasLeader) status = 'leaderless'
+  else if (status === 'connected' && !ready) status = 'unready'
   else if (status === 'connected' && session === null) status = 'empty'
   return (
     <div className="head">

@@ -33,7 +33,7 @@ export function Refused({ refused }: { refused: RefusedWrite }) {
         {role && <Text>{` (${name && user ? `${user}, ` : ''}${role})`}</Text>}: {refused.do}{' '}
         {(key || topic) && <Key store={store ?? 'default'} name={key || topic!} />}
         <small className="reason">
-          <code>{code}</code> <Text>{why ?? sentence(message)}</Text>
+          <code>{code}</code>: <Text>{why ?? sentence(message)}</Text>
         </small>
       </div>
     </div>

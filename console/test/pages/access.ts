@@ -24,7 +24,7 @@ test('conclave console opens a room with a token for one hour, which leaves the 
   page.on('request', request => asked.push(request.url()))
   await page.goto(address)
   await sees(part(page, 'People'), 'Ada')
-  expect(await pagesOf(page)).toEqual(['Cluster', 'Rooms', 'Policies', 'Webhooks'])
+  expect(await pagesOf(page)).toEqual(['Rooms', 'Cluster', 'Policies', 'Webhooks'])
   await page.reload()
   await sees(part(page, 'People'), 'Ada')
   expect(`${page.url()} ${asked} ${stage.cluster.log(0)}`).not.toContain(token)

@@ -35,7 +35,7 @@ test('a room misses nothing when the leader is killed, and leads to another node
   await page.emulateMedia({ colorScheme: 'dark' })
   await expectAccessible(page)
   await page.goBack()
-  await sees(page.getByRole('status'), 'Live')
+  await sees(page.getByRole('status'), /^Live on/)
 
   cluster.kill(own)
   await sees(page.getByRole('alert'), `n${own + 1} does not respond`)
@@ -50,10 +50,10 @@ test('a room misses nothing when the leader is killed, and leads to another node
 
   cluster.revive(own)
   await page.goBack()
-  await sees(page.getByRole('status'), 'Live')
+  await sees(page.getByRole('status'), /^Live on/)
   await sees(part(page, 'State'), `version ${writes}`)
 
   // The socket stays open for ten seconds without a leader. Only the node's probe can say this while it does.
   cluster.kill(own)
-  await sees(page.getByRole('status'), `Not live: no leader at n${third + 1}`)
+  await sees(page.getByRole('status'), `Not live. Waiting for n${third + 1}`)
 })

@@ -15,7 +15,7 @@ test('a webhook shows what waits and the last answer, and is tested, sent again,
 
   const page = await open('webhooks')
   const card = part(page, 'results')
-  await sees(card, /failing.*Waiting1 .*Last answer.*status 503/)
+  await sees(card, /failing.*Waiting1 .*Last response.*status 503/)
   expect(await card.textContent()).not.toContain('hush')
   await press(button(card, 'Show the path'))
   await sees(card, url)
