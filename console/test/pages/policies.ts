@@ -23,7 +23,9 @@ test('a policy shows its mistake in place, is set, says which line lets Bob chan
   await sees(part(page, 'Policy'), 'Your draft is not set yet')
   await type(editor, text)
   await sees(page.getByRole('status'), 'Line 6: roles.guest.raed: no such action')
-  const pieces = await page.locator('.editor .bad span').evaluateAll(all => all.map(s => `${s.dataset.kind ?? ''}:${s.dataset.text}`))
+  const pieces = await page
+    .locator('.editor .bad span')
+    .evaluateAll(all => all.map(s => `${s.dataset.kind ?? ''}:${s.dataset.text}`))
   const [line, lines] = [await page.locator('.editor .bad').boundingBox(), await page.locator('.editor .bad').count()]
   expect([line!.height, lines]).toEqual([22, 1]) // the copy must break its lines as the field does
   expect(pieces).toEqual([':    ', 'name:raed', ':: ', 'literal:true'])

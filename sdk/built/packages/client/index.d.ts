@@ -381,11 +381,6 @@ export type RoomEvent = {
     at: string;
     id?: string;
 } | {
-    type: 'message_deleted';
-    topic: string;
-    id: string;
-    reason: string;
-} | {
     type: 'session';
     state: 'started' | 'ended';
     session: string;

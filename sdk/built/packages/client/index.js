@@ -1800,7 +1800,7 @@ var Core = class extends Emitter {
       if (e.type === "session") this.g("session");
       if (e.type === "peer") this.g("peers", e.state);
       if (e.type === "lock") this.g("locks", e);
-      this.g("event", e, entriesBefore[i]);
+      if (e.type !== "message_deleted") this.g("event", e, entriesBefore[i]);
     }
     return below;
   }
