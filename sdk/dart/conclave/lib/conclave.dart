@@ -9,3 +9,5 @@ export 'src/model.dart';
 export 'src/room.dart' show ConclaveRoom;
 export 'src/socket.dart';
 export 'src/store.dart' show ConclaveStore;
+export 'src/tally.dart' show ConclaveTally;
+export 'src/watch.dart' show ConclaveWatch;

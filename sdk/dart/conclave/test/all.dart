@@ -4,12 +4,14 @@ import 'docs.dart';
 import 'harness.dart';
 import 'install.dart';
 import 'json.dart';
+import 'large_rooms.dart';
 import 'room.dart';
 import 'web.dart';
 
 Future<void> main() => withNode((node) async {
   await testJson();
   await testRoom(node);
+  await testLargeRooms(node);
   await testBadInput(node);
   await testDocs(node);
   await testWeb(node);

@@ -74,8 +74,9 @@ Future<void> start(String program, List<String> arguments) async {
   });
 }
 
-/// Returns the first block of Dart code in a Markdown file.
-String dartBlock(String path) => RegExp(r'```dart\n([^]*?)```').firstMatch(File(path).readAsStringSync())![1]!;
+/// Returns a block of Dart code in a Markdown file, by default the first.
+String dartBlock(String path, [int index = 0]) =>
+    RegExp(r'```dart\n([^]*?)```').allMatches(File(path).readAsStringSync()).elementAt(index)[1]!;
 
 /// Runs [tests] with a node, and stops it even after an uncaught error.
 Future<void> withNode(Future<void> Function(Node node) tests) async {
@@ -125,8 +126,20 @@ class Node {
     return Node._(url, directory);
   }
 
-  Future<ConclaveRoom> join(String name, {String? profile, String Function()? token}) async {
-    final room = await ConclaveRoom.join(name, servers: [url], profile: profile, token: token, timeout: patience);
+  Future<ConclaveRoom> join(
+    String name, {
+    String? profile,
+    String Function()? token,
+    ConclaveWatch watch = const ConclaveWatch(),
+  }) async {
+    final room = await ConclaveRoom.join(
+      name,
+      servers: [url],
+      profile: profile,
+      token: token,
+      watch: watch,
+      timeout: patience,
+    );
     _cleanups.add(room.leave);
     return room;
   }

@@ -59,10 +59,14 @@ class ConclaveSessionStore implements HMSSessionStore {
       return _convert(const ConclaveException('unavailable', 'the room is closed'));
     }
     final subscriptions = _listeners[hmsKeyChangeListener] ??= {};
-    for (final key in keys) {
-      subscriptions[key] ??= room
-          .watch(key)
-          .listen((value) => hmsKeyChangeListener.onKeyChanged(key: key, value: _text(value)));
+    try {
+      for (final key in keys) {
+        subscriptions[key] ??= room
+            .watch(key)
+            .listen((value) => hmsKeyChangeListener.onKeyChanged(key: key, value: _text(value)));
+      }
+    } on ConclaveException catch (e) {
+      return _convert(e); // the room does not watch this key
     }
     return null;
   }

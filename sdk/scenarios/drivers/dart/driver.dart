@@ -68,6 +68,15 @@ class Client {
         return read();
       case 'peers':
         return {'names': room.peers.map((peer) => peer.name ?? '').toList()..sort()};
+      case 'peer_count':
+        return {'count': room.peerCount};
+      case 'tally':
+        final prefix = call['prefix'] as String;
+        room.tally(prefix).listen((tally) => notify('tally', {'prefix': prefix, 'value': encodeJson(tally?.counts)}));
+      case 'kept':
+        return {'value': encodeJson(room.kept(topic).map((m) => m.data).toList())};
+      case 'delete_message':
+        await room.deleteMessage(topic, room.kept(topic).firstWhere((m) => encodeJson(m.data) == call['value']).id);
       case 'subscribe':
         subscribe(key, call['other'] as String?, call['listener']);
       case 'set':
@@ -134,6 +143,11 @@ class Client {
       name: call['name'] as String?,
       token: tokens.isEmpty ? null : token,
       timeout: const Duration(seconds: 120),
+      watch: ConclaveWatch(
+        keys: (call['keys'] as List<Object?>?)?.cast(),
+        peerCount: call['peer_count'] == true,
+        interval: call['interval_ms'] == null ? null : Duration(milliseconds: call['interval_ms'] as int),
+      ),
     );
     room.statusChanges.listen(
       (change) => notify('status', {

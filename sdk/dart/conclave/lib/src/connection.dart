@@ -78,6 +78,10 @@ final class Connection {
 
   String? get peer => welcome['peer'] as String?;
 
+  bool hasFeature(String name) => _lists('features', name);
+
+  bool _lists(String field, String name) => (welcome[field] as List<Object?>? ?? const []).contains(name);
+
   void start() {
     _ticker = Timer.periodic(const Duration(seconds: 1), (_) => _check());
     _dial();
@@ -164,6 +168,8 @@ final class Connection {
     _resume = {'session': ok['session'] as String, 'peer': ok['peer'], 'key': ok['resume_key'] ?? _resume?['key']};
     _step?.cancel();
     welcome = ok;
+    _replica.self = peer;
+    if (!_lists('options', 'peer_count')) _replica.peerCount = null;
     _hello = lastError = null;
     _needsToken = _tokenRefused = _newSession = false;
     _failures = 0;

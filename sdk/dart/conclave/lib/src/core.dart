@@ -4,11 +4,13 @@ import 'connection.dart';
 import 'hub.dart';
 import 'lease.dart';
 import 'replica.dart';
+import 'watch.dart';
 import 'writer.dart';
 
 /// The parts of a room that its stores, locks and claims share.
 final class Core {
-  Core(this.hub, this.replica, this.connection, this.timeout) : lease = Lease(connection, replica, hub) {
+  Core(this.hub, this.replica, this.connection, this.timeout, this.selection)
+    : lease = Lease(connection, replica, hub) {
     writer = Writer(connection, replica, lease, hub);
     connection.onSessionLost = (error) {
       writer.failWaiting(error);
@@ -19,6 +21,7 @@ final class Core {
   final Hub hub;
   final Replica replica;
   final Connection connection;
+  final Selection selection;
   final Lease lease;
   late final Writer writer;
 

@@ -1,7 +1,7 @@
 import 'dart:async';
 
 /// What listeners can wait for, apart from single keys, stores and message topics.
-enum Topic { status, peers, locks, snapshot, presence, lease, errors, peerArrived }
+enum Topic { status, peers, locks, snapshot, presence, lease, errors, peerArrived, peerCount, tally }
 
 /// Passes notifications between the parts of a room, and to the application's streams.
 ///
@@ -27,13 +27,13 @@ final class Hub {
   }
 
   /// Returns the stream of all events of a topic.
-  Stream<T> events<T>(Object topic) => _stream(topic, (out) => [on(topic, (event) => out.add(event as T))]);
+  Stream<T> events<T>(Object topic) => stream(topic, (out) => [on(topic, (event) => out.add(event as T))]);
 
   /// Returns a stream that starts with the current value, and reads it again after each event of [topics].
   ///
   /// Nothing is buffered for a paused listener: it gets the latest value when it resumes.
   Stream<T> state<T>(Object name, List<Object> topics, T Function() read, [bool Function(T, T)? same]) =>
-      _stream(name, (out) {
+      stream(name, (out) {
         var last = read();
         out.add(last);
         void refresh() {
@@ -51,8 +51,10 @@ final class Hub {
         return [for (final topic in topics) on(topic, (_) => paused ? null : refresh())];
       });
 
-  // Flutter's StreamBuilder subscribes again whenever it gets another stream, so each name has only one.
-  Stream<T> _stream<T>(Object name, List<void Function()> Function(MultiStreamController<T>) start) =>
+  /// Returns a stream that calls [start] for each listener, and the functions that it returns when that cancels.
+  ///
+  /// Flutter's StreamBuilder subscribes again whenever it gets another stream, so each name has only one.
+  Stream<T> stream<T>(Object name, List<void Function()> Function(MultiStreamController<T>) start) =>
       (_streams[name] ??= Stream<T>.multi(isBroadcast: true, (out) {
             final stops = start(out);
             _controllers.add(out);

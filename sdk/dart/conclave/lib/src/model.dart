@@ -136,3 +136,18 @@ final class ConclaveMessage {
   /// Its sender.
   final ConclaveAuthor from;
 }
+
+/// A message that its topic keeps for late joiners.
+final class ConclaveKeptMessage extends ConclaveMessage {
+  /// Reads a kept message from the server's JSON.
+  ConclaveKeptMessage.fromJson(super.json)
+    : id = json['id'] as String,
+      name = json['name'] as String?,
+      super.fromJson();
+
+  /// The id, for `deleteMessage`.
+  final String id;
+
+  /// The name of the sending peer, which may have left since.
+  final String? name;
+}

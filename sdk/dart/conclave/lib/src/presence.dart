@@ -32,8 +32,7 @@ final class Presence {
     hub.on(Topic.snapshot, (_) => _refused ? _schedule() : null); // a new role or policy comes with a snapshot
     hub.on(Topic.peerArrived, (_) {
       // Older nodes remember no values, so peers tell a newcomer themselves while they are few.
-      final features = connection.welcome['features'] as List<Object?>? ?? const [];
-      if (!features.contains('presence') && replica.peers.length <= 100) _schedule();
+      if (!connection.hasFeature('presence') && replica.peers.length <= 100) _schedule();
     });
   }
 

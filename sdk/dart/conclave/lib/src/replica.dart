@@ -10,9 +10,17 @@ final class _State {
   final peers = <String, ConclavePeer>{};
   final grants = <(Place, int)>{};
 
+  /// The kept messages of each topic by id, oldest first.
+  final kept = <String, Map<String, ConclaveKeptMessage>>{};
+
   Iterable<Place> get places => stores.entries.expand((s) => s.value.keys.map((key) => (store: s.key, key: key)));
 
   void put(String store, Json entry) => (stores[store] ??= {})[entry['key'] as String] = ConclaveEntry.fromJson(entry);
+
+  void keep(Json json) {
+    final message = ConclaveKeptMessage.fromJson(json);
+    (kept[message.topic] ??= {})[message.id] = message;
+  }
 
   void putPeer(Json peer) => peers[peer['peer'] as String] = ConclavePeer.fromJson(peer);
 }
@@ -27,6 +35,14 @@ final class Replica {
 
   /// The revision to resume from. It is null until a snapshot is complete, and again after a reset.
   int? rev;
+
+  /// The id of this client's peer.
+  String? self;
+
+  /// The number of peers, if the node sends it instead of their list.
+  int? peerCount;
+
+  List<ConclaveKeptMessage> kept(String topic) => List.unmodifiable(_state.kept[topic]?.values ?? const <Never>[]);
 
   Map<String, ConclavePeer> get peers => _state.peers;
 
@@ -47,6 +63,11 @@ final class Replica {
     final changed = <Object>{};
     final notices = <(Object, Object)>[];
     if (frame['reset'] != null) return reset();
+    if (frame['tally'] != null) return _hub.emit(Topic.tally, frame);
+    if (frame.containsKey('peer_count')) {
+      peerCount = frame['peer_count'] as int?;
+      return _hub.emit(Topic.peerCount);
+    }
     if (frame['snapshot'] case final Json page) {
       final next = _addPage(page);
       if (frame['more'] == true) return;
@@ -75,6 +96,7 @@ final class Replica {
       }
     }
     _objects(page['peers']).forEach(next.putPeer);
+    _objects(page['messages']).forEach(next.keep);
     for (final lock in _objects(page['locks'])) {
       next.grants.addAll(_objects(lock['holders']).map((holder) => (_place(lock), holder['fence'] as int)));
     }
@@ -101,6 +123,14 @@ final class Replica {
         state == 'left' ? peers.remove(peer['peer']) : _state.putPeer(peer);
         changed.add(Topic.peers);
         if (state == 'joined' || state == 'attached') notices.add((Topic.peerArrived, peer['peer'] as String));
+      case {'type': 'message_deleted', 'topic': final String topic}:
+        _state.kept[topic]?.remove(event['id']);
+        changed.add((kept: topic));
+      case {'type': 'message', 'id': String(), 'topic': final String topic, 'from': final Json from}:
+        _state.keep(event);
+        changed.add((kept: topic));
+        // The sender gets a kept message for its list, even if it has not asked for an echo.
+        if (from['peer'] != self || event['echo'] == true) notices.add(_message(event));
       case {'type': 'message'}:
         notices.add(_message(event));
     }

@@ -36,6 +36,8 @@ final class Request {
   /// Whether the servers have queued this `acquire`.
   bool waited = false;
 
+  int? get id => _id;
+
   Future<Json> get response => _response.future;
 }
 

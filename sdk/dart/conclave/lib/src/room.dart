@@ -14,6 +14,7 @@ import 'requests.dart';
 import 'socket.dart';
 import 'socket_io.dart' if (dart.library.js_interop) 'socket_web.dart';
 import 'store.dart';
+import 'watch.dart';
 
 /// A room that this client has joined, with a live copy of its state. It reconnects by itself until [leave].
 ///
@@ -38,6 +39,9 @@ final class ConclaveRoom extends ConclaveStore {
   /// [profile], [grace], [linger] and [lasting] apply if this client starts the session. They choose its limits, how
   /// long a disconnected peer stays, how long an empty room keeps its data, and whether the room is persistent.
   ///
+  /// [keep] says how many messages each topic keeps for late joiners, and needs the right `open`. [watch] limits what
+  /// this client receives.
+  ///
   /// [timeout] limits the join, and is the default for each write. [connector] replaces the platform's WebSocket.
   static Future<ConclaveRoom> join(
     String room, {
@@ -50,9 +54,12 @@ final class ConclaveRoom extends ConclaveStore {
     Duration? grace,
     Duration? linger,
     bool lasting = false,
+    Map<String, int>? keep,
+    ConclaveWatch watch = const ConclaveWatch(),
     Duration timeout = const Duration(seconds: 10),
     ConclaveConnector? connector,
   }) async {
+    final selection = Selection(watch);
     final identity = encodeRequest({
       'name': ?name,
       'ref': ?ref,
@@ -61,7 +68,8 @@ final class ConclaveRoom extends ConclaveStore {
       'grace_ms': ?grace?.inMilliseconds,
       'linger_ms': ?linger?.inMilliseconds,
       if (lasting) 'lasting': true,
-      'watch': [<String, Object?>{}],
+      'keep': ?keep,
+      ...selection.hello,
     });
     final hub = Hub();
     final replica = Replica(hub);
@@ -74,7 +82,7 @@ final class ConclaveRoom extends ConclaveStore {
       hub,
       replica,
     );
-    final joined = ConclaveRoom._(Core(hub, replica, connection, timeout));
+    final joined = ConclaveRoom._(Core(hub, replica, connection, timeout, selection));
     await joined._start(timeout);
     return joined;
   }
@@ -121,6 +129,12 @@ final class ConclaveRoom extends ConclaveStore {
   /// The current [peers], and then every change.
   Stream<List<ConclavePeer>> watchPeers() => _core.hub.state(Topic.peers, [Topic.peers], () => peers);
 
+  /// The number of peers, including this one. It is also available with [ConclaveWatch.peerCount].
+  int get peerCount => _core.replica.peerCount ?? _core.replica.peers.length;
+
+  /// The current [peerCount], and then every change.
+  Stream<int> watchPeerCount() => _core.hub.state(Topic.peerCount, [Topic.peers, Topic.peerCount], () => peerCount);
+
   /// Returns another store of this room. It exists on the servers once it has a key.
   ConclaveStore store(String name) => name == 'default' ? this : _stores[name] ??= ConclaveStore.internal(_core, name);
 
@@ -158,17 +172,48 @@ final class ConclaveRoom extends ConclaveStore {
   }
 
   /// The messages on [topic] that arrive from now on.
-  Stream<ConclaveMessage> messages(String topic) => _core.hub.events((topic: topic));
+  Stream<ConclaveMessage> messages(String topic) => _core.hub.events((topic: _core.selection.checkTopic(topic)));
+
+  /// The messages that [topic] keeps, oldest first. They include this client's own.
+  List<ConclaveKeptMessage> kept(String topic) => _core.replica.kept(_checkKept(topic));
+
+  /// The current result of [kept], and then every change.
+  Stream<List<ConclaveKeptMessage>> watchKept(String topic) =>
+      _core.hub.state((kept: _checkKept(topic)), [(kept: topic), Topic.snapshot], () => _core.replica.kept(topic));
+
+  String _checkKept(String topic) {
+    if (!_core.connection.hasFeature('kept_messages')) throw badRequest('the servers are too old for kept messages');
+    return _core.selection.checkTopic(topic);
+  }
+
+  /// Deletes a kept message for everybody, if it exists.
+  Future<void> deleteMessage(String topic, String id) => _call({'do': 'delete_message', 'topic': topic, 'message': id});
+
+  /// Removes the peer with this [id] from the room. Its user is also banned, unless [bar] is false.
+  Future<void> removePeer(String id, {bool bar = true}) => _call({'do': 'remove_peer', 'peer': id, 'bar': bar});
+
+  /// Gives the peer with this [id] another role.
+  Future<void> setRole(String id, String role) => _call({'do': 'set_role', 'peer': id, 'role': role});
+
+  /// Ends the session, which deletes its data and closes the room for everybody.
+  Future<void> end() => _call({'do': 'end'});
+
+  Future<void> _call(Json request) => _core.writer.add(() => encodeRequest(request), _core.timeout);
 
   /// Shows the others a value that changes often, such as a cursor. It is sent at most 20 times a second.
   void setPresence(Object? value) => _presence.set(value);
 
   /// The presence values of the other peers, by peer id.
-  Map<String, Object?> get presence => _presence.others;
+  Map<String, Object?> get presence {
+    _core.selection.checkPresence();
+    return _presence.others;
+  }
 
   /// The current [presence], and then every change.
-  Stream<Map<String, Object?>> watchPresence() =>
-      _core.hub.state(Topic.presence, [Topic.presence], () => presence, jsonEquals);
+  Stream<Map<String, Object?>> watchPresence() {
+    _core.selection.checkPresence();
+    return _core.hub.state(Topic.presence, [Topic.presence], () => presence, jsonEquals);
+  }
 
   /// Checks the connection now. Call it when the app returns to the foreground, and when the network changes.
   void wake() => _core.connection.wake();

@@ -7,11 +7,14 @@ import 'json.dart';
 import 'locks.dart';
 import 'model.dart';
 import 'replica.dart';
+import 'tally.dart';
 
 /// A set of keys with JSON values. A room is its own default store.
 ///
 /// Reads use the local copy and never wait. Writes take effect in the order of the calls, and the local copy has a
 /// write when its future completes. A write that fails throws a [ConclaveException]. Its `timeout` replaces the room's.
+///
+/// If the room watches only some keys, whatever needs the local copy of another key throws `bad_request`.
 base class ConclaveStore {
   /// For the package's own use. Applications call `ConclaveRoom.store`.
   ConclaveStore.internal(this._core, this._store);
@@ -23,26 +26,39 @@ base class ConclaveStore {
 
   Place _at(String key) => (store: _store, key: key);
 
+  Place _watched(String key) => _core.selection.checkKey(_at(key));
+
   /// Returns the value of [key], or null if it is absent. Lists and maps are unmodifiable.
   Object? operator [](String key) => entry(key)?.value;
 
   /// Returns the entry of [key]. Unlike `[]`, it distinguishes the value null from an absent key.
-  ConclaveEntry? entry(String key) => _core.replica.entry(_at(key));
+  ConclaveEntry? entry(String key) => _core.replica.entry(_watched(key));
 
-  /// Returns all keys with their values.
-  Map<String, Object?> toMap() => _core.replica.store(_store).map((key, entry) => MapEntry(key, entry.value));
+  /// Returns all watched keys with their values.
+  Map<String, Object?> toMap() =>
+      _core.replica.store(_core.selection.checkStore(_store)).map((key, entry) => MapEntry(key, entry.value));
 
   /// The current value of [key], and then every change. The same key returns the same stream.
   ///
   /// A paused listener skips to the latest value. The stream ends when the room is closed.
-  Stream<Object?> watch(String key) => _core.hub.state((value: _at(key)), [_at(key)], () => this[key], jsonEquals);
+  Stream<Object?> watch(String key) => _core.hub.state((value: _watched(key)), [_at(key)], () => this[key], jsonEquals);
 
   /// Like [watch], but with the entry, and also for a write that leaves the value as it was.
   Stream<ConclaveEntry?> watchEntry(String key) =>
-      _core.hub.state((entry: _at(key)), [_at(key)], () => entry(key), (a, b) => a?.rev == b?.rev);
+      _core.hub.state((entry: _watched(key)), [_at(key)], () => entry(key), (a, b) => a?.rev == b?.rev);
 
   /// Like [watch], but for the whole store.
-  Stream<Map<String, Object?>> watchAll() => _core.hub.state((all: _store), [(store: _store)], toMap, jsonEquals);
+  Stream<Map<String, Object?>> watchAll() =>
+      _core.hub.state((all: _core.selection.checkStore(_store)), [(store: _store)], toMap, jsonEquals);
+
+  /// The counts by value of the keys under [prefix], and then every change. The keys need not be watched.
+  ///
+  /// The value is null while the policy hides the counts. If the servers refuse the tally, the stream ends with the
+  /// error. The same prefix returns the same stream.
+  Stream<ConclaveTally?> tally(String prefix) {
+    final request = encodeRequest({'do': 'tally', 'store': _store, 'prefix': prefix});
+    return _core.hub.stream((tally: request), (out) => TallyFeed(_core, request, out).start());
+  }
 
   /// Reads [key] from the servers. The result includes every write that anybody completed before the call.
   Future<ConclaveEntry?> fetch(String key, {Duration? timeout}) async {
@@ -79,6 +95,7 @@ base class ConclaveStore {
   /// [compute] gets null for an absent key. It runs again after a conflict, so it must have no side effects. If the
   /// current value is not a [T], the call fails with `wrong_type`.
   Future<T> change<T>(String key, T Function(T? current) compute, {Duration? timeout}) async {
+    _watched(key);
     final request = _request('put', key);
     late T result;
     String build() {
@@ -99,11 +116,15 @@ base class ConclaveStore {
   ///
   /// The wait ends with `lock_timeout` after [wait] (a day at most), or when [cancel] completes. If [wait] is zero, a
   /// lock that is taken fails with `locked`.
-  Future<T> lock<T>(String key, FutureOr<T> Function(ConclaveLock lock) body, {Duration? wait, Future<void>? cancel}) =>
-      _locks.run(_at(key), body, wait, cancel);
+  Future<T> lock<T>(
+    String key,
+    FutureOr<T> Function(ConclaveLock lock) body, {
+    Duration? wait,
+    Future<void>? cancel,
+  }) async => _locks.run(_watched(key), body, wait, cancel);
 
   /// Returns the claim on [key], without taking it.
-  ConclaveClaim claim(String key) => _claims[key] ??= newClaim(_core, _at(key));
+  ConclaveClaim claim(String key) => _claims[key] ??= newClaim(_core, _watched(key));
 
   Json _request(String verb, String key) => {'do': verb, 'store': _store, 'key': key, 'fence': ?_core.fences[_at(key)]};
 
