@@ -44,7 +44,7 @@ func benchCrowd(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(b.work)
-	fmt.Println("| system | people | all joined | result after | kB each: join, vote, most | CPU | memory | quiet p99 |")
+	fmt.Println("| system | people | joined | result after | kB each: join, vote, most | CPU | memory | quiet p99 |")
 	for name := range strings.SplitSeq(*systems, ",") {
 		if err := b.runSizes(ctx, name, *sizes); err != nil {
 			return err
@@ -150,7 +150,8 @@ func setSecretBallot(ctx context.Context, cfg client.Config) error {
 		return err
 	}
 	defer h.Close()
-	return eventually(ctx, "set the policy", func(ctx context.Context) error { // the cluster's rules may be about to begin
+	// The rules that know the right tally may not have begun yet.
+	return eventually(ctx, "set the policy", func(ctx context.Context) error {
 		_, err := h.SetPolicy(ctx, "*", json.RawMessage(secretBallot), nil)
 		return err
 	})

@@ -164,7 +164,8 @@ func (r *Ring) append(f *Frame, now int64, most int, last bool) {
 	r.activity.count(f)
 	r.dropWhile(func(s slot) bool {
 		bytes := r.total - s.before
-		return bytes > int64(most) && (r.changed-s.changedBefore > int64(most) || bytes > burstBytes || s.at < now-burstTime)
+		burst := r.changed-s.changedBefore <= int64(most) && bytes <= burstBytes && s.at >= now-burstTime
+		return bytes > int64(most) && !burst
 	})
 	r.closed = r.closed || last
 }

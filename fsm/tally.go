@@ -19,7 +19,7 @@ func (s *Session) AsState() access.State { return asOf{s} }
 func ForbiddenTally(store, prefix string) *Refusal {
 	return &Refusal{
 		Code:    CodeForbidden,
-		Message: forbiddenMessage("tally") + "; it needs the right tally for exactly this prefix, or read for all its keys",
+		Message: forbiddenMessage("tally") + "; it needs tally for exactly this prefix, or read for all its keys",
 		Details: Details{Action: access.Tally.String(), Store: store, Key: prefix},
 	}
 }

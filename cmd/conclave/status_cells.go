@@ -54,6 +54,6 @@ func checkCells(ctx context.Context, c *cli.Connection, limit time.Duration) (wa
 				cli.PrintLine(w, "  server %d of the list is in the cluster %s", i+1, id)
 			}
 		}
-		cli.PrintLine(w, "Never give such a list to a client. A room would exist twice, and two people could hold one lock.")
+		cli.PrintLine(w, "Never give such a list to a client: two people could hold the same lock.")
 	}
 }

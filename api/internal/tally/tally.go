@@ -1,8 +1,8 @@
 // Package tally counts the values of the keys under a prefix, and keeps the counts current as the keys change.
 //
-// It guarantees that a Result is exact at its revision and depends only on the keys, not on the order in which they were
-// written. After the first count, a change costs constant work. Package watch calls it, under its own lock. It owns no
-// goroutines.
+// It guarantees that a Result is exact at its revision and depends only on the keys, not on the order in which they
+// were written. After the first count, a change costs constant work. Package watch calls it, under its own lock. It
+// owns no goroutines.
 package tally
 
 import (

@@ -114,7 +114,8 @@ func (s *Stream) SendEphemeral(
 	return early, s.out.Frame(0, b)
 }
 
-// withholdsJoin reports whether the watcher is yet to be sent the join of a peer, because of its interval. p may be nil.
+// withholdsJoin reports whether the watcher is yet to be sent the join of a peer, because of its interval.
+// p may be nil.
 func (s *Stream) withholdsJoin(p *fsm.Peer) bool {
 	return s.options.Interval > 0 && p != nil && p.JoinedRev > s.Cursor &&
 		s.match.Types&protocol.TypePeer != 0 && !s.options.PeerCount

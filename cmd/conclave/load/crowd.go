@@ -68,7 +68,9 @@ with --address-share 100. The flags --size, --duration and --warm-up do not appl
 				return err
 			}
 			if words := strings.Fields(halfWay); len(words) > 0 {
-				c.HalfWay = func(ctx context.Context) error { return exec.CommandContext(ctx, words[0], words[1:]...).Run() }
+				c.HalfWay = func(ctx context.Context) error {
+					return exec.CommandContext(ctx, words[0], words[1:]...).Run()
+				}
 			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
@@ -84,7 +86,7 @@ with --address-share 100. The flags --size, --duration and --warm-up do not appl
 	f.IntVar(&c.People, "people", 1000, "number of peers, each with its own socket")
 	f.StringVar(&c.Load, "load", "tally", "tally, object or lock")
 	f.BoolVar(&c.Plain, "plain", false, "watch everything, with whole values")
-	f.BoolVar(&c.QuietRoom, "quiet-room", false, "also time 100 writes per second to another room; their CPU time counts too")
+	f.BoolVar(&c.QuietRoom, "quiet-room", false, "also time 100 writes per second to another room")
 	f.DurationVar(&c.Over, "over", 10*time.Second, "time over which the votes are spread; 0: all at once")
 	f.StringVar(&halfWay, "half-way", "", "`command` to run half way through the votes, such as a kill of the leader")
 	return cmd
