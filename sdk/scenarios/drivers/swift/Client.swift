@@ -64,7 +64,13 @@ final class Client {
     let store = call["store"]?.string.map(room.store) ?? room
     switch verb {
     case "wake": room.wake()
-    case "read": return result(store[key])
+    case "read": return result(try store.value(key, as: JSONValue.self))
+    case "peer_count": return ["count": JSONValue(room.peerCount)]
+    case "tally": follow(room.tally(call["prefix"]?.string ?? ""), prefix: call["prefix"])
+    case "kept": return result(JSONValue(try room.kept(topic).map(\.data)))
+    case "delete_message":
+      let data = try value(of: call)
+      try await room.deleteMessage(topic, id: room.kept(topic).first { $0.data == data }?.id ?? "")
     case "peers": return ["names": JSONValue(room.peers.compactMap(\.name).sorted().map { JSONValue($0) })]
     case "subscribe": subscribe(call, to: key, in: room)
     case "listen":
@@ -119,8 +125,11 @@ final class Client {
 
   private func join(_ call: JSONValue) async throws -> JSONValue {
     tokens = call["tokens"]?.array?.compactMap(\.string) ?? []
+    let watch = ConclaveRoom.Watch(
+      keys: call["keys"]?.array?.compactMap(\.string), peerCount: call["peer_count"] == true,
+      interval: call["interval_ms"]?.double.map { $0 / 1000 })
     let options = ConclaveRoom.Options(
-      name: call["name"]?.string, joinTimeout: 120, writeTimeout: 120, transport: TCPTransport())
+      name: call["name"]?.string, joinTimeout: 120, writeTimeout: 120, transport: TCPTransport(), watch: watch)
     let servers = call["servers"]?.array?.compactMap(\.string) ?? []
     let start = now()
     let room = try await ConclaveRoom.join(call["room"]?.string ?? "", servers: servers, options: options) {
@@ -161,6 +170,15 @@ final class Client {
   private func listen<Item: Sendable>(to stream: AsyncStream<Item>, _ body: @escaping @MainActor (Item) throws -> Void)
   {
     listeners.append(Task { for await item in stream { try body(item) } })
+  }
+
+  private func follow(_ tallies: AsyncThrowingStream<ConclaveStore.Tally?, any Error>, prefix: JSONValue?) {
+    let listener = Task {
+      for try await tally in tallies {
+        notify("tally", [("prefix", prefix), ("value", text(try JSONValue(encoding: tally?.counts)))])
+      }
+    }
+    listeners.append(listener)
   }
 
   private func lock(_ call: JSONValue, _ scope: Scope) async throws {

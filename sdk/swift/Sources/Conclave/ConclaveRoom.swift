@@ -62,6 +62,31 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
     core.states(of: [.peers], read: { _ in self.peers }, convert: { $0 })
   }
 
+  /// The number of peers, including this client. It is also available with ``Watch/peerCount``.
+  public var peerCount: Int { core.sync { core.peerCount ?? core.replica.peers.count } }
+
+  /// Returns the current ``peerCount``, and then each change.
+  public func peerCountUpdates() -> AsyncStream<Int> {
+    core.states(of: [.peers], read: { _ in self.peerCount }, convert: { $0 })
+  }
+
+  /// Removes a peer from the room. Its user is also banned, unless `bar` is false.
+  public func removePeer(_ id: String, bar: Bool = true, isolation: isolated (any Actor)? = #isolation) async throws {
+    let request: JSONValue = ["do": "remove_peer", "peer": JSONValue(id), "bar": JSONValue(bar)]
+    try await write(timeout: nil, isolation: isolation) { request }
+  }
+
+  /// Gives a peer another role.
+  public func setRole(_ id: String, _ role: String, isolation: isolated (any Actor)? = #isolation) async throws {
+    let request: JSONValue = ["do": "set_role", "peer": JSONValue(id), "role": JSONValue(role)]
+    try await write(timeout: nil, isolation: isolation) { request }
+  }
+
+  /// Ends the session, which deletes its data and closes the room for everybody.
+  public func end(isolation: isolated (any Actor)? = #isolation) async throws {
+    try await write(timeout: nil, isolation: isolation) { ["do": "end"] }
+  }
+
   /// The state of the connection.
   public var status: Status { core.sync { core.status } }
 
@@ -108,7 +133,8 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
   /// Returns the messages that arrive on a topic from now on, ephemeral or not.
   /// If the consumer falls behind by 10,000 messages, the oldest are dropped, and ``errors()`` reports that.
   public func messages(_ topic: String) -> AsyncStream<Message> {
-    core.stream(of: [.messages(Name(topic))], keeping: 10_000) { [core] payload, continuation in
+    guard core.passes({ try $0.check(topic: topic) }) else { return .ended }
+    return core.stream(of: [.messages(Name(topic))], keeping: 10_000) { [core] payload, continuation in
       guard case .message(let message) = payload, case .dropped = continuation.yield(message) else { return }
       core.report(ConclaveError(.limitExceeded, "a message on \(topic) was dropped, because its stream is not read"))
     }
@@ -121,11 +147,14 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
   }
 
   /// The presence of the other peers, by peer id.
-  public var presence: [String: JSONValue] { core.sync { core.presence.others } }
+  public var presence: [String: JSONValue] {
+    core.passes({ try $0.checkPresence() }) ? core.sync({ core.presence.others }) : [:]
+  }
 
   /// Returns the current ``presence``, and then each change.
   public func presenceUpdates() -> AsyncStream<[String: JSONValue]> {
-    core.states(of: [.presence], read: { $0.presence.others }, convert: { $0 })
+    guard core.passes({ try $0.checkPresence() }) else { return .ended }
+    return core.states(of: [.presence], read: { $0.presence.others }, convert: { $0 })
   }
 
   /// Checks the connection now. Call it when the app comes to the foreground, and when the network changes.

@@ -19,16 +19,45 @@ public class ConclaveStore: @unchecked Sendable {
 
   func place(_ key: String) -> Place { Place(store: storeName, key: Name(key)) }
 
-  /// The key's value, or `nil` if the key is absent.
-  public subscript(key: String) -> JSONValue? { core.sync { core.replica[place(key)]?.value } }
-
-  /// Returns the key's value as your own type, or `nil` if the key is absent. Throws `wrongType` if it does not fit.
-  public func value<Value: Decodable>(_ key: String, as type: Value.Type = Value.self) throws -> Value? {
-    try Self.decode(self[key], key: key)
+  /// Returns the place of a key, or throws if the local copy cannot answer for it.
+  func watched(_ key: String) throws -> Place {
+    try core.options.watch.check(place(key))
+    return place(key)
   }
 
-  /// All keys with their values, as an object that is sorted by key.
+  /// Like `watched`, for reads that cannot throw. Any result would make the key appear to be absent.
+  func requireWatched(_ key: String) -> Place {
+    do { return try watched(key) } catch { fatalError("Conclave: \(error)") }
+  }
+
+  /// Whether the local copy has this key if it exists. That is always so unless you have set ``ConclaveRoom/Watch``.
+  public func isWatched(_ key: String) -> Bool { (try? watched(key)) != nil }
+
+  /// The key's value, or `nil` if the key is absent.
+  ///
+  /// - Precondition: The key is watched. ``value(_:as:)`` throws instead.
+  public subscript(key: String) -> JSONValue? { core.sync { core.replica[requireWatched(key)]?.value } }
+
+  /// Returns the key's value as your own type, or `nil` if the key is absent. Throws `wrongType` if it does not fit,
+  /// and `badRequest` if the key is not watched.
+  public func value<Value: Decodable>(_ key: String, as type: Value.Type = Value.self) throws -> Value? {
+    let place = try watched(key)
+    return try Self.decode(core.sync { core.replica[place]?.value }, key: key)
+  }
+
+  /// Reads a key's value from the servers. The read is linearizable, and also works for a key that is not watched.
+  public func fetch<Value: Decodable>(
+    _ key: String, as type: Value.Type = JSONValue.self, timeout: TimeInterval? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> Value? {
+    let request = place(key).request("get")
+    let response = try await write(timeout: timeout, isolation: isolation) { request }
+    return try Self.decode(response["entry"]?["value"], key: key)
+  }
+
+  /// All watched keys with their values, as an object that is sorted by key.
   public var contents: JSONValue {
+    guard core.passes({ try $0.check(store: storeName) }) else { return [:] }
     let entries = core.sync { core.replica.stores[storeName] ?? [:] }
     let sorted = entries.sorted { $0.key.text.utf8.lexicographicallyPrecedes($1.key.text.utf8) }
     return JSONValue(fields: sorted.map { ($0.key.text, $0.value.value) })
@@ -37,18 +66,20 @@ public class ConclaveStore: @unchecked Sendable {
   /// Returns the key's current value, and then each change. The value is `nil` while the key is absent.
   ///
   /// A consumer that falls behind skips to the newest value. A value of another type is skipped, and reported to
-  /// ``ConclaveRoom/errors()``.
+  /// ``ConclaveRoom/errors()``. So is a key that is not watched, and its stream ends at once.
   public func values<Value: Decodable & Sendable>(
     _ key: String, as type: Value.Type = JSONValue.self
   ) -> AsyncStream<Value?> {
     let place = place(key)
+    guard core.passes({ try $0.check(place) }) else { return .ended }
     return core.states(
       of: [.key(place)], read: { $0.replica[place]?.value }, convert: { try Self.decode($0, key: key) })
   }
 
   /// Returns the current ``contents``, and then each change.
   public func contentUpdates() -> AsyncStream<JSONValue> {
-    core.states(of: [.store(storeName)], read: { _ in self.contents }, convert: { $0 })
+    guard core.passes({ try $0.check(store: storeName) }) else { return .ended }
+    return core.states(of: [.store(storeName)], read: { _ in self.contents }, convert: { $0 })
   }
 
   /// Sets a key, whatever its value is. Of several `set`s of one key that wait in a row, only the last is sent.
@@ -113,7 +144,7 @@ public class ConclaveStore: @unchecked Sendable {
     _ key: String, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation,
     _ transform: @escaping @Sendable (Value?) throws -> Value
   ) async throws -> Value {
-    let place = place(key)
+    let place = try watched(key)
     return try await core.perform(isolation: isolation) { [core] (call: Call<Value>) in
       let fence = core.locks.fences[place].map { JSONValue($0) }
       var written: Value?
@@ -167,11 +198,12 @@ public class ConclaveStore: @unchecked Sendable {
   }
 
   /// Queues a request that is built when it is its turn.
+  @discardableResult
   func write(
     timeout: TimeInterval?, retriesConflicts: Bool = false, isolation: isolated (any Actor)?,
     request: @escaping @Sendable () -> JSONValue?
-  ) async throws {
-    _ = try await core.perform(isolation: isolation) { (call: Call<JSONValue>) in
+  ) async throws -> JSONValue {
+    try await core.perform(isolation: isolation) { (call: Call<JSONValue>) in
       let write = Writer.Write(call, timeout: timeout ?? core.options.writeTimeout, request: request)
       write.retriesConflicts = retriesConflicts
       core.writer.add(write)

@@ -22,6 +22,9 @@ final class Core: Monitor, @unchecked Sendable {
   /// The revision of the local copy, or `nil` while it waits for a snapshot.
   private(set) var rev: Int?
   private var partialSnapshot = Replica()
+  /// The number of peers, if the node sends it instead of their list.
+  private(set) var peerCount: Int?
+  private(set) var serverKeepsMessages = false
   private var serverKeepsPresence = false
   private var isNewSession = false
 
@@ -89,6 +92,8 @@ final class Core: Monitor, @unchecked Sendable {
     let isNewPeer = !peerID.isEmpty && welcome["peer_resumed"] != true
     peerID = welcome["peer"]?.string ?? peerID
     serverKeepsPresence = welcome["features"]?.array?.contains("presence") == true
+    serverKeepsMessages = welcome["features"]?.array?.contains("kept_messages") == true
+    if welcome["options"]?.array?.contains("peer_count") != true { peerCount = nil }
     if isNewPeer {
       lease.end(forGood: false)
       requests.fail(.ofPeer, with: ConclaveError(.lockTimeout, "this peer was away for longer than the grace period"))
@@ -127,6 +132,11 @@ final class Core: Monitor, @unchecked Sendable {
   /// Applies a frame that is not a response.
   func receive(_ frame: JSONValue) {
     if frame["reset"] != nil { return reset() }
+    if frame["tally"] != nil { return notify(.tally, .frame(frame)) }
+    if let count = frame["peer_count"] {
+      peerCount = count.int
+      return notify(.peers)
+    }
     if let page = frame["snapshot"] {
       partialSnapshot.add(page: page)
       if frame["more"] != true, let rev = frame["rev"]?.int { showSnapshot(rev: rev) }
@@ -147,6 +157,7 @@ final class Core: Monitor, @unchecked Sendable {
     (replica, partialSnapshot, self.rev) = (partialSnapshot, Replica(), rev)
     locks.snapshotArrived(rev: rev)
     publish(places, peersChanged: true)
+    notify(.kept)
     presence.rightsChanged()
     joining?.call.succeed(())
     joining = nil
@@ -159,9 +170,12 @@ final class Core: Monitor, @unchecked Sendable {
     for (event, type, place) in typed { replica.apply(event: event, type: type, at: place) }
     let places = typed.compactMap { $0.type == "put" || $0.type == "delete" ? $0.place : nil }
     publish(Set(places), peersChanged: typed.contains { $0.type == "peer" })
+    if events.contains(where: { $0["id"] != nil }) { notify(.kept) }
     for (event, type, place) in typed {
       switch type {
-      case "message": deliver(event)
+      case "message":
+        // The sender gets a kept message for its list, although it has not asked for an echo.
+        if event["id"] == nil || event["from"]?["peer"]?.string != peerID { deliver(event) }
       case "peer": peerChanged(event)
       case "lock":
         guard let place, let fence = event["fence"]?.int, let state = event["state"]?.string else { continue }

@@ -6,13 +6,14 @@ struct Observers {
     case key(Place)
     case store(String)
     case messages(Name)
-    case peers, presence, status, lease, errors
+    case peers, presence, status, lease, errors, kept, tally
   }
 
   enum Payload {
     case none
     case keys([Name])
     case message(ConclaveRoom.Message)
+    case frame(JSONValue)
     case error(ConclaveError)
   }
 

@@ -43,6 +43,8 @@ struct Replica {
   private(set) var peers: [String: ConclaveRoom.Peer] = [:]
   /// The owners of each lock, by fence.
   private(set) var holders: [Place: [Int: String]] = [:]
+  /// The kept messages of each topic, oldest first.
+  private(set) var kept: [Name: [ConclaveRoom.KeptMessage]] = [:]
 
   subscript(place: Place) -> Entry? { stores[place.store]?[place.key] }
 
@@ -55,6 +57,7 @@ struct Replica {
       }
     }
     for peer in (page["peers"]?.array ?? []).compactMap(ConclaveRoom.Peer.init) { peers[peer.id] = peer }
+    for message in page["messages"]?.array ?? [] { apply(event: message, type: "message", at: nil) }
     for lock in page["locks"]?.array ?? [] {
       guard let place = Place(wire: lock) else { continue }
       for holder in lock["holders"]?.array ?? [] { setHolder(holder, of: place, holds: true) }
@@ -71,6 +74,12 @@ struct Replica {
     case ("peer", _):
       guard let peer = event["peer"].flatMap(ConclaveRoom.Peer.init) else { return }
       peers[peer.id] = event["state"] == "left" ? nil : peer
+    case ("message", _):
+      guard let topic = event["topic"]?.string, let message = ConclaveRoom.KeptMessage(wire: event) else { return }
+      kept[Name(topic), default: []].append(message)
+    case ("message_deleted", _):
+      guard let topic = event["topic"]?.string, let id = event["id"]?.string else { return }
+      kept[Name(topic)]?.removeAll { $0.id == id }
     default: break
     }
   }

@@ -25,6 +25,8 @@ final class Requests {
     fileprivate var retry: Monitor.Timer?
     fileprivate var isCancelled = false
 
+    var id: Int? { sent?.id }
+
     init(_ body: JSONValue, _ kind: Kind, completion: @escaping (Result<JSONValue, ConclaveError>) -> Void) {
       self.body = body
       self.kind = kind

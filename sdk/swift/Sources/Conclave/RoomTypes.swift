@@ -21,6 +21,10 @@ extension ConclaveRoom {
     public var joinTimeout: TimeInterval
     /// How many seconds a write may take, unless the call has its own `timeout`.
     public var writeTimeout: TimeInterval
+    /// How many messages each topic keeps for late joiners. It needs the right `open`.
+    public var keep: [String: Int]?
+    /// Limits what this client receives. By default, it receives everything.
+    public var watch: Watch
     /// What opens the WebSockets.
     public var transport: any WebSocketTransport
 
@@ -28,7 +32,7 @@ extension ConclaveRoom {
     public init(
       name: String? = nil, ref: String? = nil, data: JSONValue? = nil, profile: String? = nil,
       grace: TimeInterval? = nil, joinTimeout: TimeInterval = 10, writeTimeout: TimeInterval = 10,
-      transport: any WebSocketTransport = URLSessionTransport()
+      transport: any WebSocketTransport = URLSessionTransport(), keep: [String: Int]? = nil, watch: Watch = Watch()
     ) {
       self.name = name
       self.ref = ref
@@ -38,13 +42,15 @@ extension ConclaveRoom {
       self.joinTimeout = joinTimeout
       self.writeTimeout = writeTimeout
       self.transport = transport
+      self.keep = keep
+      self.watch = watch
     }
 
     var helloFields: [(String, JSONValue?)] {
       let labels = [("name", name), ("ref", ref), ("profile", profile)]
-      return labels.map { ($0, $1.map { JSONValue($0) }) } + [
-        ("data", data), ("grace_ms", grace.map { JSONValue(Int($0 * 1000)) }),
-      ]
+      let rules = keep.map { JSONValue(fields: $0.map { ($0.key, JSONValue($0.value)) }) }
+      let others = [("data", data), ("grace_ms", grace.map { JSONValue(Int($0 * 1000)) }), ("keep", rules)]
+      return labels.map { ($0, $1.map { JSONValue($0) }) } + others + watch.helloFields
     }
 
     func validate() throws {
@@ -52,6 +58,9 @@ extension ConclaveRoom {
         throw ConclaveError(.badRequest, "joinTimeout and writeTimeout must be positive numbers of seconds")
       }
       if let grace, !(0...1e6).contains(grace) { throw ConclaveError(.badRequest, "grace is out of range: \(grace)") }
+      if let interval = watch.interval, !(0.01...10).contains(interval) {
+        throw ConclaveError(.badRequest, "watch.interval must be from 0.01 to 10 seconds, not \(interval)")
+      }
     }
   }
 

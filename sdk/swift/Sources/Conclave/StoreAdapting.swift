@@ -8,6 +8,9 @@ extension ConclaveStore {
     core.sync { core.report(error as? ConclaveError ?? ConclaveError(.badRequest, "\(error)")) }
   }
 
+  /// Throws unless all keys of this store are watched.
+  package func checkWatched() throws { _ = try watched("*") }
+
   /// Calls back with the keys that a revision may have changed, until the room closes.
   package func observe(_ handler: @escaping ([Name]) -> Void) {
     core.sync {

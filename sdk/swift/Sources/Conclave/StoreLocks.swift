@@ -29,7 +29,7 @@ extension ConclaveStore {
     _ key: String, wait: TimeInterval = .infinity, isolation: isolated (any Actor)? = #isolation,
     _ body: @escaping @Sendable (Lock) async throws -> Value
   ) async throws -> Value {
-    let turn = Locks.Turn(place(key))
+    let turn = Locks.Turn(try watched(key))
     let fence = try await core.perform(isolation: isolation) { core.locks.enter(turn, wait: wait, grant: $0) }
     let work = Task { [core] in
       if let loss = core.sync({ turn.loss }) { throw loss }
@@ -53,7 +53,7 @@ extension ConclaveStore {
   public func claim(
     _ key: String, value: JSONValue = true, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation
   ) async throws -> Bool {
-    let place = place(key)
+    let place = try watched(key)
     let fence = core.sync { core.locks.fences[place] }.map { JSONValue($0) }
     try await write(timeout: timeout, retriesConflicts: true, isolation: isolation) { [core] in
       guard core.replica[place] == nil else { return nil }
@@ -66,7 +66,7 @@ extension ConclaveStore {
   public func releaseClaim(
     _ key: String, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    let place = place(key)
+    let place = try watched(key)
     let fence = core.sync { core.locks.fences[place] }.map { JSONValue($0) }
     try await write(timeout: timeout, retriesConflicts: true, isolation: isolation) { [core] in
       guard let entry = core.replica[place], entry.boundTo == core.peerID else { return nil }
@@ -75,9 +75,11 @@ extension ConclaveStore {
   }
 
   /// Returns who has a claim. During an outage, it stops being `mine` before anybody else can take it.
+  ///
+  /// - Precondition: The key is watched.
   public func claimState(_ key: String) -> Claim {
     core.sync {
-      guard let entry = core.replica[place(key)] else { return .free }
+      guard let entry = core.replica[requireWatched(key)] else { return .free }
       guard entry.boundTo == core.peerID else { return .taken(by: entry.boundTo) }
       return core.lease.isOver ? .free : .mine
     }
@@ -85,6 +87,7 @@ extension ConclaveStore {
 
   /// Returns the current ``claimState(_:)``, and then each change.
   public func claimUpdates(_ key: String) -> AsyncStream<Claim> {
-    core.states(of: [.key(place(key)), .lease], read: { _ in self.claimState(key) }, convert: { $0 })
+    guard core.passes({ try $0.check(place(key)) }) else { return .ended }
+    return core.states(of: [.key(place(key)), .lease], read: { _ in self.claimState(key) }, convert: { $0 })
   }
 }

@@ -156,7 +156,8 @@ public final class RtkStore: @unchecked Sendable {
   }
 
   func reload() {
-    shared.locked {
+    reportingErrors {
+      try shared.checkWatched()
       shown = shown.filter { pending[$0.key] != nil }
       for (key, value) in shared.contents.fields ?? [] where pending[Name(key)] == nil { shown[Name(key)] = value }
     }
@@ -170,6 +171,7 @@ public final class RtkStore: @unchecked Sendable {
     _ method: String, _ changes: [(String, JSONValue?)], sync: Bool = true, emit: Bool = false,
     submit: (@escaping () -> Void) -> Void
   ) throws {
+    try shared.checkWatched()
     if sync { try admit(method) }
     for (key, value) in changes { show(Name(key), value, emit: emit) }
     guard sync else { return }

@@ -9,9 +9,10 @@ func setting(_ name: String) throws -> String {
 
 /// Joins a room on the node that sdk/swift/check has started.
 func join(
-  _ room: String = UUID().uuidString, as name: String? = nil, transport: any WebSocketTransport = TCPTransport()
+  _ room: String = UUID().uuidString, as name: String? = nil, transport: any WebSocketTransport = TCPTransport(),
+  watch: ConclaveRoom.Watch = .init()
 ) async throws -> ConclaveRoom {
-  let options = ConclaveRoom.Options(name: name, joinTimeout: 60, writeTimeout: 60, transport: transport)
+  let options = ConclaveRoom.Options(name: name, joinTimeout: 60, writeTimeout: 60, transport: transport, watch: watch)
   return try await ConclaveRoom.join(room, servers: [setting("CONCLAVE_SERVER")], options: options)
 }
 

@@ -1,0 +1,51 @@
+extension ConclaveRoom {
+  /// A message that its topic keeps for late joiners.
+  public struct KeptMessage: Identifiable, Equatable, Sendable {
+    /// The id that the servers have given this message.
+    public let id: String
+    /// The message's content. Use ``JSONValue/decode(as:)`` to get your own type.
+    public let data: JSONValue
+    /// The id of the sending peer, which may have left since. It is `nil` if a backend has sent the message.
+    public let peerID: String?
+    /// The display name of the sending peer.
+    public let name: String?
+    /// The user that the sender's token names.
+    public let user: String?
+    /// The sender's role when it sent the message.
+    public let role: String?
+
+    init?(wire: JSONValue) {
+      guard let id = wire["id"]?.string else { return nil }
+      self.id = id
+      data = wire["data"] ?? .null
+      peerID = wire["from"]?["peer"]?.string
+      name = wire["name"]?.string
+      user = wire["from"]?["user"]?.string
+      role = wire["from"]?["role"]?.string
+    }
+  }
+
+  /// Returns the messages that a topic keeps, oldest first. They include this client's own.
+  /// Throws `badRequest` if the topic is not watched, or if the servers are too old.
+  public func kept(_ topic: String) throws -> [KeptMessage] {
+    try core.options.watch.check(topic: topic)
+    return try core.sync {
+      guard core.serverKeepsMessages else {
+        throw ConclaveError(.badRequest, "the servers are too old for kept messages")
+      }
+      return core.replica.kept[Name(topic)] ?? []
+    }
+  }
+
+  /// Returns the current result of ``kept(_:)``, and then each change.
+  public func keptUpdates(_ topic: String) throws -> AsyncStream<[KeptMessage]> {
+    _ = try kept(topic)
+    return core.states(of: [.kept], read: { $0.replica.kept[Name(topic)] ?? [] }, convert: { $0 })
+  }
+
+  /// Deletes a kept message for everybody. It is no error if the message is absent.
+  public func deleteMessage(_ topic: String, id: String, isolation: isolated (any Actor)? = #isolation) async throws {
+    let request: JSONValue = ["do": "delete_message", "topic": JSONValue(topic), "message": JSONValue(id)]
+    try await write(timeout: nil, isolation: isolation) { request }
+  }
+}
