@@ -27,7 +27,7 @@ const (
 func newCert() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cert",
-		Short: "Make certificates, by which nodes prove to each other who they are",
+		Short: "Create the certificates for mutual TLS (mTLS) between nodes",
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -43,19 +43,19 @@ func newCertNew() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "new --nodes ID[,ID…]",
 		Short: "Write a certificate file for each node",
-		Long: `Write a file ID.pem for each node. It has all that the node needs: its certificate, which
-is valid for a year, its private key, and the authority that it trusts. Copy each file to
-its node only, and start the node with --cert ID.pem.
+		Long: `Write a file ID.pem for each node. It contains the node's certificate, which is valid
+for a year, its private key, and the certificate authority (CA) that it trusts. Copy
+each file only to its own node, and start the node with --cert ID.pem.
 
-Clients know the nodes by ` + trustedFile + `, which is no secret. --hosts has the names and addresses
-that they connect to.
+Clients verify the nodes with ` + trustedFile + `, which is public. --hosts lists the
+names and addresses that they connect to.
 
-If the folder has no ` + authorityFile + `, a new authority is made and written there. Whoever has this
-file can add nodes, and read everything: put it away. Bring it back to make files for
-more nodes, or new ones before the old ones expire.
+If the directory has no ` + authorityFile + `, a new CA is created and written there.
+Anyone who has that file can add nodes and read all data, so store it safely. You need
+it again to add nodes, and to renew their certificates before they expire.
 
-To change the authority, let the nodes trust both for a time: make the new one in another
-folder, and name its ` + trustedFile + ` with --trust.`,
+To rotate the CA, let the nodes trust both for a while: create the new one in another
+directory, and pass its ` + trustedFile + ` to --trust.`,
 		Example: `  conclave cert new --nodes n1,n2,n3 --hosts '*.conclave.internal' --out certs`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -82,12 +82,13 @@ folder, and name its ` + trustedFile + ` with --trust.`,
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&nodes, "nodes", nil, "the `ids` of the nodes, as in serve --id")
-	f.StringSliceVar(&hosts, "hosts", nil, "`names` and addresses by which clients reach the nodes, besides localhost; "+
-		"default: those of the file that is replaced")
-	f.StringVar(&out, "out", ".", "the `folder` for the files")
+	f.StringSliceVar(&hosts, "hosts", nil,
+		"host `names` and addresses at which clients reach the nodes, besides localhost; default: those of the file "+
+			"that is replaced")
+	f.StringVar(&out, "out", ".", "the `directory` to write the files to")
 	f.StringVar(&cluster, "cluster", "conclave",
-		"the `name` of the cluster. Nodes of different clusters refuse each other")
-	f.StringVar(&trust, "trust", "", "also trust the authorities in this `file`")
+		"the `name` of the cluster; nodes of different clusters reject each other")
+	f.StringVar(&trust, "trust", "", "also trust the CA certificates in this `file`")
 	return cmd
 }
 

@@ -32,13 +32,13 @@ func newConsole() *cobra.Command {
 	var o consoleOptions
 	cmd := &cobra.Command{
 		Use:   "console [ROOM]",
-		Short: "Open the console in a browser: the cluster, its rooms and policies",
-		Long: `Open the console of the first node that answers, or its page of a room. If the nodes
-have a port for operators, name that in --server.
+		Short: "Open the web console, which shows the cluster, its rooms and policies",
+		Long: `Open the console of the first node that responds, or its page for ROOM. If the nodes
+have a separate port for operators (serve --admin), give that port in --server.
 
-With --keys and --key, this signs an operator's token that lives for an hour. Otherwise
-the page gets your token as it is, or the secret for monitoring. It is in the fragment
-of the address, which no server gets, and the page removes it from there at once.`,
+With --keys and --key, the command signs an operator token that is valid for an hour.
+Otherwise the page receives your own token or the monitoring secret. It travels in the
+URL's fragment, which is never sent to a server, and the page removes it immediately.`,
 		Example: `  conclave console
   conclave console standup --server n1.internal:7600 --ca ca.crt --keys keys.yaml --key ops --private-key ops.key`,
 		Args: cobra.MaximumNArgs(1),
@@ -50,9 +50,9 @@ of the address, which no server gets, and the page removes it from there at once
 	f.StringVar(&o.keys, "keys", "", "the keys `file`, for --key")
 	f.StringVar(&o.key, "key", "", "sign a token with the key of this `id`")
 	f.StringVar(&o.privateKey, "private-key", "",
-		"the PEM `file` with the private key, if the keys file has the public one")
+		"the PEM `file` with the private key, if the keys file has only the public key")
 	f.StringVar(&o.user, "user", "", "your `name` in that token, and so in the audit log; default: your login name")
-	f.BoolVar(&o.print, "print", false, "print the address with the token, and open no browser")
+	f.BoolVar(&o.print, "print", false, "print the URL, including the token, instead of opening a browser")
 	o.conn.Completes(cmd, cli.CompleteRooms)
 	return cmd
 }

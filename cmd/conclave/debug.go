@@ -33,13 +33,13 @@ func newDebug() *cobra.Command {
 	record := 5 * time.Second
 	cmd := &cobra.Command{
 		Use:   "debug [FILE]",
-		Short: "Collect what a bug report needs from all nodes in one archive",
-		Long: `Collect what a bug report needs from all nodes in one archive (.tar.gz): status, settings,
-metrics, profiles, and the latest lines of the logs. The nodes go on meanwhile. If a node
-does not answer, the archive says why.
+		Short: "Collect diagnostics for a bug report from all nodes",
+		Long: `Collect diagnostics from all nodes in one archive (.tar.gz): status, settings, metrics,
+profiles and recent log lines. The nodes keep serving in the meantime. If a node does
+not respond, the archive records the reason.
 
-The archive has names of rooms, users and machines, as the logs do. It has no entries,
-tokens, keys or passwords. With - as FILE it goes to standard output.`,
+Like the logs, the archive contains the names of rooms, users and machines. It contains
+no entries, tokens, keys or passwords. If FILE is -, it is written to standard output.`,
 		Example: `  conclave debug --server n1.internal --ca ca.crt
   kubectl exec -n conclave conclave-0 -- /conclave debug - --server localhost:7600 --ca /certs/ca.crt > debug.tar.gz`,
 		Args: cobra.MaximumNArgs(1),
@@ -78,7 +78,7 @@ tokens, keys or passwords. With - as FILE it goes to standard output.`,
 		},
 	}
 	conn.Flags(cmd)
-	cmd.Flags().DurationVar(&record, "duration", record, "how long the nodes record what their processors do, at most 1m")
+	cmd.Flags().DurationVar(&record, "duration", record, "how long the nodes record their CPU profiles, at most 1m")
 	return cmd
 }
 

@@ -19,11 +19,11 @@ func newDelete() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete ROOM [KEY]",
 		Short: "Delete a key, or all keys with a prefix",
-		Long: `Delete a key, or with --prefix instead of KEY all keys of a store that begin with
-it, in one step. If there is nothing to delete, that is no error.
+		Long: `Delete a key. With --prefix instead of KEY, atomically delete all keys of a store that
+begin with the prefix. It is not an error if there is nothing to delete.
 
-To delete a locked key, give --fence and --owner. --prefix deletes nothing if one of
-the keys is locked.`,
+To delete a locked key, pass --fence and --owner. --prefix deletes nothing if one of the
+keys is locked.`,
 		Example: `  conclave delete demo pinned
   conclave delete demo --prefix poll/1/`,
 		Args: cobra.RangeArgs(1, 2),

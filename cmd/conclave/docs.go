@@ -51,6 +51,6 @@ also serves the manual at /docs/.`,
 		},
 	}
 	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:0", "the `address` to serve the manual on; port 0 picks a free one")
-	cmd.Flags().BoolVar(&printOnly, "print", false, "print the address, and open no browser")
+	cmd.Flags().BoolVar(&printOnly, "print", false, "print the URL instead of opening a browser")
 	return cmd
 }

@@ -30,8 +30,8 @@ func newGet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get ROOM [KEY]",
 		Short: "Read a key, or list a store",
-		Long: `Read a key of a room, or without KEY the whole store. Reads are linearizable on
-every node, unless --stale is given.`,
+		Long: `Read a key of a room, or the whole store if KEY is omitted. Reads are linearizable on
+every node, unless you pass --stale.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			read := []client.ReadOption{client.InStore(store), client.MinRev(minRev)}
@@ -55,7 +55,7 @@ every node, unless --stale is given.`,
 	conn.Flags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&store, "store", "default", "`name` of the store")
-	f.BoolVar(&stale, "stale", false, "read the node's own state, which may lag")
+	f.BoolVar(&stale, "stale", false, "read the node's local state, which may lag behind the leader's")
 	f.Uint64Var(&minRev, "min-rev", 0, "wait until the node has applied this `revision`")
 	f.BoolVar(&raw, "raw", false, "print only the value")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
@@ -142,14 +142,14 @@ func (p *writeFlags) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&p.store, "store", "default", "`name` of the store")
 	f.Uint64Var(&p.ifRev, "if-rev", 0,
-		"only if the key's last change has this `revision`; 0: only if the key does not exist")
-	f.Uint64Var(&p.ifVersion, "if-version", 0, "only if the key has this `version`; 0: only if it does not exist")
-	f.BoolVar(&p.ifAbsent, "if-absent", false, "only if the key does not exist")
-	f.Uint64Var(&p.fence, "fence", 0,
-		"the fencing `token` of the lock on the key, if it is locked; conclave lock passes it on")
-	f.StringVar(&p.owner, "owner", "", "the `name` under which the lock was acquired; conclave lock passes it on")
-	f.StringVar(&p.session, "session", "", "only in this `session` of the room")
-	f.StringVar(&p.idempotencyKey, "idempotency-key", "", "a random `key`: requests with the same one take effect once")
+		"write only if the key was last changed at this `revision`; 0: only if the key does not exist")
+	f.Uint64Var(&p.ifVersion, "if-version", 0, "write only if the key has this `version`; 0: only if it does not exist")
+	f.BoolVar(&p.ifAbsent, "if-absent", false, "write only if the key does not exist")
+	f.Uint64Var(&p.fence, "fence", 0, "the fencing `token`, if the key is locked; conclave lock supplies it")
+	f.StringVar(&p.owner, "owner", "", "the `name` under which the lock was acquired; conclave lock supplies it")
+	f.StringVar(&p.session, "session", "", "write only if this is the room's current `session`")
+	f.StringVar(&p.idempotencyKey, "idempotency-key", "",
+		"a random `key` that makes retries safe: requests with the same key take effect once")
 	f.DurationVar(&p.open, "open", 5*time.Minute,
 		"open a session with this idle timeout if the room has none; 0: never")
 	cmd.MarkFlagsMutuallyExclusive("if-rev", "if-version", "if-absent")
@@ -191,11 +191,11 @@ func newPut() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "put ROOM KEY VALUE",
 		Short: "Write a key",
-		Long: `Write a JSON value. If VALUE is -, it is read from standard input. With --string
-VALUE is text, not JSON.
+		Long: `Write a JSON value. If VALUE is -, it is read from standard input. With --string, VALUE
+is a plain string instead of JSON.
 
 If several writers use the same --if-rev or --if-version, exactly one succeeds. The
-others exit with 1, and print "conflict" with the current version and rev.`,
+others exit with 1, and print "conflict" with the current version and revision.`,
 		Example: `  conclave put demo spotlight '"ada"'
   conclave put demo pinned '{"text":"hello"}' --if-absent
   conclave put demo spotlight '"bob"' --if-rev 1041`,
@@ -219,7 +219,7 @@ others exit with 1, and print "conflict" with the current version and rev.`,
 	p.flags(cmd)
 	cmd.Flags().DurationVar(&p.ttl, "ttl", 0, "delete the key after this long; 0: never")
 	cmd.Flags().StringVar(&p.bind, "bind", "", "delete the key when this `peer` leaves")
-	cmd.Flags().BoolVar(&text, "string", false, "VALUE is text, not JSON")
+	cmd.Flags().BoolVar(&text, "string", false, "treat VALUE as a plain string instead of JSON")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
 	return cmd
 }

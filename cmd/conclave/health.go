@@ -23,10 +23,10 @@ func newHealth() *cobra.Command {
 	var live bool
 	cmd := &cobra.Command{
 		Use:   "health",
-		Short: "Tell whether a node is ready, for probes and scripts",
-		Long: `Tell whether one node is ready for clients, and if not, why. The exit code is 0 or 3.
-It asks once, so it can serve as a probe of a container. With --patience it waits until
-the node is ready.`,
+		Short: "Check whether a node is ready, for probes and scripts",
+		Long: `Check whether one node is ready for clients, and print the reason if it is not. The exit
+code is 0 or 3. The command makes a single attempt, so it can serve as a container's
+health check. With --patience, it waits until the node is ready.`,
 		Example: `  conclave health
   conclave health --server n1.internal --ca ca.crt --patience 2m`,
 		Args: cobra.NoArgs,
@@ -50,7 +50,7 @@ the node is ready.`,
 	patience := cmd.PersistentFlags().Lookup("patience")
 	patience.DefValue, patience.Usage = "0s", "how long to wait until the node is ready; 0: ask once"
 	conn.Patience = 0
-	cmd.Flags().BoolVar(&live, "live", false, "only tell whether the process answers")
+	cmd.Flags().BoolVar(&live, "live", false, "check liveness only: whether the process responds")
 	return cmd
 }
 

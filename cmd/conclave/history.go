@@ -20,10 +20,10 @@ func newHistory() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "history ROOM [KEY]",
-		Short: "Show who has changed and deleted keys lately",
-		Long: `Show who has changed and deleted a key, or any key of a room, oldest first. A node keeps
+		Short: "Show who recently changed or deleted keys",
+		Long: `Show who changed or deleted a key, or any key of a room, oldest first. A node keeps
 about a megabyte of a room's events, until the room has been inactive for ten minutes or
-the node restarts. Of an inactive persistent room, it keeps the last 16 KiB.`,
+the node restarts. For an inactive persistent room, it keeps the last 16 KiB.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) (err error) {
 			if q.Key, err = optionalKey(args); err != nil {

@@ -41,21 +41,21 @@ func newLock() *cobra.Command {
 		Use:   "lock ROOM KEY [flags] -- COMMAND [ARG...]",
 		Short: "Run a command while holding a lock",
 		Long: `Acquire the lock on a key, run COMMAND, and release the lock. While COMMAND runs, the
-lease is renewed at any node of --server. put, update and delete of the key write as
-its holder:
+lease is renewed through any node in --server. Inside COMMAND, put, update and delete
+write the key as the lock's holder:
 
   conclave lock demo stage -- conclave put demo stage '"me"'
 
 Other programs find the fencing token in CONCLAVE_LOCK_FENCE and the owner's name in
 CONCLAVE_LOCK_OWNER.
 
-The lock is lost if somebody breaks it, or if no node confirms it for as long as --ttl.
-Then, and when COMMAND ends, all that is left of its process group gets SIGTERM, and
-SIGKILL after --grace. The lock is released when the group is empty. To keep a process
-that COMMAND starts in the background, start it with setsid; nohup is not enough.
+The lock is lost if somebody breaks it, or if no node confirms it within --ttl. When the
+lock is lost or COMMAND exits, whatever remains of its process group receives SIGTERM,
+and SIGKILL after --grace. The lock is released once the group is empty. To keep a
+background process running, start it with setsid; nohup is not enough.
 
-Signals are passed on to the group. The exit code is that of COMMAND, or 128 + N if
-signal N ended it. It is 124 if the lock was not free within --wait, 1 if it was
+Signals are forwarded to the group. The exit code is that of COMMAND, or 128 + N if
+signal N ended it. It is 124 if the lock did not become free within --wait, 1 if it was
 refused or lost, and 3 if no node could be reached.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() != 2 || len(args) < 3 {
@@ -87,9 +87,9 @@ refused or lost, and 3 if no node could be reached.`,
 	f.DurationVar(&o.wait, "wait", time.Minute, "how long to wait for the lock; 0: do not wait")
 	f.BoolVar(&o.shared, "shared", false, "share the lock with others that use --shared")
 	f.IntVar(&o.permits, "permits", 1,
-		"this `number` of owners may hold the lock at the same time; all must give the same")
+		"the `number` of owners that may hold the lock at once (a semaphore); all owners must use the same number")
 	f.DurationVar(&o.delay, "delay", 0,
-		"if the lease expires, keep the lock from others for this much longer, at most 1h")
+		"if the lease expires, keep the lock unavailable for this much longer, at most 1h")
 	f.DurationVar(&o.grace, "grace", 5*time.Second, "time between SIGTERM and SIGKILL")
 	f.DurationVar(&o.open, "open", 5*time.Minute,
 		"open a session with this idle timeout if the room has none; 0: never")

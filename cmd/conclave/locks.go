@@ -22,10 +22,10 @@ func newLocks() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "locks ROOM [KEY]",
-		Short: "Show who holds the locks of a room and who waits, or break one",
-		Long: `Show the holders of a lock, or of all locks of a room, and those that wait, in their
-order. UNTIL is when a lease ends unless it is renewed. With --break the holders of KEY
-lose it, and the next in the queue gets it.`,
+		Short: "Show the holders and waiters of a room's locks, or break a lock",
+		Long: `Show the holders of a lock, or of all locks in a room, followed by the waiters in queue
+order. UNTIL is when a lease expires unless it is renewed. With --break, the holders of
+KEY lose the lock, and the next waiter acquires it.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			key, err := optionalKey(args)

@@ -16,9 +16,9 @@ func newLogLevel() *cobra.Command {
 	var conn cli.Connection
 	cmd := &cobra.Command{
 		Use:   "log-level [debug|info|warn|error]",
-		Short: "Show the level of a node's log, or change it",
-		Long: `Show the level of a node's log, or change it while the node runs. The other nodes keep
-theirs. After a restart the node has the level of its settings again (serve --log-level).`,
+		Short: "Show or change a node's log level",
+		Long: `Show a node's log level, or change it at runtime. Other nodes are not affected. After a
+restart, the node returns to its configured level (serve --log-level).`,
 		Example:   `  conclave log-level debug --server n1.internal --ca ca.crt`,
 		Args:      cobra.MaximumNArgs(1),
 		ValidArgs: []string{"debug", "info", "warn", "error"},

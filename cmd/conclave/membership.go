@@ -18,7 +18,7 @@ func newCluster() *cobra.Command {
 	var conn cli.Connection
 	cmd := &cobra.Command{
 		Use:   "cluster",
-		Short: "Show the cluster, and change its members",
+		Short: "Show the cluster's status and manage its members",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return cli.Usagef("want one of status, limits, join, remove, promote, demote, transfer, finish-upgrade")
@@ -59,21 +59,21 @@ func change(
 
 // configFlag adds --if-config. With it a change is refused if the members have changed since the operator looked.
 func configFlag(cmd *cobra.Command) *uint64 {
-	return cmd.Flags().Uint64("if-config", 0, "only if config in cluster status is still this `index`; 0: always")
+	return cmd.Flags().Uint64("if-config", 0, "proceed only if config in cluster status is this `index`; 0: always")
 }
 
 // newClusterLimits makes `cluster limits`.
 func newClusterLimits(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "limits",
-		Short: "Show how much all rooms may hold together, or change it",
-		Long: `Show how much all rooms may hold together, and what they hold now. With a flag,
-change that limit; 0 gives it its default again, which follows the memory of the
-smallest node.`,
+		Short: "Show or change the cluster-wide limits",
+		Long: `Show the limits on all rooms together, and the current usage. Pass a flag to change a
+limit. A value of 0 restores the default, which depends on the memory of the smallest
+node.`,
 		Args: cobra.NoArgs,
 	}
 	for _, name := range []string{"rooms", "bytes", "peers"} {
-		cmd.Flags().Int(name, 0, "the highest `number` of "+name)
+		cmd.Flags().Int(name, 0, "the maximum `number` of "+name)
 	}
 	cmd.RunE = conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
 		most := map[string]int{}
@@ -105,18 +105,17 @@ func newJoin(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "join ID [PEER-ADDRESS]",
 		Short: "Add a running node to the cluster",
-		Long: `Add a running node (conclave serve --id ID) to the cluster. It starts as a
-non-voter, and is promoted once it has caught up. A node started with --join does
-this by itself.
+		Long: `Add a running node (conclave serve --id ID) to the cluster. It starts as a non-voter,
+and is promoted once it has caught up. A node started with --join does this by itself.
 
-If the id is that of a member that does not answer, the new node waits, because the
-member may come back. --replace replaces the member at once. Then the address can be
-left out if only one such node waits.`,
+If the id belongs to an unreachable member, the new node waits, because the member may
+come back. --replace replaces the member immediately. In that case you can omit the
+address if only one such node is waiting.`,
 		Args: cobra.RangeArgs(1, 2),
 	}
 	ifConfig := configFlag(cmd)
 	replica := cmd.Flags().Bool("replica", false, "do not promote it to a voter")
-	replace := cmd.Flags().Bool("replace", false, "replace the member of this id, which does not answer, at once")
+	replace := cmd.Flags().Bool("replace", false, "immediately replace the unreachable member that has this id")
 	return change(conn, cmd, func(ctx context.Context, h *client.HTTP, args []string) error {
 		var addr string
 		switch {
@@ -139,9 +138,8 @@ func newRemove(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove ID",
 		Short: "Remove a member",
-		Long: `Remove a member. If it is the leader, another member becomes the leader first.
-Without --force the removal is refused if too few healthy voters would be left for a
-majority.`,
+		Long: `Remove a member. If it is the leader, leadership is transferred first. Without --force,
+the removal is refused if the remaining healthy voters could not form a majority.`,
 		Args: cobra.ExactArgs(1),
 	}
 	ifConfig := configFlag(cmd)
@@ -152,7 +150,7 @@ majority.`,
 }
 
 func newPromote(conn *cli.Connection) *cobra.Command {
-	cmd := &cobra.Command{Use: "promote ID", Short: "Make a non-voter a voter", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "promote ID", Short: "Promote a non-voter to a voter", Args: cobra.ExactArgs(1)}
 	ifConfig := configFlag(cmd)
 	return change(conn, cmd, func(ctx context.Context, h *client.HTTP, args []string) error {
 		return h.Promote(ctx, args[0], *ifConfig)
@@ -160,7 +158,7 @@ func newPromote(conn *cli.Connection) *cobra.Command {
 }
 
 func newDemote(conn *cli.Connection) *cobra.Command {
-	cmd := &cobra.Command{Use: "demote ID", Short: "Make a voter a non-voter", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "demote ID", Short: "Demote a voter to a non-voter", Args: cobra.ExactArgs(1)}
 	ifConfig := configFlag(cmd)
 	return change(conn, cmd, func(ctx context.Context, h *client.HTTP, args []string) error {
 		return h.Demote(ctx, args[0], *ifConfig)
@@ -169,7 +167,7 @@ func newDemote(conn *cli.Connection) *cobra.Command {
 
 func newTransfer(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "transfer [ID]", Short: "Hand leadership to a member, by default to the most up-to-date one",
+		Use: "transfer [ID]", Short: "Transfer leadership to a member, by default the most up-to-date one",
 		Args: cobra.MaximumNArgs(1),
 	}
 	return change(conn, cmd, func(ctx context.Context, h *client.HTTP, args []string) error {

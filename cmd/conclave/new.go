@@ -25,7 +25,7 @@ func newNew() *cobra.Command {
 	names := slices.Sorted(maps.Keys(templates.All))
 	cmd := &cobra.Command{
 		Use:   "new FOLDER",
-		Short: "Write a small app to start from",
+		Short: "Create a starter app from a template",
 		Long: `Write an app into a new or empty directory. This needs no network. The directory may be a fresh
 repository: its README and licence are kept, and its .gitignore is extended. The templates are:
 
@@ -33,7 +33,7 @@ repository: its README and licence are kept, and its .gitignore is extended. The
   react     a race for seats in Vite and React, with a route that signs tokens, and a policy
   livekit   the same race in a LiveKit call, with its tokens
   vanilla   one HTML file that needs no tools
-  packages  only the TypeScript packages, for an app that you have already`,
+  packages  only the TypeScript packages, for an existing app`,
 		Example: `  conclave new my-app
   conclave new poker --template next
   conclave new my-page --template vanilla

@@ -24,12 +24,12 @@ func newPeers() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "peers ROOM [remove PEER | unbar USER | message PEER TOPIC DATA]",
-		Short: "Show the peers of a room, remove one, or send one a message",
-		Long: `Show the peers of a room, with the app's own id of each (ref) and the data that it
-joined with. A detached peer has lost its connection and may come back.
+		Short: "List the peers of a room, remove a peer, or send it a message",
+		Long: `List the peers of a room, with each peer's id in your app (ref) and the data that it
+joined with. A detached peer has lost its connection and may still reconnect.
 
-remove disconnects a peer, and bars its user until the session ends. unbar lets that
-user come back. message sends JSON to one peer, as conclave send does.`,
+remove disconnects a peer and bans its user until the session ends. unbar lifts the ban.
+message sends JSON to one peer, like conclave send.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) > 1 && len(args) != peerActions[args[1]] {
 				return errors.New("want ROOM, alone or before remove PEER, unbar USER, or message PEER TOPIC DATA")
@@ -58,7 +58,7 @@ user come back. message sends JSON to one peer, as conclave send does.`,
 		}),
 	}
 	conn.Flags(cmd)
-	cmd.Flags().BoolVar(&text, "string", false, "message: DATA is text, not JSON")
+	cmd.Flags().BoolVar(&text, "string", false, "with message: treat DATA as a plain string instead of JSON")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteWords("remove", "unbar", "message"),
 		func(ctx context.Context, h *client.HTTP, line cli.CommandLine) ([]string, error) {
 			if line.Args[1] == "unbar" {

@@ -22,7 +22,7 @@ func newPolicy() *cobra.Command {
 	var conn cli.Connection
 	cmd := &cobra.Command{
 		Use:   "policy",
-		Short: "Say what each role may do; revoke tokens. For operators",
+		Short: "Manage access policies and revoke tokens (operators only)",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return cli.Usagef("want one of get, set, delete, test, revoke, unrevoke")
@@ -41,7 +41,7 @@ func newPolicyGet(conn *cli.Connection) *cobra.Command {
 	var rooms string
 	cmd := &cobra.Command{
 		Use:   "get",
-		Short: "Show all policies, or that of some rooms",
+		Short: "Show all policies, or the policy for a room pattern",
 		Args:  cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
 			if rooms != "" {
@@ -97,13 +97,13 @@ func newPolicySet(conn *cli.Connection) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "set FILE",
-		Short: "Set the policy of some rooms",
-		Long: `Set the policy of some rooms. FILE is YAML; - reads it from standard input. It counts from
-now on, also for people who are in a room. If a line is wrong, the error names it, and
-nothing changes.
+		Short: "Set the policy for a room pattern",
+		Long: `Set the policy for a room pattern. FILE is YAML; - reads it from standard input. The
+policy applies immediately, including to clients that are already connected. If a line
+is invalid, the error identifies it, and nothing changes.
 
-A policy in which no role has a right closes its rooms to all users, so the command asks
-before it sets one. In a script, pass --yes.`,
+A policy that grants no role any permission closes its rooms to all users, so the
+command asks before it sets one. In a script, pass --yes.`,
 		Example: `  conclave policy set meeting.yaml
   conclave policy set tenant.yaml --rooms 'acme:*'`,
 		Args: cobra.ExactArgs(1),
@@ -156,8 +156,9 @@ func confirm(cmd *cobra.Command, question string) bool {
 // policyFlags adds the flags of a change of a policy.
 func policyFlags(cmd *cobra.Command, rooms *string, ifRev *uint64) {
 	cmd.Flags().StringVar(rooms, "rooms", "*",
-		"a room, or a prefix and *. The longest `pattern` that fits a room decides alone")
-	cmd.Flags().Uint64Var(ifRev, "if-rev", 0, "only if the present policy has this `revision`; 0: only if there is none")
+		"a room name, or a prefix followed by *; only the longest matching `pattern` applies to a room")
+	cmd.Flags().Uint64Var(ifRev, "if-rev", 0,
+		"proceed only if the current policy has this `revision`; 0: only if there is none")
 }
 
 func givenRev(cmd *cobra.Command, ifRev *uint64) *uint64 {
@@ -175,7 +176,7 @@ func newPolicyDelete(conn *cli.Connection) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "delete",
-		Short: "Delete the policy of some rooms, so that that of a shorter pattern counts, or the default",
+		Short: "Delete a policy, so that the next shorter pattern or the default applies",
 		Args:  cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
 			if err := h.DeletePolicy(cmd.Context(), rooms, givenRev(cmd, &ifRev)); err != nil {
@@ -198,12 +199,12 @@ func newPolicyTest(conn *cli.Connection) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "test ROOM ACTION [KEY [VALUE]]",
-		Short: "Say whether somebody may do something, and which line of the policy allows it",
-		Long: `Say whether somebody may do something in a room now, and which line of the policy allows
-it. For send and receive, KEY is the topic; for set_role, it is the role. For create,
-change and claim, VALUE is what the entry would have, written as for put.
+		Short: "Check whether a user may perform an action, and which policy line allows it",
+		Long: `Check whether a user may currently perform an action in a room, and show which line of
+the policy allows it. For send and receive, KEY is the topic; for set_role, it is the
+role. For create, change and claim, VALUE is the entry's new value, written as for put.
 
-It exits with 0 if the answer is yes, and with 1 if it is no.`,
+The exit code is 0 if the action is allowed, and 1 if it is not.`,
 		Example: `  conclave policy test demo create vote/ada --role guest --user ada`,
 		Args:    cobra.RangeArgs(2, 4),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) (err error) {
@@ -241,12 +242,12 @@ It exits with 0 if the answer is yes, and with 1 if it is no.`,
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVar(&q.Role, "role", "", "the `role` of the person's token")
+	f.StringVar(&q.Role, "role", "", "the `role` in the user's token")
 	f.StringVar(&q.User, "user", "", "the `user`")
 	f.StringVar(&q.Peer, "peer", "", "the `peer`, for $peer")
 	f.StringVar(&q.Store, "store", "", "the store of KEY; default: default")
-	f.BoolVar(&text, "string", false, "VALUE is a text, not JSON")
-	f.StringSliceVar(&vars, "var", nil, "a variable of the token, as `name=value`; several: repeat the flag")
+	f.BoolVar(&text, "string", false, "treat VALUE as a plain string instead of JSON")
+	f.StringSliceVar(&vars, "var", nil, "a token variable, as `name=value`; repeatable")
 	conn.Completes(cmd, cli.CompleteRooms)
 	return cmd
 }

@@ -18,14 +18,13 @@ func newPolicyRevoke(conn *cli.Connection) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "revoke --user USER | --key ID",
-		Short: "Refuse the tokens that a user has, or that a key has signed",
-		Long: `Refuse all tokens that a user has now, or that were signed with a key until now, and close
-the connections that were made with them. Tokens with a later time of issue (iat) are
-accepted.
+		Short: "Revoke the tokens of a user or of a signing key",
+		Long: `Revoke all tokens issued so far to a user, or signed so far with a key, and close the
+connections that use them. Tokens with a later issue time (iat) are accepted.
 
-LiveKit's server renews its participants' tokens by itself. So all LiveKit tokens of a
-revoked user, and all webhooks of a revoked key, are refused until --for is over or you
-run conclave policy unrevoke.`,
+LiveKit's server renews its participants' tokens automatically. For that reason, all
+LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused until
+--for has elapsed or you run conclave policy unrevoke.`,
 		Args: cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
 			revoke, name := h.RevokeUser, user
@@ -42,10 +41,10 @@ run conclave policy unrevoke.`,
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVar(&user, "user", "", "the `user` whose tokens are refused")
-	f.StringVar(&key, "key", "", "the `id` of the key whose tokens are refused")
+	f.StringVar(&user, "user", "", "the `user` whose tokens to revoke")
+	f.StringVar(&key, "key", "", "the `id` of the key whose tokens to revoke")
 	f.DurationVar(&length, "for", 24*time.Hour,
-		"how long they are refused; only vendors' tokens can be valid for longer than 24 hours")
+		"how long the revocation lasts; only vendors' tokens can be valid for longer than 24 hours")
 	return cmd
 }
 

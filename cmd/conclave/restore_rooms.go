@@ -23,20 +23,21 @@ func newSnapshotRestore(conn *cli.Connection) *cobra.Command {
 	var all, replace bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE [ROOM…]",
-		Short: "Open rooms of a backup again, in a running cluster",
-		Long: `Open rooms again with the entries that they have in a backup. The whole file is read and
-verified before anything changes. A room that has a session now is left as it is, unless
-you say --replace: then that session ends first.
+		Short: "Restore rooms from a backup into a running cluster",
+		Long: `Reopen rooms with the entries that they have in a backup. The whole file is read and
+verified before anything changes. A room that has a live session is left unchanged,
+unless you pass --replace, which ends that session first.
 
-These come back: all stores with their entries, and the time that those with a TTL had left;
-the limits profile, grace and linger of the room, and whether it lasts.
+Restored: all stores and their entries, including the time left on each TTL; the room's
+limits profile, grace and linger; and whether the room is persistent.
 
-These do not: versions, which begin at 1 again; revisions, times and authors of entries;
-peers, and entries that were bound to them; locks; barred users, who may join again, and
-roles that were given to users in the room. The answer counts what is left out.
+Not restored: versions, which restart at 1; the revisions, times and authors of entries;
+peers and the entries bound to them; locks; bans, so banned users can join again; and
+roles assigned to users in the room. The response counts what was left out.
 
-A room that nobody uses lasts for an hour at least. To begin a whole cluster with a backup,
-which keeps versions, peers and users, see conclave serve --restore.`,
+A restored room stays open for at least an hour, even if nobody uses it. To bootstrap a
+whole cluster from a backup, which keeps versions, peers and users, see conclave serve
+--restore.`,
 		Example: `  conclave snapshot restore rooms.backup demo --replace
   conclave snapshot restore rooms.backup --all`,
 		Args: cobra.MinimumNArgs(1),
@@ -79,7 +80,7 @@ which keeps versions, peers and users, see conclave serve --restore.`,
 		}),
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "restore all rooms of the backup")
-	cmd.Flags().BoolVar(&replace, "replace", false, "end the present session of a room first")
+	cmd.Flags().BoolVar(&replace, "replace", false, "end a room's current session first")
 	return cmd
 }
 

@@ -40,12 +40,12 @@ func newRoomOpen(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "open ROOM",
 		Short: "Open a session before the first peer joins",
-		Long: `Open a session, with the first content of its stores, in one step. It ends when for
---idle there were no peers, no locks and no writes. If the room has a session already,
-that one is shown and does not change.
+		Long: `Atomically open a session with the initial content of its stores. The session ends after
+it has had no peers, locks or writes for --idle. If the room already has a session, that
+session is shown and left unchanged.
 
-With --lasting, the session stays when its last peer has left, until somebody ends it or
-nobody has used it for --silence. This also makes a live session last.`,
+--lasting makes the room persistent: the session survives its last peer, until somebody
+ends it or it has been inactive for --silence. This also works on a live session.`,
 		Example: `  conclave room open demo --stores '{"default":{"stage":null},"polls":{"1":{"q":"Pizza?"}}}'`,
 		Args:    cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
@@ -88,16 +88,15 @@ nobody has used it for --silence. This also makes a live session last.`,
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVar(&profile, "profile", "", "`name` of the profile with the limits; default: the server's --profile")
+	f.StringVar(&profile, "profile", "", "`name` of the limits profile; default: the server's --profile")
 	f.DurationVar(&idle, "idle", 0, "end the session when it is unused for this long; 0: the server's default")
-	f.DurationVar(&grace, "grace", 0,
-		"how long a peer without a connection may take to come back; default: the profile's")
+	f.DurationVar(&grace, "grace", 0, "how long a disconnected peer has to reconnect; default: the profile's")
 	f.DurationVar(&linger, "linger", 0,
 		"how long the session lasts after its last peer has left; default: the profile's")
-	f.BoolVar(&lasting, "lasting", false, "keep the session when its last peer has left")
+	f.BoolVar(&lasting, "lasting", false, "make the room persistent: keep the session after its last peer has left")
 	f.StringVar(&silence, "silence", "",
-		"like --lasting, and end the session when it is unused for this `time`: 30d, 12h or never; default: 90d")
-	f.StringVar(&stores, "stores", "", "first content as `JSON`: {store: {key: value}}; -: read it from standard input")
+		"like --lasting, but end the session after this `time` of inactivity: 30d, 12h or never; default: 90d")
+	f.StringVar(&stores, "stores", "", "initial content as `JSON`: {store: {key: value}}; -: read it from standard input")
 	conn.Completes(cmd, cli.CompleteRooms)
 	return cmd
 }
@@ -122,7 +121,7 @@ func decodeStores(content []byte) (map[string]map[string]any, error) {
 func newRoomShow(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show ROOM",
-		Short: "Show a room's session, with its contents in numbers and its limits",
+		Short: "Show a room's session, with its usage and limits",
 		Args:  cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			room, err := h.Room(cmd.Context(), args[0])
@@ -204,10 +203,10 @@ func newRoomList(conn *cli.Connection) *cobra.Command {
 			})
 		}),
 	}
-	cmd.Flags().StringVar(&prefix, "prefix", "", "only rooms whose names begin with this")
+	cmd.Flags().StringVar(&prefix, "prefix", "", "list only rooms whose names begin with this prefix")
 	cmd.Flags().StringVar(&order, "sort", "",
-		"also show bytes and writes, and sort by this `column`: name, or peers, bytes, writes for the 1000 greatest")
-	cmd.Flags().BoolVar(&lasting, "lasting", false, "only rooms that last, with the time of their last use")
+		"also show bytes and writes, and sort by this `column`: name, or peers, bytes or writes for the top 1000")
+	cmd.Flags().BoolVar(&lasting, "lasting", false, "list only persistent rooms, with the time of their last use")
 	return cmd
 }
 
@@ -257,7 +256,7 @@ func newRoomEnd(conn *cli.Connection) *cobra.Command {
 			return conn.Print(cmd.OutOrStdout(), answer, func(w io.Writer) { cli.Row(w, "ended", args[0]) })
 		}),
 	}
-	cmd.Flags().StringVar(&session, "session", "", "only if the room still has this `session`")
+	cmd.Flags().StringVar(&session, "session", "", "proceed only if this is the room's current `session`")
 	conn.Completes(cmd, cli.CompleteRooms)
 	return cmd
 }

@@ -48,21 +48,21 @@ func newRoot() (root *cobra.Command, started *bool) {
 	root = &cobra.Command{
 		Use:   "conclave",
 		Short: "A replicated, strongly consistent session store for realtime rooms",
-		Long: `Conclave keeps the shared state of realtime rooms on a group of nodes that agree
-by Raft: compare-and-set, locks with fencing, watches that resume.
+		Long: `Conclave keeps the shared state of realtime rooms on a cluster of nodes replicated with
+Raft. It offers compare-and-set, locks with fencing tokens, and resumable watches.
 
-Every flag can also be an environment variable (--if-rev is CONCLAVE_IF_REV), or
-stand in the YAML file that --config names. The command line has precedence over the
-environment, and the environment over the file. A node's settings count for other
-commands only where the flag means the same.
+Every flag can also be set as an environment variable (--if-rev is CONCLAVE_IF_REV), or
+in the YAML file given by --config. The command line takes precedence over the
+environment, and the environment over the file. A node's settings apply to other
+commands only where the flag has the same meaning.
 
 Exit codes:
-    0  done
-    1  the cluster refused the request; stderr begins with the error's code
-    2  the command line, the environment or a file on this machine is wrong
+    0  success
+    1  the cluster refused the request; stderr begins with the error code
+    2  the command line, the environment or a local file is invalid
     3  no node could serve the request, or its outcome is unknown
-    4  serve: the data folder cannot be used as it is
-  124  a wait took too long`,
+    4  serve: the data directory cannot be used as it is
+  124  a wait timed out`,
 		Version:       versionLine(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -79,7 +79,7 @@ Exit codes:
 		},
 		PersistentPostRun: cli.WarnOfDoubts,
 	}
-	root.PersistentFlags().String("config", "", "a YAML `file` with flags by their names")
+	root.PersistentFlags().String("config", "", "a YAML `file` that sets flags by name")
 	root.SetVersionTemplate("conclave {{.Version}}\n")
 	root.AddCommand(
 		newNew(), dev.Command(), setup.Command(), node.ServeCommand(), node.RecoverCommand(),

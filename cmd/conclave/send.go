@@ -20,12 +20,13 @@ func newSend() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "send ROOM TOPIC DATA",
 		Short: "Send a message to the peers of a room",
-		Long: `Send a JSON message to all peers of a room, or only to those that --to-peer, --to-user,
---to-ref and --to-role name. All peers get messages and changes in the same order.
-A message is not stored: a peer that joins later does not get it. With --ephemeral the
-message does not go through the log: each peer that is connected now gets it at most
-once. If DATA is -, it is read from standard input. With --string DATA is text, not
-JSON.`,
+		Long: `Send a JSON message to all peers of a room, or only to those selected by --to-peer,
+--to-user, --to-ref and --to-role. All peers receive messages and changes in the same
+order. A message is not stored, so a peer that joins later does not receive it.
+
+With --ephemeral, the message bypasses the Raft log, and each connected peer receives it
+at most once. If DATA is -, it is read from standard input. With --string, DATA is a
+plain string instead of JSON.`,
 		Example: `  conclave send demo chat '{"text":"hello"}'
   conclave send demo notice 'please mute' --string --to-role guest`,
 		Args: cobra.ExactArgs(3),
@@ -60,15 +61,15 @@ JSON.`,
 	}
 	conn.Flags(cmd)
 	f := cmd.Flags()
-	f.StringSliceVar(&peers, "to-peer", nil, "only to these `peers`")
-	f.StringSliceVar(&users, "to-user", nil, "only to the peers of these `users`, as their tokens name them")
-	f.StringSliceVar(&refs, "to-ref", nil, "only to the peers with these `refs`, the app's own ids")
-	f.StringSliceVar(&roles, "to-role", nil, "only to the peers with these `roles`")
-	f.StringVar(&session, "session", "", "only in this `session` of the room")
+	f.StringSliceVar(&peers, "to-peer", nil, "send only to these `peers`")
+	f.StringSliceVar(&users, "to-user", nil, "send only to the peers of these `users` (token subjects)")
+	f.StringSliceVar(&refs, "to-ref", nil, "send only to the peers with these `refs`, your app's own ids")
+	f.StringSliceVar(&roles, "to-role", nil, "send only to the peers with these `roles`")
+	f.StringVar(&session, "session", "", "send only if this is the room's current `session`")
 	f.StringVar(&idempotencyKey, "idempotency-key", "",
-		"a random `key`: requests with the same one send the message once")
-	f.BoolVar(&ephemeral, "ephemeral", false, "do not send through the log: at most once, without a revision")
-	f.BoolVar(&text, "string", false, "DATA is text, not JSON")
+		"a random `key` that makes retries safe: requests with the same key send the message once")
+	f.BoolVar(&ephemeral, "ephemeral", false, "bypass the Raft log: deliver at most once, without a revision")
+	f.BoolVar(&text, "string", false, "treat DATA as a plain string instead of JSON")
 	conn.Completes(cmd, cli.CompleteRooms)
 	return cmd
 }

@@ -39,12 +39,12 @@ func newSnapshotSave(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Write a backup of all rooms to a file",
-		Long: `Write a backup of all rooms to a file: their state at one moment. The cluster goes on
-meanwhile. The file has its name only when it is whole and was verified. Until then it is
-called FILE.part.
+		Long: `Write a consistent, point-in-time backup of all rooms to a file. The cluster keeps
+serving in the meantime. The backup is written to FILE.part, and is renamed to FILE once
+it is complete and verified.
 
-Whoever has the file can read all entries. It has no locks, tokens, or results that
-wait for a webhook.`,
+Anyone who has the file can read all entries. It contains no locks, tokens or pending
+webhook deliveries.`,
 		Args: cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			// With a signal the unfinished file is deleted.
@@ -67,7 +67,7 @@ wait for a webhook.`,
 		}),
 	}
 	cmd.Flags().BoolVar(&stale, "stale", false,
-		"take what one node has, also if there is no leader; it may lack the latest changes")
+		"back up one node's local state, even without a leader; it may lack the latest changes")
 	return cmd
 }
 
@@ -75,8 +75,8 @@ wait for a webhook.`,
 func newSnapshotInspect(conn *cli.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "inspect FILE",
-		Short: "Verify a backup, and tell what it holds",
-		Long:  `Read a backup to its end and verify its checksum. This needs no server.`,
+		Short: "Verify a backup and summarize its contents",
+		Long:  `Read a whole backup and verify its checksum. This needs no server.`,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			info, err := backupfile.Check(args[0])

@@ -19,10 +19,10 @@ import (
 func newStatus(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the members, who leads, who is down, and who can be stopped",
-		Long: `Show the members and who leads, how far each member lags, and whether it can be stopped
-now. This works without a leader, too. Then it tells who is down and what to do, and the
-exit code is 3. It warns if the servers in --server belong to different clusters.`,
+		Short: "Show the members, the leader, and which nodes are down or safe to stop",
+		Long: `Show the members and the leader, how far each member lags, and whether it is safe to
+stop now. Without a leader, the command reports which nodes are down and what to do, and
+exits with 3. It warns if the servers in --server belong to different clusters.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			defer checkCells(cmd.Context(), conn, cellsLimit)(cmd.ErrOrStderr())

@@ -15,7 +15,7 @@ import (
 func newToken() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Make tokens, which tell the servers who somebody is",
+		Short: "Create access tokens (JWTs)",
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -31,12 +31,12 @@ func newTokenNew() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "new --keys FILE --key ID --user USER --role ROLE --room ROOM",
-		Short: "Print a new token, signed with a key of the keys file",
-		Long: `Print a new token. It is signed with a key of the file that the servers check tokens
-with, so this needs no server. An app makes its tokens in its backend, with any library
-for JSON Web Tokens; this command is for people and scripts.
+		Short: "Print a new token, signed with a key from the keys file",
+		Long: `Print a new token. It is signed with a key from the same keys file that the servers use,
+so the command needs no server. It is meant for people and scripts: an app signs its
+tokens in its backend, with any JSON Web Token (JWT) library.
 
-A token that the servers would refuse is not printed, but the reason is.`,
+If the servers would refuse the token, the command prints the reason instead.`,
 		Example: `  conclave token new --keys keys.yaml --key acme --user ada --role guest --room demo
   conclave token new --keys keys.yaml --key ops --private-key ops.key --user eve --role operator --ttl 10m`,
 		Args: cobra.NoArgs,
@@ -67,17 +67,17 @@ A token that the servers would refuse is not printed, but the reason is.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&keysFile, "keys", "", "the keys `file`")
-	f.StringVar(&id, "key", "", "the `id` of the key that signs")
+	f.StringVar(&id, "key", "", "the `id` of the signing key")
 	f.StringVar(&privateKey, "private-key", "",
-		"the PEM `file` with the private key, if the keys file has the public one")
-	f.StringVar(&c.User, "user", "", "who it is for: the user's `id` in your app")
+		"the PEM `file` with the private key, if the keys file has only the public key")
+	f.StringVar(&c.User, "user", "", "the token's subject: the user's `id` in your app")
 	f.StringVar(&c.Role, "role", "", "the `role`, such as guest, host, server or operator")
-	f.StringSliceVar(&c.Rooms, "room", nil, "a `room`, or a prefix and *; several: repeat the flag")
-	f.StringSliceVar(&vars, "var", nil, "a variable for the policy, as `name=value`; several: repeat the flag")
-	f.StringVar(&c.Name, "name", "", "the `name` that others see")
+	f.StringSliceVar(&c.Rooms, "room", nil, "a `room` name, or a prefix followed by *; repeatable")
+	f.StringSliceVar(&vars, "var", nil, "a variable for the policy, as `name=value`; repeatable")
+	f.StringVar(&c.Name, "name", "", "the display `name` that others see")
 	f.StringVar(&c.Ref, "ref", "", "your app's own `id` for the peer")
-	f.StringVar(&c.Peer, "peer", "", "the `peer` that $peer in the policy stands for, if the caller is none")
-	f.StringVar(&c.Profile, "profile", "", "`name` of the profile with the limits of a session that the user starts")
-	f.DurationVar(&c.Lifetime, "ttl", time.Hour, "how long it can be used to join; at most 24h")
+	f.StringVar(&c.Peer, "peer", "", "the `peer` that $peer stands for in the policy, if the caller is not itself a peer")
+	f.StringVar(&c.Profile, "profile", "", "`name` of the limits profile for sessions that this user starts")
+	f.DurationVar(&c.Lifetime, "ttl", time.Hour, "how long the token is valid for joining; at most 24h")
 	return cmd
 }

@@ -28,8 +28,8 @@ func newTop() *cobra.Command {
 		Use:   "top",
 		Short: "Show the rooms, users and addresses that cause the most load",
 		Long: `Show the rooms, users and addresses with the most writes and bytes in the last minute,
-and their open sockets, on all nodes together. Messages and refused writes count too.
-On a terminal the tables stay up to date until Ctrl-C.
+and their open sockets, summed over all nodes. Messages and refused writes count too.
+On a terminal the tables refresh until Ctrl-C.
 
 To stop a user: conclave policy revoke --user USER`,
 		Args: cobra.NoArgs,
@@ -60,9 +60,9 @@ To stop a user: conclave policy revoke --user USER`,
 	}
 	conn.Flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&order, "sort", "writes", "the `figure` to sort by: writes, bytes or sockets")
+	f.StringVar(&order, "sort", "writes", "the `column` to sort by: writes, bytes or sockets")
 	f.IntVar(&limit, "limit", 5, "the `number` of lines in each table, at most 100")
-	f.BoolVar(&once, "once", false, "print the tables once, also on a terminal")
+	f.BoolVar(&once, "once", false, "print the tables once, even on a terminal")
 	return cmd
 }
 

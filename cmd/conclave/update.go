@@ -18,13 +18,13 @@ func newUpdate() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "update ROOM KEY VALUE",
-		Short: "Add to a key: items to an array, members to an object",
-		Long: `Add a JSON value to the value of a key. The items of an array are appended to an
-array, and the members of an object are set in an object. Any other value replaces
-the old one. A key that does not exist is created. If VALUE is -, it is read from
-standard input. With --string VALUE is text, not JSON.
+		Short: "Append items to an array, or merge fields into an object",
+		Long: `Merge a JSON value into the value of a key. An array's items are appended to an existing
+array, and an object's fields are set in an existing object. Any other value replaces
+the old one, and a missing key is created. If VALUE is -, it is read from standard
+input. With --string, VALUE is a plain string instead of JSON.
 
-The server computes the new value, so two updates at the same time both count.`,
+The server computes the new value, so concurrent updates never overwrite each other.`,
 		Example: `  conclave update demo blocked '["mallory"]'
   conclave update demo poll '{"ada":"pizza"}'`,
 		Args: cobra.ExactArgs(3),
@@ -48,7 +48,7 @@ The server computes the new value, so two updates at the same time both count.`,
 	p.flags(cmd)
 	cmd.Flags().DurationVar(&p.ttl, "ttl", 0, "delete the key after this long; 0: leave its TTL as it is")
 	cmd.Flags().StringVar(&p.bind, "bind", "", "delete the key when this `peer` leaves")
-	cmd.Flags().BoolVar(&text, "string", false, "VALUE is text, not JSON")
+	cmd.Flags().BoolVar(&text, "string", false, "treat VALUE as a plain string instead of JSON")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
 	return cmd
 }

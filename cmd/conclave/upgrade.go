@@ -14,10 +14,10 @@ import (
 func newFinishUpgrade(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "finish-upgrade",
-		Short: "Begin the rules of the new version now; there is no way back",
-		Long: `Begin the rules and features of the new version now, and not a day after the last
-member was restarted with it. From then on earlier versions cannot read the data, so
-save a backup first. It is refused while a member has not run the new version.`,
+		Short: "Finalize an upgrade now, after which rollback is impossible",
+		Long: `Activate the new version's rules and features now, instead of a day after the last
+member was restarted with it. Earlier versions can then no longer read the data, so save
+a backup first. The command is refused until every member has run the new version.`,
 		Args: cobra.NoArgs,
 	}
 	return change(conn, cmd, func(ctx context.Context, h *client.HTTP, _ []string) error {

@@ -32,11 +32,11 @@ func newWatch() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch ROOM [KEY...]",
 		Short: "Print the state of a room, and then every change",
-		Long: `Print the state of a room, and then its events in order, each once, until Ctrl-C. A
-KEY that ends in * stands for all keys with that prefix. Without KEY, everything is
+		Long: `Print the state of a room, and then each of its events once and in order, until Ctrl-C.
+A KEY that ends in * matches all keys with that prefix. Without KEY, everything is
 printed: the keys of all stores, locks, peers, messages and sessions.
 
-If the node stops, the watch continues at the next one of --server, with the next
+If the node stops, the watch resumes on the next node in --server without missing an
 event. If that is not possible, it prints "reset" and the whole state again.`,
 		Example: `  conclave watch demo
   conclave watch demo spotlight 'poll/*' --server http://127.0.0.1:7401,http://127.0.0.1:7402`,
@@ -70,9 +70,9 @@ event. If that is not possible, it prints "reset" and the whole state again.`,
 	f := cmd.Flags()
 	f.StringVar(&filter.Store, "store", "", "`name` of the store; default: \"default\" with KEY, all stores without")
 	f.StringSliceVar(&filter.Types, "type", nil,
-		"only these `types` of events: put, delete, lock, peer, message, session")
-	f.IntVar(&count, "count", 0, "end after this `number` of events; 0: never")
-	f.DurationVar(&within, "within", 0, "end with exit code 124 after this long; 0: never")
+		"print only these `types` of events: put, delete, lock, peer, message, session")
+	f.IntVar(&count, "count", 0, "exit after this `number` of events; 0: never")
+	f.DurationVar(&within, "within", 0, "exit with code 124 after this long; 0: never")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
 	return cmd
 }

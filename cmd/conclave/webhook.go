@@ -26,7 +26,7 @@ func newWebhook() *cobra.Command {
 	var conn cli.Connection
 	cmd := &cobra.Command{
 		Use:   "webhook",
-		Short: "Have the servers tell your backend when a session ends, with its state. For operators",
+		Short: "Manage the webhooks that send session events to your backend (operators only)",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return cli.Usagef("want one of secret, set, list, test, redeliver, pause, start, delete")
@@ -35,9 +35,9 @@ func newWebhook() *cobra.Command {
 	conn.Flags(cmd)
 	cmd.AddCommand(
 		newWebhookSecret(), newWebhookSet(&conn), newWebhookList(&conn), newWebhookTest(&conn),
-		newWebhookAction(&conn, "redeliver", "Try all that waits now, without the pauses", (*client.HTTP).Redeliver),
-		newWebhookAction(&conn, "pause", "Let deliveries wait", (*client.HTTP).PauseWebhook),
-		newWebhookAction(&conn, "start", "End a pause, such as that after a restore", (*client.HTTP).StartWebhook),
+		newWebhookAction(&conn, "redeliver", "Retry pending deliveries now", (*client.HTTP).Redeliver),
+		newWebhookAction(&conn, "pause", "Pause deliveries, which stay pending", (*client.HTTP).PauseWebhook),
+		newWebhookAction(&conn, "start", "Resume deliveries after a pause or a restore", (*client.HTTP).StartWebhook),
 		newWebhookDelete(&conn),
 	)
 	return cmd
@@ -46,7 +46,7 @@ func newWebhook() *cobra.Command {
 func newWebhookSecret() *cobra.Command {
 	return &cobra.Command{
 		Use:   "secret",
-		Short: "Print a new secret, for the nodes' keys file and for the receiver",
+		Short: "Print a new signing secret, for the nodes' keys file and the receiver",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var secret [33]byte // its base64 has no padding, which files of variables would trip over
@@ -64,17 +64,17 @@ func newWebhookSet(conn *cli.Connection) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "set FILE",
-		Short: "Make a webhook, or change it",
-		Long: `Make a webhook, or change the one of that name. What waits is then sent by the new
+		Short: "Create or update a webhook",
+		Long: `Create a webhook, or update the one with that name. Pending deliveries then use the new
 settings. FILE is YAML; - reads it from standard input:
 
   url: https://app.example/conclave
-  key: results              # signs the requests: a key in the keys file of every node
-  rooms: class-*            # default: as before, or all for a new webhook
+  key: results              # the signing key, which must be in every node's keys file
+  rooms: class-*            # default: unchanged, or all rooms for a new webhook
   events: [session.ended]   # also session.started, session.changed and session.empty
-  stores: [default, polls]  # whose entries are sent; default: all
-  max_bytes: 67108864       # size of the outbox; whoever holds the most loses first
-  max_body: 100000          # a larger result is sent with state_url; default: 262144`,
+  stores: [default, polls]  # the stores whose entries are sent; default: all
+  max_bytes: 67108864       # size of the outbox; its largest user is trimmed first
+  max_body: 100000          # a larger state is sent as a state_url; default: 262144`,
 		Example: `  conclave webhook set results.yaml`,
 		Args:    cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
@@ -111,16 +111,16 @@ settings. FILE is YAML; - reads it from standard input:
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVar(&name, "name", "", "the webhook's `name`; default: that of FILE, without its ending")
-	f.StringVar(&rooms, "rooms", "", "a room, or a prefix and *, in place of the file's `pattern`")
-	f.BoolVar(&allowHTTP, "allow-http", false, "allow a URL without TLS, although it is not on the nodes' machines")
+	f.StringVar(&name, "name", "", "the webhook's `name`; default: the name of FILE without its extension")
+	f.StringVar(&rooms, "rooms", "", "a room name, or a prefix followed by *; overrides the file's `pattern`")
+	f.BoolVar(&allowHTTP, "allow-http", false, "allow a plain HTTP URL that is not on loopback")
 	return cmd
 }
 
 func newWebhookList(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list [NAME]",
-		Short: "Show what waits, since when, and the receivers' last answers; with NAME also the settings",
+		Short: "Show pending deliveries and the receivers' last responses; with NAME, also the settings",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			if len(args) > 0 {
@@ -144,9 +144,10 @@ func newWebhookList(conn *cli.Connection) *cobra.Command {
 func newWebhookTest(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test NAME",
-		Short: "Send the receiver an example, and show its answer",
-		Long: `Have one node send the receiver an example, with "test": true. It is sent once, also in a
-pause. The exit code is 1 unless the receiver answers with 2xx.`,
+		Short: "Send a test delivery and show the receiver's response",
+		Long: `Have one node send the receiver a sample delivery with "test": true. It is sent once,
+even while the webhook is paused. The exit code is 1 unless the receiver responds with
+2xx.`,
 		Args: cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			a, err := h.TestWebhook(cmd.Context(), args[0])
@@ -187,7 +188,7 @@ func newWebhookAction(
 func newWebhookDelete(conn *cli.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
-		Short: "Delete a webhook, with all that waits",
+		Short: "Delete a webhook and its pending deliveries",
 		Args:  cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			return conn.PrintDone(cmd, "deleted", args[0], h.DeleteWebhook(cmd.Context(), args[0]))

@@ -45,20 +45,21 @@ type Connection struct {
 func (c *Connection) Flags(cmd *cobra.Command) {
 	f := cmd.PersistentFlags()
 	f.StringSliceVar(&c.Servers, "server", []string{"http://127.0.0.1:7400"},
-		"`URLs` of nodes; if one does not answer, the next one is asked")
+		"`URLs` of nodes; if one does not respond, the next one is tried")
 	f.StringVar(&c.TokenFile, "token-file", "",
-		"a `file` with your token, read for each request; default: the token in "+TokenVariable)
-	f.StringVar(&c.tokenText, "token", "", "your token, which others on this machine can read here")
+		"a `file` with your token, reread for each request; default: the token in "+TokenVariable)
+	f.StringVar(&c.tokenText, "token", "", "your token; other users of this machine can see it in the process list")
 	f.Lookup("token").Hidden = true
-	f.StringVar(&c.CA, "ca", "", "a `file` with the authorities of the servers' certificates, such as ca.crt of "+
-		"conclave cert new; "+
-		"default: those of this machine")
+	f.StringVar(&c.CA, "ca", "",
+		"a `file` with the CA certificates that verify the servers, such as ca.crt from conclave cert new; default: "+
+			"the system's CAs")
 	f.BoolVar(&c.systemCA, "system-ca", false, "trust this machine's certificate authorities in addition to --ca")
 	f.StringVar(&c.operatorKey, "operator-key", "",
-		"if you have no token, sign an operator's with the private key in this `file`, named after the key's id")
+		"if you have no token, sign an operator token with the private key in this `file`, which is named after the "+
+			"key's id")
 	f.DurationVar(&c.Patience, "patience", 15*time.Second,
-		"how long to try again while no server can serve the request; 0: try once")
-	f.BoolVar(&c.AsJSON, "json", false, "print answers and errors as the JSON of the API")
+		"how long to retry while no server can serve the request; 0: try once")
+	f.BoolVar(&c.AsJSON, "json", false, "print responses and errors as the API's JSON")
 	if err := cmd.RegisterFlagCompletionFunc("server", cobra.NoFileCompletions); err != nil {
 		panic(err) // registered twice
 	}

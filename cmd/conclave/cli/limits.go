@@ -26,21 +26,22 @@ type LimitOptions struct {
 // Flags adds the flags to a command.
 func (o *LimitOptions) Flags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&o.Profile, "profile", "standard",
-		"`name` of the profile with the limits of sessions that are opened without one")
+	f.StringVar(&o.Profile, "profile", "standard", "`name` of the default limits profile for new sessions")
 	f.Var(&o.Profiles, "profiles",
-		"your own profiles as `YAML`, best in the --config file: {name: {base: standard, peers: 500, grace: 30s}}")
+		"custom limits profiles as `YAML`, usually in the --config file: {name: {base: standard, peers: 500, grace: "+
+			"30s}}")
 	f.IntVar(&o.tokenPerS, "token-writes-per-s", 1_000,
-		"writes per second of all callers whose tokens name the same user, for each room, through this node")
-	f.IntVar(&o.tokenMost, "token-writes-burst", 2_000, "how many writes of --token-writes-per-s may come at once")
+		"rate limit for the writes of one user (the subject of a token) to one room, on this node")
+	f.IntVar(&o.tokenMost, "token-writes-burst", 2_000, "burst size of the --token-writes-per-s rate limit")
 	f.IntVar(&o.connections, "max-connections", 15_000,
-		"connections of clients that a node accepts at the same time; two thirds of them may be sockets and event streams")
+		"maximum number of client connections to this node; two thirds of them may be WebSockets and event streams")
 	f.IntVar(&o.share, "address-share", 25,
-		"`percentage` of a node's connections, sockets and processors that one address may use")
+		"`percentage` of this node's connections, WebSockets and CPUs that one client address may use")
 	f.IntVar(&o.bytesOut, "bytes-out-per-s", 64<<20,
-		"bytes of answers and snapshots per second that one client address may read from this node")
+		"rate limit for the bytes of responses and snapshots that one client address reads from this node")
 	f.IntVar(&o.requestMiB, "request-memory", 128,
-		"`MiB` for large requests under way, and as much again for large answers; one client address may use a quarter")
+		"`MiB` for large requests in flight, and the same again for large responses; one client address may use a "+
+			"quarter")
 }
 
 // Apply sets the limits in the server's configuration. api.Config.Check checks the ranges.

@@ -35,7 +35,7 @@ func ReadMonitorSecrets(file string) (secrets []string, err error) {
 // TakesMonitorSecret lets a command use the secret for monitoring if the caller has no token.
 func (c *Connection) TakesMonitorSecret(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.monitorFile, MonitorSecretFlag, "",
-		"a `file` with the nodes' secret for monitoring, if you have no token")
+		"a `file` with the nodes' monitoring secret, if you have no token")
 }
 
 // monitorSecret returns the first secret of that file as a token, nil without a file.

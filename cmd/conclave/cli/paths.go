@@ -14,9 +14,9 @@ import (
 	"conclave/internal/errno"
 )
 
-// pathKind returns "file" or "folder" for a flag whose help calls its value so, and "" for others.
+// pathKind returns "file" or "directory" for a flag whose help calls its value so, and "" for others.
 func pathKind(f *pflag.Flag) string {
-	if kind, _ := pflag.UnquoteUsage(f); kind == "file" || kind == "folder" {
+	if kind, _ := pflag.UnquoteUsage(f); kind == "file" || kind == "directory" {
 		return kind
 	}
 	return ""

@@ -93,7 +93,7 @@ func checkText(cmd *cobra.Command, f *pflag.Flag) error {
 	switch value := f.Value.String(); {
 	case pathKind(f) == "" && !utf8.ValidString(value):
 		return Usagef("--%s is not UTF-8: set the terminal or the script to UTF-8", f.Name)
-	case pathKind(f) == "folder" && cmd.Name() != "serve" && !Exists(value): // serve looks for a node's data
+	case pathKind(f) == "directory" && cmd.Name() != "serve" && !Exists(value): // serve looks for a node's data
 		return CheckPath(f.Name, value)
 	}
 	return nil

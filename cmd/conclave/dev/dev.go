@@ -50,16 +50,16 @@ func Command() *cobra.Command {
 	var o options
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run three nodes on this machine, to try Conclave out",
-		Long: `Run a cluster of three nodes on loopback until Ctrl-C, each in a process of its own.
-Clients need no tokens, and the pages of every localhost origin may connect. With --auth,
+		Short: "Run a local three-node cluster for development and tests",
+		Long: `Run a three-node cluster on loopback until Ctrl-C, with one process for each node.
+Clients need no tokens, and pages from any localhost origin may connect. With --auth,
 clients need tokens, and dev prints two of them.
 
-Its demo is a page on which two people share a room. It can kill the leading node.
---static serves a page of your own, and --lan lets phones and emulators in.
+The built-in demo is a page on which two people share a room and can kill the leader.
+--static serves your own pages instead, and --lan lets phones and emulators connect.
 
-Kill a node (dev prints the command) and continue to use the cluster: dev prints the
-new leader, and starts the dead node again after --restart.
+To see a failover, kill a node (dev prints the command) and keep using the cluster. dev
+prints the new leader, and restarts the dead node after --restart.
 
 For tests, --nodes 1 --http-port 0 --peer-port 0 --ready-json starts one node on free
 ports within a second, and prints its address as a line of JSON.`,
@@ -83,32 +83,32 @@ ports within a second, and prints its address as a line of JSON.`,
 	f := cmd.Flags()
 	f.IntVar(&o.nodes, "nodes", Nodes, "`number` of nodes: 3, or 1 for a quick start")
 	f.IntVar(&o.httpPort, "http-port", cli.DefaultHTTPPort,
-		"`port` of the first node for clients; the other nodes use the next two, and the demo the one after; 0: free ports")
+		"client `port` of the first node; the other nodes use the next two, and the demo the one after; 0: free ports")
 	f.IntVar(&o.peerPort, "peer-port", cli.DefaultPeerPort,
-		"`port` of the first node for other nodes; the other nodes use the next two; 0: free ports")
+		"peer `port` of the first node; the other nodes use the next two; 0: free ports")
 	f.StringVar(&o.data, "data", "",
-		"keep the data in this `folder`; default: a temporary one that is removed at the end")
-	f.DurationVar(&o.restart, "restart", 5*time.Second, "start a dead node again after this long; 0: never")
+		"keep the data in this `directory`; default: a temporary one that is removed on exit")
+	f.DurationVar(&o.restart, "restart", 5*time.Second, "restart a dead node after this long; 0: never")
 	f.DurationVar(&o.timeout, "timeout", time.Second, "raft heartbeat, election and lease timeout of the nodes")
 	f.BoolVar(&o.auth, "auth", false,
-		"check tokens: make a key, and print the tokens of a host and a guest. Without the demo")
+		"require tokens: generate a key, and print tokens for a host and a guest; disables the demo")
 	f.BoolVar(&o.livekit, "livekit", false,
-		"with --auth: also accept LiveKit's tokens, by the variables LIVEKIT_API_KEY and LIVEKIT_API_SECRET")
-	f.StringVar(&o.policy, "policy", "", "with --auth: the policy of all rooms; the `file` is read again when it changes")
+		"with --auth: also accept LiveKit's tokens, using LIVEKIT_API_KEY and LIVEKIT_API_SECRET")
+	f.StringVar(&o.policy, "policy", "", "with --auth: the policy for all rooms; the `file` is reloaded when it changes")
 	f.StringVar(&o.webhook, "webhook", "",
 		"send the events of all sessions to this `URL`, signed with the variable "+webhookSecret)
 	f.StringVar(&o.webhookFile, "webhook-file", "",
 		"take the webhook's events, rooms and stores from this `file` of 'webhook set'; --webhook replaces its URL")
 	f.BoolVar(&o.readyJSON, "ready-json", false, "print one line of JSON when the cluster is ready, instead of the guide")
-	f.StringVar(&o.static, "static", "", "serve the pages in this `folder`, at the port of the demo")
-	f.BoolVar(&o.lan, "lan", false, "let phones, emulators and everybody else in your network connect")
+	f.StringVar(&o.static, "static", "", "serve the static files in this `directory` on the demo's port")
+	f.BoolVar(&o.lan, "lan", false, "let phones, emulators and everybody else on your network connect")
 	f.StringVar(&o.lanAddress, "lan-address", "", "like --lan, at this `address` of the machine")
-	f.BoolVar(&o.quiet, "quiet", false, "print the nodes' addresses, but no commands to try")
+	f.BoolVar(&o.quiet, "quiet", false, "print the nodes' addresses without the example commands")
 	f.BoolVar(&o.untilStdinEnds, cli.UntilStdinEnds, false,
-		"stop when standard input ends, for programs that run dev as their child")
+		"stop when standard input closes, for programs that run dev as a child process")
 	o.limits.Flags(cmd)
 	f.BoolVar(&o.logs, "logs", false,
-		"print the nodes' logs too; they are always in n1.log, n2.log and n3.log beside the data")
+		"also print the nodes' logs, which are always written to n1.log, n2.log and n3.log next to the data")
 	f.StringVar(&o.logLevel, "log-level", "info", "log level of the nodes: debug, info, warn or error")
 	return cmd
 }

@@ -28,11 +28,11 @@ type acmeOptions struct {
 func (o *acmeOptions) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&o.domain, "acme-domain", "", "obtain and renew a certificate for this host `name`, whose port 443 "+
-		"must lead to --http; this accepts the certificate authority's terms of service")
+		"must reach --http; this accepts the certificate authority's terms of service")
 	f.StringVar(&o.urlText, "acme-url", autotls.LetsEncrypt, "the `URL` of the certificate authority's ACME directory")
 	f.StringVar(&o.email, "acme-email", "", "a contact `address` for the certificate authority")
-	f.StringVar(&o.ca, "acme-ca", "", "a `file` with the root certificate of --acme-url, if it is a private authority")
-	f.StringVar(&o.dir, "acme-dir", "", "the `folder` for the certificate and its keys; default: acme in --data")
+	f.StringVar(&o.ca, "acme-ca", "", "a `file` with the root certificate of --acme-url, if it is a private CA")
+	f.StringVar(&o.dir, "acme-dir", "", "the `directory` for the certificate and its keys; default: acme in --data")
 }
 
 func (o *acmeOptions) check() (err error) {

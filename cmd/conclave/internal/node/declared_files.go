@@ -32,7 +32,7 @@ func (o *fileOptions) flags(cmd *cobra.Command) {
 	f.StringVar(&o.policy, "policy", "",
 		"set the policy of all rooms from this `file` if the cluster has none; a difference is only reported")
 	f.StringVar(&o.webhooks, "webhooks", "",
-		"create a webhook for each NAME.yaml in this `folder` if the cluster lacks it; a difference is only reported")
+		"create a webhook for each NAME.yaml in this `directory` if the cluster lacks it; a difference is only reported")
 }
 
 // check refuses files that cannot be read.

@@ -15,8 +15,8 @@ type olderFlags struct {
 }
 
 func (o *olderFlags) flags(f *pflag.FlagSet) {
-	f.BoolVar(&o.insecure, "insecure", false, "--auth none --tls off --peer-tls off")
-	f.StringVar(&o.logStore, "log-store", "bolt", "bolt or wal; both mean the one store that there is")
+	f.BoolVar(&o.insecure, "insecure", false, "shorthand for --auth none --tls off --peer-tls off")
+	f.StringVar(&o.logStore, "log-store", "bolt", "bolt or wal; has no effect, and is accepted for compatibility")
 	f.Lookup("insecure").Hidden, f.Lookup("log-store").Hidden = true, true
 }
 

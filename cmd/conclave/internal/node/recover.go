@@ -28,20 +28,22 @@ func RecoverCommand() *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "recover --data DIR",
-		Short: "Go on with one node after the majority is lost for good",
-		Long: `Make a stopped node the only voter of a new cluster, with all that it has. This is for a
-majority that is lost for good: if it can come back, wait for it, and nothing is lost.
+		Short: "Restart the cluster from one node after permanently losing the majority",
+		Long: `Make a stopped node the only voter of a new cluster, with all of its data. Use this for
+disaster recovery, when the majority is permanently lost. If the majority can come back,
+wait for it instead, and nothing is lost.
 
-Without --yes the command only tells what the node has and what may be lost. Ask all
-nodes that are left, and recover the one whose last log entry is the newest.
+Without --yes, the command only reports what the node has and what may be lost. Run it
+on every surviving node, and recover the one with the newest last log entry.
 
-Afterwards start the node as always. Then start the others, with empty folders: they
-join. A node that still has its old folder stops with exit code 2 when it finds the new
-cluster. Clients go on: fences and revisions are greater than before, watchers get a
-reset, all locks have ended, and peers have a minute at least to come back.
+Afterwards, start the node as usual. Then start the others with empty data directories,
+and they join it. A node that still has its old directory exits with code 2 when it
+finds the new cluster. Clients can continue: fencing tokens and revisions are higher
+than before, watchers receive a reset, all locks are released, and peers have at least a
+minute to reconnect.
 
-The command can be interrupted at any time. The folder then has its old content or the
-new one, and the command can be run again.`,
+The command is safe to interrupt. The directory then has either its old or its new
+content, and you can run the command again.`,
 		Example: `  conclave recover --data /var/lib/conclave/n3
   conclave recover --data /var/lib/conclave/n3 --yes`,
 		Args: cobra.NoArgs,
@@ -52,8 +54,8 @@ new one, and the command can be run again.`,
 			return recoverNode(cmd.Context(), data, yes, cmd.OutOrStdout())
 		},
 	}
-	cmd.Flags().StringVar(&data, "data", "", "the data `folder` of the stopped node")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do it")
+	cmd.Flags().StringVar(&data, "data", "", "the data `directory` of the stopped node")
+	cmd.Flags().BoolVar(&yes, "yes", false, "perform the recovery instead of only reporting")
 	return cmd
 }
 

@@ -30,9 +30,9 @@ type backupOptions struct {
 
 func (o *backupOptions) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&o.dir, "backup-dir", "", "write a backup of all rooms into this `folder` regularly")
-	f.DurationVar(&o.every, "backup-every", time.Hour, "the time between two backups")
-	f.IntVar(&o.keep, "backup-keep", 24, "delete this node's oldest backups if it has more than this `number`")
+	f.StringVar(&o.dir, "backup-dir", "", "write scheduled backups of all rooms to this `directory`")
+	f.DurationVar(&o.every, "backup-every", time.Hour, "the interval between backups")
+	f.IntVar(&o.keep, "backup-keep", 24, "the `number` of this node's backups to keep; older ones are deleted")
 }
 
 // check refuses what cannot work, so that nobody finds out when a backup is needed.

@@ -58,25 +58,24 @@ func ServeCommand() *cobra.Command {
 		Short: "Run one node of a cluster",
 		Long: `Run one node of a cluster, in the foreground.
 
-To found a cluster, give each of its N nodes --bootstrap-expect N, and the peer
-addresses of all of them in --join. The cluster starts when all N nodes answer and
-all are empty. To add a node later, give it --join with the address of any member:
-it joins as a non-voter, and is promoted once it has caught up. A node that has
-data founds no second cluster. It uses --join when the addresses that it knows do
-not answer.
+To bootstrap a cluster, give each of its N nodes --bootstrap-expect N, and list all
+their peer addresses in --join. The cluster starts when all N nodes respond and all are
+empty. To add a node later, give it --join with the address of any member. It joins as a
+non-voter, and is promoted once it has caught up. A node that has data never bootstraps
+a second cluster, and uses --join only when the addresses that it knows do not respond.
 
-The line "conclave NAME ready" on stdout says that the node serves clients. SIGTERM
-and SIGINT stop it in order: it sends its clients to other nodes, hands leadership
-over and closes its log. A second signal ends the process at once. That is safe:
-no acknowledged write is lost.
+The node prints "conclave NAME ready" on stdout when it is serving clients. SIGTERM and
+SIGINT shut it down gracefully: it sends its clients to other nodes, transfers
+leadership and closes its log. A second signal ends the process immediately, which is
+safe: no acknowledged write is lost.
 
 Exit codes:
   0  a signal stopped the node, or it was removed from the cluster
-  2  a setting is wrong, or --id is the name of another node
+  2  a setting is invalid, or --id is the name of another node
   3  the node could not start, or it stopped itself: its disk failed or took longer
      than --disk-limit, or its state differs from that of the majority
-  4  the data folder is damaged, a copy, or another node's
-Start it again after 3. After 2 and 4 somebody has to change something first.`,
+  4  the data directory is damaged, is a copy, or belongs to another node
+Restart the node after exit code 3. Codes 2 and 4 need an operator's attention first.`,
 		Args: cli.OnlyFlags,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.check(); err != nil {
@@ -111,55 +110,57 @@ Start it again after 3. After 2 and 4 somebody has to change something first.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.id, "id", "", "the node's `name`, which it keeps for ever: 1 to 64 of A-Z a-z 0-9 _ -")
-	f.StringVar(&o.data, "data", "", "the `folder` for the node's data; created if it does not exist")
+	f.StringVar(&o.id, "id", "", "the node's permanent `name`: 1 to 64 characters from A-Z a-z 0-9 _ -")
+	f.StringVar(&o.data, "data", "", "the node's data `directory`; created if it does not exist")
 	f.StringVar(&o.http, "http", "127.0.0.1:7400", "`address` to listen on for clients")
 	f.StringVar(&o.peer, "peer", "127.0.0.1:7500", "`address` to listen on for other nodes")
 	f.StringVar(&o.admin, "admin", "",
-		"`address` to listen on for operators; then --http does not have their routes. Port 7600 by default")
+		"separate `address` for the operator routes, which --http then no longer serves; the port defaults to 7600")
 	f.StringVar(&o.httpAdvertise, "http-advertise", "", "the `address` that clients connect to; default: --http")
 	f.StringVar(&o.peerAdvertise, "peer-advertise", "", "the `address` that other nodes connect to; default: --peer")
 	f.IntVar(&o.bootstrapExpect, "bootstrap-expect", 0,
-		"found a cluster when this `number` of empty nodes answer; 0: never")
-	f.StringSliceVar(&o.join, "join", nil, "peer `addresses` of the other nodes; "+
-		"this node's own may be among them, and a name may stand for several")
+		"bootstrap a cluster when this `number` of empty nodes respond; 0: never")
+	f.StringSliceVar(&o.join, "join", nil,
+		"peer `addresses` of the other nodes; may include this node's own, and a DNS name may resolve to several")
 	f.BoolVar(&o.replica, "replica", false,
 		"stay a non-voter, which serves clients but does not count towards a majority")
 	f.BoolVar(&o.acceptCopy, "accept-copy", false,
-		"start with a data folder that was copied; only if it is the newest copy and no other is used again")
+		"start from a copied data directory; safe only if it is the newest copy and no other copy is ever used again")
 	f.StringVar(&o.restore, "restore", "",
-		"begin a new cluster with the backup in this `file`, if the data folder is empty and no node in --join has a cluster")
+		"bootstrap from the backup in this `file`, if the data directory is empty and no node in --join has a cluster")
 	o.backups.flags(cmd)
 	f.StringVar(&o.auth, "auth", "",
-		"the `mode`: jwt (callers need tokens) or none (all may do everything; the default on loopback)")
+		"authentication `mode`: jwt (callers need tokens) or none (anyone may do anything; the default on loopback)")
 	f.StringVar(&o.keys, "keys", "",
-		"the `file` with the keys of tokens, for --auth jwt, and of webhooks; read again when it changes")
+		"the `file` with the signing keys for tokens (--auth jwt) and webhooks; reloaded when it changes")
 	f.StringVar(&o.monitorFile, cli.MonitorSecretFlag, "",
-		"a `file` with a secret that reads metrics, status and the reasons of /readyz, and nothing else")
+		"a `file` with a secret that grants access only to metrics, status and the details of /readyz")
 	o.tls.flags(cmd)
 	f.StringSliceVar(&o.origins, "cors-origin", nil, "web `origins` whose pages may connect")
-	f.BoolVar(&o.dev, "cors-localhost", false, "let the pages of every localhost origin connect")
-	f.BoolVar(&o.noSDK, "no-sdk", false, "do not hand out the client for web pages at /sdk/client.js")
+	f.BoolVar(&o.dev, "cors-localhost", false, "let pages from any localhost origin connect")
+	f.BoolVar(&o.noSDK, "no-sdk", false, "do not serve the browser client at /sdk/client.js")
 	f.BoolVar(&o.noDocs, "no-docs", false, "do not serve the manual at /docs/")
 	o.proxies.flags(cmd)
 	o.files.flags(cmd)
 	f.DurationVar(&o.timeout, "timeout", time.Second,
-		"raft heartbeat, election and lease timeout; all waits are multiples of it")
+		"Raft heartbeat, election and lease timeout; all internal waits are multiples of it")
 	f.DurationVar(&o.deadline, "deadline", 4*time.Second,
 		"how long a write or a linearizable read may wait for its outcome")
 	f.DurationVar(&o.compareInterval, "compare-interval", time.Minute,
-		"how often all replicas compare some of the rooms, if anything has changed; 0: never")
+		"how often the replicas compare some of their rooms to detect divergence, if anything has changed; 0: never")
 	f.DurationVar(&o.diskLimit, "disk-limit", 10*time.Second,
 		"stop the node when one write to its disk takes longer than this")
-	f.Uint64Var(&o.snapshotThreshold, "snapshot-threshold", 65536, "log entries after which a snapshot is taken")
-	f.Uint64Var(&o.trailingLog, "trailing-logs", 32768, "log entries to keep after a snapshot, for nodes that lag")
+	f.Uint64Var(&o.snapshotThreshold, "snapshot-threshold", 65536, "number of log entries between Raft snapshots")
+	f.Uint64Var(&o.trailingLog, "trailing-logs", 32768,
+		"number of log entries to keep after a snapshot, for lagging nodes")
 	o.limits.Flags(cmd)
 	o.older.flags(f)
 	f.BoolVar(&o.untilStdinEnds, cli.UntilStdinEnds, false,
-		"stop when standard input ends, for programs that run a node as their child")
-	f.DurationVar(&o.stopTimeout, "stop-timeout", 15*time.Second, "how long an orderly stop may take")
+		"stop when standard input closes, for programs that run a node as a child process")
+	f.DurationVar(&o.stopTimeout, "stop-timeout", 15*time.Second, "how long a graceful shutdown may take")
 	f.DurationVar(&o.drainDelay, "drain-delay", 0,
-		"after a signal, serve for so long while /readyz answers 503, so that a load balancer sends no more clients")
+		"after a signal, keep serving for this long while /readyz returns 503, so that a load balancer can drain the "+
+			"node")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
 	return cmd

@@ -34,17 +34,17 @@ type tlsOptions struct {
 
 func (o *tlsOptions) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&o.cluster, "cluster", "conclave",
-		"the cluster's `name`; nodes of clusters with other names refuse each other")
+	f.StringVar(&o.cluster, "cluster", "conclave", "the cluster's `name`; nodes of different clusters reject each other")
 	f.StringVar(&o.cert, "cert", "",
-		"the `file` that conclave cert new has made for this node: for TLS with other nodes, and with clients")
+		"this node's `file` from conclave cert new, used for TLS with other nodes and with clients")
 	f.StringVar(&o.peer, "peer-tls", "",
-		"the `mode` of mTLS between nodes: on (default with --cert), optional (while the nodes change to it) or off")
+		"the `mode` of mTLS between nodes: on (default with --cert), optional (during a migration) or off")
 	f.StringVar(&o.http, "tls", "",
-		"the `mode` of TLS with clients: on (default with a certificate), optional (while they change to it) or off")
-	f.StringVar(&o.httpCert, "tls-cert", "", "a `file` with the certificate for clients, in place of --cert")
-	f.StringVar(&o.httpKey, "tls-key", "", "the `file` with its private key; default: --tls-cert has it, too")
-	f.StringVar(&o.minVersion, "tls-min", "1.3", "the oldest `version` of TLS that clients may use: 1.3 or 1.2")
+		"the `mode` of TLS with clients: on (default with a certificate), optional (during a migration) or off")
+	f.StringVar(&o.httpCert, "tls-cert", "", "a `file` with the certificate to present to clients, instead of --cert")
+	f.StringVar(&o.httpKey, "tls-key", "",
+		"the `file` with the private key for --tls-cert; default: the --tls-cert file itself")
+	f.StringVar(&o.minVersion, "tls-min", "1.3", "the minimum TLS `version` for clients: 1.3 or 1.2")
 	o.acme.flags(cmd)
 }
 

@@ -65,7 +65,7 @@ as conclave cluster status and conclave console need no flags in the new directo
 	f.StringSliceVar(&o.nodes, "nodes", nil, "the host `names` of a cluster's machines")
 	f.StringSliceVar(&o.add, "add", nil, "the host `names` of machines to add to the server in the current directory")
 	f.StringVar(&o.out, "out", "",
-		"the `folder` in which to create the directories; default: the current one, or with --add its parent")
+		"the `directory` in which to create the directories; default: the current one, or with --add its parent")
 	f.StringVar(&o.policy, "policy", "",
 		"the `file` with the app's policy; default: policy.yaml if it exists, or else a restrictive starter policy")
 	f.StringSliceVar(&o.origins, "cors-origin", nil,
@@ -73,7 +73,7 @@ as conclave cluster status and conclave console need no flags in the new directo
 	f.StringVar(&o.webhook, "webhook", "", "send the final state of each session to this `URL`")
 	f.StringVar(&o.webhookFile, "webhook-file", "",
 		"take the webhook's settings from this `file` of 'webhook set'; --webhook replaces its URL")
-	f.BoolVar(&o.livekit, "livekit", false, "also accept LiveKit's tokens, by LIVEKIT_API_KEY and LIVEKIT_API_SECRET")
+	f.BoolVar(&o.livekit, "livekit", false, "also accept LiveKit's tokens, using LIVEKIT_API_KEY and LIVEKIT_API_SECRET")
 	f.BoolVar(&o.compose, "compose", false, "write a Compose file in place of a systemd unit")
 	f.StringVar(&o.image, "image", "conclave", "with --compose: the `name` of the container image")
 	f.StringVar(&o.acmeURL, "acme-url", autotls.LetsEncrypt, "the `URL` of the certificate authority's ACME directory")
