@@ -58,7 +58,7 @@ func TestPages_quote_the_code(t *testing.T) {
 			if len(blocks) == 0 || !strings.Contains(index, "("+name+".md)") || !strings.Contains(text, "`go run ./docs/guides "+name+"`") {
 				t.Error("the page shows no code, does not say how to run it, or is not in the index")
 			}
-			for _, section := range []string{"The update that is not lost", "On reconnect", "Limits", "Who may write"} {
+			for _, section := range []string{"How lost updates are avoided", "On reconnect", "Limits", "Who may write"} {
 				if !strings.Contains(text, "\n## "+section+"\n") {
 					t.Errorf("the page has no section %q", section)
 				}
