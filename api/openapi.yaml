@@ -9,20 +9,22 @@ info:
   version: "1"
   summary: A strongly consistent session store for realtime rooms.
   description: |
-    Everyone in a room shares its state: keys and values in stores, locks, peers, messages. Any node answers any request.
+    Everyone in a room shares its state: stores of keys and values, locks, peers and messages. Any node can serve any
+    request.
 
-    **Numbers.** Revisions, versions and fences are integers below 2^53. Durations are integers in milliseconds, in members and
-    parameters that end in `_ms`. Times are RFC 3339 with milliseconds, in UTC.
+    **Numbers.** Revisions, versions and fencing tokens (fences) are integers below 2^53. Durations are integers in
+    milliseconds, in fields and parameters that end in `_ms`. Times are RFC 3339 with milliseconds, in UTC.
 
-    **Names.** In a path each name is one percent-encoded segment: the key `a/b` is `a%2Fb`.
+    **Names.** In a path, each name is one percent-encoded segment, so the key `a/b` is written `a%2Fb`.
 
-    **Form.** Query parameters and members of bodies that are not described here are refused with `bad_request`, and so is a
-    parameter that stands there twice unless it is a list. Members of answers that a client does not know are to be ignored. A
-    method that a route does not have is answered with 405 and `bad_request`. Bodies have at most 2 MiB.
+    **Validation.** Query parameters and body fields that are not described here are refused with `bad_request`, as is a
+    repeated parameter that is not a list. Clients must ignore response fields that they do not know. An unsupported
+    method returns 405 and `bad_request`. A body is limited to 2 MiB.
 
-    **Errors** are problems (RFC 9457) with a `code` from a closed list, and `retry`: whether asking again can help.
+    **Errors** are problem details (RFC 9457), with a `code` from a fixed list and a `retry` field that says whether a
+    retry can help.
 
-    **Features.** What is newer than version 1 may be used when `GET /v1` lists it under `features`.
+    **Features.** Anything newer than version 1 is available when `GET /v1` lists it under `features`.
   license: {name: Apache 2.0, identifier: Apache-2.0}
 servers:
   - {url: /, description: This node}
@@ -31,16 +33,16 @@ security:
   - token: []
 tags:
   - {name: server, description: "The node and its health."}
-  - {name: rooms, description: "A room has a session from the first join, or PUT, until it ends. Everything below a room belongs to that session."}
+  - {name: rooms, description: A room has a session from the first join or PUT until that session ends. Everything in a room belongs to its session.}
   - {name: stores, description: "Stores of keys and values."}
   - {name: keys, description: "One key of a store."}
-  - {name: transactions, description: "Several operations at one revision, or none."}
-  - {name: locks, description: "Leases on keys. A locked key is written only with the fence of the lock, by its owner."}
-  - {name: peers, description: "Who is in the room."}
-  - {name: messages, description: "Broadcasts, ordered with the changes of the state."}
-  - {name: streams, description: "What happens, as it happens."}
-  - {name: policy, description: "What each role may do, for operators."}
-  - {name: webhooks, description: "What the servers tell an app's backend, and what LiveKit tells them."}
+  - {name: transactions, description: "Several operations that are applied atomically, at one revision."}
+  - {name: locks, description: "Leases on keys. Only the lock's owner can write a locked key, and only with its fencing token."}
+  - {name: peers, description: The participants of a room.}
+  - {name: messages, description: Broadcasts that are ordered together with state changes.}
+  - {name: streams, description: Live streams of a room's events.}
+  - {name: policy, description: "Access policies, which define what each role may do. For operators."}
+  - {name: webhooks, description: "Webhooks that the servers send to an app's backend, and those that they receive from LiveKit."}
   - {name: cluster, description: "The cluster's members, for operators."}
 
 x-answers:
@@ -81,25 +83,25 @@ paths:
     get:
       operationId: getServer
       tags: [server]
-      summary: What this server is
+      summary: Get the server's version and features
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "429": {$ref: "#/components/responses/RateLimited"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "200":
-          description: The server.
+          description: Information about the server.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Server"}}}
   /livez:
     get:
       operationId: getLive
       tags: [server]
-      summary: Whether the process answers
+      summary: Check liveness
       responses:
         "403": {$ref: "#/components/responses/Forbidden"}
         "200":
-          description: It does.
+          description: The process is responding.
           content:
             application/json:
               schema: {type: object, properties: {live: {const: true}}, required: [live]}
@@ -107,50 +109,53 @@ paths:
     get:
       operationId: getReady
       tags: [server]
-      summary: Whether to send clients here
+      summary: Check readiness
       responses:
         "403": {$ref: "#/components/responses/Forbidden"}
         "200":
-          description: Clients are served.
+          description: The node is ready for clients.
           content: {application/json: {schema: {$ref: "#/components/schemas/Ready"}}}
         "503":
-          description: They are not, for these reasons.
+          description: The node is not ready, for the reasons given.
           content: {application/json: {schema: {$ref: "#/components/schemas/Ready"}}}
   /metrics:
     get:
       operationId: getMetrics
       tags: [server]
-      summary: Metrics for Prometheus
+      summary: Get Prometheus metrics
       responses:
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "429": {$ref: "#/components/responses/RateLimited"}
         "200":
-          description: The text format of Prometheus. Labels hold routes and codes, never names of rooms or keys.
+          description: >-
+            The Prometheus text format. Labels contain routes and codes, but never the names of rooms or keys.
           content: {text/plain: {schema: {type: string}}}
   /debug/pprof/{name}:
     get:
       operationId: getProfile
       tags: [server]
-      summary: A profile of this node's process, for `go tool pprof`
-      description: A node records one at a time.
+      summary: Get a profile of this node's process, for `go tool pprof`
+      description: A node records one profile at a time.
       parameters:
         - name: name
           in: path
           required: true
-          description: "`profile` is that of the processor. `trace` is for `go tool trace`."
+          description: "`profile` is the CPU profile. `trace` is for `go tool trace`."
           schema: {enum: [allocs, goroutine, heap, mutex, profile, threadcreate, trace]}
         - name: seconds
           in: query
-          description: How long to record; at most 10 for `trace`. Without it, `profile` takes 30 seconds, `trace` one, and the others have all since the start.
+          description: >-
+            How long to record, at most 10 seconds for `trace`. By default, `profile` records for 30 seconds, `trace`
+            for one, and the others cover the time since the node started.
           schema: {type: integer, minimum: 1, maximum: 60}
         - name: debug
           in: query
-          description: 1 and 2 give text.
+          description: The values 1 and 2 return text.
           schema: {type: integer, minimum: 0, maximum: 2}
         - name: gc
           in: query
-          description: With 1, `heap` collects the garbage first.
+          description: With 1, `heap` runs a garbage collection first.
           schema: {type: integer, minimum: 0, maximum: 1}
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -166,21 +171,21 @@ paths:
     get:
       operationId: getLogLevel
       tags: [server]
-      summary: The level of this node's log
+      summary: Get this node's log level
       responses: &logLevel
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "500": {$ref: "#/components/responses/Internal"}
         "200":
-          description: The level as it is now.
+          description: The current log level.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/LogLevel"}}}
     put:
       operationId: putLogLevel
       tags: [server]
-      summary: Change the level of this node's log
-      description: The other nodes keep theirs. After a restart the node has the level of its settings again.
+      summary: Set this node's log level
+      description: Other nodes are not affected. After a restart, the node returns to its configured level.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/LogLevel"}}}
@@ -189,7 +194,7 @@ paths:
     get:
       operationId: getClientJS
       tags: [server]
-      summary: The client for web pages of every origin
+      summary: Get the browser client, which any origin may load
       parameters:
         - {name: If-None-Match, in: header, schema: {type: string}}
       responses:
@@ -205,7 +210,7 @@ paths:
     get:
       operationId: getOpenAPI
       tags: [server]
-      summary: This document
+      summary: Get this OpenAPI document
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -220,7 +225,7 @@ paths:
     get:
       operationId: getHome
       tags: [server]
-      summary: A page that links to the console and the manual
+      summary: Get the page that links to the console and the manual
       responses:
         "429": {$ref: "#/components/responses/RateLimited"}
         "200":
@@ -230,7 +235,7 @@ paths:
     get:
       operationId: findConsole
       tags: [server]
-      summary: Leads to the console
+      summary: Redirect to the console
       responses:
         "429": {$ref: "#/components/responses/RateLimited"}
         "302": {description: The console is at `/console/`.}
@@ -238,8 +243,9 @@ paths:
     get:
       operationId: getConsole
       tags: [server]
-      summary: The console, a page for operators
-      description: It is on the port for operators, if the node has one. The page has no data, so it needs no token.
+      summary: Get the operator console
+      description: >-
+        It is served on the operator port, if the node has one. The page itself contains no data, so it needs no token.
       parameters:
         - {name: If-None-Match, in: header, schema: {type: string}}
       responses:
@@ -253,7 +259,7 @@ paths:
     get:
       operationId: getConsoleFile
       tags: [server]
-      summary: A file that the console loads
+      summary: Get a static file of the console
       parameters:
         - {name: file, in: path, required: true, schema: {type: string}}
         - {name: If-None-Match, in: header, schema: {type: string}}
@@ -272,8 +278,8 @@ paths:
     get:
       operationId: getCaller
       tags: [server]
-      summary: Who the caller is, and which parts of the API are open to it at this port
-      description: It needs no leader, and also takes the secret for monitoring.
+      summary: Get the caller's identity, and the parts of the API that it may use on this port
+      description: This route needs no leader, and also accepts the monitoring secret.
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -288,21 +294,22 @@ paths:
     get:
       operationId: listRooms
       tags: [rooms]
-      summary: Rooms with a live session, by name
+      summary: List the rooms that have a live session
       parameters:
         - name: sort
           in: query
-          description: Adds `bytes` and `writes` to each room. Sorted by a figure, the greatest first, `after` is not possible.
+          description: >-
+            Adds `bytes` and `writes` to each room. A numeric sort is descending, and cannot be combined with `after`.
           schema: {enum: [name, peers, bytes, writes]}
         - name: offset
           in: query
-          description: |
-            The page begins at this position, and has `total` and the figures. The node sorts its rooms at most every three seconds, for
-            all who ask so. A new room may be missing for that long, and a page is shorter if rooms have ended.
+          description: >-
+            Starts the page at this position, and adds `total` and each room's figures. The node caches its sorted list
+            for three seconds, so a new room may be missing for that long, and a page is shorter if rooms have ended.
           schema: {type: integer, minimum: 0}
         - name: contains
           in: query
-          description: Only rooms whose names have this text, in upper or lower case. The pages are those of `offset`.
+          description: Lists only rooms whose names contain this text, ignoring case. Pagination then uses `offset`.
           schema: {type: string, maxLength: 256}
         - {$ref: "#/components/parameters/prefix"}
         - {$ref: "#/components/parameters/limit"}
@@ -324,7 +331,7 @@ paths:
     get:
       operationId: getRoom
       tags: [rooms]
-      summary: The live session of a room
+      summary: Get a room's live session
       parameters: &reads
         - {$ref: "#/components/parameters/consistency"}
         - {$ref: "#/components/parameters/min_rev"}
@@ -338,10 +345,11 @@ paths:
       operationId: openRoom
       tags: [rooms]
       summary: Open a session before anybody joins
-      description: |
-        `stores` is its first content. Empty stores count for the limit, and if one value is refused, no session is
-        opened. Until the first peer joins, the session ends when no lock is held and nothing was written for the idle
-        timeout. A room that is open stays as it is, except that `lasting` makes it last.
+      description: >-
+        `stores` is the session's initial content. Empty stores count towards the limit, and if any value is refused, no
+        session is opened. Until the first peer joins, the session ends once no lock is held and nothing has been
+        written for the idle timeout. A room that is already open is left unchanged, except that `lasting` makes it
+        persistent.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -351,7 +359,7 @@ paths:
         <<: *write
         "412": {$ref: "#/components/responses/Failed"}
         "200":
-          description: It was open already.
+          description: The session was already open.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: &opened
             application/json:
@@ -360,14 +368,14 @@ paths:
                   - {$ref: "#/components/schemas/Room"}
                   - {$ref: "#/components/schemas/RoomOver"}
         "201":
-          description: It is open now.
+          description: The session was opened.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: *opened
     delete:
       operationId: endRoom
       tags: [rooms]
       summary: End the session now
-      description: With Conclave-Session, or an Idempotency-Key, a repeat cannot end the next one.
+      description: Send Conclave-Session or an Idempotency-Key, so that a retry cannot end the room's next session.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -380,23 +388,23 @@ paths:
     get:
       operationId: getHistory
       tags: [rooms]
-      summary: Who has changed and deleted keys lately
-      description: From the recent events that this node keeps. For servers and operators.
+      summary: List recent changes and deletions, with their authors
+      description: The history comes from the recent events that this node keeps. For servers and operators.
       parameters:
         - name: store
           in: query
-          description: Without it all stores count, or the default one if there is a `key`.
+          description: The default is all stores, or the store `default` if `key` is given.
           schema: {$ref: "#/components/schemas/Store"}
         - {name: key, in: query, schema: {$ref: "#/components/schemas/Key"}}
         - name: limit
           in: query
-          description: A transaction is not cut, so there may be more events.
+          description: A transaction is never split, so a page may have more events than this.
           schema: {type: integer, minimum: 1, maximum: 1000, default: 100}
         - name: all
           in: query
-          description: |
-            All events that an observer gets. Those of locks, peers and the session have `by` and `at`, and a lock's the `user` of its owner.
-            A put or delete has the `previous` value, if the node still has it.
+          description: >-
+            Returns all events that an observer receives. Lock, peer and session events then have `by` and `at`, and
+            lock events have the owner's `user`. A put or delete has the `previous` value, if the node still has it.
           schema: {type: boolean}
         - {name: before, in: query, description: Only events before this revision., schema: {type: integer, minimum: 1}}
         - {$ref: "#/components/parameters/consistency"}
@@ -415,8 +423,10 @@ paths:
     get:
       operationId: listRefusals
       tags: [rooms]
-      summary: Writes that were refused recently, and why
-      description: From the memory of all nodes, for up to a day. It needs no live session. For servers and operators.
+      summary: List recently refused writes, with the reasons
+      description: >-
+        The nodes keep these in memory for up to a day, and the response combines all nodes. The room needs no live
+        session. For servers and operators.
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -431,10 +441,12 @@ paths:
     get:
       operationId: listSessions
       tags: [rooms]
-      summary: Sessions that have ended recently, or those of a user
-      description: From the memory of this node, for up to a day. For servers and operators, in the rooms of their tokens.
+      summary: List recently ended sessions, or the sessions of a user
+      description: >-
+        This node keeps them in memory for up to a day. For servers and operators, within the rooms that their tokens
+        cover.
       parameters:
-        - {name: room, in: query, description: "Only this room: at most 20 sessions, with their users.", schema: {$ref: "#/components/schemas/Key"}}
+        - {name: room, in: query, description: "Lists only this room's sessions, at most 20, with their users.", schema: {$ref: "#/components/schemas/Key"}}
         - {name: contains, in: query, description: Only rooms whose names contain this text., schema: {$ref: "#/components/schemas/Key"}}
         - {name: user, in: query, description: "Only sessions in which this user is or was, including live ones.", schema: {$ref: "#/components/schemas/Key"}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
@@ -451,12 +463,12 @@ paths:
     get:
       operationId: listStores
       tags: [stores]
-      summary: The stores of a session
+      summary: List the stores of a session
       parameters: *reads
       responses:
         <<: *read
         "200":
-          description: Those that hold entries, and the default one.
+          description: The stores that have entries, and the default store.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Stores"}}}
   /v1/rooms/{room}/stores/{store}:
@@ -469,7 +481,7 @@ paths:
     get:
       operationId: listEntries
       tags: [stores]
-      summary: Entries of a store, by key
+      summary: List the entries of a store, sorted by key
       parameters:
         - {$ref: "#/components/parameters/prefix"}
         - {$ref: "#/components/parameters/limit"}
@@ -485,10 +497,10 @@ paths:
     put:
       operationId: replaceStore
       tags: [stores]
-      summary: Let a store hold exactly these keys
-      description: |
-        In one revision. Keys whose values are equal already are left alone. A locked key that would change is refused with `locked`
-        unless `fences` has its fence.
+      summary: Replace the contents of a store
+      description: >-
+        The replacement is atomic. Keys whose values are already equal are left unchanged. If a locked key would change,
+        the request is refused with `locked`, unless `fences` has its fencing token.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -496,7 +508,7 @@ paths:
         - {$ref: "#/components/parameters/open_ms"}
         - name: fences
           in: query
-          description: "The fences of locked keys, as JSON: `{\"key\": fence}`."
+          description: "The fencing tokens of locked keys, as JSON: `{\"key\": fence}`."
           content: {application/json: {schema: {$ref: "#/components/schemas/Fences"}}}
       requestBody:
         required: true
@@ -547,12 +559,12 @@ paths:
         - {$ref: "#/components/parameters/raw"}
         - name: If-None-Match
           in: header
-          description: Entity tags, separated by commas; 304 when the entry's revision is among them.
+          description: A comma-separated list of entity tags. The response is 304 if the entry's revision is among them.
           schema: {type: string}
       responses:
         <<: *read
         "200":
-          description: The entry, or with `raw` the bytes of its value.
+          description: The entry, or with `raw` only the bytes of its value.
           headers: &entryHeaders
             Conclave-Rev: {$ref: "#/components/headers/Rev"}
             ETag: {$ref: "#/components/headers/EntryTag"}
@@ -563,13 +575,13 @@ paths:
                   - {$ref: "#/components/schemas/Entry"}
                   - {$ref: "#/components/schemas/Value"}
         "304":
-          description: The entry is still the one that If-None-Match names.
+          description: The entry still has a revision that If-None-Match names.
           headers: *entryHeaders
     put:
       operationId: putKey
       tags: [keys]
       summary: Write a key
-      description: Without `ttl_ms` and `bind` the entry has none, even if it had.
+      description: A write without `ttl_ms` or `bind` clears the entry's previous TTL or binding.
       parameters: &keyWrite
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -582,7 +594,7 @@ paths:
         - {$ref: "#/components/parameters/ttl_ms"}
         - {$ref: "#/components/parameters/bind"}
       requestBody:
-        description: The value. It is kept byte for byte, white space between tokens aside.
+        description: The value. It is stored byte for byte, except for whitespace between tokens.
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/Value"}}}
       responses:
@@ -592,27 +604,27 @@ paths:
           headers: *entryHeaders
           content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}
         "201":
-          description: The key was not there before.
+          description: The key was created.
           headers: *entryHeaders
           content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}
     patch:
       operationId: patchKey
       tags: [keys]
-      summary: Compute a key from what it is
-      description: |
-        The servers compute the value when they apply the write, so racing updates lose nothing. A write that changes
-        nothing makes no revision, and answers with that of the entry. Without `ttl_ms` and `bind` the entry keeps those
-        that it has. No Content-Type, or curl's default, counts as `application/json`.
+      summary: Update a key based on its current value
+      description: >-
+        The servers compute the value when they apply the write, so concurrent updates are never lost. A write that
+        changes nothing creates no revision, and returns the entry's revision. Without `ttl_ms` and `bind`, the entry
+        keeps its TTL and binding. A missing Content-Type, or curl's default, is treated as `application/json`.
       parameters: *keyWrite
       requestBody:
         required: true
         content:
           application/json:
             schema:
-              description: |
-                `update`: an array goes to the end of an array, the members of an object into an object, anything else replaces.
-                `append`: items for the end of an array, with `unique` those only that it does not have. `remove`: items equal to one of
-                these are taken out. `add`: a number is added.
+              description: >-
+                `update` appends an array to an array, merges an object's fields into an object, and replaces anything
+                else. `append` adds items to the end of an array, and with `unique` skips those that it already
+                contains. `remove` removes the items that equal any of the given ones. `add` adds a number.
               type: object
               properties:
                 update: {$ref: "#/components/schemas/Value"}
@@ -623,32 +635,34 @@ paths:
               oneOf: [{required: [update]}, {required: [append]}, {required: [remove]}, {required: [add]}]
               additionalProperties: false
           application/merge-patch+json:
-            schema: {description: RFC 7396., $ref: "#/components/schemas/Value"}
+            schema: {description: A JSON merge patch (RFC 7396)., $ref: "#/components/schemas/Value"}
           application/json-patch+json:
             schema: {$ref: "#/components/schemas/JSONPatch"}
       responses:
         <<: *computed
         "200":
-          description: The key as it is now.
+          description: The key's new state.
           headers: &computedHeaders
             Conclave-Rev: {$ref: "#/components/headers/Rev"}
             ETag:
-              description: The entry's revision in quotation marks. Absent when there is no entry, as after a `remove` from nothing.
+              description: >-
+                The entry's revision in quotation marks. It is absent if there is no entry, for example after a `remove`
+                on a missing key.
               schema: {$ref: "#/components/schemas/Tag"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Computed"}}}
         "201":
-          description: The key, which was not there before.
+          description: The key was created.
           headers: *computedHeaders
           content: {application/json: {schema: {$ref: "#/components/schemas/Computed"}}}
         "415":
-          description: "`bad_request`: the body has another type."
-          headers: {Accept-Patch: {description: The types of a patch., required: true, schema: {type: string}}}
+          description: "`bad_request`: the body has an unsupported media type."
+          headers: {Accept-Patch: {description: The supported media types for a patch., required: true, schema: {type: string}}}
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
       operationId: deleteKey
       tags: [keys]
       summary: Delete a key
-      description: That it is not there is no error.
+      description: It is not an error if the key does not exist.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -661,7 +675,7 @@ paths:
       responses:
         <<: *keyed
         "200":
-          description: The key is not there.
+          description: The key no longer exists.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}
 
@@ -671,7 +685,9 @@ paths:
       operationId: transact
       tags: [transactions]
       summary: Run a transaction
-      description: If all conditions hold, `then` runs, otherwise `else`. Its operations are applied at one revision, or none is.
+      description: >-
+        If all conditions hold, `then` runs, and otherwise `else`. The branch's operations are applied atomically, at
+        one revision.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -692,10 +708,10 @@ paths:
     get:
       operationId: listLocks
       tags: [locks]
-      summary: Locks that somebody holds or wants
-      description: Sorted by store and key. For `prefix` and `after` a lock's name is `<store>/<key>`.
+      summary: List the locks that are held or waited for
+      description: Locks are sorted by store and key. For `prefix` and `after`, a lock's name is `<store>/<key>`.
       parameters:
-        - {name: who, in: query, description: Say who the owners are. For servers and operators., schema: {type: boolean}}
+        - {name: who, in: query, description: Identifies the owners. For servers and operators., schema: {type: boolean}}
         - {$ref: "#/components/parameters/prefix"}
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/after"}
@@ -718,7 +734,7 @@ paths:
     get:
       operationId: getLock
       tags: [locks]
-      summary: A lock, or whether a fence is current
+      summary: Get a lock, or validate a fencing token
       parameters:
         - {$ref: "#/components/parameters/fence"}
         - {$ref: "#/components/parameters/owner"}
@@ -727,7 +743,9 @@ paths:
       responses:
         <<: *read
         "200":
-          description: The lock; with `fence`, whether that is a current grant (and that `owner`'s).
+          description: >-
+            The lock. With `fence`, the response says whether that token belongs to a current grant, and with `owner`
+            also whether that owner holds it.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content:
             application/json:
@@ -740,12 +758,12 @@ paths:
       tags: [locks]
       summary: Acquire a lock
       description: |
-        Waits in the queue for up to `wait_ms`. With 0, the answer is `locked` if the lock is held. If the connection
-        ends before the answer, the place or the grant is lost. After a wait, renew at once. A holder that acquires
-        again gets the same fence, and renews.
+        The request waits in the queue for up to `wait_ms`. With 0, it fails with `locked` if the lock is held. If the
+        connection closes before the response, the place in the queue or the grant is lost. After waiting, renew the
+        lease immediately. A holder that acquires the lock again gets the same fencing token, and renews its lease.
 
-        A repeat with the same Idempotency-Key has the same owner, and takes over the place or renews the grant. If the
-        place is lost, it queues again. If the grant is over, it gets `not_holder`.
+        A retry with the same Idempotency-Key has the same owner, and takes over the place in the queue or renews the
+        grant. If the place was lost, it queues again. If the grant has ended, it fails with `not_holder`.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -765,7 +783,7 @@ paths:
       operationId: renewLock
       tags: [locks]
       summary: Renew a lease
-      description: The lease counts anew from now. Nothing is logged.
+      description: The lease's TTL restarts now. Nothing is written to the Raft log.
       requestBody:
         required: true
         content:
@@ -793,7 +811,8 @@ paths:
         - {$ref: "#/components/parameters/owner"}
         - name: break
           in: query
-          description: End all grants and a delay, whoever holds the lock. With `fence`, end only that grant.
+          description: >-
+            Ends all grants and any lock delay, whoever holds the lock. With `fence`, it ends only that grant.
           allowEmptyValue: true
           schema: {$ref: "#/components/schemas/Flag"}
       responses:
@@ -806,9 +825,9 @@ paths:
     get:
       operationId: listPeers
       tags: [peers]
-      summary: Peers of a room, by id
+      summary: List the peers of a room, sorted by id
       parameters:
-        - &whichNode {name: who, in: query, description: Add the `node` of a peer. For servers and operators., schema: {type: boolean}}
+        - &whichNode {name: who, in: query, description: Adds the `node` that serves each peer. For servers and operators., schema: {type: boolean}}
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/after"}
         - {$ref: "#/components/parameters/consistency"}
@@ -822,8 +841,8 @@ paths:
     post:
       operationId: join
       tags: [peers]
-      summary: Join without a socket
-      description: Starts a session if the room has none. The peer leaves when its TTL has passed without a sign of life.
+      summary: Join without a WebSocket
+      description: Starts a session if the room has none. The peer leaves if it sends no heartbeat within its TTL.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -844,7 +863,7 @@ paths:
       responses:
         <<: *write
         "201":
-          description: The peer, and the key with which to act as it.
+          description: The peer, and the key that is needed to act as it.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Joined"}}}
   /v1/rooms/{room}/peers/{peer}:
@@ -857,7 +876,7 @@ paths:
     get:
       operationId: getPeer
       tags: [peers]
-      summary: A peer
+      summary: Get a peer
       parameters:
         - *whichNode
         - {$ref: "#/components/parameters/consistency"}
@@ -871,7 +890,7 @@ paths:
     patch:
       operationId: setPeer
       tags: [peers]
-      summary: Change what others see of a peer
+      summary: Update a peer
       description: A request with Conclave-Peer may change only that peer, and not its `role`.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
@@ -895,12 +914,14 @@ paths:
     delete:
       operationId: removePeer
       tags: [peers]
-      summary: Leave, or remove somebody
-      description: The user of a removed peer's token is barred until the session ends; in a lasting room for 24 hours.
+      summary: Leave, or remove a peer
+      description: >-
+        The user in a removed peer's token is banned (`barred`) until the session ends, or for 24 hours in a persistent
+        room.
       parameters:
         - name: bar
           in: query
-          description: "`false` only disconnects: the user may come back at once."
+          description: "`false` only disconnects the peer, and the user can rejoin immediately."
           schema: {$ref: "#/components/schemas/Flag"}
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -912,10 +933,10 @@ paths:
     put:
       operationId: keepPeer
       tags: [peers]
-      summary: A sign of life of a peer without a socket
-      description: |
-        Its TTL counts anew from now. Nothing is logged. A detached peer gets `not_found`. A request with Conclave-Peer
-        may keep only that peer alive.
+      summary: Send a heartbeat for a peer without a WebSocket
+      description: >-
+        The peer's TTL restarts now. Nothing is written to the Raft log. A detached peer gets `not_found`. A request
+        with Conclave-Peer may keep only that peer alive.
       responses:
         <<: *read
         "200": {$ref: "#/components/responses/Left"}
@@ -929,7 +950,7 @@ paths:
     delete:
       operationId: admitUser
       tags: [peers]
-      summary: Let a removed user come back
+      summary: Unban a user
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -964,7 +985,7 @@ paths:
     get:
       operationId: listMessages
       tags: [messages]
-      summary: The kept messages of a topic, oldest first
+      summary: List the kept messages of a topic, oldest first
       description: Needs the right `receive` for the topic. `after` is the id of a message.
       parameters:
         - {$ref: "#/components/parameters/limit"}
@@ -997,7 +1018,7 @@ paths:
       responses:
         <<: *write
         "200":
-          description: The message is gone. `existed` tells whether it was still kept.
+          description: The message was deleted. `existed` says whether it was still kept.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}
 
@@ -1010,16 +1031,17 @@ paths:
     get:
       operationId: watchEvents
       tags: [streams]
-      summary: Events, as Server-Sent Events
-      description: |
-        What an observer with this one filter gets: a snapshot, then the events in revision order, now and then a bookmark. Each event
-        of the stream has a Frame as its `data`. Its `id`, on events, bookmarks and the last page of a snapshot, is the session and the
-        revision from which a request with Last-Event-ID goes on. The stream ends when the node drains or has seen no leader
-        for 10 s; come back. With Conclave-Session, the stream is refused if the room has another session.
+      summary: Stream events as Server-Sent Events
+      description: >-
+        The stream contains what an observer with this one filter receives: a snapshot, then the events in revision
+        order, with occasional bookmarks. The `data` of each event is a Frame. Events, bookmarks and the last page of a
+        snapshot have an `id`, which holds the session and the revision at which a request with Last-Event-ID resumes.
+        The stream ends when the node drains or has seen no leader for 10 s, and the client should then reconnect. With
+        Conclave-Session, the stream is refused if the room has a different session.
       parameters:
         - name: key
           in: query
-          description: Keys, or prefixes followed by `*`. Without `store` they are those of the store `default`.
+          description: Keys, or prefixes followed by `*`. Without `store`, they refer to the store `default`.
           schema: {type: array, items: {$ref: "#/components/schemas/Pattern"}}
         - name: topic
           in: query
@@ -1034,13 +1056,14 @@ paths:
         - {name: kept, in: query, description: Also send the kept messages of these topics., schema: {type: boolean}}
         - name: Last-Event-ID
           in: header
-          description: |
-            The last `id` that arrived. A revision alone, such as 31, works too. A stream that cannot go on there begins
-            with a reset: `compacted`, or `session` if the id is not of the live session.
+          description: >-
+            The last `id` that the client received. A revision alone, such as 31, also works. If the stream cannot
+            resume there, it begins with a reset: `compacted`, or `session` if the id does not belong to the live
+            session.
           schema: {type: string}
         - name: last_event_id
           in: query
-          description: The same, for clients that cannot set headers. The header counts first.
+          description: The same as Last-Event-ID, for clients that cannot set headers. The header takes precedence.
           schema: {type: string}
       responses:
         <<: *any
@@ -1056,7 +1079,7 @@ paths:
     get:
       operationId: openSocket
       tags: [streams]
-      summary: A WebSocket
+      summary: Open a WebSocket
       description: |
         Join the room as a peer, or observe it. Each text frame holds one JSON object. The client sends `SocketRequest`s,
         and the server sends `SocketFrame`s. Because browsers cannot see the status of a failed upgrade, the server
@@ -1069,13 +1092,13 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "500": {$ref: "#/components/responses/Internal"}
-        "101": {description: The connection is a WebSocket now.}
+        "101": {description: The connection was upgraded to a WebSocket.}
 
   /v1/policy:
     get:
       operationId: getPolicy
       tags: [policy]
-      summary: The policy that is set for some rooms, or all policies
+      summary: Get the policy for a room pattern, or all policies
       parameters:
         - {$ref: "#/components/parameters/rooms"}
         - {$ref: "#/components/parameters/consistency"}
@@ -1095,17 +1118,17 @@ paths:
     put:
       operationId: putPolicy
       tags: [policy]
-      summary: Set the policy of the rooms that fit a pattern
-      description: The longest pattern that fits a room decides alone.
+      summary: Set the policy for a room pattern
+      description: Only the longest pattern that matches a room applies to it.
       parameters: &changesPolicy
         - {$ref: "#/components/parameters/rooms"}
         - name: If-Match
           in: header
-          description: The revision of the present policy.
+          description: The revision of the current policy.
           schema: {$ref: "#/components/schemas/Tag"}
         - name: If-None-Match
           in: header
-          description: Only if no policy is set for exactly these rooms.
+          description: Sets the policy only if this exact pattern has none.
           schema: {const: "*"}
       requestBody:
         required: true
@@ -1133,7 +1156,7 @@ paths:
     get:
       operationId: getDefaultPolicy
       tags: [policy]
-      summary: The policy of rooms that no pattern fits
+      summary: Get the default policy, which applies when no pattern matches
       responses: &ofThisNode
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1148,8 +1171,8 @@ paths:
     post:
       operationId: checkPolicy
       tags: [policy]
-      summary: What a policy in YAML allows, or in which line it is wrong
-      description: It reads the text as `conclave policy set` does, and changes nothing.
+      summary: Validate a policy in YAML, and list what it allows
+      description: The text is parsed as by `conclave policy set`. Nothing is changed.
       requestBody:
         required: true
         content:
@@ -1163,17 +1186,17 @@ paths:
       responses:
         <<: *ofThisNode
         "200":
-          description: The answer, also for a text that is no policy.
+          description: The result, even if the text is not a valid policy.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/PolicyCheck"}}}
   /v1/policy/test:
     post:
       operationId: testPolicy
       tags: [policy]
-      summary: Whether somebody may do something in a room now, and by which line
-      description: |
-        Says who it is by a token, by `as_peer`, or by role, user, peer and variables. `key` is what the action is about: a key, the topic of `send` and
-        `receive`, the role of `set_role`.
+      summary: Test whether a caller may perform an action in a room, and which line allows it
+      description: >-
+        Identify the caller by a token, by `as_peer`, or by role, user, peer and variables. `key` is the object of the
+        action: a key, the topic for `send` and `receive`, or the role for `set_role`.
       requestBody:
         required: true
         content:
@@ -1182,7 +1205,7 @@ paths:
               type: object
               properties:
                 token: {type: string}
-                as_peer: {type: string, description: "A peer that is in the room, with its present role and variables."}
+                as_peer: {type: string, description: "A peer that is in the room, with its current role and variables."}
                 role: {type: string}
                 user: {type: string}
                 peer: {type: string}
@@ -1197,14 +1220,14 @@ paths:
       responses:
         <<: *operators
         "200":
-          description: The answer.
+          description: The result of the test.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/PolicyTest"}}}
   /v1/policy/revoke:
     post:
       operationId: revokeTokens
       tags: [policy]
-      summary: Refuse the tokens of a user, or those that a key has signed
+      summary: Revoke the tokens of a user or of a signing key
       description: Tokens with a later `iat` are accepted, except the LiveKit tokens of a revoked user. LiveKit webhooks that a revoked key has signed are refused. Connections that were made with revoked tokens are closed.
       requestBody:
         required: true
@@ -1259,7 +1282,7 @@ paths:
     get:
       operationId: listWebhooks
       tags: [webhooks]
-      summary: All webhooks, with what waits and the last answers
+      summary: List all webhooks, with their pending deliveries and last responses
       parameters: &ofWebhooks
         - $ref: "#/components/parameters/consistency"
         - $ref: "#/components/parameters/min_rev"
@@ -1280,7 +1303,7 @@ paths:
     get:
       operationId: getWebhook
       tags: [webhooks]
-      summary: One webhook, with the hundred oldest deliveries that wait
+      summary: Get a webhook, with its hundred oldest pending deliveries
       parameters: *ofWebhooks
       responses: &webhook
         <<: *operators
@@ -1289,8 +1312,10 @@ paths:
     put:
       operationId: putWebhook
       tags: [webhooks]
-      summary: Make a webhook, or change its settings
-      description: What waits stays, and so does a pause. The node that answers must have the key.
+      summary: Create or update a webhook
+      description: >-
+        Pending deliveries are kept, and a paused webhook stays paused. The node that serves the request must have the
+        signing key.
       requestBody:
         required: true
         content:
@@ -1304,7 +1329,7 @@ paths:
     delete:
       operationId: deleteWebhook
       tags: [webhooks]
-      summary: Delete a webhook, with all that waits
+      summary: Delete a webhook and its pending deliveries
       responses:
         <<: *operators
         "404": {$ref: "#/components/responses/NotFound"}
@@ -1315,35 +1340,35 @@ paths:
     post:
       operationId: redeliverWebhook
       tags: [webhooks]
-      summary: Try all that waits now
-      description: In a pause it is refused with `conflict`.
+      summary: Retry all pending deliveries now
+      description: While the webhook is paused, this is refused with `conflict`.
       responses: *changedWebhook
   /v1/webhooks/{name}/pause:
     parameters: *webhookName
     post:
       operationId: pauseWebhook
       tags: [webhooks]
-      summary: Let deliveries wait
+      summary: Pause deliveries
       responses: *changedWebhook
   /v1/webhooks/{name}/start:
     parameters: *webhookName
     post:
       operationId: startWebhook
       tags: [webhooks]
-      summary: End a pause, such as that after a restore
+      summary: Resume deliveries after a pause or a restore
       responses: *changedWebhook
   /v1/webhooks/{name}/test:
     parameters: *webhookName
     post:
       operationId: testWebhook
       tags: [webhooks]
-      summary: Send the receiver an example, once
+      summary: Send one test delivery
       parameters: *ofWebhooks
       responses:
         <<: *operators
         "404": {$ref: "#/components/responses/NotFound"}
         "200":
-          description: How the request has ended, also if it has failed.
+          description: The outcome of the delivery, even if it failed.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/WebhookAnswer"}}}
   /v1/rooms/{room}/results/{id}:
@@ -1356,8 +1381,10 @@ paths:
     get:
       operationId: getResult
       tags: [webhooks]
-      summary: The whole body of a delivery, for servers and operators
-      description: It is there while it waits. If it was sent without its state, it is kept for an hour after that.
+      summary: Get the full body of a delivery, for servers and operators
+      description: >-
+        The body is available while the delivery is pending. If the delivery was sent without its state, the body is
+        kept for another hour.
       responses:
         <<: *operators
         "404": {$ref: "#/components/responses/NotFound"}
@@ -1369,8 +1396,9 @@ paths:
     post:
       operationId: followLiveKit
       tags: [webhooks]
-      summary: Take a webhook of LiveKit
-      description: "`Authorization` has LiveKit's token without `Bearer`. An event that changes nothing gets 200, too."
+      summary: Receive a webhook from LiveKit
+      description: >-
+        `Authorization` contains LiveKit's token without `Bearer`. An event that changes nothing also gets 200.
       requestBody:
         required: true
         content:
@@ -1389,13 +1417,15 @@ paths:
     get:
       operationId: getCluster
       tags: [cluster]
-      summary: The cluster as this node sees it
-      description: With or without a leader.
+      summary: Get the cluster's status, as this node sees it
+      description: This works even without a leader.
       parameters:
-        - {name: advice, in: query, description: Add the sentences of `conclave cluster status`., schema: {type: boolean}}
+        - {name: advice, in: query, description: Adds the advice that `conclave cluster status` prints., schema: {type: boolean}}
         - name: consistency
           in: query
-          description: While all is well, a status of up to four seconds ago will do. The node then need not ask the others.
+          description: >-
+            While the cluster is healthy, accepts a status that is up to four seconds old, so that the node does not
+            have to query the others.
           schema: {const: stale}
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -1407,8 +1437,9 @@ paths:
     get:
       operationId: getCharts
       tags: [cluster]
-      summary: Writes, latency, sockets and memory of each node in the last hour
-      description: It needs no leader, and also takes the secret for monitoring. The figures are up to five seconds old.
+      summary: Get each node's writes, latency, sockets and memory for the last hour
+      description: >-
+        This route needs no leader, and also accepts the monitoring secret. The figures are up to five seconds old.
       responses:
         <<: *ofThisNode
         "200":
@@ -1419,8 +1450,9 @@ paths:
     get:
       operationId: getTop
       tags: [cluster]
-      summary: The rooms, users and addresses that cause the most load
-      description: Of all nodes together. It needs no leader. `POST /v1/policy/revoke` stops a user.
+      summary: List the rooms, users and addresses that cause the most load
+      description: >-
+        The figures are summed over all nodes, and need no leader. To stop a user, call `POST /v1/policy/revoke`.
       parameters:
         - {name: sort, in: query, schema: {enum: [writes, bytes, sockets], default: writes}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
@@ -1431,14 +1463,14 @@ paths:
         "429": {$ref: "#/components/responses/RateLimited"}
         "500": {$ref: "#/components/responses/Internal"}
         "200":
-          description: The heaviest first.
+          description: The lists, with the highest load first.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Top"}}}
   /v1/cluster/limits:
     get:
       operationId: getClusterLimits
       tags: [cluster]
-      summary: How much all rooms may hold together, and what they hold
+      summary: Get the cluster-wide limits and their usage
       parameters:
         - {$ref: "#/components/parameters/consistency"}
         - {$ref: "#/components/parameters/min_rev"}
@@ -1449,16 +1481,16 @@ paths:
         "500": {$ref: "#/components/responses/Internal"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "200":
-          description: The limits as they are now.
+          description: The current limits.
           headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/ClusterLimits"}}}
     put:
       operationId: putClusterLimits
       tags: [cluster]
-      summary: Change how much all rooms may hold together
-      description: |
-        Limits that the body does not name stay as they are. 0 gives one its default again, which follows the memory of the smallest node.
-        What is above a new limit stays, but does not grow.
+      summary: Set the cluster-wide limits
+      description: >-
+        Limits that the body omits are unchanged. 0 restores a limit's default, which depends on the memory of the
+        smallest node. Data that exceeds a new limit is kept, but cannot grow.
       requestBody:
         required: true
         content:
@@ -1475,10 +1507,10 @@ paths:
     get:
       operationId: getSnapshot
       tags: [cluster]
-      summary: A backup of all rooms
-      description: |
-        The state at one moment, in a format of its own with a checksum at the end. The cluster goes on meanwhile. If the connection ends
-        without the end of the answer, the backup is not whole.
+      summary: Download a backup of all rooms
+      description: >-
+        The backup is a point-in-time snapshot in Conclave's own format, and ends with a checksum. The cluster keeps
+        serving in the meantime. If the connection closes before the end of the response, the backup is incomplete.
       parameters:
         - {$ref: "#/components/parameters/consistency"}
         - {$ref: "#/components/parameters/min_rev"}
@@ -1497,10 +1529,11 @@ paths:
       operationId: addMember
       tags: [cluster]
       summary: Add a node
-      description: |
-        It joins without a vote and gets one when it has caught up, unless it is to stay a replica. Under the id of a member with another
-        data folder it is refused with `conflict` as long as that member answers (reason `taken`), or may come back (`silent`).
-        The request is safe to repeat. It is `unavailable` until the new node answers.
+      description: >-
+        The node joins as a non-voter, and is promoted when it has caught up, unless it is a replica. If it has the id
+        of a member but a different data directory, the request is refused with `conflict` while that member still
+        responds (reason `taken`) or may come back (`silent`). The request is safe to retry, and fails with
+        `unavailable` until the new node responds.
       parameters:
         - {$ref: "#/components/parameters/If-Config"}
       requestBody:
@@ -1511,9 +1544,9 @@ paths:
               type: object
               properties:
                 id: {$ref: "#/components/schemas/Store"}
-                peer_addr: {type: string, minLength: 1, maxLength: 256, description: "Can be left out with `replace` if one node of that id has asked to join."}
+                peer_addr: {type: string, minLength: 1, maxLength: 256, description: "Optional with `replace`, if exactly one node with that id has asked to join."}
                 replica: {type: boolean}
-                replace: {type: boolean, description: "Take the place of a member that does not answer at once. One that answers keeps it."}
+                replace: {type: boolean, description: Immediately replaces an unreachable member. A member that still responds is not replaced.}
               required: [id]
               anyOf: [{required: [peer_addr]}, {required: [replace], properties: {replace: {const: true}}}]
               additionalProperties: false
@@ -1526,7 +1559,7 @@ paths:
       operationId: removeMember
       tags: [cluster]
       summary: Remove a node
-      description: What would leave too few healthy voters for a majority is refused without `force`.
+      description: Without `force`, the removal is refused if the remaining healthy voters could not form a majority.
       parameters:
         - name: force
           in: query
@@ -1537,15 +1570,15 @@ paths:
     get:
       operationId: getDebugReport
       tags: [cluster]
-      summary: What a node tells about itself for a bug report
-      description: |
-        An archive (`.tar.gz`) with its status, settings without secrets, metrics, profiles and the latest lines of its log. Any node answers
-        for all members, also without a leader.
+      summary: Download a node's diagnostics for a bug report
+      description: >-
+        The archive (`.tar.gz`) contains the node's status, its settings without secrets, metrics, profiles and recent
+        log lines. Any node can serve this for any member, even without a leader.
       parameters:
         - {$ref: "#/components/parameters/id"}
         - name: seconds
           in: query
-          description: How long to record the profile of the processors.
+          description: How long to record the CPU profile.
           schema: {type: integer, minimum: 1, maximum: 60, default: 5}
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -1562,27 +1595,27 @@ paths:
     post:
       operationId: promoteMember
       tags: [cluster]
-      summary: Give a node a vote
+      summary: Promote a node to a voter
       responses: {<<: *member}
   /v1/cluster/members/{id}/demote:
     parameters: *ofMember
     post:
       operationId: demoteMember
       tags: [cluster]
-      summary: Take a node's vote
+      summary: Demote a node to a non-voter
       responses: {<<: *member}
   /v1/cluster/finish-upgrade:
     post:
       operationId: finishUpgrade
       tags: [cluster]
-      summary: Begin the rules of the new version now; after that no node can go back
+      summary: Activate the new version's rules now, after which rollback is impossible
       responses: {<<: *member}
 
   /v1/cluster/transfer:
     post:
       operationId: transferLeadership
       tags: [cluster]
-      summary: Have another node lead
+      summary: Transfer leadership to another node
       requestBody:
         content:
           application/json:
@@ -1599,49 +1632,49 @@ components:
       type: http
       scheme: bearer
       bearerFormat: JWT
-      description: Nobody asks for one under `--auth none`.
+      description: No token is required with `--auth none`.
 
   parameters:
     room: {name: room, in: path, required: true, schema: {$ref: "#/components/schemas/Key"}}
     store: {name: store, in: path, required: true, schema: {$ref: "#/components/schemas/Store"}}
     key: {name: key, in: path, required: true, schema: {$ref: "#/components/schemas/Key"}}
     peer: {name: peer, in: path, required: true, schema: {$ref: "#/components/schemas/ID"}}
-    id: {name: id, in: path, required: true, description: A node., schema: {$ref: "#/components/schemas/Store"}}
+    id: {name: id, in: path, required: true, description: The id of a node., schema: {$ref: "#/components/schemas/Store"}}
 
-    rooms: {name: rooms, in: query, description: "A room, or a prefix and `*`.", schema: {$ref: "#/components/schemas/Pattern"}}
+    rooms: {name: rooms, in: query, description: "A room name, or a prefix followed by `*`.", schema: {$ref: "#/components/schemas/Pattern"}}
 
-    prefix: {name: prefix, in: query, description: Only names that start so., schema: {type: string}}
-    limit: {name: limit, in: query, description: Items at most., schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+    prefix: {name: prefix, in: query, description: Lists only names that begin with this prefix., schema: {type: string}}
+    limit: {name: limit, in: query, description: The maximum number of items., schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
     after:
       name: after
       in: query
-      description: Only names after this one; the `next` of the page before.
+      description: Lists only names after this one. Pass the `next` of the previous page.
       schema: {type: string}
     consistency:
       name: consistency
       in: query
-      description: "`stale` reads what this node has, with or without a leader."
+      description: "`stale` reads this node's local state, even without a leader."
       schema: {enum: [linearizable, stale], default: linearizable}
     min_rev:
       name: min_rev
       in: query
-      description: Wait until this node has that revision; `unavailable` when it takes too long.
+      description: Waits until this node has applied that revision, and fails with `unavailable` if that takes too long.
       schema: {$ref: "#/components/schemas/Rev"}
     raw:
       name: raw
       in: query
-      description: Answer the value alone.
+      description: Returns only the value.
       allowEmptyValue: true
       schema: {$ref: "#/components/schemas/Flag"}
     ttl_ms:
       name: ttl_ms
       in: query
-      description: The entry goes after this time; up to a year.
+      description: The entry expires after this time, at most a year.
       schema: {type: integer, minimum: 1, maximum: 31536000000}
-    bind: {name: bind, in: query, description: The entry goes when this peer leaves., schema: {$ref: "#/components/schemas/ID"}}
-    if_version: {name: if_version, in: query, description: The entry must have this version; 0 is absent., schema: {$ref: "#/components/schemas/Rev"}}
-    fence: {name: fence, in: query, description: The fence of the caller's grant., schema: {$ref: "#/components/schemas/Fence"}}
-    owner: {name: owner, in: query, description: The name under which a caller that is no peer owns locks., schema: {$ref: "#/components/schemas/Owner"}}
+    bind: {name: bind, in: query, description: The entry is deleted when this peer leaves., schema: {$ref: "#/components/schemas/ID"}}
+    if_version: {name: if_version, in: query, description: The entry must have this version. 0 means that it must not exist., schema: {$ref: "#/components/schemas/Rev"}}
+    fence: {name: fence, in: query, description: The fencing token of the caller's grant., schema: {$ref: "#/components/schemas/Fence"}}
+    owner: {name: owner, in: query, description: The name under which a caller that is not a peer owns locks., schema: {$ref: "#/components/schemas/Owner"}}
     open_ms:
       name: open_ms
       in: query
@@ -1651,7 +1684,7 @@ components:
     Conclave-Session:
       name: Conclave-Session
       in: header
-      description: For this session only; `session_ended` when it is over.
+      description: Restricts the request to this session. It fails with `session_ended` if the session has ended.
       schema: {$ref: "#/components/schemas/ID"}
     Conclave-Peer:
       name: Conclave-Peer
@@ -1662,32 +1695,33 @@ components:
     Idempotency-Key:
       name: Idempotency-Key
       in: header
-      description: |
-        Drawn at random. Repeated within ten minutes, in the same session by the same subject, the request is answered as before and
-        not applied again; another request under the same key is a `bad_request`.
+      description: >-
+        A random key. If the same subject retries the request in the same session within ten minutes, it gets the
+        original response, and the request is not applied again. A different request with the same key fails with
+        `bad_request`.
       schema: {type: string, minLength: 1, maxLength: 128}
     If-Match:
       name: If-Match
       in: header
-      description: |
-        The entry must have this revision; `*`: it must exist. Send one tag. `W/"12"` and `"12-gzip"` count as `"12"`,
-        because proxies that compress change tags.
+      description: >-
+        The entry must have this revision, or with `*` must exist. Send one tag. `W/"12"` and `"12-gzip"` are treated as
+        `"12"`, because proxies that compress responses change their tags.
       schema: {type: string, pattern: '^(\*|(W/)?"[0-9]+(-gzip|-br|-zstd)?")$'}
     If-None-Match: {name: If-None-Match, in: header, description: The entry must not exist., schema: {const: "*"}}
     Conclave-Audit:
       name: Conclave-Audit
       in: header
-      description: The change gets a line in the audit log, with this note. For servers and operators.
+      description: Records the change in the audit log, with this note. For servers and operators.
       schema: {$ref: "#/components/schemas/Key"}
     If-Config:
       name: If-Match
       in: header
-      description: The `config_index` that the change was meant for; `*` for any. It is refused if another change came first.
+      description: The expected `config_index`, or `*` for any. The change is refused if another change came first.
       schema: {type: string, pattern: '^(\*|(W/)?"[0-9]+")$'}
 
   headers:
     Rev:
-      description: Of a write the revision of its change, of a read the revision that it shows.
+      description: For a write, the revision of its change. For a read, the revision that it reflects.
       required: true
       schema: {type: string, pattern: "^[0-9]+$"}
     EntryTag:
@@ -1699,13 +1733,13 @@ components:
       required: true
       schema: {$ref: "#/components/schemas/Tag"}
     RetryAfter:
-      description: Seconds after which to ask again.
+      description: The number of seconds to wait before a retry.
       required: true
       schema: {type: string, pattern: "^[0-9]+$"}
 
   responses:
     Done:
-      description: Done, at this revision.
+      description: The request was applied at this revision.
       headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}
     Left:
@@ -1713,57 +1747,65 @@ components:
       headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Left"}}}
     Cluster:
-      description: The cluster as it is now.
+      description: The cluster's current status.
       headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}, ETag: {$ref: "#/components/headers/ConfigTag"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}
     Webhook:
-      description: The webhook as it is now.
+      description: The webhook's current settings and status.
       headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Webhook"}}}
     BadRequest:
-      description: "`bad_request`: malformed, unknown, or not supported by this server. The details name the `field`."
+      description: >-
+        `bad_request`: the request is malformed, or this server does not support it. The details name the `field`.
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: bad_request}}}]}}}
     Unauthenticated:
-      description: "`unauthenticated`: no token, or none that counts."
+      description: "`unauthenticated`: the token is missing or invalid."
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: unauthenticated}}}]}}}
     Forbidden:
-      description: "`forbidden`: the token or the policy does not allow it, a foreign origin, a host that is not this server's, a wrong peer key, acting for another peer."
+      description: >-
+        `forbidden`: the token or the policy does not allow the request, the origin or host is not allowed, the peer key
+        is wrong, or the request acts for another peer.
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: forbidden}}}]}}}
     NotFound:
-      description: "`no_session`: the room has no live session. `not_found`: no such key, store, lock, peer, member."
+      description: >-
+        `no_session`: the room has no live session. `not_found`: there is no such key, store, lock, peer or member.
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {enum: [not_found, no_session]}}}]}}}
     Refused:
-      description: |
-        `not_holder`: the caller does not hold the lock with this fence. `lock_timeout`: the wait is over and no grant can follow. `wrong_type`: the value is of
-        another type than the operation is for.
+      description: >-
+        `not_holder`: the caller does not hold the lock with this fencing token. `lock_timeout`: the wait has ended, and
+        the lock will not be granted. `wrong_type`: the operation does not apply to the value's type.
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {enum: [not_holder, lock_timeout, wrong_type]}}}]}}}
     SessionEnded:
-      description: "`session_ended`: the session that was named is over."
+      description: "`session_ended`: the session that the request refers to has ended."
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: session_ended}}}]}}}
     Failed:
-      description: |
-        `conflict`: a condition failed; the details say how the entry is now, or which configuration index the cluster has.
-        `stale_fence`: the fence is not a current grant, or not the caller's.
+      description: >-
+        `conflict`: a condition failed, and the details give the entry's current state or the cluster's configuration
+        index. `stale_fence`: the fencing token does not belong to a current grant of the caller.
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {enum: [conflict, stale_fence]}}}]}}}
     LimitExceeded:
       description: "`limit_exceeded`: nothing was changed. The details have the `limit`, its `max`, and the `actual` figure."
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: limit_exceeded}}}]}}}
     Locked:
-      description: "`locked`: the key is locked and no fence was named, or the lock is held and the acquire did not want to wait."
+      description: >-
+        `locked`: a write to a locked key has no fencing token, or a non-blocking acquire found the lock held.
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: locked}}}]}}}
     RateLimited:
-      description: "`rate_limited`: more writes than the session, or the token, allows in a second, or more work than the peer, the token or the room may make, or more bytes of answers than one address may read. The details name the `limit`."
+      description: >-
+        `rate_limited`: the request exceeds a rate limit on the writes of a peer or token, on the work of a peer, token
+        or room, or on the response bytes of one address. The details name the `limit`.
       headers: {Retry-After: {$ref: "#/components/headers/RetryAfter"}}
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: rate_limited}}}]}}}
     Internal:
-      description: "`internal`: a bug; the log has more under the `request_id` of the details."
+      description: "`internal`: a bug in the server. Search its log for the `request_id` in the details."
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: internal}}}]}}}
     Unavailable:
-      description: "`unavailable`: no leader, no quorum, draining. Certainly not applied."
+      description: >-
+        `unavailable`: there is no leader or no quorum, or the node is draining. The request was not applied.
       headers: {Retry-After: {$ref: "#/components/headers/RetryAfter"}}
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: unavailable}}}]}}}
     UnknownOutcome:
-      description: "`unknown_outcome`: perhaps applied. Repeat with the same Idempotency-Key."
+      description: "`unknown_outcome`: the request may have been applied. Retry it with the same Idempotency-Key."
       content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: unknown_outcome}}}]}}}
 
   schemas:
@@ -1772,9 +1814,10 @@ components:
       properties:
         rooms: {$ref: "#/components/schemas/Pattern"}
         rev: {$ref: "#/components/schemas/Rev"}
-        policy: {type: object, description: "Roles and limits; see the guide on access."}
+        policy: {type: object, description: "The roles and limits, as described in the guide to access control."}
         used:
-          description: What its rooms hold. Only `GET` tells it, of a policy with limits.
+          description: >-
+            The current usage of the policy's rooms. Only `GET` returns it, and only for a policy with limits.
           type: object
           properties: {rooms: {type: integer}, bytes: {type: integer}, peers: {type: integer}}
       required: [rooms, rev, policy]
@@ -1790,23 +1833,23 @@ components:
       properties:
         problem: {$ref: "#/components/schemas/PolicyRemark"}
         warnings: {type: array, items: {$ref: "#/components/schemas/PolicyRemark"}}
-        policy: {type: object, description: "The policy as it would be stored. Absent if there is a `problem`, like the next two."}
-        yaml: {type: string, description: The same as YAML.}
+        policy: {type: object, description: The policy as it would be stored. This field and the next two are absent if there is a `problem`.}
+        yaml: {type: string, description: The same policy as YAML.}
         rules:
           type: array
           items:
             type: object
             properties:
               role: {type: string}
-              actions: {type: array, items: {type: string}, description: Several for `write` and `all`.}
+              actions: {type: array, items: {type: string}, description: "`write` and `all` expand to several actions."}
               allows: {description: "`true`, a pattern or an object."}
-              path: {type: string, description: "As a test names it, such as `roles.guest.write[1]`."}
-              line: {type: integer, description: Of the text.}
+              path: {type: string, description: "The path that a policy test reports, such as `roles.guest.write[1]`."}
+              line: {type: integer, description: The line number in the text.}
             required: [role, actions, allows, path, line]
     PolicyRemark:
       type: object
       properties:
-        line: {type: integer, description: "Of the text, from 1. With 0 the remark is about the whole text."}
+        line: {type: integer, description: "The line number in the text, starting at 1. 0 refers to the whole text."}
         text: {type: string}
       required: [line, text]
     PolicyTest:
@@ -1814,12 +1857,12 @@ components:
       properties:
         allowed: {type: boolean}
         line: {type: string, description: "The line of the policy that allows it, such as `roles.guest.write[1]`."}
-        reason: {type: string, description: "Why it is refused, or that only some values are allowed."}
+        reason: {type: string, description: "Why the action is refused, or a note that only some values are allowed."}
       required: [allowed]
       additionalProperties: false
 
     Store: {type: string, pattern: '^[A-Za-z0-9._~-]{1,64}$', not: {enum: [".", ".."]}}
-    ID: {type: string, description: Of a peer or a session., pattern: '^[A-Za-z0-9._~-]{1,64}$', not: {enum: [".", ".."]}}
+    ID: {type: string, description: The id of a peer or a session., pattern: '^[A-Za-z0-9._~-]{1,64}$', not: {enum: [".", ".."]}}
     Key:
       type: string
       description: 1–256 bytes of UTF-8 without control characters and without `*`.
@@ -1830,18 +1873,18 @@ components:
     Pattern: {type: string, description: "A name, or a prefix followed by `*`.", minLength: 1, maxLength: 257, pattern: '^[^*\x00-\x1f\x7f]*\*?$'}
     Owner: {$ref: "#/components/schemas/Key"}
     Label: {type: string, description: At most 256 bytes., maxLength: 256}
-    Value: {description: "Any JSON value, nested at most 128 deep, without members named twice."}
+    Value: {description: "Any JSON value, nested at most 128 levels deep, without duplicate field names."}
     Values: {type: object, description: Values by key., maxProperties: 20000, additionalProperties: {$ref: "#/components/schemas/Value"}}
     Rev: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991}
-    Fence: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: "The revision at which a lock was granted, or the next numbers if several are granted together."}
-    Fences: {type: object, description: Fences of locked keys by key., additionalProperties: {$ref: "#/components/schemas/Fence"}}
+    Fence: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: "A fencing token. It is the revision at which the lock was granted, or one of the following numbers if several locks are granted together."}
+    Fences: {type: object, description: "The fencing tokens of locked keys, by key.", additionalProperties: {$ref: "#/components/schemas/Fence"}}
     Millis: {type: integer, format: int64, minimum: 0}
     Time: {type: string, pattern: '^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$'}
     Tag: {type: string, pattern: '^"[0-9]+"$'}
-    Flag: {description: A bare name is true., enum: ["", "true", "1", "false", "0", true, false, 1, 0]}
-    LockTTL: {type: integer, minimum: 1000, maximum: 86400000, description: "Only peers may leave it out. Then the lock lasts as long as the peer."}
+    Flag: {description: A parameter without a value means true., enum: ["", "true", "1", "false", "0", true, false, 1, 0]}
+    LockTTL: {type: integer, minimum: 1000, maximum: 86400000, description: Only peers may omit the TTL. The lock then lasts as long as the peer.}
     Code:
-      description: "The set is closed."
+      description: An error code from a fixed list.
       enum:
         - bad_request
         - unauthenticated
@@ -1862,7 +1905,7 @@ components:
         - internal
 
     Problem:
-      description: RFC 9457. Programs decide by `code` and `retry`; `detail` is for people.
+      description: Problem details (RFC 9457). Programs should use `code` and `retry`; `detail` is for people.
       type: object
       properties:
         type: {const: "about:blank"}
@@ -1874,12 +1917,13 @@ components:
         details: {$ref: "#/components/schemas/Details"}
       required: [type, title, status, detail, code, retry]
     Retry:
-      description: "`never`: asking again gives the same. `safe`: certainly not applied. `unknown`: perhaps applied."
+      description: >-
+        `never`: a retry gets the same error. `safe`: the request was not applied. `unknown`: it may have been applied.
       enum: [never, safe, unknown]
     Details:
       type: object
       properties:
-        field: {type: string, description: "What is wrong: a member like `then[2].if.rev`, a parameter, a header."}
+        field: {type: string, description: "The invalid part of the request: a field such as `then[2].if.rev`, a parameter or a header."}
         feature: {type: string}
         reason: {type: string}
         action: {type: string}
@@ -1904,7 +1948,7 @@ components:
         max: {type: integer}
         actual: {type: integer}
         retry_after_ms: {$ref: "#/components/schemas/Millis"}
-        index: {type: integer, minimum: 0, description: Which operation of the transaction.}
+        index: {type: integer, minimum: 0, description: The index of the operation in the transaction.}
         request_id: {type: string}
         node: {type: string}
 
@@ -1912,9 +1956,9 @@ components:
       type: object
       properties:
         v: {const: 1, description: The version of the protocol.}
-        version: {type: string, description: The version of the program.}
+        version: {type: string, description: The version of the binary.}
         node: {type: string}
-        features: {type: array, items: {type: string}, description: What the cluster can do beyond version 1.}
+        features: {type: array, items: {type: string}, description: The features that the cluster supports beyond version 1.}
       required: [v, version, node, features]
     Ready:
       type: object
@@ -1935,14 +1979,14 @@ components:
               session: {$ref: "#/components/schemas/ID"}
               started_at: {$ref: "#/components/schemas/Time"}
               peers: {type: integer}
-              bytes: {type: integer, description: Of its keys and values.}
-              writes: {type: integer, description: Its revisions of the last minute.}
+              bytes: {type: integer, description: The size of the room's keys and values.}
+              writes: {type: integer, description: The number of the room's revisions in the last minute.}
               lasting: {type: boolean}
-              silence_ms: {type: integer, description: Absent if a lasting session never ends by itself.}
+              silence_ms: {type: integer, description: The inactivity timeout of a persistent room. It is absent if the session never expires.}
               silent_since: {$ref: "#/components/schemas/Time"}
             required: [room, session, started_at, peers]
         next: {type: string}
-        total: {type: integer, description: "With `offset` or `contains`: the rooms of all pages."}
+        total: {type: integer, description: "With `offset` or `contains`, the number of rooms on all pages."}
       required: [rooms]
     RefusedWrites:
       type: object
@@ -1953,7 +1997,7 @@ components:
             description: A refused request, with all its repetitions at one node.
             type: object
             properties:
-              at: {$ref: "#/components/schemas/Time", description: Of the last repetition.}
+              at: {$ref: "#/components/schemas/Time", description: The time of the last repetition.}
               count: {type: integer}
               node: {type: string}
               session: {type: string}
@@ -2002,7 +2046,7 @@ components:
               webhooks:
                 type: array
                 items:
-                  description: What became of the session's `session.ended` at one webhook.
+                  description: The outcome of the session's `session.ended` delivery for one webhook.
                   type: object
                   properties:
                     webhook: {type: string}
@@ -2010,23 +2054,23 @@ components:
                     last: {$ref: "#/components/schemas/WebhookAnswer"}
                   required: [webhook, state]
             required: [room, session, started_at]
-        more: {type: boolean, description: The limit has cut the list short.}
+        more: {type: boolean, description: The list was truncated by the limit.}
       required: [sessions]
     History:
       type: object
       properties:
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}
-        whole: {type: boolean, description: The node has forgotten no event of this session.}
+        whole: {type: boolean, description: The node still has every event of this session.}
         next: {type: integer, description: There are more events. Send this as `before`.}
         forgotten: {type: integer, description: "With `all`: the newest revision whose events the node has forgotten."}
       required: [events, whole]
     Caller:
       type: object
       properties:
-        tokens: {type: boolean, description: The node checks tokens.}
+        tokens: {type: boolean, description: Whether the node requires tokens.}
         user: {type: string}
         role: {type: string}
-        expires_at: {$ref: "#/components/schemas/Time", description: "Of the token, if the caller needs it."}
+        expires_at: {$ref: "#/components/schemas/Time", description: "When the token expires, if the caller needs one."}
         may:
           description: |
             `monitor`: read the status, the charts and the metrics. `inspect`: see and do everything in the rooms of the token.
@@ -2043,21 +2087,23 @@ components:
             type: object
             properties:
               node: {type: string}
-              console: {type: string, description: The address of its console.}
+              console: {type: string, description: The URL of the node's console.}
               max_sockets: {type: integer}
               max_memory_bytes: {type: integer, description: Absent if it is not known.}
               points:
-                description: "One for each minute since the node's start, for at most an hour, oldest first. The last one is of now."
+                description: >-
+                  One point for each minute since the node started, for at most an hour, oldest first. The last point is
+                  the current minute.
                 type: array
                 items:
                   type: object
                   properties:
                     at: {$ref: "#/components/schemas/Time"}
                     writes_per_s: {type: number, description: "Commands that the node has applied, from the clients of all nodes."}
-                    write_p50_ms: {type: number, description: How long the writes of its own clients took. Absent if there were none.}
+                    write_p50_ms: {type: number, description: The median write latency for this node's own clients. It is absent if there were no writes.}
                     write_p99_ms: {type: number}
                     sockets: {type: integer, description: Sockets and event streams.}
-                    memory_bytes: {type: integer, description: Resident. Absent if the system does not tell.}
+                    memory_bytes: {type: integer, description: Resident memory. It is absent if the operating system does not report it.}
                   required: [at, writes_per_s, sockets]
             required: [node, max_sockets, points]
         missing: {type: array, items: {type: string}, description: Members that sent no figures.}
@@ -2075,26 +2121,30 @@ components:
       type: object
       properties:
         name: {type: string}
-        writes: {type: integer, description: "Writes and messages of the last minute, refused ones too."}
-        bytes: {type: integer, description: About their size.}
+        writes: {type: integer, description: "Writes and messages in the last minute, including refused ones."}
+        bytes: {type: integer, description: Their approximate size.}
         sockets: {type: integer, description: Sockets and event streams that are open now.}
       required: [name, writes, bytes, sockets]
     Open:
       type: object
       properties:
-        profile: {type: string, description: "`standard`, `100ms`, `realtimekit`, `daily`, `large`, or one of the operator's."}
+        profile: {type: string, description: "`standard`, `100ms`, `realtimekit`, `daily`, `large`, or a custom profile."}
         linger_ms: {type: integer, minimum: 0, maximum: 86400000}
         grace_ms: {type: integer, minimum: 0, maximum: 600000}
         idle_timeout_ms: {type: integer, minimum: 1, maximum: 86400000, default: 300000}
         lasting:
           type: boolean
-          description: The session, also a live one, outlasts its peers. Not with `linger_ms` or `idle_timeout_ms`.
+          description: >-
+            Makes the room persistent, even if its session is already live. It cannot be combined with `linger_ms` or
+            `idle_timeout_ms`.
         silence_ms:
           type: integer
           minimum: 0
           maximum: 315360000000
           default: 7776000000
-          description: With `lasting`, for servers. It ends after so long without use, at least 1000; 0 is never.
+          description: >-
+            The inactivity timeout of a persistent room (`lasting`), which only servers may set. It is at least 1000, or
+            0 for no timeout.
         stores: {type: object, propertyNames: {$ref: "#/components/schemas/Store"}, additionalProperties: {$ref: "#/components/schemas/Values"}}
         keep: {$ref: "#/components/schemas/Keep"}
       additionalProperties: false
@@ -2148,7 +2198,7 @@ components:
         linger_ms: {$ref: "#/components/schemas/Millis"}
         idle_timeout_ms: {$ref: "#/components/schemas/Millis"}
         lasting: {type: boolean}
-        silence_ms: {type: integer, description: Absent if a lasting session never ends by itself.}
+        silence_ms: {type: integer, description: The inactivity timeout of a persistent room. It is absent if the session never expires.}
         silent_since: {$ref: "#/components/schemas/Time"}
         counts:
           type: object
@@ -2161,7 +2211,7 @@ components:
           required: [peers, stores, keys, bytes, locks]
       required: [room, session, started_at, rev, profile, limits, grace_ms, linger_ms, counts]
     RoomOver:
-      description: A session that has ended again meanwhile.
+      description: A session that has already ended again.
       type: object
       properties:
         room: {$ref: "#/components/schemas/Key"}
@@ -2203,7 +2253,8 @@ components:
       properties:
         kind:
           enum: [peer, server, system]
-          description: "`server` is any caller that is not a peer, also a guest over HTTP. Trust `role`, not `kind`."
+          description: >-
+            `server` is any caller that is not a peer, including a guest over HTTP. Trust `role`, not `kind`.
         peer: {$ref: "#/components/schemas/ID"}
         ref: {type: string}
         user: {type: string}
@@ -2214,8 +2265,8 @@ components:
       properties:
         key: {$ref: "#/components/schemas/Key"}
         value: {$ref: "#/components/schemas/Value"}
-        version: {$ref: "#/components/schemas/Rev", description: "Changes since the key was created: 1, 2, 3 …"}
-        rev: {$ref: "#/components/schemas/Rev", description: Of its last change.}
+        version: {$ref: "#/components/schemas/Rev", description: "The number of changes since the key was created, starting at 1."}
+        rev: {$ref: "#/components/schemas/Rev", description: The revision of the entry's last change.}
         created_rev: {$ref: "#/components/schemas/Rev"}
         by: {$ref: "#/components/schemas/By"}
         at: {$ref: "#/components/schemas/Time"}
@@ -2238,7 +2289,7 @@ components:
       required: [version, rev]
     Computed:
       type: object
-      description: A repeated request gets no `value` if the entry was changed since the first answer.
+      description: The response to a retry has no `value` if the entry has changed since the first response.
       properties:
         value: {$ref: "#/components/schemas/Value"}
         version: {$ref: "#/components/schemas/Rev"}
@@ -2261,7 +2312,7 @@ components:
         expires_in_ms: {$ref: "#/components/schemas/Millis"}
       required: [expires_in_ms]
     JSONPatch:
-      description: RFC 6902.
+      description: A JSON patch (RFC 6902).
       type: array
       maxItems: 1000
       items:
@@ -2275,7 +2326,7 @@ components:
         additionalProperties: true
 
     If:
-      description: What must hold of an entry; all that is given.
+      description: Conditions on an entry. All that are given must hold.
       type: object
       properties: &condition
         rev: {$ref: "#/components/schemas/Rev"}
@@ -2318,7 +2369,7 @@ components:
       required: [then]
       additionalProperties: false
     Operation:
-      description: An operation by its verb; other members are refused.
+      description: An operation, identified by its verb. Unknown fields are refused.
       oneOf:
         - type: object
           properties: &get
@@ -2335,7 +2386,7 @@ components:
               if: {$ref: "#/components/schemas/If"}
               fence: {$ref: "#/components/schemas/Fence"}
               ttl_ms: {type: integer, minimum: 1, maximum: 31536000000}
-              bind: {oneOf: [{const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true from a peer."}
+              bind: {oneOf: [{const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true for the calling peer."}
             do: {enum: [put, update]}
             value: {$ref: "#/components/schemas/Value"}
           required: [do, key, value]
@@ -2452,8 +2503,8 @@ components:
           type: array
           items:
             description: >-
-              What the operation gives; the revision is the transaction's. A repeated request gets no `value` or `entry`, but
-              `version`, if the entry was changed since the first answer.
+              The operation's result, at the transaction's revision. If the entry has changed since the first response,
+              a retry gets `version`, but no `value` or `entry`.
             type: object
             properties:
               version: {$ref: "#/components/schemas/Rev"}
@@ -2461,30 +2512,30 @@ components:
               existed: {type: boolean}
               fence: {$ref: "#/components/schemas/Fence"}
               entry: {oneOf: [{$ref: "#/components/schemas/Entry"}, {type: "null"}]}
-              rev: {$ref: "#/components/schemas/Rev", description: "Of a `get` without `entry`."}
+              rev: {$ref: "#/components/schemas/Rev", description: The revision of a `get` that has no `entry`.}
       required: [applied, rev, results]
 
-    Mode: {enum: [exclusive, shared], default: exclusive, description: Any number of owners hold a shared lock together.}
+    Mode: {enum: [exclusive, shared], default: exclusive, description: Any number of owners can hold a shared lock at the same time.}
     Permits: {type: integer, minimum: 1, maximum: 100000, default: 1, description: How many owners may hold an exclusive lock at a time (a semaphore).}
-    Delay: {type: integer, minimum: 0, maximum: 3600000, default: 0, description: How long nobody is granted the lock after the lease has expired.}
+    Delay: {type: integer, minimum: 0, maximum: 3600000, default: 0, description: How long the lock stays unavailable after its lease has expired.}
     Acquire:
       type: object
       properties:
-        owner: {$ref: "#/components/schemas/Owner", description: "A secret name. Without it, the server makes one up that nobody can guess. Peers own their locks themselves and name none."}
+        owner: {$ref: "#/components/schemas/Owner", description: "A secret name. If it is omitted, the server generates an unguessable one. Peers own their locks themselves, and omit it."}
         ttl_ms: {$ref: "#/components/schemas/LockTTL"}
         wait_ms: {type: integer, minimum: 0, maximum: 86400000, default: 0}
         mode: {$ref: "#/components/schemas/Mode"}
         permits: {$ref: "#/components/schemas/Permits"}
         delay_ms: {$ref: "#/components/schemas/Delay"}
-        release_on_detach: {type: boolean, description: For peers only. The lock ends when the peer's connection does.}
-        data: {$ref: "#/components/schemas/Value", description: "Shown to everybody; at most 1 KiB."}
+        release_on_detach: {type: boolean, description: For peers only. The lock is released when the peer's connection is lost.}
+        data: {$ref: "#/components/schemas/Value", description: "Data that everybody can see, at most 1 KiB."}
       additionalProperties: false
     Grant:
       type: object
       properties:
         fence: {$ref: "#/components/schemas/Fence"}
-        owner: {type: string, description: A secret. Whoever knows it can write under the lock.}
-        holder: {type: string, description: The owner as events and lists show it to everybody.}
+        owner: {type: string, description: A secret. Anyone who knows it can write under the lock.}
+        holder: {type: string, description: "The owner's public name, as it appears in events and lists."}
         ttl_ms: {$ref: "#/components/schemas/Millis"}
         expires_in_ms: {$ref: "#/components/schemas/Millis"}
       required: [fence, owner, holder]
@@ -2503,14 +2554,14 @@ components:
               owner: {type: string}
               fence: {$ref: "#/components/schemas/Fence"}
               since: {$ref: "#/components/schemas/Time"}
-              expires_in_ms: {$ref: "#/components/schemas/Millis", description: "As the leader counts it. Absent in snapshots, if the leader cannot be asked, and without a TTL."}
-              ttl_ms: {$ref: "#/components/schemas/Millis", description: "With `who`: the whole time of a lease."}
+              expires_in_ms: {$ref: "#/components/schemas/Millis", description: "The remaining time according to the leader. It is absent in snapshots, if the leader is unreachable, and for a lock without a TTL."}
+              ttl_ms: {$ref: "#/components/schemas/Millis", description: "With `who`, the full length of the lease."}
               delay_ms: {$ref: "#/components/schemas/Millis"}
               data: {$ref: "#/components/schemas/Value"}
-              user: {type: string, description: "With `who`, like the next three."}
+              user: {type: string, description: This field and the next three are present only with `who`.}
               peer: {$ref: "#/components/schemas/ID"}
-              name: {type: string, description: Of the peer.}
-              address: {type: string, description: Of a caller without a token.}
+              name: {type: string, description: The name of the peer.}
+              address: {type: string, description: The address of a caller without a token.}
             required: [owner, fence, since]
         queue:
           type: array
@@ -2519,12 +2570,12 @@ components:
             properties:
               owner: {type: string}
               since: {$ref: "#/components/schemas/Time"}
-              user: {type: string, description: "With `who`, like the next three."}
+              user: {type: string, description: This field and the next three are present only with `who`.}
               peer: {$ref: "#/components/schemas/ID"}
-              name: {type: string, description: Of the peer.}
-              address: {type: string, description: Of a caller without a token.}
+              name: {type: string, description: The name of the peer.}
+              address: {type: string, description: The address of a caller without a token.}
             required: [owner, since]
-        delay_ends_in_ms: {$ref: "#/components/schemas/Millis", description: "For how long nobody gets the lock. Absent in snapshots, and if the leader cannot be asked."}
+        delay_ends_in_ms: {$ref: "#/components/schemas/Millis", description: "How much longer the lock stays unavailable. It is absent in snapshots, and if the leader is unreachable."}
       required: [store, key, mode, permits, holders, queue]
     Locks:
       type: object
@@ -2551,7 +2602,7 @@ components:
         state: {enum: [attached, detached]}
         joined_at: {$ref: "#/components/schemas/Time"}
         joined_rev: {$ref: "#/components/schemas/Rev"}
-        node: {type: string, description: "With `who`: the node that has its socket."}
+        node: {type: string, description: "With `who`, the node that serves the peer's WebSocket."}
       required: [peer, role, state, joined_at, joined_rev]
     Peers:
       type: object
@@ -2570,7 +2621,7 @@ components:
       required: [peer, resume_key, session, ttl_ms, rev]
 
     To:
-      description: For each peer that one of the lists names; it must name somebody.
+      description: The message goes to every peer that one of the lists names. At least one list must be non-empty.
       type: object
       properties:
         peers: {type: array, items: {type: string}}
@@ -2585,8 +2636,8 @@ components:
         topic: {$ref: "#/components/schemas/Key"}
         data: {$ref: "#/components/schemas/Value"}
         to: {$ref: "#/components/schemas/To"}
-        echo: {type: boolean, description: The sender gets it too.}
-        ephemeral: {type: boolean, description: "Not logged: no revision of its own, no replay, at most once."}
+        echo: {type: boolean, description: The sender also receives the message.}
+        ephemeral: {type: boolean, description: "The message bypasses the Raft log. It has no revision of its own, is never replayed, and is delivered at most once."}
       required: [topic, data]
       additionalProperties: false
 
@@ -2648,7 +2699,9 @@ components:
             at: {$ref: "#/components/schemas/Time"}
             user: {type: string, description: "Only in the history with `all`: the user of the owner."}
           required: [type, store, key, state, owner, fence, waiting, rev]
-        - description: The queue of a lock has changed. After the first event the next one comes a second later, for all changes together.
+        - description: >-
+            A lock's queue has changed. After one such event, further changes are combined into another event a second
+            later.
           type: object
           properties:
             type: {const: lock}
@@ -2656,7 +2709,7 @@ components:
             key: {$ref: "#/components/schemas/Key"}
             state: {enum: [queue]}
             waiting: {type: integer, minimum: 0}
-            next: {type: array, items: {type: string}, maxItems: 10, description: The first owners in line.}
+            next: {type: array, items: {type: string}, maxItems: 10, description: The first owners in the queue.}
             rev: {$ref: "#/components/schemas/Rev"}
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
             at: {$ref: "#/components/schemas/Time"}
@@ -2666,19 +2719,19 @@ components:
             type: {const: peer}
             state: {enum: [joined, updated, detached, attached, left]}
             peer: {$ref: "#/components/schemas/Peer"}
-            reason: {enum: [left, removed, grace, expired], description: Of one that has left.}
+            reason: {enum: [left, removed, grace, expired], description: Why the peer has left.}
             rev: {$ref: "#/components/schemas/Rev"}
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
             at: {$ref: "#/components/schemas/Time"}
           required: [type, state, peer, rev]
         - {$ref: "#/components/schemas/MessageEvent"}
         - type: object
-          description: A kept message is gone. Only watchers that have asked for kept messages get this.
+          description: A kept message was removed. Only watchers that have asked for kept messages receive this event.
           properties:
             type: {const: message_deleted}
             topic: {$ref: "#/components/schemas/Key"}
             id: {$ref: "#/components/schemas/MessageID"}
-            reason: {enum: [deleted, dropped], description: A dropped message has given way to newer ones.}
+            reason: {enum: [deleted, dropped], description: A dropped message was evicted by newer ones.}
             rev: {$ref: "#/components/schemas/Rev"}
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
             at: {$ref: "#/components/schemas/Time"}
@@ -2688,13 +2741,13 @@ components:
             type: {const: session}
             state: {enum: [started, ended]}
             session: {$ref: "#/components/schemas/ID"}
-            reason: {enum: [ended, empty, idle], description: Of one that has ended.}
+            reason: {enum: [ended, empty, idle], description: Why the session has ended.}
             rev: {$ref: "#/components/schemas/Rev"}
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
             at: {$ref: "#/components/schemas/Time"}
           required: [type, state, session, rev]
     Frame:
-      description: What a watcher gets at once.
+      description: One frame of a watcher's stream.
       oneOf:
         - description: A page of a snapshot. Only the last one, where `more` is false, has `rev`.
           type: object
@@ -2704,13 +2757,13 @@ components:
             rev: {$ref: "#/components/schemas/Rev"}
             more: {type: boolean}
           required: [snapshot, more]
-        - description: Every event up to `rev` that the filter lets through, since the frame before.
+        - description: All events that match the filter, from the previous frame up to `rev`.
           type: object
           properties:
             events: {type: array, items: {$ref: "#/components/schemas/Event"}}
             rev: {$ref: "#/components/schemas/Rev"}
           required: [events, rev]
-        - description: "A bookmark: nothing missed up to here."
+        - description: A bookmark, which confirms that the watcher has missed nothing up to this revision.
           type: object
           properties:
             rev: {$ref: "#/components/schemas/Rev"}
@@ -2720,7 +2773,7 @@ components:
           properties:
             ephemeral: {type: array, items: {$ref: "#/components/schemas/Ephemeral"}}
           required: [ephemeral]
-        - description: Forget what you have; a snapshot follows.
+        - description: A reset. Discard the local state, because a snapshot follows.
           type: object
           properties:
             reset: {enum: [compacted, session, restored, policy, slow]}
@@ -2750,7 +2803,7 @@ components:
           additionalProperties: {type: integer, minimum: 1}
         other: {type: integer, minimum: 0, description: How many keys have a value that is not in `counts`.}
         total: {type: integer, minimum: 0}
-        rev: {$ref: "#/components/schemas/Rev", description: At which the counts are exact. Not a position from which to resume.}
+        rev: {$ref: "#/components/schemas/Rev", description: The revision at which the counts are exact. A stream cannot be resumed from it.}
         withheld: {enum: [while, min_changes, forbidden], description: Why `counts` is null.}
       required: [counts]
     Snapshot:
@@ -3265,7 +3318,7 @@ components:
         ping_ms: {$ref: "#/components/schemas/Millis"}
         window: {type: integer, description: How many requests may be in flight.}
         ignored: {type: array, items: {type: string}, description: The unknown fields of the request.}
-        options: {type: array, items: {enum: [deltas, interval_ms, own_locks, peer_count]}, description: Those of the request that are in force.}
+        options: {type: array, items: {enum: [deltas, interval_ms, own_locks, peer_count]}, description: The options of the request that are in effect.}
       required: [v, features, session, rev, now, node, peer_resumed, stream_resumed, ping_ms, window]
     Empty: {type: object, additionalProperties: false}
     GetResult:
@@ -3328,11 +3381,11 @@ components:
       type: object
       properties: &totals
         rooms: {type: integer}
-        bytes: {type: integer, description: "Of memory, about: keys, values, peers, locks and remembered answers."}
+        bytes: {type: integer, description: "The approximate memory for keys, values, peers, locks and the responses that are kept for retries."}
         peers: {type: integer}
       required: [rooms, bytes, peers]
     ClusterLimits:
-      description: The most that all rooms may hold together. 0 means no limit.
+      description: The limits on all rooms together. 0 means no limit.
       type: object
       properties:
         <<: *totals
@@ -3347,17 +3400,17 @@ components:
     WebhookSettings:
       type: object
       properties: &webhookSettings
-        url: {type: string, maxLength: 2048, description: "https; http only to loopback, or with `allow_http`."}
+        url: {type: string, maxLength: 2048, description: "An HTTPS URL. Plain HTTP is allowed only to loopback, or with `allow_http`."}
         key: {type: string, description: "The id of a key in the keys file, whose secret begins with `whsec_`."}
         rooms: {$ref: "#/components/schemas/Pattern", default: "*"}
         events: {type: array, minItems: 1, items: {$ref: "#/components/schemas/WebhookType"}, default: [session.ended]}
         stores: {type: array, minItems: 1, maxItems: 100, items: {$ref: "#/components/schemas/Store"}}
-        max_bytes: {type: integer, minimum: 65536, description: The size of the outbox. Whoever holds the most loses first.}
+        max_bytes: {type: integer, minimum: 65536, description: "The size of the outbox. When it is full, the deliveries of its largest user are dropped first."}
         max_body:
           type: integer
           minimum: 4096
           maximum: 4194304
-          description: A larger result is sent with `state_url` in place of its state. The default is 262144.
+          description: A larger delivery is sent with `state_url` in place of its state. The default is 262144.
         allow_http: {type: boolean}
       required: [url, key]
     WebhookType: {enum: [session.started, session.changed, session.empty, session.ended]}
@@ -3377,14 +3430,14 @@ components:
           type: object
           properties:
             full: {type: integer}
-            too_large: {type: integer, description: These were sent without their state.}
+            too_large: {type: integer, description: Deliveries that were sent without their state.}
             expired: {type: integer}
-            gone: {type: integer, description: The receiver has answered 410.}
-            evicted: {type: integer, description: "These were delivered, but their `state_url` stopped working early."}
-            at: {type: string, format: date-time, description: Of the last one.}
+            gone: {type: integer, description: Deliveries to which the receiver responded with 410.}
+            evicted: {type: integer, description: Completed deliveries whose `state_url` expired early.}
+            at: {type: string, format: date-time, description: The time of the last drop.}
           required: [full, too_large, expired, gone]
         last: {$ref: "#/components/schemas/WebhookAnswer"}
-        warning: {type: string, description: Set if the webhook will hear nothing of its persistent rooms until they end.}
+        warning: {type: string, description: Present if the webhook receives no events for its persistent rooms until they end.}
         next:
           type: array
           items:
@@ -3406,12 +3459,12 @@ components:
         error: {type: string, description: Why there is no status.}
       required: [at, ok]
     WebhookEvent:
-      description: What a receiver is sent.
+      description: The body of a webhook delivery.
       type: object
       properties:
         type: {$ref: "#/components/schemas/WebhookType"}
         timestamp: {type: string, format: date-time}
-        test: {const: true, description: It is an example.}
+        test: {const: true, description: Marks a test delivery.}
         data:
           type: object
           properties:
@@ -3421,7 +3474,7 @@ components:
             started_at: {type: string, format: date-time}
             ended_at: {type: string, format: date-time}
             reason: {enum: [empty, idle, ended]}
-            peers: {type: integer, description: How many have taken part.}
+            peers: {type: integer, description: The number of peers that have joined.}
             users:
               type: array
               items:
@@ -3437,16 +3490,16 @@ components:
               description: The entries by store and key.
               type: object
               additionalProperties: {type: object, additionalProperties: {$ref: "#/components/schemas/Entry"}}
-            state_url: {type: string, description: In place of users and stores if they are too large.}
-            restored: {type: boolean, description: The session has come from a backup or a recovery.}
-            state_lost: {const: true, description: They were more than the webhook may keep.}
+            state_url: {type: string, description: Replaces `users` and `stores` if they are too large.}
+            restored: {type: boolean, description: The session was restored from a backup or by a recovery.}
+            state_lost: {const: true, description: "The state was larger than the webhook's outbox, and is lost."}
           required: [room, session, rev, started_at]
       required: [type, timestamp, data]
     Cluster:
       type: object
       properties:
         cluster: {type: string}
-        id: {type: string, description: The node that answers.}
+        id: {type: string, description: The node that sent this response.}
         leader: {type: [string, "null"]}
         term: {type: integer}
         config_index: {type: integer}
@@ -3454,23 +3507,27 @@ components:
         commit: {type: integer}
         rev: {$ref: "#/components/schemas/Rev"}
         upgrade:
-          description: Rules that the answering node knows, and that have not begun yet.
+          description: Rules that the responding node supports, and that are not in effect yet.
           type: object
           properties:
             rules: {type: integer}
             waiting: {type: array, items: {type: string}, description: Members that last ran an earlier version.}
-            begins: {type: string, format: date-time, description: Absent while members are waited for.}
+            begins: {type: string, format: date-time, description: When the rules take effect. It is absent while some members have not been upgraded.}
           required: [rules]
         webhooks:
-          description: Those that need an operator. Absent if none does.
+          description: The webhooks that need an operator's attention. It is absent if there are none.
           type: array
           items: {type: object, properties: {name: {type: string}, problem: {type: string}}, required: [name, problem]}
         warnings:
-          description: What needs an operator although the cluster works, such as a missing policy. Absent if nothing does.
+          description: >-
+            Problems that need an operator's attention although the cluster works, such as a missing policy. It is
+            absent if there are none.
           type: array
           items: {type: string}
         advice:
-          description: With `advice`, what is wrong and what to do, in paragraphs of lines. Absent if all is well.
+          description: >-
+            With `advice`, what is wrong and what to do, as a list of paragraphs that consist of lines. It is absent if
+            the cluster is healthy.
           type: array
           items: {type: array, items: {type: string}}
         failure_tolerance:
@@ -3487,25 +3544,27 @@ components:
               voter: {type: boolean}
               leader: {type: boolean}
               applied: {type: integer}
-              lag: {type: integer, description: Entries behind the leader.}
+              lag: {type: integer, description: The number of log entries by which the member lags behind the leader.}
               last_contact_ms: {$ref: "#/components/schemas/Millis"}
               disk_ms: {type: number}
               version: {type: string}
               healthy: {type: boolean}
               reach:
-                description: How the node that answers reaches this one.
+                description: Whether the responding node can reach this member.
                 type: string
                 enum: [reachable, catching up, refused, timeout, another node answers, error]
               reach_error: {type: string, description: What went wrong.}
-              slow_ms: {type: integer, description: "How late its timers are, if its machine gives it too little processor time."}
-              stopping: {type: boolean, description: "It has been told to stop, and still serves."}
-              newcomer: {type: string, description: The peer address of a new machine that waits for its place.}
+              slow_ms: {type: integer, description: "How late the member's timers fire, if it is starved of CPU time."}
+              stopping: {type: boolean, description: "The member is shutting down, but still serving."}
+              newcomer: {type: string, description: The peer address of a new machine that is waiting to replace this member.}
               differs:
-                description: Its settings that should be equal on all members and are not, with commas between them.
+                description: >-
+                  A comma-separated list of the member's settings that should be equal on all members, but differ.
                 type: string
                 examples: ["auth,keys,profile,profiles"]
               safe_to_stop:
-                description: The others go on if this member alone is stopped now. Null without a leader.
+                description: >-
+                  Whether the cluster stays available if only this member is stopped now. It is null without a leader.
                 type: [boolean, "null"]
             required:
               - id

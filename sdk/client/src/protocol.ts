@@ -57,7 +57,7 @@ export interface components {
         RequestID: number;
         /** @description At most 256 bytes. */
         Label: string;
-        /** @description Any JSON value, nested at most 128 deep, without members named twice. */
+        /** @description Any JSON value, nested at most 128 levels deep, without duplicate field names. */
         Value: unknown;
         /** @description The peer and the stream position of an earlier connection. Observers have no `peer` and `key`. */
         Resume: {
@@ -68,7 +68,7 @@ export interface components {
             /** @description Without it, the stream starts with a snapshot. */
             rev?: components["schemas"]["Rev"];
         };
-        /** @description Of a peer or a session. */
+        /** @description The id of a peer or a session. */
         ID: string;
         /** Format: int64 */
         Rev: number;
@@ -130,14 +130,14 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "put";
             value: components["schemas"]["Value"];
             id: components["schemas"]["RequestID"];
         };
-        /** @description What must hold of an entry; all that is given. */
+        /** @description Conditions on an entry. All that are given must hold. */
         If: {
             rev?: components["schemas"]["Rev"];
             version?: components["schemas"]["Rev"];
@@ -149,7 +149,7 @@ export interface components {
         };
         /**
          * Format: int64
-         * @description The revision at which a lock was granted, or the next numbers if several are granted together.
+         * @description A fencing token. It is the revision at which the lock was granted, or one of the following numbers if several locks are granted together.
          */
         Fence: number;
         /** @description Appends to an array, merges into an object, or replaces any other value. */
@@ -159,7 +159,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "update";
@@ -173,7 +173,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "append";
@@ -188,7 +188,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "remove";
@@ -202,7 +202,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "add";
@@ -216,7 +216,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "patch";
@@ -224,7 +224,7 @@ export interface components {
             ops?: components["schemas"]["JSONPatch"];
             id: components["schemas"]["RequestID"];
         };
-        /** @description RFC 6902. */
+        /** @description A JSON patch (RFC 6902). */
         JSONPatch: ({
             /** @enum {unknown} */
             op: "add" | "remove" | "replace" | "move" | "copy" | "test";
@@ -253,7 +253,7 @@ export interface components {
             fences?: components["schemas"]["Fences"];
             id: components["schemas"]["RequestID"];
         };
-        /** @description Fences of locked keys by key. */
+        /** @description The fencing tokens of locked keys, by key. */
         Fences: {
             [key: string]: components["schemas"]["Fence"];
         };
@@ -308,7 +308,7 @@ export interface components {
             count: number;
             max_rev: components["schemas"]["Rev"];
         };
-        /** @description An operation by its verb; other members are refused. */
+        /** @description An operation, identified by its verb. Unknown fields are refused. */
         Operation: {
             /** @constant */
             do: "get";
@@ -320,7 +320,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @enum {unknown} */
             do: "put" | "update";
@@ -331,7 +331,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "append";
@@ -343,7 +343,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "remove";
@@ -354,7 +354,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "add";
@@ -365,7 +365,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true from a peer. */
+            /** @description A peer's id, or true for the calling peer. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "patch";
@@ -429,17 +429,17 @@ export interface components {
         };
         /** @description Identifies a kept message in its session. */
         MessageID: string;
-        /** @description For each peer that one of the lists names; it must name somebody. */
+        /** @description The message goes to every peer that one of the lists names. At least one list must be non-empty. */
         To: {
             peers?: string[];
             users?: string[];
             refs?: string[];
             roles?: string[];
         };
-        /** @description Only peers may leave it out. Then the lock lasts as long as the peer. */
+        /** @description Only peers may omit the TTL. The lock then lasts as long as the peer. */
         LockTTL: number;
         /**
-         * @description Any number of owners hold a shared lock together.
+         * @description Any number of owners can hold a shared lock at the same time.
          * @default exclusive
          * @enum {unknown}
          */
@@ -450,7 +450,7 @@ export interface components {
          */
         Permits: number;
         /**
-         * @description How long nobody is granted the lock after the lease has expired.
+         * @description How long the lock stays unavailable after its lease has expired.
          * @default 0
          */
         Delay: number;
@@ -653,17 +653,17 @@ export interface components {
             details?: components["schemas"]["Details"];
         };
         /**
-         * @description The set is closed.
+         * @description An error code from a fixed list.
          * @enum {unknown}
          */
         Code: "bad_request" | "unauthenticated" | "forbidden" | "not_found" | "no_session" | "conflict" | "locked" | "stale_fence" | "not_holder" | "lock_timeout" | "wrong_type" | "limit_exceeded" | "rate_limited" | "session_ended" | "unavailable" | "unknown_outcome" | "internal";
         /**
-         * @description `never`: asking again gives the same. `safe`: certainly not applied. `unknown`: perhaps applied.
+         * @description `never`: a retry gets the same error. `safe`: the request was not applied. `unknown`: it may have been applied.
          * @enum {unknown}
          */
         Retry: "never" | "safe" | "unknown";
         Details: {
-            /** @description What is wrong: a member like `then[2].if.rev`, a parameter, a header. */
+            /** @description The invalid part of the request: a field such as `then[2].if.rev`, a parameter or a header. */
             field?: string;
             feature?: string;
             reason?: string;
@@ -688,7 +688,7 @@ export interface components {
             max?: number;
             actual?: number;
             retry_after_ms?: components["schemas"]["Millis"];
-            /** @description Which operation of the transaction. */
+            /** @description The index of the operation in the transaction. */
             index?: number;
             request_id?: string;
             node?: string;
@@ -703,7 +703,7 @@ export interface components {
                 position: number;
             };
         };
-        /** @description What a watcher gets at once. */
+        /** @description One frame of a watcher's stream. */
         Frame: {
             snapshot: components["schemas"]["Snapshot"];
             for?: components["schemas"]["Rev"];
@@ -739,9 +739,9 @@ export interface components {
         Entry: {
             key: components["schemas"]["Key"];
             value: components["schemas"]["Value"];
-            /** @description Changes since the key was created: 1, 2, 3 … */
+            /** @description The number of changes since the key was created, starting at 1. */
             version: components["schemas"]["Rev"];
-            /** @description Of its last change. */
+            /** @description The revision of the entry's last change. */
             rev: components["schemas"]["Rev"];
             created_rev: components["schemas"]["Rev"];
             by: components["schemas"]["By"];
@@ -752,7 +752,7 @@ export interface components {
         /** @description The author of a change. */
         By: {
             /**
-             * @description `server` is any caller that is not a peer, also a guest over HTTP. Trust `role`, not `kind`.
+             * @description `server` is any caller that is not a peer, including a guest over HTTP. Trust `role`, not `kind`.
              * @enum {unknown}
              */
             kind: "peer" | "server" | "system";
@@ -774,7 +774,7 @@ export interface components {
             state: "attached" | "detached";
             joined_at: components["schemas"]["Time"];
             joined_rev: components["schemas"]["Rev"];
-            /** @description With `who`: the node that has its socket. */
+            /** @description With `who`, the node that serves the peer's WebSocket. */
             node?: string;
         };
         Lock: {
@@ -787,32 +787,32 @@ export interface components {
                 owner: string;
                 fence: components["schemas"]["Fence"];
                 since: components["schemas"]["Time"];
-                /** @description As the leader counts it. Absent in snapshots, if the leader cannot be asked, and without a TTL. */
+                /** @description The remaining time according to the leader. It is absent in snapshots, if the leader is unreachable, and for a lock without a TTL. */
                 expires_in_ms?: components["schemas"]["Millis"];
-                /** @description With `who`: the whole time of a lease. */
+                /** @description With `who`, the full length of the lease. */
                 ttl_ms?: components["schemas"]["Millis"];
                 delay_ms?: components["schemas"]["Millis"];
                 data?: components["schemas"]["Value"];
-                /** @description With `who`, like the next three. */
+                /** @description This field and the next three are present only with `who`. */
                 user?: string;
                 peer?: components["schemas"]["ID"];
-                /** @description Of the peer. */
+                /** @description The name of the peer. */
                 name?: string;
-                /** @description Of a caller without a token. */
+                /** @description The address of a caller without a token. */
                 address?: string;
             }[];
             queue: {
                 owner: string;
                 since: components["schemas"]["Time"];
-                /** @description With `who`, like the next three. */
+                /** @description This field and the next three are present only with `who`. */
                 user?: string;
                 peer?: components["schemas"]["ID"];
-                /** @description Of the peer. */
+                /** @description The name of the peer. */
                 name?: string;
-                /** @description Of a caller without a token. */
+                /** @description The address of a caller without a token. */
                 address?: string;
             }[];
-            /** @description For how long nobody gets the lock. Absent in snapshots, and if the leader cannot be asked. */
+            /** @description How much longer the lock stays unavailable. It is absent in snapshots, and if the leader is unreachable. */
             delay_ends_in_ms?: components["schemas"]["Millis"];
         };
         MessageEvent: {
@@ -894,7 +894,7 @@ export interface components {
             /** @enum {unknown} */
             state: "queue";
             waiting: number;
-            /** @description The first owners in line. */
+            /** @description The first owners in the queue. */
             next: string[];
             rev: components["schemas"]["Rev"];
             /** @description Only in the history with `all`, like `at`. */
@@ -907,7 +907,7 @@ export interface components {
             state: "joined" | "updated" | "detached" | "attached" | "left";
             peer: components["schemas"]["Peer"];
             /**
-             * @description Of one that has left.
+             * @description Why the peer has left.
              * @enum {unknown}
              */
             reason?: "left" | "removed" | "grace" | "expired";
@@ -921,7 +921,7 @@ export interface components {
             topic: components["schemas"]["Key"];
             id: components["schemas"]["MessageID"];
             /**
-             * @description A dropped message has given way to newer ones.
+             * @description A dropped message was evicted by newer ones.
              * @enum {unknown}
              */
             reason: "deleted" | "dropped";
@@ -936,7 +936,7 @@ export interface components {
             state: "started" | "ended";
             session: components["schemas"]["ID"];
             /**
-             * @description Of one that has ended.
+             * @description Why the session has ended.
              * @enum {unknown}
              */
             reason?: "ended" | "empty" | "idle";
@@ -961,7 +961,7 @@ export interface components {
             /** @description How many keys have a value that is not in `counts`. */
             other?: number;
             total?: number;
-            /** @description At which the counts are exact. Not a position from which to resume. */
+            /** @description The revision at which the counts are exact. A stream cannot be resumed from it. */
             rev?: components["schemas"]["Rev"];
             /**
              * @description Why `counts` is null.
@@ -1026,7 +1026,7 @@ export interface components {
             window: number;
             /** @description The unknown fields of the request. */
             ignored?: string[];
-            /** @description Those of the request that are in force. */
+            /** @description The options of the request that are in effect. */
             options?: ("deltas" | "interval_ms" | "own_locks" | "peer_count")[];
         };
         Limits: {
@@ -1055,7 +1055,7 @@ export interface components {
             version: components["schemas"]["Rev"];
             rev: components["schemas"]["Rev"];
         };
-        /** @description A repeated request gets no `value` if the entry was changed since the first answer. */
+        /** @description The response to a retry has no `value` if the entry has changed since the first response. */
         Computed: {
             value?: components["schemas"]["Value"];
             version: components["schemas"]["Rev"];
@@ -1078,7 +1078,7 @@ export interface components {
                 existed?: boolean;
                 fence?: components["schemas"]["Fence"];
                 entry?: components["schemas"]["Entry"] | null;
-                /** @description Of a `get` without `entry`. */
+                /** @description The revision of a `get` that has no `entry`. */
                 rev?: components["schemas"]["Rev"];
             }[];
         };
