@@ -11,7 +11,8 @@ import (
 func TestSettings_Conclusions(t *testing.T) {
 	// A letter is a voter: a and b check tokens with different keys, - checks none, o is too old to say, ? is down.
 	kinds := map[rune]*Settings{
-		'a': {true, map[string]string{"keys": "a"}}, 'b': {true, map[string]string{"keys": "b"}}, '-': {}, 'o': nil,
+		'a': {Tokens: true, Digests: map[string]string{"keys": "a"}}, '-': {}, 'o': nil,
+		'b': {Tokens: true, Digests: map[string]string{"keys": "b"}},
 	}
 	for voters, want := range map[string]string{
 		"-aa": "[1 2] true map[0:[auth]]",
