@@ -51,7 +51,8 @@ type Node struct {
 	relay       *relay
 	reader      reader
 	lateness    lateness
-	stopping    atomic.Bool // see WillStop
+	stopping    atomic.Bool   // see WillStop
+	intent      atomic.Uint32 // see AwaitTurnToStop
 	beatNow     signal
 	settings    *settingsExchange
 	losses      *lossRecord

@@ -33,6 +33,7 @@ const (
 	methodSettings   Method = 20 // by address, to a member: these are my settings, which are yours
 	methodLoad       Method = 21 // to a member: who causes its load
 	methodRefusals   Method = 22 // to a member: the writes to a room that it has refused
+	methodIntent     Method = 23 // to a voter: are you about to stop
 )
 
 type probeAnswer struct {
@@ -304,6 +305,8 @@ func (n *Node) serve(from Identity, m Method, req []byte, reply func([]byte, err
 		serveAsync(n, req, reply, n.serveLoad)
 	case methodRefusals:
 		serveAsync(n, req, reply, n.serveRefusals)
+	case methodIntent:
+		reply(encode(n.ownIntent()), nil)
 	case methodSettings:
 		serveAsync(n, req, reply, func(_ context.Context, s Settings) (any, error) { return n.settings.serve(from, s) })
 	case methodLeaderLost:

@@ -168,6 +168,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	forClients := o.stopTimeout / 2
 	select {
 	case <-ctx.Done():
+		o.awaitTurn(node, logger)
 		logger.Info("stopping after a signal", "drain_delay", o.drainDelay)
 		systemd("STOPPING=1")
 		node.WillStop()

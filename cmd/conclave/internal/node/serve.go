@@ -38,6 +38,7 @@ type serveOptions struct {
 	compareInterval                time.Duration
 	snapshotThreshold, trailingLog uint64
 	untilStdinEnds                 bool
+	stopWait                       time.Duration
 	stopTimeout, drainDelay        time.Duration
 	restore                        string
 	backups                        backupOptions
@@ -158,6 +159,8 @@ Restart the node after exit code 3. Codes 2 and 4 need an operator's attention f
 	f.BoolVar(&o.untilStdinEnds, cli.UntilStdinEnds, false,
 		"stop when standard input closes, for programs that run a node as a child process")
 	f.DurationVar(&o.stopTimeout, "stop-timeout", 15*time.Second, "how long a graceful shutdown may take")
+	f.DurationVar(&o.stopWait, "stop-wait", 0,
+		"after a signal, keep running for up to this long while the majority needs this node; 0: do not wait")
 	f.DurationVar(&o.drainDelay, "drain-delay", 0,
 		"after a signal, keep serving for this long while /readyz returns 503, so that a load balancer can drain the "+
 			"node")
@@ -190,6 +193,9 @@ func (o *serveOptions) check() (err error) {
 	}
 	if err := o.checkID(); err != nil {
 		return err
+	}
+	if o.stopWait < 0 {
+		return cli.Usagef("--stop-wait: want 0 or more, got %v", o.stopWait)
 	}
 	if o.drainDelay < 0 {
 		return cli.Usagef("--drain-delay: want 0 or more, got %v", o.drainDelay)
