@@ -35,6 +35,7 @@ NPM_CI = sdk/node_modules/.package-lock.json
 MAKEFLAGS += --no-print-directory
 
 .PHONY: build test quick test-go test-go-norace test-e2e test-hostile test-console test-typescript scenarios
+.PHONY: test-kubernetes manifest
 .PHONY: sdk sdk-build race-build bench-build bin/conclave
 .PHONY: livekit livekit-server soak sim faults upgrade bench bench-peers bench-clients fuzz lint lint-new apidiff
 .PHONY: version release dev clean
@@ -57,7 +58,7 @@ quick: ## for daily work: the Go packages, without the long tests, real processe
 # make lint runs vet.
 GO_TEST   = go test -vet=off -timeout 30m $(TESTFLAGS)
 RACE_TEST = $(if $(RACE),CGO_ENABLED=1) $(GO_TEST) $(RACE)
-LIBRARIES = $(filter-out $(shell go list $(PROGRAMS) ./sdk/scenarios),$(shell go list ./...))
+LIBRARIES = $(filter-out $(shell go list $(PROGRAMS) ./sdk/scenarios) %/charttest,$(shell go list ./...))
 
 # These packages embed nothing, so they are compiled while sdk-build runs.
 race-build:
@@ -79,6 +80,12 @@ test-e2e: bin/conclave ## the program: real processes, the command line, the dep
 # The loads take all CPU time that there is, so `make test` runs them last, and alone.
 test-hostile: ## every hostile load, for a short time
 	ROUNDS=1 $(GO_TEST) -run hostile_clients ./cmd/conclave
+
+test-kubernetes: bin/conclave ## the Helm chart on a real control plane; needs root and .ci/toolchains kubernetes
+	CONCLAVE=$(CURDIR)/bin/conclave $(GO_TEST) -count=1 ./deploy/charttest
+
+manifest: ## generates deploy/kubernetes/conclave.yaml from the Helm chart
+	go test -count=1 -v -run TestManifest ./deploy/charttest -update
 
 bench-build: ## compiles the module bench with its tests
 	cd bench && go vet ./...
@@ -191,7 +198,7 @@ version: ## writes the number in the file VERSION into every package's manifest
 apidiff: ## the exported Go API against that of the newest release: make apidiff FROM=0.2.0
 	.ci/apidiff $(APIDIFF) "$$(.ci/commit-of $(FROM))"
 
-release: ## programs, Debian packages, a list of modules and checksums, in dist/
+release: ## programs, Debian packages, the Helm chart, a list of modules and checksums, in dist/
 	deploy/release.sh $(VERSION)
 
 dev: ## three nodes on loopback

@@ -34,6 +34,8 @@ var versionIn = map[string][]string{
 	`conclave-client:<V>`:                         {"sdk/kotlin/README.md"},
 	`'dart/<V>'`:                                  {"sdk/dart/conclave/lib/src/connection.dart"},
 	`(?m)^version: <V>`:                           {"sdk/dart/*/pubspec.yaml"},
+	`(?m)^(?:version|appVersion): <V>`:            {"deploy/helm/Chart.yaml"},
+	`image: "conclave:<V>"`:                       {"deploy/kubernetes/conclave.yaml"},
 	`agent = 'js/<V>'`:                            {"sdk/client/src/connection.ts"},
 }
 

@@ -16,7 +16,7 @@ manual() {
   mkdir -p "$1"
   cp --parents --no-preserve=mode -t "$1" LICENSE NOTICE ./*.md api/openapi.yaml docs/*.{md,svg,png} docs/guides/*.md \
     sdk/{,*/}README.md deploy/README.md deploy/systemd/*.{service,env} deploy/{prometheus,kubernetes}/*.yaml \
-    deploy/grafana/*.json
+    deploy/grafana/*.json deploy/helm/*.{yaml,json} deploy/helm/templates/*
 }
 
 archive() {

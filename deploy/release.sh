@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds what a release has, in dist/: static programs and archives for all platforms, Debian packages, a list of the
-# modules in them (SBOM, CycloneDX), and checksums. With SOURCE_DATE_EPOCH, the packages are the same each time.
+# Builds what a release has, in dist/: static programs and archives for all platforms, Debian packages, the Helm
+# chart, a list of the modules (SBOM, CycloneDX), and checksums. With SOURCE_DATE_EPOCH, the archives and Debian
+# packages are the same each time.
 #
 #   deploy/release.sh                        # the version in the file VERSION
 #   deploy/release.sh 1.0.0 linux/amd64      # only these platforms
@@ -25,6 +26,11 @@ for platform in "${platforms[@]}"; do
     go build -trimpath -ldflags "-s -w -X main.version=$version" -o "$program" ./cmd/conclave
   deploy/package.sh "$version" "$platform" "$program" dist
 done
+if helm=$(PATH=$PATH:$HOME/.cache/conclave/kubernetes/bin command -v helm); then
+  "$helm" package deploy/helm --version "$version" --app-version "$version" --destination dist
+else
+  echo "no helm found: the Helm chart is not packaged" >&2
+fi
 go run "$sbom" bin -json -licenses -version "v$version" -output "dist/conclave-$version.cdx.json" "$program"
 (cd dist && sha256sum -- * > SHA256SUMS)
 cat dist/SHA256SUMS

@@ -3,14 +3,11 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/goccy/go-yaml"
 	"github.com/santhosh-tekuri/jsonschema/v6"
-
-	"conclave/cmd/conclave/cli"
 )
 
 // testdata/kubernetes.json says where its schemas are from.
@@ -35,15 +32,7 @@ func TestDeploy_the_manifests_fit_the_schemas_of_kubernetes(t *testing.T) {
 	if err := check(manifests); err != nil {
 		t.Error(err)
 	}
-	if check(strings.ReplaceAll(manifests, "preStop:", "prestop:")) == nil {
+	if check(strings.ReplaceAll(manifests, "readinessProbe:", "readinessprobe:")) == nil {
 		t.Error("a misspelt member is not found")
-	}
-
-	var hook []string
-	if err := yaml.Unmarshal(regexp.MustCompile(`\[/conclave.*`).Find([]byte(manifests)), &hook); err != nil {
-		t.Fatal(err)
-	}
-	if out, code := inProcess(t, append(hook[1:], "--help")...); code != cli.ExitDone || !strings.Contains(out, "preStop") {
-		t.Errorf("the command of preStop: %s", out)
 	}
 }

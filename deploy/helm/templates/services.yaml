@@ -1,0 +1,35 @@
+# Nodes find each other through this service. It lists pods before they are ready, because they become ready together.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "conclave.name" . }}-peers
+  labels:
+    {{ include "conclave.selector" . }}
+    app.kubernetes.io/component: peers
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{ include "conclave.selector" . }}
+  ports:
+    - {name: peer, port: 7500}
+    - {name: https, port: 7400}
+    - {name: admin, port: 7600}
+---
+# Clients connect here, and reach only nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "conclave.name" . }}
+  labels:
+    {{ include "conclave.selector" . }}
+  {{- with .Values.service.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ .Values.service.type }}
+  selector:
+    {{ include "conclave.selector" . }}
+  ports:
+    - {name: https, port: 7400, appProtocol: https}

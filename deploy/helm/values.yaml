@@ -1,0 +1,121 @@
+# The section "Kubernetes" of deploy/README.md explains the secrets, upgrades and scaling.
+
+image:
+  # Build deploy/docker/Dockerfile and push it to your registry. The chart needs version 0.4.0 or later.
+  repository: conclave
+  # The default is the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # The names of secrets with credentials for the registry.
+  pullSecrets: []
+
+# The number of nodes. Before you reduce it, remove the highest nodes with `conclave cluster remove`.
+replicas: 3
+# The number of nodes that bootstrap the cluster at its first start. It must not exceed `replicas`.
+bootstrapExpect: 3
+
+auth:
+  # If this is false, every caller that the network policy admits may do everything.
+  enabled: true
+  # A secret with keys.yaml, the files that it names, policy.yaml and monitor.secret. The default is NAME-access.
+  existingSecret: ""
+
+tls:
+  # A secret with the output of `conclave cert new`: ca.crt, and POD.pem for each pod. The default is NAME-certs.
+  existingSecret: ""
+  # The oldest TLS version that clients may use.
+  minVersion: "1.3"
+  certManager:
+    # Let cert-manager 1.15 or later issue and renew the certificates, instead of using an existing secret.
+    enabled: false
+    # An issuer that can sign an intermediate CA, as {name, kind, group}. The default is a self-signed root CA.
+    issuerRef: {}
+    # How many pods get a certificate. Scaling up to this number restarts no pod.
+    nodes: 5
+    # Additional host names under which clients reach the nodes.
+    dnsNames: []
+
+# The web origins whose pages may connect, such as https://app.example.com.
+corsOrigins: []
+# The networks (CIDR) of HTTP proxies, such as the ingress controller, whose X-Forwarded-For header is trusted.
+trustedProxies: []
+# The networks (CIDR) of TCP load balancers that send the PROXY protocol.
+proxyProtocol: []
+# How long idle HTTP connections stay open. It must exceed the keep-alive time of your load balancer.
+idleTimeoutSeconds: 120
+
+# How long a terminating pod keeps voting while the majority needs it.
+stopWaitSeconds: 900
+# How long it then keeps serving, so that the service and load balancers notice that it is leaving.
+drainDelaySeconds: 15
+# How long a new pod must be ready before an update replaces the next one.
+minReadySeconds: 10
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+ingress:
+  enabled: false
+  className: ""
+  host: ""
+  # The secret with the certificate that browsers see. If it is empty, the controller uses its default certificate.
+  tlsSecret: ""
+  # The nodes speak HTTPS, and WebSockets stay open for long. Other controllers need their own annotations for both.
+  annotations:
+    nginx.ingress.kubernetes.io/backend-protocol: HTTPS
+    nginx.ingress.kubernetes.io/proxy-buffering: "off"
+    nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
+
+serviceMonitor:
+  # This needs the Prometheus Operator.
+  enabled: false
+  interval: 15s
+  # The labels by which your Prometheus selects service monitors.
+  labels: {}
+
+podDisruptionBudget:
+  enabled: true
+
+networkPolicy:
+  enabled: true
+  # Who may reach the client port. With an ingress or a service that is not of type ClusterIP, everybody may.
+  clients:
+    - podSelector:
+        matchLabels: {conclave-client: "true"}
+  # Who may reach the admin port.
+  monitoring:
+    - namespaceSelector:
+        matchLabels: {kubernetes.io/metadata.name: monitoring}
+
+# Kubernetes does not allow changing these after the installation.
+persistence:
+  size: 20Gi
+  storageClass: ""
+
+# The default limits of the rooms are derived from the memory limit.
+resources:
+  requests: {cpu: "1", memory: 2Gi}
+  limits: {memory: 2Gi}
+
+# No two pods run in the same domain of this node label, because they would fail together. "" allows it.
+antiAffinityTopologyKey: kubernetes.io/hostname
+topologySpreadConstraints: []
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+
+# Every flag of `conclave serve` has a variable, such as {name: CONCLAVE_LOG_FORMAT, value: json}.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
