@@ -3,11 +3,13 @@ package driver
 import conclave.ConclaveRoom
 import conclave.LockLost
 import conclave.Status
+import conclave.Watch
 import conclave.fields
 import conclave.flag
 import conclave.joinRoom
 import conclave.long
 import conclave.string
+import conclave.toJson
 import conclave.toText
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineScope
@@ -16,6 +18,7 @@ import kotlinx.coroutines.Job
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.launch
 import kotlinx.serialization.json.Json
+import kotlinx.serialization.json.JsonArray
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.json.JsonPrimitive
@@ -50,6 +53,20 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
             "wake" -> room.wake()
 
             "peers" -> return fields("names" to room.peers.value.mapNotNull { it.name }.sorted())
+
+            "peer_count" -> return fields("count" to room.peerCount.value)
+
+            "tally" -> background {
+                val prefix = call.text("prefix")
+                room.tally(prefix).collect { tell("tally", "prefix" to prefix, "value" to toJson(it?.counts).toText()) }
+            }
+
+            "kept" -> return fields("value" to JsonArray(room.kept<JsonElement>(topic).value.map { it.data }).toText())
+
+            "delete_message" -> {
+                val message = room.kept<JsonElement>(topic).value.first { it.data == call.value }
+                room.deleteMessage(topic, message.id)
+            }
 
             "subscribe" -> subscribe(key, call.string("other"), call.string("listener"))
 
@@ -134,6 +151,11 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
         joined = joinRoom(call.text("room")) {
             servers(call.getValue("servers").jsonArray.map { it.jsonPrimitive.content })
             name = call.string("name")
+            watch = Watch(
+                keys = call["keys"]?.jsonArray?.map { it.jsonPrimitive.content },
+                peerCount = call.flag("peer_count"),
+                interval = call.long("interval_ms")?.milliseconds,
+            )
             joinTimeout = 120.seconds
             writeTimeout = 120.seconds
             token {

@@ -55,6 +55,9 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
         it.values.sortedWith(compareBy(Peer::joinedRev, Peer::id))
     }
 
+    /** The number of peers, including this client. It is also available with `Watch(peerCount = true)`. */
+    public val peerCount: StateFlow<Int> = View(core.state, "peerCount", { it.peerCount ?: it.peers.size }) { it }
+
     /** The current state of the connection. */
     public val status: StateFlow<Status> = core.status.asStateFlow()
 
@@ -66,6 +69,7 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
 
     /** The presence values of the other peers, by peer id. */
     public val presence: StateFlow<Map<String, JsonElement>> = core.presence.others.asStateFlow()
+        get() = field.also { core.watch.checkPresence() }
 
     /** Returns a handle for a store, optionally with its own timeout for writes. Stores need not be created. */
     public fun store(name: String, writeTimeout: Duration = this.writeTimeout): ConclaveStore =
@@ -121,15 +125,56 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
     public inline fun <reified T> messages(topic: String): Flow<Message<T>> = messages(topic, serializer<T>())
 
     /** Like the other `messages`, with an explicit serializer. */
-    public fun <T> messages(topic: String, serializer: KSerializer<T>): Flow<Message<T>> =
-        core.messages.flow { it.topic == topic }.mapNotNull {
-            try {
-                Message(topic, core.values.decodeValue(topic, serializer, it.data), it.from)
-            } catch (e: ConclaveException) {
-                core.report(e)
-                null
+    public fun <T> messages(topic: String, serializer: KSerializer<T>): Flow<Message<T>> {
+        core.watch.checkTopic(topic)
+        return core.messages.flow { it.topic == topic }.mapNotNull {
+            orReport { Message(topic, core.values.decodeValue(topic, serializer, it.data), it.from) }
+        }
+    }
+
+    /**
+     * Follows the messages that a topic keeps, oldest first. They include this client's own. A message that is not a
+     * [T] is left out, and reported to [errors].
+     */
+    public inline fun <reified T> kept(topic: String): StateFlow<List<KeptMessage<T>>> = kept(topic, serializer<T>())
+
+    /** Like the other `kept`, with an explicit serializer. */
+    public fun <T> kept(topic: String, serializer: KSerializer<T>): StateFlow<List<KeptMessage<T>>> {
+        core.watch.checkTopic(topic)
+        if (!core.keepsMessages) throw badRequest("the servers are too old for kept messages")
+        return View(core.state, listOf("kept", topic, serializer.descriptor), { it.kept[topic] }) { messages ->
+            messages.orEmpty().mapNotNull {
+                orReport { KeptMessage(it.id, core.values.decodeValue(topic, serializer, it.data), it.from, it.name) }
             }
         }
+    }
+
+    private fun <T> orReport(decode: () -> T): T? = try {
+        decode()
+    } catch (e: ConclaveException) {
+        core.report(e)
+        null
+    }
+
+    /** Deletes a kept message for everybody. An absent message is not an error. */
+    public suspend fun deleteMessage(topic: String, id: String) {
+        call(fields("do" to "delete_message", "topic" to topic, "message" to id))
+    }
+
+    /** Removes a peer from the room. Its user is also banned, unless [bar] is false. */
+    public suspend fun removePeer(id: String, bar: Boolean = true) {
+        call(fields("do" to "remove_peer", "peer" to id, "bar" to bar))
+    }
+
+    /** Gives a peer another role. */
+    public suspend fun setRole(id: String, role: String) {
+        call(fields("do" to "set_role", "peer" to id, "role" to role))
+    }
+
+    /** Ends the session, which deletes its data and closes the room for everybody. */
+    public suspend fun end() {
+        call(fields("do" to "end"))
+    }
 
     /** Checks the connection now. Call it when the app comes to the foreground, and when the network changes. */
     public fun wake() {

@@ -5,6 +5,7 @@ import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.StateFlow
 import kotlinx.serialization.KSerializer
 import kotlinx.serialization.json.JsonElement
+import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.serializer
 import kotlin.time.Duration
 
@@ -13,19 +14,32 @@ import kotlin.time.Duration
  *
  * Reads use the local copy, and never wait. Writes take effect in the order of the calls, each at most once, and return
  * when the local copy includes them. They throw [ConclaveException]. Every function is safe on the main thread.
+ *
+ * If the room has a [Watch], whatever needs the local copy of an unwatched key throws `bad_request`.
  */
 public open class ConclaveStore internal constructor(
     internal val core: Core,
     private val store: String,
     internal val writeTimeout: Duration,
 ) {
-    /** All entries, in the order of their creation. */
-    public val entries: StateFlow<List<Entry>> = View(core.state, listOf("entries", store), { it.stores[store] }) {
+    private val entryList: StateFlow<List<Entry>> = View(core.state, listOf("entries", store), { it.stores[store] }) {
         it.orEmpty().values.sortedWith(compareBy(Entry::createdRev, Entry::key))
     }
 
+    /** All watched entries, in the order of their creation. */
+    public val entries: StateFlow<List<Entry>> get() = entryList.also { core.watch.checkStore(store) }
+
     /** Returns a key's entry with its exact JSON, or `null` if the key is absent. */
-    public fun entry(key: String): Entry? = core.state.value[Place(store, key)]
+    public fun entry(key: String): Entry? = core.state.value[watched(key)]
+
+    /** Reads a key's entry from the servers. The read is linearizable, and also works for an unwatched key. */
+    public suspend fun fetch(key: String): Entry? = call(Place(store, key).request("get"))?.obj("entry")?.toEntry()
+
+    /**
+     * Emits the counts by value of the keys under a prefix, and then each change. The keys need not be watched. It
+     * emits `null` while the policy hides the counts, fails if the servers refuse, and completes when the room ends.
+     */
+    public fun tally(prefix: String): Flow<Tally?> = core.tallies.follow(store, prefix)
 
     /** Returns a key's value, or `null` if the key is absent. Throws `wrong_type` if the value is not a [T]. */
     public inline fun <reified T> get(key: String): T? = get(key, serializer<T>())
@@ -39,7 +53,7 @@ public open class ConclaveStore internal constructor(
 
     /** Like the other `value`, with an explicit serializer. */
     public fun <T> value(key: String, serializer: KSerializer<T>): StateFlow<T?> {
-        val place = Place(store, key)
+        val place = watched(key)
         return View(core.state, listOf(place, serializer.descriptor), { it[place]?.value }) {
             try {
                 core.values.decode(key, serializer, it)
@@ -54,9 +68,9 @@ public open class ConclaveStore internal constructor(
      * Emits each later change of the keys with this prefix, and completes when the room ends. After a long outage, it
      * emits only the net changes. A collector that falls 10,000 changes behind fails with `limit_exceeded`.
      */
-    public fun changes(prefix: String = ""): Flow<Change> = core.changes.flow {
-        it.store == store &&
-            it.key.startsWith(prefix)
+    public fun changes(prefix: String = ""): Flow<Change> {
+        watched("$prefix*")
+        return core.changes.flow { it.store == store && it.key.startsWith(prefix) }
     }
 
     /** Replaces a value. The entry is deleted after [ttl], and with [bind] when this peer leaves the room. */
@@ -107,7 +121,7 @@ public open class ConclaveStore internal constructor(
 
     /** Like the other `change`, with an explicit serializer. */
     public suspend fun <T> change(key: String, serializer: KSerializer<T>, transform: (T?) -> T): T {
-        val place = Place(store, key)
+        val place = watched(key)
         val fence = core.locks.fences[place]
         lateinit var result: Pair<T, JsonElement>
         val write = Write(writeTimeout, isConditional = true) {
@@ -130,10 +144,10 @@ public open class ConclaveStore internal constructor(
         key: String,
         wait: Duration = Duration.INFINITE,
         block: suspend CoroutineScope.(fence: Long) -> T,
-    ): T = core.locks.use(Place(store, key), wait, block)
+    ): T = core.locks.use(watched(key), wait, block)
 
     /** Returns the claim on a key. */
-    public fun claim(key: String): Claim = Claim(core, Place(store, key), writeTimeout)
+    public fun claim(key: String): Claim = Claim(core, watched(key), writeTimeout)
 
     @PublishedApi
     internal suspend fun <T> compute(verb: String, key: String, serializer: KSerializer<T>, value: T): Unit =
@@ -146,6 +160,11 @@ public open class ConclaveStore internal constructor(
         serializer: KSerializer<T>,
         items: Array<out T>,
     ): Unit = core.perform(write(verb, key, "values" to items.map { core.values.encode(key, serializer, it) }))
+
+    private fun watched(key: String) = core.watch.checkKey(Place(store, key))
+
+    /** Sends a request in order with the writes, and returns its response. */
+    internal suspend fun call(body: JsonObject) = Write(writeTimeout) { body }.also { core.perform(it) }.response
 
     /** Makes an unconditional write, with the fence that the key has now. */
     internal fun write(verb: String, key: String, vararg more: Pair<String, Any?>): Write {

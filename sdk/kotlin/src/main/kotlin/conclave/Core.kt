@@ -14,10 +14,8 @@ import kotlinx.coroutines.flow.first
 import kotlinx.coroutines.job
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.withContext
-import kotlinx.serialization.json.JsonArray
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
-import kotlinx.serialization.json.JsonPrimitive
 import java.util.concurrent.CopyOnWriteArrayList
 import java.util.logging.Logger
 
@@ -36,6 +34,8 @@ internal class Core(room: String, options: RoomOptions) {
     val messages = Broadcast<Message<JsonElement>>()
     val errors = Broadcast<ConclaveException>()
     val values = Values(options.json)
+    val watch = options.watch
+    val tallies = Tallies(this)
     val requests = Requests()
     val replica = Replica(this)
     val writer = Writer(this)
@@ -46,6 +46,8 @@ internal class Core(room: String, options: RoomOptions) {
 
     /** Called on the room's dispatcher for each change, after its whole revision is visible. */
     val observers = CopyOnWriteArrayList<(Change) -> Unit>()
+
+    @Volatile var keepsMessages = false
 
     /** The client is connected, and its local copy is complete. */
     private val ready = MutableStateFlow(false)
@@ -109,12 +111,15 @@ internal class Core(room: String, options: RoomOptions) {
             lease.end()
         }
         if (!welcome.flag("stream_resumed")) replica.reset()
-        state.value = state.value.copy(self = welcome.string("peer"))
+        val peerCount = state.value.peerCount.takeIf { welcome.lists("options", "peer_count") }
+        state.value = state.value.copy(self = welcome.string("peer"), peerCount = peerCount)
+        keepsMessages = welcome.lists("features", "kept_messages")
         requests.connected(socket)
         lease.connected(helloSentAt, welcome.long("grace_ms"))
-        presence.nodesRemember = JsonPrimitive("presence") in (welcome["features"] as? JsonArray).orEmpty()
+        presence.nodesRemember = welcome.lists("features", "presence")
         presence.resend()
         setStatus(Status.Connected(isNewPeer, isNewSession))
+        tallies.connected(isNewSession)
         isNewSession = false
     }
 
@@ -166,6 +171,7 @@ internal class Core(room: String, options: RoomOptions) {
         joined.completeExceptionally(endError())
         failEverything(endError())
         listOf(statusChanges, changes, messages, errors).forEach { it.close() }
+        tallies.close()
         scope.cancel()
     }
 

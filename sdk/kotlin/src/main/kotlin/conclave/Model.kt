@@ -52,6 +52,9 @@ public data class Peer(
 /** A message, ephemeral or not. */
 public data class Message<out T>(val topic: String, val data: T, val from: Author)
 
+/** A message that its topic keeps. [name] is that of the sending peer, which may have left since. */
+public data class KeptMessage<out T>(val id: String, val data: T, val from: Author, val name: String?)
+
 /** The recipients of a message: everybody who is in one of these lists. */
 public data class Recipients(
     val peers: List<String> = emptyList(),
@@ -74,6 +77,9 @@ private fun JsonObject?.toAuthor() =
     Author(this?.string("peer"), this?.string("user"), this?.string("ref"), this?.string("role"))
 
 internal fun JsonObject.toMessage() = Message(requireNotNull(string("topic")), getValue("data"), obj("from").toAuthor())
+
+internal fun JsonObject.toKept() =
+    KeptMessage(requireNotNull(string("id")), getValue("data"), obj("from").toAuthor(), string("name"))
 
 internal fun JsonObject.toEntry() = Entry(
     key = requireNotNull(string("key")),

@@ -1,11 +1,16 @@
 package conclave
 
+import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
 
 /** The room at one revision. It is immutable, so any thread can read it. */
 internal data class State(
     val stores: Map<String, Map<String, Entry>> = emptyMap(),
     val peers: Map<String, Peer> = emptyMap(),
+    /** The number of peers, if the node sends it instead of their list. */
+    val peerCount: Int? = null,
+    /** The kept messages of each topic, oldest first. */
+    val kept: Map<String, List<KeptMessage<JsonElement>>> = emptyMap(),
     val self: String? = null,
     /** Whether this peer may believe that it still has its claims. See [Lease]. */
     val trusted: Boolean = true,
@@ -31,8 +36,13 @@ internal class Replica(private val core: Core) {
 
     fun receive(frame: JsonObject) {
         val page = frame.obj("snapshot")
+        val tally = frame.obj("tally")
         if ("reset" in frame) {
             reset()
+        } else if (tally != null) {
+            core.tallies.receive(frame.long("for"), tally)
+        } else if ("peer_count" in frame) {
+            core.publish(core.state.value.copy(peerCount = frame.long("peer_count")?.toInt()), emptyList())
         } else if (page != null) {
             pages += page
             if (!frame.flag("more")) replace(requireNotNull(frame.long("rev")))
@@ -57,6 +67,7 @@ internal class Replica(private val core: Core) {
             }
         }
         val peers = pages.flatMap { it.objects("peers") }.map { it.toPeer() }.associateBy { it.id }
+        val kept = pages.flatMap { it.objects("messages") }.groupBy({ it.string("topic").orEmpty() }, { it.toKept() })
         grants.clear()
         for (lock in pages.flatMap { it.objects("locks") }) {
             val own = lock.objects("holders").find { it.string("owner") == old.self }
@@ -69,7 +80,7 @@ internal class Replica(private val core: Core) {
             val after = stores[name].orEmpty()
             (before.keys + after.keys).filter { before[it] != after[it] }.map { Change(name, it, after[it]) }
         }
-        core.publish(old.copy(stores = stores, peers = peers), changes.sortedBy { it.entry?.rev })
+        core.publish(old.copy(stores = stores, peers = peers, kept = kept), changes.sortedBy { it.entry?.rev })
         core.locks.replaced(rev)
         core.presence.replaced()
     }
@@ -77,6 +88,7 @@ internal class Replica(private val core: Core) {
     private fun applyRevision(events: List<JsonObject>) {
         val old = core.state.value
         var peers = old.peers
+        val lists = HashMap<String, MutableList<KeptMessage<JsonElement>>>()
         val stores = HashMap<String, MutableMap<String, Entry>>()
         val changes = mutableListOf<Change>()
         for (event in events) {
@@ -89,20 +101,33 @@ internal class Replica(private val core: Core) {
                     changes += Change(name, key, entry)
                 }
 
+                "message", "message_deleted" -> {
+                    val id = event.string("id") ?: continue
+                    val topic = event.string("topic").orEmpty()
+                    val list = lists.getOrPut(topic) { old.kept[topic].orEmpty().toMutableList() }
+                    if (type == "message") list.add(event.toKept()) else list.removeAll { it.id == id }
+                }
+
                 "peer" -> {
                     val peer = requireNotNull(event.obj("peer")).toPeer()
                     peers = if (event.string("state") == "left") peers - peer.id else peers + (peer.id to peer)
                 }
             }
         }
-        if (changes.isEmpty() && peers === old.peers) return
-        core.publish(old.copy(stores = (old.stores + stores).filterValues { it.isNotEmpty() }, peers = peers), changes)
+        if (changes.isEmpty() && lists.isEmpty() && peers === old.peers) return
+        val remaining = (old.stores + stores).filterValues { it.isNotEmpty() }
+        core.publish(old.copy(stores = remaining, peers = peers, kept = old.kept + lists), changes)
     }
 
     private fun announce(event: JsonObject) {
         val state = event.string("state")
         when (event.string("type")) {
-            "message" -> core.deliver(event.toMessage())
+            "message" -> {
+                val message = event.toMessage()
+                // The sender gets a kept message for its list, even if it has not asked for an echo.
+                val isOwn = "id" in event && message.from.peer == core.state.value.self
+                if (!isOwn || event.flag("echo")) core.deliver(message)
+            }
 
             "peer" -> core.presence.peerChanged(event.obj("peer")?.string("peer"), state)
 

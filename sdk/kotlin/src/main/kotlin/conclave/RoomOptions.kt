@@ -29,6 +29,12 @@ public class RoomOptions internal constructor() {
     /** How long a disconnected peer stays. It applies only if this client starts the session and may `open` rooms. */
     public var grace: Duration? = null
 
+    /** How many messages each topic keeps for late joiners. It applies only if this client may `open` rooms. */
+    public var keep: Map<String, Int>? = null
+
+    /** Limits what this client receives. By default, it receives everything. */
+    public var watch: Watch = Watch()
+
     /** How long [joinRoom] keeps trying. Once the client has joined, it reconnects indefinitely. */
     public var joinTimeout: Duration = 15.seconds
 
@@ -83,6 +89,6 @@ public class RoomOptions internal constructor() {
         "data" to data,
         "profile" to profile,
         "grace_ms" to grace?.inWholeMilliseconds,
-        "watch" to listOf(fields()),
-    )
+        "keep" to keep,
+    ) + watch.hello()
 }

@@ -24,6 +24,7 @@ internal class Write(
 ) {
     /** Cancelling it withdraws a write that was not sent yet. */
     val done = CompletableDeferred<Unit>()
+    var response: JsonObject? = null
     var isSent = false
     var refusal: ConclaveException? = null
 }
@@ -100,7 +101,7 @@ internal class Writer(private val core: Core) {
         try {
             if (request != null) {
                 writes.forEach { it.isSent = true }
-                request.response.await()
+                write.response = request.response.await()
                 core.lease.confirm(sentAt)
                 // The event precedes the response, except after a reset: then the snapshot has the write.
                 if (core.replica.rev == null) core.awaitReady()

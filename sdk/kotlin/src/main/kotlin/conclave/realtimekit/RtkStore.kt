@@ -43,6 +43,7 @@ public class RtkStore internal constructor(
         private set
 
     init {
+        room.core.watch.checkKey(Place(id, "*"))
         room.core.observers += ::changed
     }
 
