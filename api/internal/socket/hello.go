@@ -116,6 +116,9 @@ func (k *Socket) answerHello(r *Request) {
 		return
 	}
 	k.client, k.helloID, k.forgetsRepeats = h.client, r.ID, h.forgetsRepeats
+	// An overloaded node must not blame the client with a final close code. Each step below has a deadline of its own.
+	k.setEntering(true)
+	defer k.setEntering(false)
 	err := k.authenticate(h)
 	var entered *fsm.Result
 	switch {
@@ -130,6 +133,12 @@ func (k *Socket) answerHello(r *Request) {
 		return
 	}
 	k.startStream(r, h, entered)
+}
+
+func (k *Socket) setEntering(entering bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.entering = entering
 }
 
 // authenticate determines who sends a hello. Without a valid token for this room, only a peer can go on, with its

@@ -91,6 +91,7 @@ type Socket struct {
 	queue        []Item    // written in this order
 	known        bool      // a hello came with a valid token, or needed none
 	stranger     bool      // the token of a hello was refused
+	entering     bool      // a hello has arrived, and the node is working on it
 	joined       bool      // hello has been answered
 	ending       bool      // the client has asked to end the session; the response must precede the close
 	leaving      bool      // the client has asked to leave; the writer does not check the peer any more
@@ -363,7 +364,7 @@ func (k *Socket) Tick(t watch.TickInfo) {
 	k.mu.Lock()
 	k.tellPlaces(now)
 	stranger := k.stranger
-	helloInTime := k.joined || t.Now.Sub(k.since) < pace.Greeting
+	helloInTime := k.joined || k.entering || t.Now.Sub(k.since) < pace.Greeting
 	if silent >= pace.Ping && now-k.lastPing >= pace.Ping.Milliseconds() {
 		k.ping, k.lastPing = true, now
 		k.wakeWriter()

@@ -1,0 +1,37 @@
+package api
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"conclave/access/token"
+	"conclave/api/internal/protocol"
+	"conclave/client/wire"
+)
+
+// slowAuth verifies a token once it is allowed to go on.
+type slowAuth struct {
+	keys        *keyFile
+	asked, goOn chan struct{}
+}
+
+func (a slowAuth) Verify(ctx context.Context, text string) (*token.Identity, error) {
+	close(a.asked)
+	<-a.goOn
+	return a.keys.Verify(ctx, text)
+}
+
+// When thousands join at once, a join may take longer than a client has to send its hello.
+func TestSocket_IsNotClosedForGoodWhileTheNodeWorksOnItsHello(t *testing.T) {
+	auth := slowAuth{newKeyFile(t), make(chan struct{}), make(chan struct{})}
+	s := newSocketServer(t, Config{Auth: auth, Pace: protocol.Pace{Greeting: 2 * time.Second, Ping: 5 * time.Second}})
+	c := s.dial("r")
+	id := c.send("hello", `"v":1,`+auth.keys.hello("ada", "guest"))
+	<-auth.asked
+	s.wantClose(s.dial("r"), wire.CloseProtocol) // so the time of the earlier socket is over, too
+	close(auth.goOn)
+	if f := c.answer(id); f.Error != nil {
+		t.Errorf("got %+v", f.Error)
+	}
+}
