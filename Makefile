@@ -46,7 +46,7 @@ build: ## bin/conclave, a static binary
 # PARTS are the targets that `make test` runs, the longest first. They wait much of the time, so three run side by side;
 # with more, tests starve on two cores. ALSO names more of them. .ci/parts leaves out what this machine has no toolchain
 # for, and ends with a table.
-PARTS = test-go test-e2e test-typescript test-go-norace $(ALSO) $(CLIENTS) test-console scenarios bench-build
+PARTS = test-go test-e2e test-typescript test-go-norace $(ALSO) $(CLIENTS) test-kubernetes test-console scenarios bench-build
 CLIENTS = $(patsubst sdk/%/check,test-%,$(wildcard sdk/*/check))
 
 test: ## the whole suite, end-to-end tests over real processes included

@@ -28,7 +28,7 @@ const stopPatience = 15
 // in either case.
 //
 // A node first announces that it is leaving, and only then asks the other voters what they intend. So of two nodes that
-// try at once, at least one sees the other and withdraws. This holds across elections, because no leader keeps a record.
+// try at once, at least one sees the other and withdraws. No leader is involved, so this holds across elections.
 func (n *Node) AwaitTurnToStop(ctx context.Context, needed func()) (reason string, err error) {
 	needed = sync.OnceFunc(needed)
 	for {

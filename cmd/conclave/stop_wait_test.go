@@ -43,7 +43,7 @@ func TestRegression_of_two_nodes_that_are_told_to_stop_at_once_one_waits(t *test
 // Each of the two nodes used to wait for the third one, which was never coming back.
 func TestRegression_a_whole_cluster_stops_while_one_node_is_down(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, "--stop-wait", "1h")
+	c := startCluster(t, 3, "--stop-wait", "1h", "--drain-delay", "3s")
 	c.nodes[2].kill()
 	c.nodes[0].signal(syscall.SIGTERM)
 	eventually(t, "n1 waits", c.nodes[0].waitsToStop)
@@ -65,7 +65,7 @@ func TestStopWait_ends(t *testing.T) {
 		{"1h", "there is no leader", 3, 2},
 		{"1h", "too small", 1, 0},
 	} {
-		c := startCluster(t, test.nodes, "--stop-wait", test.wait)
+		c := startCluster(t, test.nodes, "--stop-wait", test.wait, "--timeout", "400ms")
 		for _, n := range c.nodes[1 : 1+test.down] {
 			n.kill()
 		}

@@ -2,6 +2,7 @@ package charttest
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -14,7 +15,8 @@ import (
 const (
 	// The probes must work although the client port expects the PROXY protocol from the kubelet's address.
 	install = `helm install conclave repo/deploy/helm --set drainDelaySeconds=1,minReadySeconds=0 \
-		--set proxyProtocol={10.244.0.1/32},ingress.enabled=true,ingress.host=rooms.example.com`
+		--set proxyProtocol={10.244.0.1/32},ingress.enabled=true,ingress.host=rooms.example.com \
+		--set-json 'extraEnv=[{"name": "CONCLAVE_DISK_LIMIT", "value": "5m"}]'`
 	upgrade = "helm upgrade conclave repo/deploy/helm --reuse-values --set "
 	// This client connects from another address.
 	asClient   = "nsenter --net=/run/netns/client ./conclave --ca certs/ca.crt --server conclave.conclave.svc:7400 "
@@ -46,9 +48,7 @@ func TestChart_from_install_to_uninstall(t *testing.T) {
 	awaitRollout(t, 3)
 	eventually(t, "a client writes", prints(t, asClient+"room open kept --lasting"+withToken+"; "+
 		asClient+"put kept answer 4242"+withToken, ""))
-	if out, err := try(t, asClient+"get kept answer"); err == nil || !strings.Contains(out, "token") {
-		t.Errorf("a client without a token got: %s", out)
-	}
+	eventually(t, "a client without a token is refused", prints(t, "! "+asClient+"get kept answer", "token"))
 
 	k.watchMajority(func() {
 		t.Log("== upgrade")
@@ -59,7 +59,7 @@ func TestChart_from_install_to_uninstall(t *testing.T) {
 		breakSecondPod(t)
 		eventually(t, "the budget allows no eviction",
 			prints(t, "kubectl get pdb conclave -o jsonpath='{.status.currentHealthy} {.status.disruptionsAllowed}'", "2 0"))
-		eviction := map[string]any{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": map[string]string{"name": "conclave-0"}}
+		eviction := json.RawMessage(`{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "conclave-0"}}`)
 		err := call(t.Context(), "POST", inNamespace+"/pods/conclave-0/eviction", eviction, nil)
 		if err == nil || !strings.Contains(err.Error(), "disruption budget") {
 			t.Fatalf("evicting a second pod: %v", err)
@@ -129,6 +129,9 @@ func applyOverRelease(t *testing.T) {
 	out := run(t, "sed 's/replicas: 3/replicas: 0/' repo/deploy/kubernetes/conclave.yaml | kubectl apply -n old -f -")
 	if strings.Contains(out, "created") {
 		t.Errorf("an object has a new name: %s", out)
+	}
+	if strings.Contains(run(t, "kubectl get statefulset conclave -n old -o yaml"), "preStop") {
+		t.Error("the old preStop hook is still there")
 	}
 	run(t, "helm install conclave repo/deploy/helm -n old --take-ownership --force-conflicts --set replicas=0")
 }

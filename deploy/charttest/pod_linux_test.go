@@ -169,7 +169,8 @@ func (p *pod) probe(ctx context.Context) bool {
 
 // report sets the pod's status.
 func (p *pod) report(ctx context.Context, ready bool) error {
-	condition := map[string]string{"type": "Ready", "status": "False", "lastTransitionTime": time.Now().Format(time.RFC3339)}
+	now := time.Now().Format(time.RFC3339)
+	condition := map[string]string{"type": "Ready", "status": "False", "lastTransitionTime": now}
 	if ready {
 		condition["status"] = "True"
 	}

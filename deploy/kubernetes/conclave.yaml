@@ -1,4 +1,4 @@
-# Three nodes in Kubernetes. Read deploy/README.md first: the nodes need an image, certificates, keys and a policy.
+# Three nodes in Kubernetes. They need an image and two secrets: see deploy/README.md.
 #   kubectl apply -n conclave -f deploy/kubernetes/conclave.yaml
 # "make manifest" generates this file from the Helm chart in deploy/helm.
 ---
