@@ -19,9 +19,10 @@ const (
 		--set-json 'extraEnv=[{"name": "CONCLAVE_DISK_LIMIT", "value": "5m"}]'`
 	upgrade = "helm upgrade conclave repo/deploy/helm --reuse-values --set "
 	// This client connects from another address.
-	asClient   = "nsenter --net=/run/netns/client ./conclave --ca certs/ca.crt --server conclave.conclave.svc:7400 "
-	asOperator = "./conclave --ca certs/ca.crt --operator-key operator.key " +
-		"--server conclave-0.conclave-peers.conclave.svc:7600 "
+	asClient = "nsenter --net=/run/netns/client ./conclave --ca certs/ca.crt --server conclave.conclave.svc:7400 "
+	// This is what the manual runs with kubectl exec, without a token.
+	asOperator = `nsenter --net="/run/netns/$(kubectl get pod conclave-0 -o jsonpath='{.metadata.uid}')" \
+		./conclave --ca certs/ca.crt --server localhost:7600 `
 	withToken = " --token-file app.token"
 )
 
