@@ -24,6 +24,11 @@ export function watchTally(core: Core, store: string, prefix: string, listener: 
   /** The id of the request on the present connection. */
   let id: number | undefined
   let timer: ReturnType<typeof setTimeout> | undefined
+  let isShown = false
+  const show = (tally?: Tally) => {
+    isShown = !!tally
+    listener(tally)
+  }
   const start = () => {
     clearTimeout(timer)
     if (id || !stops.length || connection.status !== 'connected') return
@@ -31,22 +36,23 @@ export function watchTally(core: Core, store: string, prefix: string, listener: 
     connection.request({ do: 'tally', store, prefix }, options).catch((e: ConclaveError) => {
       id = undefined
       if (!stops.length || connection.status !== 'connected') return
-      if (e.retry === 'never') core.report(e)
-      else timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1000))
+      if (e.retry !== 'never') return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1000)))
+      core.report(e)
+      if (isShown && stops.length) show() // the counts of an earlier connection would never be updated
     })
   }
   const stops = [
     core.on('status', (_, { newSession }) => {
       id = undefined
       start()
-      if (newSession) listener()
+      if (newSession) show()
     }),
     core.on('snapshot', start), // new rights come with a snapshot
     core.on('tally', (frame: Frame) => {
       const { counts, withheld, ...rest } = frame.tally!
       // A node that waits for more changes has nothing newer than what the listener has.
       if (frame.for !== id || withheld === 'min_changes') return
-      listener(counts ? freeze({ ...rest, counts: { __proto__: null as never, ...counts } } as Tally) : undefined)
+      show(counts ? freeze({ ...rest, counts: { __proto__: null as never, ...counts } } as Tally) : undefined)
     }),
   ]
   start()

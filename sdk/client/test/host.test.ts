@@ -1,9 +1,9 @@
 // What a host does, against real servers that check tokens.
 import { expect, test } from 'vitest'
-import { clusterWithTokens, sign } from '../../test/tokens.js'
+import { clusterWithTokens, setPolicy, sign } from '../../test/tokens.js'
 import { stage, until } from './people.js'
 
-const { enter } = stage(clusterWithTokens)
+const { address, enter } = stage(clusterWithTokens)
 const as = (user: string, role = 'guest') => enter({ token: sign(user, role) })
 
 test('end closes the room for everybody, after the earlier writes of the host', async () => {
@@ -52,4 +52,24 @@ test('a guest can do none of this until setRole makes it a host', async () => {
   await expect(host.end()).rejects.toMatchObject({ code: 'forbidden' })
   await expect(ada.setRole(eve, 'hots')).rejects.toThrow(/role/)
   await ada.end()
+})
+
+test('a peer that loses the right to a tally while it is disconnected does not keep the old counts', async () => {
+  const roles = { host: { all: true }, muted: { join: true } }
+  await setPolicy(address(), address().name, { roles })
+  const [[host], [ada, proxy]] = [await as('eve', 'host'), await as('ada', 'host')]
+  const totals: (number | undefined)[] = []
+  const errors: string[] = []
+  await host.set('vote/eve', 'soup')
+  ada.onError(e => errors.push(e.code))
+  ada.onTally('vote/', tally => totals.push(tally?.total))
+  await until(() => totals.length)
+  proxy.down = true
+  proxy.cut()
+  await host.setRole(ada.self!.peer, 'muted')
+  proxy.down = false
+  await until(() => errors.length)
+  expect([errors[0], totals.at(-1)]).toEqual(['forbidden', undefined])
+  await host.setRole(ada.self!.peer, 'host')
+  await until(() => totals.at(-1) === 1)
 })
