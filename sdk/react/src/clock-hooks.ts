@@ -1,6 +1,9 @@
 import type { Room } from '@conclave/client'
 import { useCallback, useMemo, useSyncExternalStore } from 'react'
 
+/** If the device's clock is set forward, `room.time` jumps too. The next ping corrects it within this time. */
+const correctionDelay = 3_000
+
 /** The hooks that follow the servers' clock. */
 export function createClockHooks<S extends object>(useRoom: () => Room<S>) {
   function useCountdown(endsAt: number | null | undefined, step = 1000): number {
@@ -13,8 +16,10 @@ export function createClockHooks<S extends object>(useRoom: () => Room<S>) {
         let timer: ReturnType<typeof setTimeout> | undefined
         const tick = () => {
           clearTimeout(timer)
+          const before = clock.left
           clock.left = timeLeft(room, endsAt)
           if (clock.left) timer = setTimeout(tick, clock.left % step || step)
+          else if (before > step) timer = setTimeout(tick, correctionDelay)
           changed()
         }
         const stop = room.onStatus(tick) // each new connection sets the clock

@@ -57,3 +57,16 @@ test('it is 0 on the server, and refuses a step that would never wait', () => {
   expect(renderToString(<Left step={1_000} />)).toBe('0')
   expect(() => renderToString(<Left step={0} />)).toThrow('step must be at least 1 ms')
 })
+
+test("it goes on if the device's clock jumps past the deadline, once the servers have corrected it", () => {
+  const endsAt = room.time + 30_000
+  const { result } = renderHook(() => useCountdown(endsAt))
+  ahead += 120_000 // the client cannot tell this from a sleep, until its ping has a response
+  pass(1_000)
+  ahead -= 120_000
+  pass(4_000)
+  expect(result.current).toBe(25_000)
+  ahead += 120_000 // a real sleep
+  pass(5_000)
+  expect([result.current, vi.getTimerCount()]).toEqual([0, 0])
+})
