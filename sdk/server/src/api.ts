@@ -1,5 +1,5 @@
 import type { Entry } from '@conclave/client'
-import { hasCode, segment } from './input.js'
+import { badRequest, hasCode, segment } from './input.js'
 import type { Call, Transport } from './transport.js'
 
 /** A condition or an operation of a transaction, in the format of the protocol. */
@@ -59,6 +59,7 @@ export class RoomApi {
 
   /** Lists entries in the order of their creation, as the client does. */
   async entries(store: string, prefix: string) {
+    if (prefix?.includes('*')) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: leave out the *`)
     const list = await this.list<Entry>(`/stores/${segment('store', store)}`, 'entries', {
       prefix: prefix || undefined,
     })

@@ -91,8 +91,10 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
   /** Lists the messages that a topic keeps, oldest first. */
   async messages<T extends TopicOf<S>>(
     topic: T,
-  ): Promise<{ id: string; data: MessageOf<S, T>; from: By; at: string }[]> {
-    return (await this.#api.list<never>(`/messages/${segment('topic', topic)}`, 'messages')).items
+  ): Promise<{ id: string; data: MessageOf<S, T>; from: By & { name?: string }; at: string }[]> {
+    type Stored = { id: string; data: MessageOf<S, T>; from: By; name?: string; at: string }
+    const { items } = await this.#api.list<Stored>(`/messages/${segment('topic', topic)}`, 'messages')
+    return items.map(message => ({ ...message, from: { ...message.from, name: message.name } }))
   }
 
   /** Deletes a kept message, if it still exists. */

@@ -89,6 +89,10 @@ test('a backend lists and deletes kept messages', async () => {
   expect(messages.map(message => message.data)).toEqual(['b', 'c'])
   await room.deleteMessage('chat', messages[0]!.id)
   expect(await room.messages('chat')).toMatchObject([{ data: 'c' }])
+
+  const peer = await join(room.name, 'zoe')
+  await peer.send('chat', 'd')
+  expect((await room.messages('chat')).at(-1)).toMatchObject({ data: 'd', from: { user: 'zoe', name: 'Zoë 🎉' } })
 })
 
 describe('a transaction', () => {
@@ -232,6 +236,7 @@ test('bad input names its cause, and changes nothing', async () => {
     ['ttl', () => signToken(key, { ...claims, ttl: 600 })],
     ['name of a room', () => backend.room('..')],
     ['name of a key', () => room.get('..')],
+    ['not a prefix', () => room.entries('vote/*')],
     ['undefined', () => room.set('k', undefined)],
     ['"x" is NaN', () => room.set('k', { x: Number.NaN })],
     ['a Promise', () => room.change('k', async () => 1)],
