@@ -85,6 +85,8 @@ function respond(request: Request, room: ReturnType<typeof describe>, onWrite: F
     case 'ping':
     case 'renew':
     case 'validate':
+    case 'tally':
+    case 'unwatch':
     case 'leave':
       return [{ id, ok: { rev, now, valid: true } }]
     case 'txn':

@@ -1,8 +1,10 @@
 // @vitest-environment jsdom
+import { joinRoom } from '@conclave/client'
 import { createRoomHooks, type RoomType } from '@conclave/react'
 import { cleanup, fireEvent, render, screen, waitFor } from '@testing-library/react'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { binary } from '../../test/cluster.js'
+import { fixedRoom } from '../src/fixed.js'
 import { startConclave } from '../src/index.js'
 import { createFixedProvider } from '../src/react.js'
 
@@ -99,3 +101,12 @@ void [
   // @ts-expect-error a chat message is a string
   <FixedRoom key={3} messages={{ chat: [{ from: 'ada', data: 1 }] }} />,
 ]
+
+test('a fixed room does not report a tally as a write', async () => {
+  const onWrite = vi.fn()
+  const room = await joinRoom('table', fixedRoom({ onWrite }))
+  room.onTally('vote/', () => undefined)()
+  await room.set('topic', 'Search')
+  await room.leave()
+  expect(onWrite.mock.calls.map(([op]) => op.do)).toEqual(['put'])
+})
