@@ -15,23 +15,24 @@ import (
 // guestUnderLoad writes and watches until its right is gone, or its node. It notes the greatest revisions of its writes
 // and of the events that it got.
 type guestUnderLoad struct {
-	c               *wsClient
-	wrote, saw      uint64
-	refused, failed bool
+	c          *wsClient
+	wrote, saw uint64
+	refused    bool
+	failed     error
 }
 
 func (g *guestUnderLoad) run(i int, written *atomic.Int64) {
 	for n := 0; !g.refused; n++ {
 		id := g.c.id + 1
 		g.c.id = id
-		if g.c.ws.WriteMessage(1, fmt.Appendf(nil, `{"id":%d,"do":"put","key":"k/%d","value":%d}`, id, i, n)) != nil {
-			g.failed = true
+		put := fmt.Appendf(nil, `{"id":%d,"do":"put","key":"k/%d","value":%d}`, id, i, n)
+		if g.failed = g.c.ws.WriteMessage(1, put); g.failed != nil {
 			return
 		}
 		for {
 			f, err := g.c.tryRead()
 			if err != nil {
-				g.failed = true
+				g.failed = err
 				return
 			}
 			for _, e := range f.Events {
@@ -101,7 +102,7 @@ func TestG13_ARightIsTakenAwayUnderLoad(t *testing.T) {
 		if g.refused {
 			refused++
 		} else if i%3 != leader {
-			t.Errorf("guest %d was not refused", i)
+			t.Errorf("guest %d was not refused: %v", i, g.failed)
 		}
 	}
 	if refused == 0 || written.Load() < 300 {

@@ -257,6 +257,7 @@ var verbRules = map[string]struct {
 	"txn":         {`"then":[{"do":"put","key":"k","value":1}]`, participants},
 	"watch":       {`"watch":[{}]`, everybody},
 	"unwatch":     {`"watch":99`, everybody},
+	"tally":       {`"prefix":"k"`, everybody},
 	"acquire":     {`"key":"mine"`, peersOnly},
 	"renew":       {`"key":"mine","fence":1`, peersOnly},
 	"release":     {`"key":"mine","fence":1`, peersOnly},

@@ -59,7 +59,8 @@ func New(cfg Config, node Node) *Server {
 		Pace: cfg.Pace, Clock: cfg.clock,
 	}, m)
 	svc := service.New(service.Config{
-		Auth: cfg.Auth, Profile: cfg.Profile, Profiles: protocol.Profiles(cfg.Profiles), AddressShare: cfg.AddressShare,
+		NodeID: node.ID(),
+		Auth:   cfg.Auth, Profile: cfg.Profile, Profiles: protocol.Profiles(cfg.Profiles), AddressShare: cfg.AddressShare,
 		TokenQuota: limit.Quota{PerS: cfg.TokenWritesPerS, Burst: cfg.TokenWritesBurst}, Log: cfg.Logger,
 		Wall: cfg.wall,
 	}, node, limits)

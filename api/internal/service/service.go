@@ -16,6 +16,7 @@ import (
 
 // Config has the settings of a Service. api.Config documents them; here only Auth may be zero.
 type Config struct {
+	NodeID       string
 	Auth         Authenticator
 	Profile      string
 	Profiles     map[string]protocol.Profile // all of them, also the built-in ones
@@ -44,7 +45,7 @@ type Service struct {
 // Recent.Observe, and run Recent.Run.
 func New(cfg Config, node Node, limits *limit.Limits) *Service {
 	return &Service{
-		Grants: NewGrants(), Recent: recent.New(node.ID(), cfg.Wall),
+		Grants: NewGrants(), Recent: recent.New(cfg.NodeID, cfg.Wall),
 		TokenQuota: cfg.TokenQuota, Closing: make(chan struct{}),
 		cfg: cfg, node: node, limits: limits, log: cfg.Log, auth: cfg.Auth, profiles: cfg.Profiles,
 	}
