@@ -2,9 +2,12 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -58,10 +61,54 @@ func listSessions(cmd *cobra.Command, conn *cli.Connection, h *client.HTTP, q cl
 	if err != nil {
 		return err
 	}
+	addSessionsOfOtherNodes(cmd.Context(), conn, q, found)
 	if len(found.Sessions) == 0 {
 		cli.PrintLine(cmd.ErrOrStderr(), "This node knows of no such session. %s", forgottenAtRestart)
 	}
 	return conn.Print(cmd.OutOrStdout(), found, func(w io.Writer) { printSessions(w, found) })
+}
+
+// addSessionsOfOtherNodes adds the ended sessions that any server in --server remembers, because the one that has
+// responded may have restarted since they ended. A server that does not respond in time is skipped.
+func addSessionsOfOtherNodes(ctx context.Context, conn *cli.Connection, q client.SessionSearch, found *wire.Sessions) {
+	servers, err := conn.Each()
+	if err != nil {
+		return // cannot happen after a successful request with the same settings
+	}
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	responses := make([]*wire.Sessions, len(servers))
+	var asking sync.WaitGroup
+	for i, h := range servers {
+		defer h.Close()
+		if len(servers) > 1 {
+			asking.Go(func() { responses[i], _ = h.Sessions(ctx, q) })
+		}
+	}
+	asking.Wait()
+	known := map[string]bool{}
+	for _, s := range found.Sessions {
+		known[s.Session] = true
+	}
+	for _, r := range responses {
+		if r == nil {
+			continue
+		}
+		found.More = found.More || r.More
+		for _, s := range r.Sessions {
+			if s.EndedAt != "" && !known[s.Session] {
+				known[s.Session] = true
+				found.Sessions = append(found.Sessions, s)
+			}
+		}
+	}
+	// Timestamps sort as strings. Live sessions have none, and stay in front.
+	slices.SortStableFunc(found.Sessions, func(a, b wire.SessionRecord) int {
+		return cmp.Compare(cmp.Or(b.EndedAt, "live"), cmp.Or(a.EndedAt, "live"))
+	})
+	if q.Limit > 0 && len(found.Sessions) > q.Limit {
+		found.Sessions, found.More = found.Sessions[:q.Limit], true
+	}
 }
 
 func printSessions(w io.Writer, found *wire.Sessions) {
