@@ -1,12 +1,14 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/declared"
 )
@@ -56,7 +58,7 @@ webhooks without a file stay as they are.`,
 			}
 			for _, c := range changes {
 				if err := c.Apply(cmd.Context()); err != nil {
-					return err
+					return namingFile(err, c.Path)
 				}
 				if !conn.AsJSON {
 					cli.PrintLine(out, "Applied %s.", c.What)
@@ -69,6 +71,18 @@ webhooks without a file stay as they are.`,
 	cmd.Flags().BoolVar(&yes, "yes", false, "apply the changes without asking")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show the changes")
 	return cmd
+}
+
+// namingFile adds a file's path to the message of a server's error. It does not wrap the error, because report
+// prints only that message.
+func namingFile(err error, path string) error {
+	var refused *wire.Error
+	if !errors.As(err, &refused) {
+		return err
+	}
+	named := *refused
+	named.Message = path + ": " + named.Message
+	return &named
 }
 
 // readDeclared reads the directory that the arguments of apply name.

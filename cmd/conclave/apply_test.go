@@ -64,7 +64,7 @@ func TestApply_policy_and_webhooks_from_files(t *testing.T) {
 	c.nodes[1].stop()
 	start(c.nodes[1])
 	eventually(t, "another node shows the difference",
-		prints("n2: the policy in the cluster differs.*\nn2: the webhook results", 0, "cluster", "status"))
+		prints("n2: the policy in the cluster differs from this node's.*\nn2: the webhook results", 0, "cluster", "status"))
 	const diff = `(?s)\n\+.*public/\*.*\n-- session.started.*another query`
 	must(diff, 0, "apply", dir, "--dry-run")
 	must(diff+".*nothing was changed", 2, "apply", dir)
@@ -72,6 +72,8 @@ func TestApply_policy_and_webhooks_from_files(t *testing.T) {
 	must("already matches", 0, "apply", dir)
 	eventually(t, "the difference is gone", noWarning)
 
+	saveFile(t, in("webhooks/results.yaml"), "key: missing\nurl: "+url)
+	must(`(?m)^bad_request: .*results\.yaml: .*"missing"`, 1, "apply", dir, "--yes")
 	must("has neither policy.yaml nor webhooks/", 2, "apply", t.TempDir())
 	saveFile(t, in("policy.yaml"), "roles: {guest: {raed: true}}")
 	must("policy.yaml.*raed", 2, "apply", dir, "--yes")

@@ -121,8 +121,8 @@ func (o *fileOptions) reconcile(
 	}
 	for _, c := range changes {
 		if !c.New || !o.starting.Load() {
-			found = append(found, fmt.Sprintf("%s in the cluster differs from %s, and stays in force: run conclave "+
-				"apply to see the difference and apply the file, or update the file", c.What, c.Path))
+			found = append(found, fmt.Sprintf("%s in the cluster differs from this node's %s, and stays in force: "+
+				"update the file, or run conclave apply on this node to see the difference and apply it", c.What, c.Path))
 			continue
 		}
 		switch err := c.Apply(ctx); {
