@@ -39,10 +39,20 @@ func (c *Counter) Released(rev uint64) map[int]Result {
 	return results
 }
 
+// forgetReleased is called when the last key has been deleted. The next poll must not show the result of the last one,
+// which may have been hidden.
+func (c *Counter) forgetReleased() {
+	for _, g := range c.gates {
+		g.released = nil
+	}
+}
+
 // passGates notes the changes of one revision. before is the sum of versions before them.
 func (c *Counter) passGates(before uint64, changes int, rev uint64) {
 	for minChanges, g := range c.gates {
-		g.changes += changes
+		if g.changes += changes; c.total == 0 {
+			g.released = new(c.Result(rev))
+		}
 		if step := uint64(minChanges); c.versions/step > before/step {
 			if g.changes >= minChanges {
 				g.released = new(c.Result(rev))

@@ -55,7 +55,6 @@ func New(scope Scope, session *fsm.Session) *Counter {
 
 // Recount starts again from a session, after frames were missed or another session has begun.
 func (c *Counter) Recount(session *fsm.Session) {
-	sameSession := session != nil && c.base != nil && session.ID == c.base.ID
 	c.counts, c.total, c.versions, c.fields = map[unique.Handle[string]]int{}, 0, 0, ""
 	c.Reached(session)
 	if session != nil {
@@ -65,14 +64,20 @@ func (c *Counter) Recount(session *fsm.Session) {
 		})
 	}
 	for _, g := range c.gates {
-		if g.changes = 0; !sameSession {
-			g.released = nil
-		}
+		*g = gate{} // the keys of its result may have been deleted in a missed frame
 	}
 }
 
 // Keys returns how many keys are counted.
 func (c *Counter) Keys() int { return c.total }
+
+// Unranked returns how many values the next Result has to rank. It is 0 if no key has changed since the last one.
+func (c *Counter) Unranked() int {
+	if c.fields != "" {
+		return 0
+	}
+	return len(c.counts)
+}
 
 // Apply counts the changes of the session's next frame.
 func (c *Counter) Apply(f *fsm.Frame) {
@@ -87,7 +92,9 @@ func (c *Counter) Apply(f *fsm.Frame) {
 			old = c.base.Entry(e.Store, e.Key)
 		}
 		c.add(old, -1)
-		c.add(e.Entry, 1)
+		if c.add(e.Entry, 1); c.total == 0 {
+			c.forgetReleased()
+		}
 		if c.changed == nil {
 			c.changed = map[string]*fsm.Entry{}
 		}

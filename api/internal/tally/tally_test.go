@@ -103,3 +103,27 @@ func TestGate_keepsTheResultsOfAllNodesApart(t *testing.T) {
 		t.Errorf("only %d results were released", releases)
 	}
 }
+
+// The next poll may be visible to callers from whom the last one was hidden.
+func TestGate_forgetsAResultWhoseKeysAreGone(t *testing.T) {
+	for name, next := range map[string]func(*room, *Counter){
+		"before anybody looks": func(r *room, c *Counter) {
+			c.Apply(r.write("a", "", "b", "", "c", "", "d", "", "e", ""))
+			c.Apply(r.write("f", `"new"`))
+		},
+		"with the next vote": func(r *room, c *Counter) {
+			c.Apply(r.write("a", "", "b", "", "c", "", "d", "", "e", "", "f", `"new"`))
+		},
+	} {
+		r, c := &room{entries: map[string]*fsm.Entry{}}, New(votes, nil)
+		c.Gate(5)
+		c.Apply(r.write("a", `"old"`, "b", `"old"`, "c", `"old"`, "d", `"old"`, "e", `"old"`))
+		if got := c.Released(r.rev)[5].Fields; !strings.Contains(got, `"old":5`) {
+			t.Fatalf("got %s, want the first poll's result", got)
+		}
+		next(r, c)
+		if got := c.Released(r.rev)[5].Fields; strings.Contains(got, "old") || strings.Contains(got, "new") {
+			t.Errorf("deleted %s: got %s, want no votes", name, got)
+		}
+	}
+}
