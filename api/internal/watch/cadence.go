@@ -92,7 +92,8 @@ func (c *cadence) releaseEvents() (pause time.Duration) {
 }
 
 func (c *cadence) releaseCounts() (pause time.Duration) {
-	now := c.feed.counts()
+	now, current := c.feed.sharedCounts(time.Now())
+	c.counts.requested = !current
 	for w := range c.counting {
 		w.counts = now
 		w.watcher.Wake(nil)

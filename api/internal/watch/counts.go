@@ -1,8 +1,10 @@
 package watch
 
 import (
+	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"conclave/access"
 	"conclave/api/internal/protocol"
@@ -20,6 +22,13 @@ const (
 
 // tallyKeyBytes is what each key costs towards the caller's rate of reads when a node first counts it.
 const tallyKeyBytes = 64
+
+// Ranking the values of a tally takes time in proportion to their number. A request pays tallyValueBytes for each, and
+// a feed waits restPerValue for each before it ranks again. That is a multiple of the time that the ranking takes.
+const (
+	tallyValueBytes = 16
+	restPerValue    = 3 * time.Microsecond
+)
 
 // sharedTally is a tally of a feed.
 type sharedTally struct {
@@ -61,22 +70,35 @@ func (f *feed) updateTallies(frames []*fsm.Frame, complete bool) {
 	}
 }
 
-// counts returns the current counts. Callers hold mu.
-func (f *feed) counts() *counts {
-	now := &counts{f.rev, f.session, make(map[tally.Scope]tallyResults, len(f.tallies))}
-	for scope, t := range f.tallies {
+// count returns the current counts with the given tallies, and how many values it had to rank. Callers hold mu.
+func (f *feed) count(scopes ...tally.Scope) (now *counts, ranked int) {
+	now = &counts{f.rev, f.session, make(map[tally.Scope]tallyResults, len(scopes))}
+	for _, scope := range scopes {
+		t := f.tallies[scope]
+		ranked += t.Unranked()
 		now.tallies[scope] = tallyResults{t.Result(f.rev), t.Released(f.rev)}
 	}
-	return now
+	return now, ranked
 }
 
-// startCounts makes the feed send counts to a follower, and returns the current ones.
-func (w *follower) startCounts() *counts {
+// sharedCounts returns the counts with all tallies. While the feed rests, they are the previous ones and not current.
+// So the work is bounded however many cadences ask. Callers hold mu.
+func (f *feed) sharedCounts(at time.Time) (_ *counts, current bool) {
+	if at.Before(f.restUntil) {
+		return f.lastCounts, false
+	}
+	now, ranked := f.count(slices.Collect(maps.Keys(f.tallies))...)
+	f.lastCounts, f.restUntil = now, at.Add(time.Duration(ranked+len(f.tallies))*restPerValue)
+	return now, true
+}
+
+// startCounts makes the feed send counts to a follower. It returns what feed.count does.
+func (w *follower) startCounts(scopes ...tally.Scope) (now *counts, ranked int) {
 	w.feed.mu.Lock()
 	defer w.feed.mu.Unlock()
 	w.feed.advance()
 	w.cadence.counting[w] = struct{}{}
-	return w.feed.counts()
+	return w.feed.count(scopes...)
 }
 
 // addTally adds a user to a tally. It returns how many keys had to be counted.
@@ -120,7 +142,8 @@ func (s *Stream) StartPeerCount() error {
 	if !s.options.PeerCount {
 		return nil
 	}
-	return s.sendPeerCount(s.follower.startCounts())
+	now, _ := s.follower.startCounts()
+	return s.sendPeerCount(now)
 }
 
 // AddTally starts a tally and sends its first frame.
@@ -145,7 +168,8 @@ func (s *Stream) AddTally(request uint64, scope tally.Scope) (refusal *wire.Erro
 	s.follower.feed.addGates(scope, minimums)
 	t := &watchedTally{request: request, scope: scope}
 	s.tallies = append(s.tallies, t)
-	now := s.follower.startCounts()
+	now, ranked := s.follower.startCounts(scope)
+	s.remote.Charge(ranked * tallyValueBytes)
 	if _, _, err := s.Follow(); err != nil { // the rights must not be older than the counts
 		return nil, err
 	}
@@ -171,10 +195,15 @@ func (s *Stream) SendCounts() error {
 	}
 	w.feed.mu.Lock()
 	now := w.counts
-	if now != nil && now.rev > s.viewRev {
+	switch {
+	case now == nil:
+	case now.rev > s.viewRev:
 		now = nil // the watcher may have lost a right in between
 		w.watcher.Wake(nil)
-	} else {
+	case s.Rights != nil && now.rev < s.Rights.since:
+		now, w.counts = nil, nil // it may have gained one, and the counted keys may have been deleted before
+		w.cadence.counts.request()
+	default:
 		w.counts = nil
 	}
 	w.feed.mu.Unlock()
@@ -215,8 +244,8 @@ func (s *Stream) sendPeerCount(now *counts) error {
 // even the timing of frames tells of hidden changes.
 func (s *Stream) sendTally(t *watchedTally, now *counts) error {
 	results, counted := now.tallies[t.scope]
-	if !counted || now.rev < t.rev || s.isOver(now) {
-		return nil // these counts are from before the tally was added
+	if !counted || now.rev <= t.rev && t.sent != "" || s.isOver(now) {
+		return nil // the stream has already looked at these counts, or at newer ones
 	}
 	result := s.visibleResult(t.scope, results, now.session)
 	if t.rev = now.rev; result.Fields == t.sent {

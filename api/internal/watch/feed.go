@@ -28,6 +28,8 @@ type feed struct {
 	pokes  atomic.Int32 // notices of changes that the feed's goroutine has not handled; it runs while there are any
 	queues atomic.Bool  // one of them has changed the queue of a lock
 
+	deltas mergedDeltas
+
 	mu          sync.Mutex
 	rev         uint64       // all frames up to this revision have been read
 	session     *fsm.Session // as of rev, nil if the room has none
@@ -37,6 +39,8 @@ type feed struct {
 	index       index
 	cadences    map[time.Duration]*cadence // by interval
 	tallies     map[tally.Scope]*sharedTally
+	lastCounts  *counts   // see sharedCounts
+	restUntil   time.Time // the tallies are not ranked again before
 }
 
 // follower is a stream as its feed knows it. The feed's mu guards the fields that change.
@@ -173,10 +177,14 @@ func (f *feed) advance() {
 	if complete && len(frames) == 0 && !newPolicy {
 		return
 	}
+	if f.lastCounts != nil && time.Now().After(f.restUntil) {
+		f.lastCounts, f.restUntil = nil, time.Time{} // they keep an old state of the session in memory
+	}
 	f.updateTallies(frames, complete)
 	for _, frame := range frames {
 		for _, e := range frame.Events {
 			complete = f.index.match(e) && complete
+			f.deltas.earn(e)
 		}
 	}
 	f.index.report(f.mark)

@@ -122,7 +122,7 @@ func (m *merged) add(f *fsm.Frame, e *fsm.Event, base *fsm.Replaced, s *Stream) 
 	case base == e.Replaced:
 		b = s.encoded(f, e)
 	default:
-		b = encodeDelta(e, base.Value)
+		b = s.follower.feed.deltas.encode(e, base.Entry)
 	}
 	if b == nil {
 		b = protocol.EncodedEvent(f, e)

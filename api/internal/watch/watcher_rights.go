@@ -1,6 +1,8 @@
 package watch
 
 import (
+	"maps"
+
 	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/fsm"
@@ -19,6 +21,8 @@ type watcherRights struct {
 	at      service.Sight // as of the last frame
 	had     service.Sight // with which the watcher's snapshot was made
 	moved   bool          // at has differed from had, so that events were left out that had would have let through, or the reverse
+
+	since, policiesRev uint64 // now has not changed after the revision since; of the view that it is from
 }
 
 // CutOff is the error of a stream whose watcher may not watch any more.
@@ -53,6 +57,10 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 	may, no := v.Rights(room, &w.by)
 	if no != nil {
 		return cutOffFor(no)
+	}
+	if was := &w.now.May.Who; w.policiesRev != v.PoliciesRev() || was.Role != may.Who.Role ||
+		!maps.Equal(was.Vars, may.Who.Vars) {
+		w.since, w.policiesRev = v.Rev(), v.PoliciesRev()
 	}
 	w.now = service.Sight{May: may, Self: w.by.Peer}
 	if err := service.Observe(&w.now); err != nil {

@@ -1,0 +1,58 @@
+package watch
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"conclave/fsm"
+)
+
+// Each put of a large value pays for deltasPerPut deltas that span several puts. A feed saves up credit for at most
+// maxDeltaCredit bytes of values, and remembers about maxKnownDeltas bytes of results.
+const (
+	deltasPerPut   = 4
+	maxDeltaCredit = 8 << 20
+	maxKnownDeltas = 256 << 10
+)
+
+// mergedDeltas computes the deltas that span several puts, for the followers of one feed. Each interval can need
+// another one, and a delta costs far more than sending the value. So this work is bounded by the room's writes, and
+// does not grow with the number of its watchers.
+type mergedDeltas struct {
+	credit atomic.Int64 // in bytes of values
+
+	mu    sync.Mutex // held while computing, so that the others wait for the result
+	known map[deltaKey][]byte
+	bytes int
+}
+
+type deltaKey struct {
+	store, key string
+	from, to   uint64 // revisions
+}
+
+// earn adds the credit for an event. Callers hold the feed's mu.
+func (d *mergedDeltas) earn(e *fsm.Event) {
+	if e.Replaced != nil && d.credit.Load() < maxDeltaCredit {
+		d.credit.Add(deltasPerPut * int64(len(e.Entry.Value)))
+	}
+}
+
+// encode is encodeDelta, but it also returns nil if the credit is used up.
+func (d *mergedDeltas) encode(e *fsm.Event, base *fsm.Entry) []byte {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	key := deltaKey{e.Store, e.Key, base.Rev, e.Rev}
+	b, ok := d.known[key]
+	if ok || d.credit.Load() <= 0 {
+		return b
+	}
+	d.credit.Add(-int64(max(len(base.Value), len(e.Entry.Value))))
+	b = encodeDelta(e, base.Value)
+	if d.known == nil || d.bytes > maxKnownDeltas {
+		d.known, d.bytes = map[deltaKey][]byte{}, 0
+	}
+	const overhead = 128
+	d.known[key], d.bytes = b, d.bytes+overhead+len(e.Key)+len(b)
+	return b
+}
