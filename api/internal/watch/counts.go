@@ -21,7 +21,7 @@ const (
 )
 
 // tallyKeyBytes is what each key costs towards the caller's rate of reads when a node first counts it.
-const tallyKeyBytes = 64
+const tallyKeyBytes = 512
 
 // Ranking the values of a tally takes time in proportion to their number. A request pays tallyValueBytes for each, and
 // a feed waits restPerValue for each before it ranks again. That is a multiple of the time that the ranking takes.
