@@ -418,6 +418,10 @@ paths:
   /v1/rooms/{room}/refusals:
     parameters:
       - {$ref: "#/components/parameters/room"}
+      - name: Conclave-Session
+        in: header
+        description: The session of the calling peer. It does not filter the list.
+        schema: {$ref: "#/components/schemas/ID"}
       - {$ref: "#/components/parameters/Conclave-Peer"}
       - {$ref: "#/components/parameters/Conclave-Peer-Key"}
     get:
