@@ -2239,6 +2239,11 @@ function watchTally(core, store2, prefix, listener) {
   const { d: connection } = core;
   let id;
   let timer;
+  let isShown = false;
+  const show = (tally) => {
+    isShown = !!tally;
+    listener(tally);
+  };
   const start = () => {
     clearTimeout(timer);
     if (id || !stops.length || connection.status !== "connected") return;
@@ -2246,22 +2251,23 @@ function watchTally(core, store2, prefix, listener) {
     connection.request({ do: "tally", store: store2, prefix }, options).catch((e) => {
       id = void 0;
       if (!stops.length || connection.status !== "connected") return;
-      if (e.retry === "never") core.o(e);
-      else timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3));
+      if (e.retry !== "never") return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
+      core.o(e);
+      if (isShown && stops.length) show();
     });
   };
   const stops = [
     core.b("status", (_, { newSession }) => {
       id = void 0;
       start();
-      if (newSession) listener();
+      if (newSession) show();
     }),
     core.b("snapshot", start),
     // new rights come with a snapshot
     core.b("tally", (frame) => {
       const { counts, withheld, ...rest } = frame.tally;
       if (frame.for !== id || withheld === "min_changes") return;
-      listener(counts ? freeze({ ...rest, counts: { __proto__: null, ...counts } }) : void 0);
+      show(counts ? freeze({ ...rest, counts: { __proto__: null, ...counts } }) : void 0);
     })
   ];
   start();

@@ -4,6 +4,7 @@ var __publicField = (obj, key, value) => __defNormalProp(obj, typeof key !== "sy
 
 // src/clock-hooks.ts
 import { useCallback, useMemo, useSyncExternalStore } from "react";
+var correctionDelay = 3e3;
 function createClockHooks(useRoom) {
   function useCountdown(endsAt, step = 1e3) {
     const room = useRoom();
@@ -14,8 +15,10 @@ function createClockHooks(useRoom) {
         let timer;
         const tick = () => {
           clearTimeout(timer);
+          const before = clock.left;
           clock.left = timeLeft(room, endsAt);
           if (clock.left) timer = setTimeout(tick, clock.left % step || step);
+          else if (before > step) timer = setTimeout(tick, correctionDelay);
           changed();
         };
         const stop = room.onStatus(tick);

@@ -85,6 +85,7 @@ var RoomApi = class {
   }
   /** Lists entries in the order of their creation, as the client does. */
   async entries(store, prefix) {
+    if (prefix?.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: leave out the *`);
     const list = await this.list(`/stores/${segment("store", store)}`, "entries", {
       prefix: prefix || void 0
     });
@@ -504,7 +505,8 @@ var ServerRoom = class extends ServerStore {
   }
   /** Lists the messages that a topic keeps, oldest first. */
   async messages(topic) {
-    return (await __privateGet(this, _api2).list(`/messages/${segment("topic", topic)}`, "messages")).items;
+    const { items } = await __privateGet(this, _api2).list(`/messages/${segment("topic", topic)}`, "messages");
+    return items.map((message) => ({ ...message, from: { ...message.from, name: message.name } }));
   }
   /** Deletes a kept message, if it still exists. */
   async deleteMessage(topic, id) {

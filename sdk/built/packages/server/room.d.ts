@@ -64,7 +64,9 @@ export declare class ServerRoom<S extends object = Record<string, any>> extends 
     messages<T extends TopicOf<S>>(topic: T): Promise<{
         id: string;
         data: MessageOf<S, T>;
-        from: By;
+        from: By & {
+            name?: string;
+        };
         at: string;
     }[]>;
     /** Deletes a kept message, if it still exists. */

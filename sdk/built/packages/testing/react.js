@@ -1,6 +1,6 @@
 import {
   fixedRoom
-} from "./chunk-OFMBADEL.js";
+} from "./chunk-VOG6KJRP.js";
 import "./chunk-V6TY7KAL.js";
 
 // src/react.tsx

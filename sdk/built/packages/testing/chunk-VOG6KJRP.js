@@ -69,6 +69,8 @@ function respond(request, room, onWrite) {
     case "ping":
     case "renew":
     case "validate":
+    case "tally":
+    case "unwatch":
     case "leave":
       return [{ id, ok: { rev, now, valid: true } }];
     case "txn":
