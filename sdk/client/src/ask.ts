@@ -22,3 +22,13 @@ export async function askInOrder<V extends Verb>(core: Core, body: { do: V } & R
   await core.writer.call(() => undefined)
   return ask<V>(core, body)
 }
+
+/** Like `ask`, for a request that changes the room. It follows earlier writes, and later ones wait for its response. */
+export async function askAsWrite(core: Core, body: RequestOf) {
+  checkOptions(body)
+  let response: Promise<unknown> | undefined
+  // The queue must not see the request's error, because it would send the request again.
+  const request = () => (response = ask(core, body)).catch(() => undefined)
+  await core.writer.call(() => undefined, {}, request)
+  await response
+}

@@ -1,7 +1,7 @@
 import { now } from './clock.js'
 import { Connection, type ConnectionOptions, type Handler, type Status } from './connection.js'
 import { Emitter } from './emitter.js'
-import { badRequest, type ConclaveError, roomLeft } from './errors.js'
+import { badRequest, ConclaveError, roomLeft } from './errors.js'
 import { freeze, type Obj, reuse } from './json.js'
 import { Lease } from './lease.js'
 import type { RequestOf, Schemas } from './protocol.js'
@@ -259,6 +259,8 @@ export class Core extends Emitter implements Base, Handler {
   frame(frame: Frame) {
     if (frame.tally) return this.emit('tally', frame)
     if (frame.peer_count !== undefined) {
+      if (frame.peer_count === null && this.peerCount !== null)
+        this.report(new ConclaveError('forbidden', 'peerCount needs the right peers'))
       this.peerCount = frame.peer_count
       return this.emit('peers')
     }

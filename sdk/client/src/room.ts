@@ -1,4 +1,4 @@
-import { ask, askInOrder } from './ask.js'
+import { ask, askAsWrite } from './ask.js'
 import { now } from './clock.js'
 import type { Status, WebSocketClass } from './connection.js'
 import { Core, type Sender, type StatusDetail } from './core.js'
@@ -42,7 +42,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     warnOfUnknown(options)
     const { ref, data, observe, profile, lasting, grace, linger, keep } = options
     const lifetime = copy({ lasting: lasting || undefined, grace_ms: grace, linger_ms: linger, keep }, 'options')
-    const watch = new Watch(options.watch)
+    const watch = new Watch(options.watch ?? {})
     const self: Obj = copy({ name: options.name, ref, data, observe, profile }, 'options')
     const defaults = freeze({ __proto__: null, ...copy(options.defaults ?? {}, 'defaults') } as Obj) as Partial<S>
     const savedFor = recall(name, self)
@@ -215,7 +215,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   end(): Promise<void> {
     return this.attempt(async () => {
       // If the response is lost, the client learns from its next connection that the session is over.
-      await askInOrder(this.core, { do: 'end' }).catch((e: ConclaveError) => {
+      await askAsWrite(this.core, { do: 'end' }).catch((e: ConclaveError) => {
         if (e.code !== 'session_ended') throw e
       })
       if (this.core.self) this.core.connection.close(sessionEnded)
@@ -230,7 +230,8 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
    * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer: string, options: { bar?: boolean } = {}): Promise<void> {
-    return this.attempt(async () => void (await askInOrder(this.core, { ...options, do: 'remove_peer', peer })))
+    // With `bar` in the request, the node lists it as supported when it refuses a misspelled option.
+    return this.attempt(() => askAsWrite(this.core, { bar: true, ...options, do: 'remove_peer', peer }))
   }
 
   /**
@@ -239,7 +240,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
    * @param peer - The peer's id, such as `room.others[0].peer`.
    */
   setRole(peer: string, role: RoleOf<S>): Promise<void> {
-    return this.attempt(async () => void (await askInOrder(this.core, { do: 'set_role', peer, role })))
+    return this.attempt(() => askAsWrite(this.core, { do: 'set_role', peer, role }))
   }
 
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */

@@ -47,6 +47,7 @@ export class Watch {
     if (!valid || Object.keys(unknown).length) {
       throw badRequest("watch: expected { keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval }")
     }
+    if (keys && stores?.default) throw badRequest('watch: use keys or stores.default, not both')
     const patterns = (keys || stores) && { __proto__: null as never, default: keys ?? ['*'], ...stores }
     const filters: Obj[] = [{ types: ['peer', 'session'] }]
     if (!patterns) filters.push({ types: ['put', 'delete', 'lock'] })

@@ -8,6 +8,8 @@ import { type Base, maxConditions, Transaction } from './transaction.js'
 /** @inMemory */
 interface Call {
   run(tx: Transaction): unknown
+  /** Sends a request that is not a transaction. It goes alone, once, in this call's turn, and never rejects. */
+  request?: () => Promise<unknown>
   optimistic: boolean
   settled: boolean
   resolve(value: unknown): void
@@ -99,7 +101,11 @@ export class Writer {
     return this.shown.keys.get(place)
   }
 
-  call<T>(run: (tx: Transaction) => T, { deadline = 10_000, optimistic = true }: CallOptions = {}): Answer<T> {
+  call<T>(
+    run: (tx: Transaction) => T,
+    { deadline = 10_000, optimistic = true }: CallOptions = {},
+    request?: Call['request'],
+  ): Answer<T> {
     return Answer.of<T>(
       (resolve, reject) => {
         const refused = Transaction.running
@@ -108,6 +114,7 @@ export class Writer {
         if (refused) return reject(refused)
         const call: Call = {
           run,
+          request,
           optimistic,
           settled: false,
           until: performance.now() + deadline,
@@ -199,6 +206,8 @@ export class Writer {
     const { flights } = this
     const base = flights[flights.length - 1]?.tx.expected()
     let calls = this.waiting.slice(0, this.alone > flights.length ? 1 : undefined)
+    const requestAt = calls.findIndex(c => c.request)
+    if (requestAt >= 0) calls.length = requestAt || 1 // the writes before the request, or else the request alone
     let body: { if?: Obj[]; then: Obj[] }
     let flight: Flight
     for (;;) {
@@ -212,7 +221,11 @@ export class Writer {
     const sent = new Set(calls)
     this.waiting = this.waiting.filter(c => !sent.has(c))
     try {
-      if (body.then.length || body.if) {
+      if (requestAt === 0) await calls[0]!.request!()
+      else if (body.then.length || body.if) {
+        const writesTooMuch = body.then.length > maxConditions
+        if (writesTooMuch || (body.if ?? []).length > maxConditions)
+          throw badRequest(`a transaction can ${writesTooMuch ? 'write' : 'read'} at most ${maxConditions} keys`)
         const answer = await this.link.send({ do: 'txn', ...body })
         if (answer.applied === false)
           throw new ConclaveError('conflict', 'others have changed what this write depends on')

@@ -39,6 +39,55 @@ test('removePeer bans the user, unless bar is false', async () => {
   await expect(host.removePeer('pnobody')).rejects.toMatchObject({ code: 'not_found' })
 })
 
+test('setRole and removePeer apply in call order with writes and messages', async () => {
+  const [[host, proxy], [ada], [bob]] = [await as('eve', 'host'), await as('ada'), await as('bob')]
+  const seen: string[] = []
+  const heard: unknown[] = []
+  host.onEvent(e => seen.push(e.type === 'put' ? e.key : e.type))
+  ada.onMessage('staff', n => heard.push(n))
+  proxy.writeFaults.push('rate_limited', 'lose response') // the first write is retried, and then repeated
+  await Promise.all([
+    host.change('a', (n = 0) => n + 1),
+    host.send('staff', 1, { to: { roles: ['host'] } }),
+    host.setRole(ada.self!.peer, 'host'),
+    host.send('staff', 2, { to: { roles: ['host'] } }),
+    host.set('b', 1),
+    host.removePeer(bob.self!.peer),
+    host.set('c', 1),
+  ])
+  await until(() => ada.get('c'))
+  expect([heard, ada.get('a')]).toEqual([[2], 1])
+  expect(seen.slice(seen.indexOf('b'))).toEqual(['b', 'peer', 'c'])
+})
+
+test('a write after end is not applied, and a write after a refused call is', async () => {
+  const [[host], [guest]] = [await as('eve', 'host'), await as('ada')]
+  const keys: string[] = []
+  guest.onEvent(e => e.type === 'put' && keys.push(e.key))
+  const calls = [host.removePeer('pnobody'), host.set('early', 1), host.end(), host.set('late', 1)]
+  const codes = await Promise.all(calls.map(call => call.catch(e => e.code)))
+  expect(codes).toEqual(['not_found', undefined, undefined, 'session_ended'])
+  await until(() => guest.status === 'closed')
+  expect(keys).toEqual(['early'])
+})
+
+test('the error for a misspelled option of removePeer names bar', async () => {
+  const [[host], [ada]] = [await as('eve', 'host'), await as('ada')]
+  await expect(host.removePeer(ada.self!.peer, { ban: false } as object)).rejects.toThrow(/^ban: .*\bbar\b/)
+})
+
+test('a client that counts peers is told when it lacks the right to', async () => {
+  await setPolicy(address(), address().name, { roles: { host: { all: true }, muted: { join: true } } })
+  const [host] = await as('eve', 'host')
+  const [ada] = await enter({ token: sign('ada', 'host'), watch: { peers: 'count' } })
+  const errors: string[] = []
+  ada.onError(e => errors.push(`${e.code}: ${e.message}`))
+  await until(() => ada.peerCount === 2)
+  await host.setRole(ada.self!.peer, 'muted')
+  await until(() => ada.peerCount === 1)
+  expect(errors).toEqual(['forbidden: peerCount needs the right peers'])
+})
+
 test('a guest can do none of this until setRole makes it a host', async () => {
   const [[host], [ada]] = [await as('eve', 'host'), await as('ada')]
   const [eve, own] = [host.self!.peer, ada.self!.peer]

@@ -228,3 +228,17 @@ test('a misspelt option of a room gets a warning', async () => {
   expect(warn.mock.calls).toEqual([[expect.stringMatching(/"lastng".*lasting/)]])
   warn.mockRestore()
 })
+
+test('a transaction with too many keys is refused with its limit, and its neighbors are applied', async () => {
+  const a = await join()
+  const keys = (n: number) => Array.from({ length: n }, (_, i) => `k${i}`)
+  const fill = (n: number) => a.transact(s => void Object.assign(s, Object.fromEntries(keys(n).map(k => [k, n]))))
+  const calls = [fill(128), fill(129), a.transact(s => void (s.copy = keys(129).map(k => s[k] ?? 0))), a.set('last', 1)]
+  expect(await Promise.all(calls.map(call => call.catch(e => `${e.code}: ${e.message}`)))).toEqual([
+    undefined,
+    'bad_request: a transaction can write at most 128 keys',
+    'bad_request: a transaction can read at most 128 keys',
+    undefined,
+  ])
+  expect([a.get('k0'), a.get('k128'), a.get('copy'), a.get('last')]).toEqual([128, undefined, undefined, 1])
+})

@@ -87,6 +87,12 @@ test('a mistake in the option watch is refused', async () => {
     await expect(enter({ watch } as object)).rejects.toThrow('watch: expected')
   }
   await expect(enter({ watch: { interval: 1 } })).rejects.toThrow('interval')
+  await expect(enter({ watch: { keys: ['a'], stores: { default: ['b'] } } })).rejects.toThrow('not both')
+})
+
+test('watch: null watches everything', async () => {
+  const [ada] = await enter({ watch: null } as object)
+  expect([ada.getState(), ada.others]).toEqual([{}, []])
 })
 
 test('with an interval, changes are merged, messages stay, and own writes show at once', async () => {
