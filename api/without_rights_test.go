@@ -54,9 +54,6 @@ func TestG13_Regression_NobodyWithoutRightsLearnsOfASession(t *testing.T) {
 			if slices.Contains(headers, "Idempotency-Key") && (a.method == "GET" || renews) {
 				continue
 			}
-			if slices.Contains(headers, protocol.HeaderSession) && a.path == "/refusals" { // they span sessions
-				continue
-			}
 			do := func(room, text string) reply {
 				return s.do(a.method, "/v1/rooms/"+room+a.path, a.body, append(headers, "Authorization", "Bearer "+text)...)
 			}

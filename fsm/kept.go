@@ -51,6 +51,7 @@ type KeptMessage struct {
 	At      int64     `cbor:"5,keyasint"`           // wall, Unix ms
 	Address string    `cbor:"6,keyasint,omitempty"` // of the sender: see change.charge
 	Name    string    `cbor:"7,keyasint,omitempty"` // of the sending peer, which may have left when others read this
+	Family  int       `cbor:"8,keyasint,omitempty"` // how many bytes of Topic the rule that keeps it names
 }
 
 // Rev returns the revision at which the message was sent.
@@ -72,9 +73,11 @@ type kept struct {
 	messages tree[*KeptMessage] // by keptKey
 
 	// These are computed from the messages.
-	counts tree[int] // of each topic
-	sizes  ranking   // of topics, in the group ""
-	bytes  int
+	counts   tree[int] // of each topic
+	sizes    tree[int] // of each topic
+	families ranking   // by bytes, in the group ""; a family is the start that the topics of one rule share
+	topics   ranking   // by bytes, in the group of their family and named by what follows it
+	bytes    int
 }
 
 // KeptMessages calls f for the kept messages of a topic that follow an id, the oldest first, until f returns false.
@@ -109,7 +112,7 @@ func (c *change) sendAndKeep(sent *Message) *Refusal {
 	if rule.Messages > 0 {
 		m := &KeptMessage{
 			ID: MessageID(c.rev*MaxOperations + c.keptSends), Topic: sent.Topic, Data: slices.Clone(sent.Data), By: c.by,
-			At: c.wall, Address: c.caller.Address,
+			At: c.wall, Address: c.caller.Address, Family: len(strings.TrimSuffix(rule.Topics, "*")),
 		}
 		if c.asker != nil {
 			m.Name = c.asker.Name
@@ -126,10 +129,17 @@ func (c *change) sendAndKeep(sent *Message) *Refusal {
 		c.dropKept(c.ses.oldestKept(sent.Topic), "dropped")
 	}
 	for c.ses.kept.bytes > c.ses.Limits.SessionBytes/keptShare {
-		largest, _ := c.ses.kept.sizes.top("")
-		c.dropKept(c.ses.oldestKept(largest), "dropped")
+		c.dropKept(c.ses.oldestKept(c.ses.kept.largest()), "dropped")
 	}
 	return nil
+}
+
+// largest returns the largest topic of the largest family. If only topics were compared, a sender could empty any
+// topic by filling many small ones.
+func (k *kept) largest() string {
+	family, _ := k.families.top("")
+	rest, _ := k.topics.top(family)
+	return family + rest
 }
 
 // mayKeep checks the limits for a new kept message. If the topic is full, the oldest message makes room for it.
@@ -139,7 +149,7 @@ func (c *change) mayKeep(m *KeptMessage, rule access.Keep) *Refusal {
 		return overLimit("kept_bytes", rule.Bytes, more.Bytes)
 	}
 	count, _ := c.ses.kept.counts.get(m.Topic)
-	if size, _ := c.ses.kept.sizes.sums.get(place("", m.Topic)); count >= rule.Messages || size+more.Bytes > rule.Bytes {
+	if size, _ := c.ses.kept.sizes.get(m.Topic); count >= rule.Messages || size+more.Bytes > rule.Bytes {
 		more.Bytes -= c.ses.oldestKept(m.Topic).bytes()
 	}
 	if more.Bytes <= 0 {
@@ -150,7 +160,7 @@ func (c *change) mayKeep(m *KeptMessage, rule access.Keep) *Refusal {
 
 func (k *kept) exceeds(topic string, rule access.Keep) bool {
 	count, _ := k.counts.get(topic)
-	size, _ := k.sizes.sums.get(place("", topic))
+	size, _ := k.sizes.get(topic)
 	return count > rule.Messages || size > rule.Bytes
 }
 
@@ -171,7 +181,9 @@ func (c *change) countKept(m *KeptMessage, n int) {
 		k.messages.write(gen).Delete(keptKey(m.Topic, m.ID))
 	}
 	addCount(&k.counts, gen, m.Topic, n)
-	k.sizes.add(gen, "", m.Topic, n*m.bytes())
+	addCount(&k.sizes, gen, m.Topic, n*m.bytes())
+	k.families.add(gen, "", m.Topic[:m.Family], n*m.bytes())
+	k.topics.add(gen, m.Topic[:m.Family], m.Topic[m.Family:], n*m.bytes())
 	k.bytes += n * m.bytes()
 	c.charge(m.charge(n))
 	c.touched += entryCost

@@ -80,6 +80,27 @@ func TestKept_ChatNeverFillsARoom(t *testing.T) {
 	}
 }
 
+func TestKept_ManySmallTopicsDoNotEmptyAnother(t *testing.T) {
+	w := newWorld(t)
+	w.setPolicy("*", `{"keep":{"chat":100,"qa/*":20},"roles":{}}`)
+	w.joined("r")
+	for range 50 {
+		w.must(single("r", Caller{}, sayOp("chat", "hello")))
+	}
+	for i := range 1000 {
+		w.must(single("r", Caller{}, sayOp(fmt.Sprint("qa/", i), "x")))
+		if i == 500 {
+			w.restart()
+		}
+	}
+	if got := len(w.kept("chat")); got != 50 {
+		t.Errorf("chat keeps %d of its 50 messages", got)
+	}
+	if got, most := w.s.Publish().Session("r").KeptBytes(), standardLimits.SessionBytes/keptShare; got > most || got < most-500 {
+		t.Errorf("%d bytes are kept, want just below %d", got, most)
+	}
+}
+
 func TestKept_CountsTowardsTheLimitsOfItsTenant(t *testing.T) {
 	w := newWorld(t)
 	w.setPolicy("*", `{"keep":{"chat":2,"a":1,"tiny":{"messages":5,"bytes":1024}},"limits":{"bytes":1000},"roles":{}}`)

@@ -394,7 +394,7 @@ func (r *recordReader) kept(data []byte) error {
 	if err := decMode.Unmarshal(data, m); err != nil {
 		return err
 	}
-	if r.in.ses.kept.messages.has(keptKey(m.Topic, m.ID)) {
+	if m.Family < 0 || m.Family > len(m.Topic) || r.in.ses.kept.messages.has(keptKey(m.Topic, m.ID)) {
 		return errOrder
 	}
 	r.in.countKept(m, 1)

@@ -27,7 +27,8 @@ and ask before applying it. DIR defaults to the current directory, or to its sub
 node in a directory that conclave init has written.
 
 The policy is that of all rooms (*). Nothing is deleted: policies of other patterns and
-webhooks without a file stay as they are.`,
+webhooks without a file stay as they are. The changes are applied one at a time, the policy
+first. If the cluster refuses one, the earlier ones remain: fix the file and run apply again.`,
 		Example: `  conclave apply
   conclave apply config --yes`,
 		Args: cobra.MaximumNArgs(1),
