@@ -13,7 +13,7 @@ import (
 func (k *Socket) removePeer(r *Request) {
 	c := k.command(r, fsm.CommandLeave)
 	c.Target, c.Reason = targetPeer(r), "removed"
-	c.Bar = !r.O.Has("bar") || r.O.Flag("bar")
+	c.Bar = r.O.Flag("bar") || !r.O.Has("bar") // Flag first, so that errors list the field
 	k.submit(r, c, func(res *fsm.Result) { k.answerAudited(r, c, res) })
 }
 
