@@ -110,6 +110,7 @@ type call struct {
 	ownKey       bool          // the call has drawn its Idempotency-Key itself
 	wait         time.Duration // how much longer than usual the server may take
 	err          error         // the body cannot be encoded
+	refusal      error         // the last response that was not a success
 }
 
 // write makes c a write that may be repeated: it has an Idempotency-Key, the caller's or one of its
@@ -166,7 +167,7 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 		}
 		wait, again := c.again(err, n)
 		if !again || h.patience < 0 || time.Now().Add(wait).After(giveUp) || unverified >= len(h.bases) {
-			return err
+			return c.mostTelling(err)
 		}
 		if !errors.Is(err, ErrRateLimited) {
 			h.current.CompareAndSwap(server, server+1)
@@ -183,6 +184,15 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 			c.header.Set("Idempotency-Key", rand.Text())
 		}
 	}
+}
+
+// mostTelling returns the error of a call that has given up. A server that has said why it is unavailable explains more
+// than a later one that could not be reached.
+func (c *call) mostTelling(last error) error {
+	if errors.Is(last, ErrUnavailable) && errors.Is(c.refusal, ErrUnavailable) {
+		return c.refusal
+	}
+	return last
 }
 
 // again decides whether a call is sent again, and after which pause.
@@ -234,6 +244,7 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 		if err = answerError(resp); conns.Load() > 1 {
 			err = maybeApplied(c, err)
 		}
+		c.refusal = err
 		return err
 	}
 	if out == nil {

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -123,6 +125,17 @@ func TestHTTP_a_read_without_an_answer_changed_nothing(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestHTTP_prefers_the_reason_of_a_server_to_a_dead_one(t *testing.T) {
+	answers := append([]http.HandlerFunc{refuses(unavailable)}, slices.Repeat([]http.HandlerFunc{breaks}, 200)...)
+	httpBubble(t, answers, func(t *testing.T, h *HTTP, asked *[]heard) {
+		h.patience = 10 * time.Second
+		_, err := h.Get(t.Context(), "room", "k")
+		if !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "no leader") || len(*asked) < 2 {
+			t.Errorf("after %d requests: %v", len(*asked), err)
+		}
+	})
 }
 
 // net/http repeats a request with an Idempotency-Key when a kept connection breaks.
