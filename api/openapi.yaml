@@ -990,7 +990,7 @@ paths:
       operationId: listMessages
       tags: [messages]
       summary: List the kept messages of a topic, oldest first
-      description: Needs the right `receive` for the topic. `after` is the id of a message.
+      description: Needs the `receive` permission for the topic. `after` is the id of a message.
       parameters:
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/after"}
@@ -1015,7 +1015,7 @@ paths:
       operationId: deleteMessage
       tags: [messages]
       summary: Delete a kept message
-      description: Needs the right `delete_message` for the topic.
+      description: Needs the `delete_message` permission for the topic.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
@@ -2154,8 +2154,8 @@ components:
       additionalProperties: false
     Keep:
       description: |
-        How many messages each topic keeps for late joiners. A name may end in `*`. It needs the right `open`, also applies
-        to a live session, and is ignored for topics that the policy names.
+        How many messages each topic keeps for late joiners. A name may end in `*`. It needs the `open` permission, also
+        applies to a live session, and is ignored for topics that the policy names.
       type: object
       minProperties: 1
       maxProperties: 64
@@ -2782,7 +2782,7 @@ components:
           properties:
             reset: {enum: [compacted, session, restored, policy, slow]}
           required: [reset]
-        - description: The number of peers, on a socket with `peer_count`. Null without the right `peers`.
+        - description: The number of peers, on a socket with `peer_count`. Null without the `peers` permission.
           type: object
           properties:
             peer_count: {type: [integer, "null"], minimum: 0}

@@ -11,7 +11,7 @@ export interface ClaimState<S = object> {
   /** This client has the claim. */
   readonly mine: boolean
   /**
-   * Who has it; `undefined` while it is free. Without the right `peers` it has only ids. It is empty if the key was
+   * Who has it; `undefined` while it is free. Without the `peers` permission it has only ids. It is empty if the key was
    * written without a peer, for example by a backend that blocks a seat.
    */
   readonly holder: Partial<PeerOf<S>> | undefined

@@ -39,20 +39,20 @@ export interface BaseOptions<Data = unknown, Key extends string = string, Topic 
   profile?: string
   /**
    * The room keeps its data when everybody has left, until somebody ends it or nobody has used it for 90 days. With
-   * tokens this needs the right `open`, which hosts have, unless the room lasts already.
+   * tokens this needs the `open` permission, which hosts have, unless the room is already persistent.
    */
   lasting?: boolean
   /**
    * How long somebody without a connection stays in the room, in milliseconds. Default: 15 seconds, at most 10 minutes.
-   * It counts if this client is the first one in the room, and then needs the right `open`.
+   * It applies if this client starts the session, and then needs the `open` permission.
    */
   grace?: number
   /** Like `grace`: how long the data stays after the last person has left. Default: 5 minutes, at most 24 hours. */
   linger?: number
   /**
    * The topics whose last messages the servers keep for people who join later, such as `{ chat: 100 }`. A name may be a
-   * prefix followed by `*`. `bytes` also limits their size. With tokens this needs the right `open`, which hosts have,
-   * unless the room has the same setting already. The policy's `keep` takes precedence.
+   * prefix followed by `*`. `bytes` also limits their size. With tokens this needs the `open` permission, which hosts
+   * have, unless the room has the same setting already. The policy's `keep` takes precedence.
    */
   keep?: { [T in Topic | `${string}*`]?: number | { messages: number; bytes?: number } }
   /** Limits what this client receives. Default: everything that it is allowed to see. */

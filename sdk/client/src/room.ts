@@ -209,8 +209,8 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
 
   /**
    * Ends the room's session for everybody, and deletes its data. Earlier writes of this client are applied first.
-   * Afterwards the status of every peer is `closed`, with the error `session_ended`. It needs the right `end`, which
-   * hosts have.
+   * Afterwards the status of every peer is `closed`, with the error `session_ended`. It needs the `end` permission,
+   * which hosts have.
    */
   end(): Promise<void> {
     return this.attempt(async () => {
@@ -223,8 +223,8 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   }
 
   /**
-   * Removes a peer from the room. It needs the right `remove_peer`, which hosts have. If the servers check tokens, the
-   * peer's user is banned until the session ends, and all of that user's peers are removed.
+   * Removes a peer from the room. It needs the `remove_peer` permission, which hosts have. If the servers check tokens,
+   * the peer's user is banned until the session ends, and all of that user's peers are removed.
    *
    * @param peer - The peer's id, such as `room.others[0].peer`.
    * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
@@ -235,7 +235,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
   }
 
   /**
-   * Gives a peer another role, whose rights apply immediately. It needs the right `set_role`, which hosts have.
+   * Gives a peer another role, which applies immediately. It needs the `set_role` permission, which hosts have.
    *
    * @param peer - The peer's id, such as `room.others[0].peer`.
    */

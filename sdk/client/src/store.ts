@@ -157,7 +157,7 @@ export class Store<S extends object> {
 
   /**
    * Subscribes to the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
-   * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right
+   * servers count, so the keys need not be watched. It needs the `read` permission for the whole prefix, or
    * `tally` for exactly this prefix. A refusal goes to `onError`.
    *
    * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the

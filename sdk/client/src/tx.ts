@@ -15,7 +15,7 @@ export interface Tx<S> {
    * servers apply the transaction only if no key under the prefix was created, changed or deleted in the meantime.
    * Otherwise the function runs again, so under a steady stream of writes the call ends with `conflict`.
    *
-   * It needs the right `read` for the whole prefix. The values are read-only; change them through the draft.
+   * It needs the `read` permission for the whole prefix. The values are read-only; change them through the draft.
    */
   entries<P extends PrefixOf<S>>(prefix: P): Items<S, P>
   /**
