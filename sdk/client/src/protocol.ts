@@ -87,8 +87,8 @@ export interface components {
         /** @enum {unknown} */
         EventType: "put" | "delete" | "lock" | "peer" | "message" | "session";
         /**
-         * @description How many messages each topic keeps for late joiners. A name may end in `*`. It needs the right `open`, also applies
-         *     to a live session, and is ignored for topics that the policy names.
+         * @description How many messages each topic keeps for late joiners. A name may end in `*`. It needs the `open` permission, also
+         *     applies to a live session, and is ignored for topics that the policy names.
          */
         Keep: {
             [key: string]: number | {

@@ -28,7 +28,7 @@ export interface ClaimState<S = object> {
     /** This client has the claim. */
     readonly mine: boolean;
     /**
-     * Who has it; `undefined` while it is free. Without the right `peers` it has only ids. It is empty if the key was
+     * Who has it; `undefined` while it is free. Without the `peers` permission it has only ids. It is empty if the key was
      * written without a peer, for example by a backend that blocks a seat.
      */
     readonly holder: Partial<PeerOf<S>> | undefined;
@@ -220,20 +220,20 @@ export interface BaseOptions<Data = unknown, Key extends string = string, Topic 
     profile?: string;
     /**
      * The room keeps its data when everybody has left, until somebody ends it or nobody has used it for 90 days. With
-     * tokens this needs the right `open`, which hosts have, unless the room lasts already.
+     * tokens this needs the `open` permission, which hosts have, unless the room is already persistent.
      */
     lasting?: boolean;
     /**
      * How long somebody without a connection stays in the room, in milliseconds. Default: 15 seconds, at most 10 minutes.
-     * It counts if this client is the first one in the room, and then needs the right `open`.
+     * It applies if this client starts the session, and then needs the `open` permission.
      */
     grace?: number;
     /** Like `grace`: how long the data stays after the last person has left. Default: 5 minutes, at most 24 hours. */
     linger?: number;
     /**
      * The topics whose last messages the servers keep for people who join later, such as `{ chat: 100 }`. A name may be a
-     * prefix followed by `*`. `bytes` also limits their size. With tokens this needs the right `open`, which hosts have,
-     * unless the room has the same setting already. The policy's `keep` takes precedence.
+     * prefix followed by `*`. `bytes` also limits their size. With tokens this needs the `open` permission, which hosts
+     * have, unless the room has the same setting already. The policy's `keep` takes precedence.
      */
     keep?: {
         [T in Topic | `${string}*`]?: number | {
@@ -444,13 +444,13 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
     auth(token: string): Promise<RoleOf<S>>;
     /**
      * Ends the room's session for everybody, and deletes its data. Earlier writes of this client are applied first.
-     * Afterwards the status of every peer is `closed`, with the error `session_ended`. It needs the right `end`, which
-     * hosts have.
+     * Afterwards the status of every peer is `closed`, with the error `session_ended`. It needs the `end` permission,
+     * which hosts have.
      */
     end(): Promise<void>;
     /**
-     * Removes a peer from the room. It needs the right `remove_peer`, which hosts have. If the servers check tokens, the
-     * peer's user is banned until the session ends, and all of that user's peers are removed.
+     * Removes a peer from the room. It needs the `remove_peer` permission, which hosts have. If the servers check tokens,
+     * the peer's user is banned until the session ends, and all of that user's peers are removed.
      *
      * @param peer - The peer's id, such as `room.others[0].peer`.
      * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
@@ -459,7 +459,7 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
         bar?: boolean;
     }): Promise<void>;
     /**
-     * Gives a peer another role, whose rights apply immediately. It needs the right `set_role`, which hosts have.
+     * Gives a peer another role, which applies immediately. It needs the `set_role` permission, which hosts have.
      *
      * @param peer - The peer's id, such as `room.others[0].peer`.
      */
@@ -518,7 +518,7 @@ declare class Store<S extends object> {
     subscribeAll(listener: () => void): () => void;
     /**
      * Subscribes to the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
-     * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right
+     * servers count, so the keys need not be watched. It needs the `read` permission for the whole prefix, or
      * `tally` for exactly this prefix. A refusal goes to `onError`.
      *
      * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
@@ -580,7 +580,7 @@ export interface Tx<S> {
      * servers apply the transaction only if no key under the prefix was created, changed or deleted in the meantime.
      * Otherwise the function runs again, so under a steady stream of writes the call ends with `conflict`.
      *
-     * It needs the right `read` for the whole prefix. The values are read-only; change them through the draft.
+     * It needs the `read` permission for the whole prefix. The values are read-only; change them through the draft.
      */
     entries<P extends PrefixOf<S>>(prefix: P): Items<S, P>;
     /**

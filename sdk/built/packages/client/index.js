@@ -149,15 +149,22 @@ async function ask(core, body) {
   const timer = setTimeout(() => stop.abort(), 1e4);
   const error = new ConclaveError("unavailable", "no server has answered in time", "unknown");
   try {
-    return await core.d.request(body, { stop: { signal: stop.signal, error } });
+    return await core.e.request(body, { stop: { signal: stop.signal, error } });
   } finally {
     clearTimeout(timer);
   }
 }
 async function askInOrder(core, body) {
   checkOptions(body);
-  await core.e.call(() => void 0);
+  await core.d.call(() => void 0);
   return ask(core, body);
+}
+async function askAsWrite(core, body) {
+  checkOptions(body);
+  let response;
+  const request = () => (response = ask(core, body)).catch(() => void 0);
+  await core.d.call(() => void 0, {}, request);
+  await response;
 }
 
 // src/clock.ts
@@ -225,7 +232,7 @@ var Requests = class {
   constructor(line) {
     this.D = line;
     this.gc = 0;
-    this.n = /* @__PURE__ */ new Set();
+    this.o = /* @__PURE__ */ new Set();
   }
   Qa() {
     return ++this.gc;
@@ -235,10 +242,10 @@ var Requests = class {
     return new Promise((resolve, reject) => {
       const r = { ...options, body, H: 0, resolve, reject };
       const { stop } = options;
-      this.n.add(r);
+      this.o.add(r);
       if (this.D.Ra()) this.X(r);
       const abandon = () => {
-        if (!this.n.delete(r)) return;
+        if (!this.o.delete(r)) return;
         reject(stop.error);
         if (r.m && body.do === "acquire")
           this.add({ do: "cancel", request: r.m.id }, { ofPeer: true }).catch(() => void 0);
@@ -248,11 +255,11 @@ var Requests = class {
   }
   /** Sends something that is lost if there is no connection. */
   qa(body) {
-    if (this.D.Ra()) this.w(JSON.stringify({ id: this.Qa(), ...body }), (e) => this.D.o(e));
+    if (this.D.Ra()) this.w(JSON.stringify({ id: this.Qa(), ...body }), (e) => this.D.n(e));
   }
   /** Sends all open requests over a new socket. */
   hc() {
-    for (const r of [...this.n]) this.X(r);
+    for (const r of [...this.o]) this.X(r);
   }
   X(r) {
     if (r.m) r.m.repeats++;
@@ -262,7 +269,7 @@ var Requests = class {
       r.numbered?.(id);
     }
     r.H = now();
-    this.w(r.m.text, (e) => this.n.delete(r) && r.reject(e));
+    this.w(r.m.text, (e) => this.o.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
   w(text, refuse) {
@@ -271,16 +278,16 @@ var Requests = class {
   }
   /** Takes a frame that has an id. */
   ic(frame) {
-    const r = [...this.n].find((r2) => r2.m?.id === frame.id);
+    const r = [...this.o].find((r2) => r2.m?.id === frame.id);
     if (!r) {
-      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.D.o(fromWire(frame.error));
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.D.n(fromWire(frame.error));
     } else if (frame.waiting) {
       r.H = Infinity;
       r.waiting?.();
     } else if (frame.error) {
       this.Y(r, fromWire(frame.error));
     } else {
-      this.n.delete(r);
+      this.o.delete(r);
       r.resolve(frame.ok);
     }
   }
@@ -292,19 +299,19 @@ var Requests = class {
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
       r.m = void 0;
       r.H = Infinity;
-      const again = () => this.D.Ra() && this.n.has(r) && !r.m && this.X(r);
+      const again = () => this.D.Ra() && this.o.has(r) && !r.m && this.X(r);
       return this.D.Z(again, (50 + wait) * (1 + Math.random()));
     }
-    this.n.delete(r);
+    this.o.delete(r);
     r.reject(repeats && r.body.do === "txn" && e.code === "forbidden" ? mayBeApplied(e) : e);
   }
   /** Reports whether a request that was sent before this time still waits for its response. */
   kc(time) {
-    return [...this.n].some((r) => r.H < time);
+    return [...this.o].some((r) => r.H < time);
   }
   p(which, e) {
-    for (const r of this.n) {
-      if (which(r) && this.n.delete(r)) r.reject(e);
+    for (const r of this.o) {
+      if (which(r) && this.o.delete(r)) r.reject(e);
     }
   }
 };
@@ -414,7 +421,7 @@ var Connection = class {
       send: (text) => this.send(text),
       jc: (e, pause) => this.Ua || this.retry(e, pause),
       Z: (f, ms) => this.Z(f, ms),
-      o: (e) => handler.o(e)
+      n: (e) => handler.n(e)
     });
     this.zb = Math.floor(Math.random() * options.servers.length);
     this.Cb = setInterval(() => this.s(), 1e3);
@@ -474,10 +481,10 @@ var Connection = class {
     if (signal.aborted) return;
     this.resume ?? (this.resume = options.recall?.(token));
     options.recall = void 0;
-    this.n(url, token, found.error);
+    this.o(url, token, found.error);
   }
   /** Opens a socket and says hello. `failure` is the error if it does not open. */
-  n(url, token, failure) {
+  o(url, token, failure) {
     const { options, client } = this;
     let socket;
     try {
@@ -675,7 +682,7 @@ var Emitter = class {
 // src/lease.ts
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.d = connection;
+    this.e = connection;
     this.t = changed;
     this.xc = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
@@ -701,7 +708,7 @@ var Lease = class {
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
   get vc() {
-    return this.Ya <= this.xa && this.d.mc;
+    return this.Ya <= this.xa && this.e.mc;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
   wc(sentAt) {
@@ -759,10 +766,10 @@ var Lease = class {
     if (this.ca < Infinity && !this.x) this.z = setTimeout(() => this.s(), this.ca - time);
   }
   Db() {
-    if (this.d.status !== "connected" || !this.Q.size) return;
+    if (this.e.status !== "connected" || !this.Q.size) return;
     const sentAt = this.Ya = now();
     for (const probe2 of this.Q.values()) {
-      this.d.request(probe2.body, { once: true }).then(
+      this.e.request(probe2.body, { once: true }).then(
         (ok) => {
           if ("valid" in ok && !ok.valid) probe2.invalid?.();
           this.ea(sentAt);
@@ -1330,13 +1337,14 @@ var Writer = class {
   Nb(place) {
     return this.j.keys.get(place);
   }
-  call(run, { deadline = 1e4, optimistic = true } = {}) {
+  call(run, { deadline = 1e4, optimistic = true } = {}, request) {
     return Answer.of(
       (resolve, reject) => {
         const refused = Transaction.q ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.x;
         if (refused) return reject(refused);
         const call = {
           R: run,
+          request,
           optimistic,
           ka: false,
           until: performance.now() + deadline,
@@ -1349,7 +1357,7 @@ var Writer = class {
         if (optimistic) this.ib(call);
         if (!call.ka) this.V();
       },
-      (e) => this.O.o(e)
+      (e) => this.O.n(e)
     );
   }
   R(tx, call) {
@@ -1420,6 +1428,8 @@ var Writer = class {
     const { Ga: flights } = this;
     const base = flights[flights.length - 1]?.tx.Gc();
     let calls = this.waiting.slice(0, this.S > flights.length ? 1 : void 0);
+    const requestAt = calls.findIndex((c) => c.request);
+    if (requestAt >= 0) calls.length = requestAt || 1;
     let body;
     let flight;
     for (; ; ) {
@@ -1433,7 +1443,11 @@ var Writer = class {
     const sent = new Set(calls);
     this.waiting = this.waiting.filter((c) => !sent.has(c));
     try {
-      if (body.then.length || body.if) {
+      if (requestAt === 0) await calls[0].request();
+      else if (body.then.length || body.if) {
+        const writesTooMuch = body.then.length > maxConditions;
+        if (writesTooMuch || (body.if ?? []).length > maxConditions)
+          throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most ${maxConditions} keys`);
         const answer = await this.O.send({ do: "txn", ...body });
         if (answer.applied === false)
           throw new ConclaveError("conflict", "others have changed what this write depends on");
@@ -1563,11 +1577,11 @@ var Core = class extends Emitter {
     /** Reports whether the last page of the snapshot has arrived. */
     this.G = false;
     this.detail = {};
-    this.e = new Writer(this, {
+    this.d = new Writer(this, {
       send: async (body) => {
         try {
           const sentAt = now();
-          const ok = await this.d.request(body);
+          const ok = await this.e.request(body);
           this.k.ea(sentAt);
           return ok;
         } catch (e) {
@@ -1581,20 +1595,20 @@ var Core = class extends Emitter {
           }
         }
       },
-      Pb: () => this.d?.status === "connected" && this.G,
-      o: (e) => this.o(e),
+      Pb: () => this.e?.status === "connected" && this.G,
+      n: (e) => this.n(e),
       t: (places) => this.update(() => {
         for (const p of places) this.ib(p);
       }),
       kb: () => this.update(() => {
         this.La = false;
         this.Tb();
-        this.e.W();
+        this.d.W();
       })
     });
-    this.d = new Connection(options, this);
+    this.e = new Connection(options, this);
     this.k = new Lease(
-      this.d,
+      this.e,
       () => this.g("lease"),
       () => this.c.peers.get(this.self)?.state === "detached"
     );
@@ -1617,7 +1631,7 @@ var Core = class extends Emitter {
   }
   ib(place) {
     this.mb(place);
-    const written = this.e.Nb(place);
+    const written = this.d.Nb(place);
     if (written) this.j.set(place, written.F());
     else this.j.delete(place);
   }
@@ -1664,7 +1678,7 @@ var Core = class extends Emitter {
   }
   /** Waits for something that only comes with a connection. */
   Wb(what) {
-    if (this.d.status !== "connected") return Promise.resolve();
+    if (this.e.status !== "connected") return Promise.resolve();
     let stop;
     const disconnected = new Promise((done) => stop = this.b("status", done));
     return Promise.race([what, disconnected]).then(stop);
@@ -1677,7 +1691,7 @@ var Core = class extends Emitter {
   Ma(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
-  o(e) {
+  n(e) {
     if (this.ba.has("error")) this.g("error", e);
     else console.error(e);
   }
@@ -1692,9 +1706,9 @@ var Core = class extends Emitter {
     this.features = ok.features ?? [];
     this.Ka++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.o(this.Ma("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.n(this.Ma("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.o(this.Ma("lasting, grace and linger"));
+      this.n(this.Ma("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.g("locks lost");
@@ -1703,8 +1717,8 @@ var Core = class extends Emitter {
       this.G = false;
       this.ma.push({ reset: "reconnected" });
     }
-    this.La = this.e.Mb;
-    this.k.yc(this.d.xb, ok.grace_ms);
+    this.La = this.d.Mb;
+    this.k.yc(this.e.xb, ok.grace_ms);
   }
   Wa() {
     this.k.Wa();
@@ -1712,23 +1726,25 @@ var Core = class extends Emitter {
   rc(e) {
     this.detail.newSession = true;
     this.k.end();
-    this.e.p(e);
+    this.d.p(e);
     this.G = false;
     this.ma = [];
     this.La = false;
   }
   status(status, error) {
-    if (status === "closed" || !this.d.resume?.peer) this.k.end(status === "closed");
+    if (status === "closed" || !this.e.resume?.peer) this.k.end(status === "closed");
     else if (status === "reconnecting") this.k.zc();
-    if (status === "closed") this.e.end(error ?? roomLeft);
+    if (status === "closed") this.d.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.g("status", status, { ...detail, ...error && { error } });
-    this.e.V();
+    this.d.V();
   }
   nc(frame) {
     if (frame.tally) return this.g("tally", frame);
     if (frame.peer_count !== void 0) {
+      if (frame.peer_count === null && this.peerCount !== null)
+        this.n(new ConclaveError("forbidden", "peerCount needs the right peers"));
       this.peerCount = frame.peer_count;
       return this.g("peers");
     }
@@ -1742,12 +1758,12 @@ var Core = class extends Emitter {
     this.update(() => this.Tb());
     if (frame.snapshot && this.G) {
       this.g("complete");
-      this.e.V();
+      this.d.V();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
   Lc(frame) {
-    if (!this.e.Mb) return false;
+    if (!this.d.Mb) return false;
     return this.La || this.watch.Xb || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
@@ -1758,7 +1774,7 @@ var Core = class extends Emitter {
       this.ma.shift();
       below = this._a(frame) || below;
     }
-    if (below) this.e.W();
+    if (below) this.d.W();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
   _a(frame) {
@@ -1788,7 +1804,7 @@ var Core = class extends Emitter {
         const at = placeId(e);
         before2 = this.c.entries.get(at);
         this.mb(at);
-        below || (below = !!this.e.Nb(at));
+        below || (below = !!this.d.Nb(at));
       }
       if (e.type === "peer") this.Ka++;
       this.c._a(e);
@@ -1826,8 +1842,8 @@ var Locks = class {
     this.oa = /* @__PURE__ */ new Map();
     core.b("locks lost", () => this.Yb(notInRoom));
     core.b("lease", () => {
-      const { status } = core.d;
-      if (core.k.da) this.Yb(status === "closed" || core.e.x ? notInRoom : unconfirmed);
+      const { status } = core.e;
+      if (core.k.da) this.Yb(status === "closed" || core.d.x ? notInRoom : unconfirmed);
     });
     core.b("lock received", (e) => {
       const held = this.oa.get(placeId(e));
@@ -1860,7 +1876,7 @@ var Locks = class {
   }
   release(place, fence) {
     const [store2, key] = place.split("\0");
-    return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
+    return this.a.d.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
   }
   async Mc(at, work, { wait = longest2, signal }) {
     const place = placeId(at);
@@ -1878,7 +1894,7 @@ var Locks = class {
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise((done) => stop.signal.addEventListener("abort", () => done()));
-    const { e: writer } = this.a;
+    const { d: writer } = this.a;
     let grant;
     try {
       if (before2 && !signal?.aborted) await Promise.race([before2, aborted]);
@@ -1904,7 +1920,7 @@ var Locks = class {
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
-    const { d: connection, k: lease } = this.a;
+    const { e: connection, k: lease } = this.a;
     const options = { ofPeer: true, stop: { signal, error: timeout } };
     let sentAt = now();
     let visible = true;
@@ -2017,7 +2033,7 @@ function recall(room, self) {
 
 // src/page.ts
 function watchPage(room, core, self) {
-  const { d: connection, e: writer } = core;
+  const { e: connection, d: writer } = core;
   if (typeof globalThis.document === "undefined" || !globalThis.addEventListener) return () => void 0;
   const joinedAs = { ...self };
   const save = () => {
@@ -2107,7 +2123,7 @@ var Presence = class {
   }
   send(to, pause = this.H + interval - now()) {
     var _a;
-    if (this.y === void 0 || this.a.d.status !== "connected") return;
+    if (this.y === void 0 || this.a.e.status !== "connected") return;
     this.pa = to === "all" || this.pa === "all" ? "all" : [...this.pa, ...to];
     this[_a = "z"] ?? (this[_a] = setTimeout(() => this.X(), Math.max(0, pause)));
   }
@@ -2117,13 +2133,13 @@ var Presence = class {
     this.H = now();
     const to = audience === "all" ? void 0 : { peers: audience };
     const body = { do: "send", topic: presenceTopic, data: this.y, to, ephemeral: true };
-    core.d.request(body, { once: true }).then(
+    core.e.request(body, { once: true }).then(
       () => this.Na = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
-        if (core.d.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.Na) core.o(e);
+        if (core.e.status !== "connected") return;
+        if (e.code !== "forbidden" || !this.Na) core.n(e);
         this[_a = "Na"] || (this[_a] = e.code === "forbidden");
       }
     );
@@ -2221,7 +2237,7 @@ var Claim = class {
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   w(run) {
     const fence = this.a.fences.get(placeId(this.at));
-    return this.a.e.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
+    return this.a.d.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
   }
   get self() {
     return this.a.c.peers.get(this.a.self ?? "");
@@ -2236,7 +2252,7 @@ var Claim = class {
 
 // src/tally.ts
 function watchTally(core, store2, prefix, listener) {
-  const { d: connection } = core;
+  const { e: connection } = core;
   let id;
   let timer;
   let isShown = false;
@@ -2252,7 +2268,7 @@ function watchTally(core, store2, prefix, listener) {
       id = void 0;
       if (!stops.length || connection.status !== "connected") return;
       if (e.retry !== "never") return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
-      core.o(e);
+      core.n(e);
       if (isShown && stops.length) show();
     });
   };
@@ -2358,7 +2374,7 @@ var Store = class {
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
-    const { q: running } = this.a.e;
+    const { q: running } = this.a.d;
     const value = running ? running.Jb(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
@@ -2380,7 +2396,7 @@ var Store = class {
    * if the option `watch` selects only a part of the store.
    */
   getState() {
-    const { q: running } = this.a.e;
+    const { q: running } = this.a.d;
     const version = this.a.Ja.get(this.u) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
@@ -2402,7 +2418,7 @@ var Store = class {
   }
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
-    if (this.a.e.q) {
+    if (this.a.d.q) {
       return this.list(prefix).map((item2) => this.bc(item2, "value", item2.key));
     }
     const version = this.a.Ja.get(this.u) ?? 0;
@@ -2422,7 +2438,7 @@ var Store = class {
     const { a: core, u: store2 } = this;
     core.watch.pb({ store: store2, key: `${prefix}*` });
     const { entries, Eb: byAge } = core.c;
-    const { q: running } = core.e;
+    const { q: running } = core.d;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
@@ -2433,7 +2449,7 @@ var Store = class {
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
   bc(holder, field, key) {
-    const { e: writer } = this.a;
+    const { d: writer } = this.a;
     const tx = writer.q;
     const at = { store: this.u, key };
     const value = tx.Fa(at);
@@ -2461,7 +2477,7 @@ var Store = class {
   }
   /**
    * Subscribes to the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
-   * servers count, so the keys need not be watched. It needs the right `read` for the whole prefix, or the right
+   * servers count, so the keys need not be watched. It needs the `read` permission for the whole prefix, or
    * `tally` for exactly this prefix. A refusal goes to `onError`.
    *
    * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
@@ -2529,14 +2545,14 @@ var Store = class {
     return this.i(() => {
       const at = placeOf(this.u, key);
       const fence = this.a.fences.get(placeId(at));
-      return this.a.e.call((tx) => run(tx.key(at, fence)), options);
+      return this.a.d.call((tx) => run(tx.key(at, fence)), options);
     });
   }
   /** Every promise that the app gets is an Answer. What is thrown at once becomes its error. */
   i(make) {
     return Answer.of(
       (resolve, reject) => void make().then(resolve, reject),
-      (e) => this.a.o(e)
+      (e) => this.a.n(e)
     );
   }
   /**
@@ -2547,7 +2563,7 @@ var Store = class {
   transact(change, options) {
     const fences = new Map(this.a.fences);
     return this.i(
-      () => this.a.e.call((tx) => {
+      () => this.a.d.call((tx) => {
         const list = (prefix) => this.list(prefix, true);
         const [state, more] = txArguments(this.a, tx, this.u, this.defaults ?? {}, fences, list);
         const result = refusePromise(change(state, more));
@@ -2589,6 +2605,7 @@ var Watch = class {
     if (!valid || Object.keys(unknown).length) {
       throw badRequest("watch: expected { keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval }");
     }
+    if (keys && stores?.default) throw badRequest("watch: use keys or stores.default, not both");
     const patterns = (keys || stores) && { __proto__: null, default: keys ?? ["*"], ...stores };
     const filters = [{ types: ["peer", "session"] }];
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
@@ -2635,7 +2652,7 @@ var Room = class extends Store {
     warnOfUnknown(options);
     const { ref, data, observe, profile, lasting, grace, linger, keep } = options;
     const lifetime = copy({ lasting: lasting || void 0, grace_ms: grace, linger_ms: linger, keep }, "options");
-    const watch = new Watch(options.watch);
+    const watch = new Watch(options.watch ?? {});
     const self = copy({ name: options.name, ref, data, observe, profile }, "options");
     const defaults = freeze({ __proto__: null, ...copy(options.defaults ?? {}, "defaults") });
     const savedFor = recall(name, self);
@@ -2671,11 +2688,11 @@ var Room = class extends Store {
   }
   /** How the connection is. */
   get status() {
-    return this.a.d.status;
+    return this.a.e.status;
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.d.K;
+    return this.a.e.K;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
@@ -2687,7 +2704,7 @@ var Room = class extends Store {
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.d.yb);
+    return Math.round(now() + this.a.e.yb);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
@@ -2699,7 +2716,7 @@ var Room = class extends Store {
   }
   /** Looks at once whether the connection works. Call it when an app on a phone comes to the front. */
   wake() {
-    this.a.d.wake();
+    this.a.e.wake();
   }
   /** Another store of the room. */
   store(name) {
@@ -2773,41 +2790,41 @@ var Room = class extends Store {
     return this.i(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
-      const { $: tokens2 } = this.a.d;
+      const { $: tokens2 } = this.a.e;
       if (typeof tokens2.ra === "string") tokens2.ra = token;
       return role;
     });
   }
   /**
    * Ends the room's session for everybody, and deletes its data. Earlier writes of this client are applied first.
-   * Afterwards the status of every peer is `closed`, with the error `session_ended`. It needs the right `end`, which
-   * hosts have.
+   * Afterwards the status of every peer is `closed`, with the error `session_ended`. It needs the `end` permission,
+   * which hosts have.
    */
   end() {
     return this.i(async () => {
-      await askInOrder(this.a, { do: "end" }).catch((e) => {
+      await askAsWrite(this.a, { do: "end" }).catch((e) => {
         if (e.code !== "session_ended") throw e;
       });
-      if (this.a.self) this.a.d.close(sessionEnded);
+      if (this.a.self) this.a.e.close(sessionEnded);
     });
   }
   /**
-   * Removes a peer from the room. It needs the right `remove_peer`, which hosts have. If the servers check tokens, the
-   * peer's user is banned until the session ends, and all of that user's peers are removed.
+   * Removes a peer from the room. It needs the `remove_peer` permission, which hosts have. If the servers check tokens,
+   * the peer's user is banned until the session ends, and all of that user's peers are removed.
    *
    * @param peer - The peer's id, such as `room.others[0].peer`.
    * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer, options = {}) {
-    return this.i(async () => void await askInOrder(this.a, { ...options, do: "remove_peer", peer }));
+    return this.i(() => askAsWrite(this.a, { bar: true, ...options, do: "remove_peer", peer }));
   }
   /**
-   * Gives a peer another role, whose rights apply immediately. It needs the right `set_role`, which hosts have.
+   * Gives a peer another role, which applies immediately. It needs the `set_role` permission, which hosts have.
    *
    * @param peer - The peer's id, such as `room.others[0].peer`.
    */
   setRole(peer, role) {
-    return this.i(async () => void await askInOrder(this.a, { do: "set_role", peer, role }));
+    return this.i(() => askAsWrite(this.a, { do: "set_role", peer, role }));
   }
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
   send(topic, data, options = {}) {
@@ -2815,8 +2832,8 @@ var Room = class extends Store {
     return this.i(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.d.qa({ ...op, ephemeral });
-      else await this.a.e.call((tx) => tx.add(op), rest);
+      if (ephemeral) this.a.e.qa({ ...op, ephemeral });
+      else await this.a.d.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
@@ -2836,7 +2853,7 @@ var Room = class extends Store {
     const { a: core } = this;
     core.watch.Pa(topic);
     const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.b(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.o(core.Ma("kept_messages"));
+    const check = () => core.features.includes("kept_messages") || core.n(core.Ma("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -2847,7 +2864,7 @@ var Room = class extends Store {
   deleteMessage(topic, id, options) {
     return this.i(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
-      await this.a.e.call((tx) => tx.add(op), options).catch((e) => {
+      await this.a.d.call((tx) => tx.add(op), options).catch((e) => {
         throw this.a.Sb(e, "kept_messages");
       });
     });
@@ -2867,17 +2884,17 @@ var Room = class extends Store {
   }
   /** @internal Stops trying to join. */
   giveUp() {
-    const { d: connection } = this.a;
+    const { e: connection } = this.a;
     connection.close(connection.K ?? unreachable(connection.options.servers));
     this.ub();
   }
   /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
   async leave() {
-    this.a.e.x = roomLeft;
-    await this.a.Wb(this.a.e.Jc());
+    this.a.d.x = roomLeft;
+    await this.a.Wb(this.a.d.Jc());
     this.a.k.end(true);
     this.ub();
-    await this.a.d.leave();
+    await this.a.e.leave();
   }
 };
 async function joinRoom(name, options) {

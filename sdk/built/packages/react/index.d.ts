@@ -179,7 +179,7 @@ export interface Messages<D = unknown> {
     messages: readonly KeptMessage<D>[];
     /** Sends a message to everybody. It appears in `messages` once the servers have accepted it. */
     send: (data: D) => Promise<void>;
-    /** Deletes a message for everybody. It needs the right `delete_message`, which hosts have. */
+    /** Deletes a message for everybody. It needs the `delete_message` permission, which hosts have. */
     remove: (id: string) => Promise<void>;
 }
 export { DELETE, type RoomType } from '../client/index.js';
