@@ -98,6 +98,7 @@ func TestHostile_RequestsInAnothersName(t *testing.T) {
 	}
 	leader.ServeDebugReports(func(context.Context, time.Duration) ([]byte, error) { return []byte("a report"), nil })
 	leader.ServeLoad(func() []byte { return []byte("a report") })
+	leader.ServeRefusals(func(string) []byte { return []byte("a report") })
 	forgeries := map[Method]forged{
 		methodProbe:      {struct{}{}, true, "it says nothing"},
 		methodPromise:    {promiseRequest{By: string(victim)}, false, ""},
@@ -117,6 +118,8 @@ func TestHostile_RequestsInAnothersName(t *testing.T) {
 		methodDebug:      {debugRequest{RecordMs: 1000}, true, "it reads"},
 		methodSettings:   {Settings{}, false, "they count for their sender, and this node compares none"},
 		methodLoad:       {struct{}{}, true, "it reads"},
+		methodRefusals:   {"room", true, "it reads"},
+		methodIntent:     {struct{}{}, true, "it reads"},
 	}
 	addr := leader.addr
 	for m := Method(1); m != 0; m++ {
@@ -150,6 +153,7 @@ func TestHostile_RequestsInAnothersName(t *testing.T) {
 		"a removal by a stranger": {methodMember, memberRequest{Op: memberRemove, ID: from.ID(), Force: true}},
 		"a renewal by a stranger": {methodRenew, renewRequest{}},
 		"the load for a stranger": {methodLoad, struct{}{}},
+		"refusals for a stranger": {methodRefusals, "room"},
 		"spans of a stranger":     {methodTrace, traceRequest{}},
 		"a report for a stranger": {methodDebug, debugRequest{RecordMs: 1000}},
 	} {
