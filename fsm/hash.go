@@ -41,7 +41,7 @@ func withoutBookkeeping(record any) any {
 	case *noticeRecord:
 		r.Notice.Holder, r.Notice.Tenant = "", ""
 	case *KeptMessage:
-		r.Address = ""
+		r.Address, r.Family = "", 0
 	case *entryRecord:
 		r.Entry.Address = ""
 	case *lockRecord:

@@ -64,6 +64,7 @@ func replicasAgree(t *rapid.T, oneClient bool) {
 		want, got := w.propose(p), other.propose(&copied)
 		opts := cmp.Options{
 			cmpopts.IgnoreUnexported(Event{}, Frame{}), cmp.AllowUnexported(RoomFrame{}), cmpopts.EquateEmpty(),
+			cmp.Comparer(func(a, b *Session) bool { return a == b || a != nil && b != nil && a.ID == b.ID }),
 			cmp.Comparer(func(a, b *access.Policy) bool { return string(a.JSON()) == string(b.JSON()) }),
 		}
 		if d := cmp.Diff(want, got, opts); d != "" {
