@@ -141,7 +141,9 @@ func TestManual_IsServedWithoutATokenUnlessItIsSwitchedOff(t *testing.T) {
 		{manual, "/docs/guides/", "/guides/"},
 		{nil, "/docs/api.html", "no such route"},
 	} {
-		got, err := http.Get(newTestServer(t, Config{Auth: tokens{}, Manual: test.manual}).http.URL + test.path)
+		s := newTestServer(t, Config{Auth: tokens{}, Manual: test.manual})
+		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, s.http.URL+test.path, nil)
+		got, err := http.DefaultClient.Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}

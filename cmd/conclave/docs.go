@@ -28,7 +28,7 @@ neither a cluster nor a network connection, and runs until you press Ctrl-C. Eve
 also serves the manual at /docs/.`,
 		Example: "  conclave docs\n  conclave docs rate limits",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			l, err := net.Listen("tcp", listen)
+			l, err := new(net.ListenConfig).Listen(cmd.Context(), "tcp", listen)
 			if err != nil {
 				return cli.Usagef("--listen: %w", err)
 			}

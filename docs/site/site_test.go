@@ -1,6 +1,7 @@
 package site
 
 import (
+	"context"
 	"html"
 	"io/fs"
 	"net/http"
@@ -16,7 +17,7 @@ import (
 )
 
 func get(h http.Handler, target string, headers ...string) *httptest.ResponseRecorder {
-	r, w := httptest.NewRequest(http.MethodGet, target, nil), httptest.NewRecorder()
+	r, w := httptest.NewRequestWithContext(context.Background(), http.MethodGet, target, nil), httptest.NewRecorder()
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}

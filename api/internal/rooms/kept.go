@@ -21,9 +21,9 @@ func (s *Handlers) ListMessages(c *gin.Context, in *web.Input) error {
 	if err != nil {
 		return err
 	}
-	return in.AnswerLarge(x.View.Rev(), min(x.Session.KeptBytes(), protocol.MaxPageBytes), func(b []byte) []byte {
+	return in.AnswerLarge(x.View.Rev(), min(x.KeptBytes(), protocol.MaxPageBytes), func(b []byte) []byte {
 		page := p.Begin(append(b, `{"messages":`...))
-		x.Session.KeptMessages(topic, fsm.ParseMessageID(p.After), func(m *fsm.KeptMessage) bool {
+		x.KeptMessages(topic, fsm.ParseMessageID(p.After), func(m *fsm.KeptMessage) bool {
 			return page.Add(m.ID.String(), func(b []byte) []byte { return protocol.AppendKept(b, m) })
 		})
 		return page.EndAt(x.View.Rev())

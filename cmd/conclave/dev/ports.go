@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -30,7 +31,7 @@ func (p *portPicker) pick(flag string, first, offset int) (string, error) {
 	if first == 0 {
 		offset = 0
 	}
-	l, err := net.Listen("tcp", LoopbackAddr(first+offset))
+	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", LoopbackAddr(first+offset))
 	if err != nil {
 		return "", fmt.Errorf("%w (is another dev running? --%s sets other ports)", err, flag)
 	}
@@ -95,7 +96,7 @@ func (o *options) formerPeers() ([]string, error) {
 		return nil, cli.Usagef("%s has the data of another number of nodes: pass --nodes %d, or delete it", o.data, had)
 	}
 	for _, addr := range peers {
-		l, err := net.Listen("tcp", addr)
+		l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", addr)
 		if err != nil {
 			return nil, fmt.Errorf("%w (is another dev running with %s, or with the directory that it was copied from? "+
 				"Stop that one first, or delete the copy to start with empty rooms)", err, o.data)
