@@ -87,7 +87,7 @@ func TestObject_namesTheFieldThatIsWrong(t *testing.T) {
 	longKey := strings.Repeat("k", 257)
 	put := func(members string) string { return `{"then":[{"do":"put","key":"k","value":1,` + members + `}]}` }
 	var keys strings.Builder
-	for i := range fsm.MaxKeys/2 + 1 {
+	for i := range fsm.MaxStoreKeys/2 + 1 {
 		fmt.Fprintf(&keys, `"%d",`, i)
 	}
 	deletes := `{"do":"merge","delete":[` + strings.TrimSuffix(keys.String(), ",") + `]}`

@@ -15,10 +15,13 @@ const (
 	MaxTotal      = 1 << 53
 	MaxStoreBytes = 64
 	MaxKeyBytes   = 256    // of a room's name, too
-	MaxKeys       = 20_000 // that one operation names, and that a store may have; see manyKeysIn
+	MaxStoreKeys  = 20_000 // that one operation names, and that a store may have; see manyKeysIn
 	MaxRecipients = 10_000 // peers, refs, roles and users of a message
 	maxVars       = 16     // of a token
 )
+
+// MaxKeys is how many keys one operation may name before rules 4. From then on, the limit is MaxStoreKeys.
+const MaxKeys = 10_000
 
 // Check refuses a command whose form is wrong, whatever the state. The state machine calls it first and relies
 // on it: payloads are there, names are not empty and have no NUL, durations do not overflow.
@@ -291,8 +294,8 @@ func (f *form) operation(op *Operation) {
 // keys requires sorted keys without repeats, so that op.setTo can search them, and no key that is both set and
 // deleted.
 func (f *form) keys(op *Operation) {
-	f.check("set", len(op.Set) <= MaxKeys)
-	f.check("delete", len(op.Delete) <= MaxKeys && (op.Kind == OpMerge || len(op.Delete) == 0))
+	f.check("set", len(op.Set) <= MaxStoreKeys)
+	f.check("delete", len(op.Delete) <= MaxStoreKeys && (op.Kind == OpMerge || len(op.Delete) == 0))
 	for i := range op.Set {
 		f.name("key", op.Set[i].Key, MaxKeyBytes)
 		f.check("value", len(op.Set[i].Value) > 0)
@@ -306,7 +309,7 @@ func (f *form) keys(op *Operation) {
 }
 
 func (f *form) fences(fences []KeyFence) {
-	f.check("fences", len(fences) <= MaxKeys)
+	f.check("fences", len(fences) <= MaxStoreKeys)
 	for i := range fences {
 		f.name("fences", fences[i].Key, MaxKeyBytes)
 		f.check("fences", fences[i].Fence > 0 && (i == 0 || fences[i-1].Key < fences[i].Key))

@@ -99,7 +99,7 @@ func TestOperation_Check(t *testing.T) {
 		}
 		return list
 	}
-	many := make([]string, MaxKeys+1)
+	many := make([]string, MaxStoreKeys+1)
 	for i := range many {
 		many[i] = fmt.Sprintf("%06d", i)
 	}
@@ -107,7 +107,7 @@ func TestOperation_Check(t *testing.T) {
 		op    Operation
 		field string
 	}{
-		"just the keys there may be":  {Operation{Kind: OpMerge, Set: kv(many[:MaxKeys]...)}, ""},
+		"just the keys there may be":  {Operation{Kind: OpMerge, Set: kv(many[:MaxStoreKeys]...)}, ""},
 		"too many":                    {Operation{Kind: OpMerge, Set: kv(many...)}, "set"},
 		"too many to delete":          {Operation{Kind: OpMerge, Delete: many}, "delete"},
 		"not sorted":                  {Operation{Kind: OpMerge, Set: kv("b", "a")}, "set"},

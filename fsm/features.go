@@ -90,13 +90,12 @@ func webhookIn(cmd *Command) string {
 // manyKeysIn finds an operation that names more keys than older programs accept. They do accept a session whose limits
 // allow more keys, because a command carries its limits as numbers.
 func manyKeysIn(cmd *Command) string {
-	const oldMaxKeys = 10_000
 	if cmd.Txn == nil {
 		return ""
 	}
 	for _, ops := range [...][]Operation{cmd.Txn.Then, cmd.Txn.Else} {
 		for i := range ops {
-			if max(len(ops[i].Set), len(ops[i].Delete), len(ops[i].Fences)) > oldMaxKeys {
+			if max(len(ops[i].Set), len(ops[i].Delete), len(ops[i].Fences)) > MaxKeys {
 				return "more than 10,000 keys"
 			}
 		}

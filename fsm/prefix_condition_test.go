@@ -70,16 +70,16 @@ func TestPrefix_NeedsTheRightToReadAllOfIt(t *testing.T) {
 func TestPrefix_IsChargedAndBounded(t *testing.T) {
 	w := newWorld(t)
 	join := joinCommand("r")
-	join.Open.Limits.KeysPerStore = MaxKeys
+	join.Open.Limits.KeysPerStore = MaxStoreKeys
 	w.must(join)
 	merge := Operation{Kind: OpMerge}
-	for i := range MaxKeys {
+	for i := range MaxStoreKeys {
 		merge.Set = append(merge.Set, KeyValue{fmt.Sprintf("v/%05d", i), []byte("1")})
 	}
 	rev := w.must(single("r", Caller{}, merge)).Rev
-	cmd := ifPrefix("r", Caller{}, "v/", MaxKeys, rev)
+	cmd := ifPrefix("r", Caller{}, "v/", MaxStoreKeys, rev)
 	estimate := w.s.Publish().Session("r").Cost(cmd.Txn, nil)
-	if r := w.must(cmd); !r.Applied || r.Cost < MaxKeys*scanCost || r.Cost != estimate {
+	if r := w.must(cmd); !r.Applied || r.Cost < MaxStoreKeys*scanCost || r.Cost != estimate {
 		t.Errorf("applied: %t, at a cost of %d that was estimated at %d", r.Applied, r.Cost, estimate)
 	}
 	for len(cmd.Txn.If) < MaxOperations {

@@ -56,7 +56,7 @@ const (
 	changesAreTold   = 4 // NoticeChanged
 
 	talliesHaveARight = 4
-	storesAreLarger   = 4 // an operation may name up to MaxKeys keys
+	storesAreLarger   = 4 // an operation may name up to MaxStoreKeys keys
 )
 
 // has reports whether a rule is in force.

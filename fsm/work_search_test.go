@@ -157,7 +157,7 @@ func (a attempt) scores(t *testing.T) [len(workScores)]int {
 			continue
 		}
 		op := a.operation(verb, given, request/(a.repeats+1))
-		if named += len(op.Set); named <= MaxKeys { // as package api demands
+		if named += len(op.Set); named <= MaxStoreKeys { // as package api demands
 			cmd.Txn.Then = append(cmd.Txn.Then, op)
 		}
 	}

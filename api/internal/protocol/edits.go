@@ -163,8 +163,9 @@ func (o *Object) asKeys() []rawMember {
 			o.Refuse(string(m.Name), "the name of a key %s", wrong)
 		}
 	}
-	if len(o.Members) > fsm.MaxKeys {
-		o.Refuse(string(o.Members[0].Name), "is one of %d keys; at most %d are allowed", len(o.Members), fsm.MaxKeys)
+	if len(o.Members) > fsm.MaxStoreKeys {
+		o.Refuse(string(o.Members[0].Name), "is one of %d keys; at most %d are allowed", len(o.Members),
+			fsm.MaxStoreKeys)
 	}
 	slices.SortFunc(o.Members, func(a, b rawMember) int { return bytes.Compare(a.Name, b.Name) })
 	return o.Members
@@ -172,7 +173,7 @@ func (o *Object) asKeys() []rawMember {
 
 // keys takes an array of keys, sorts them and drops duplicates.
 func (o *Object) keys(name string) (keys []string) {
-	for _, raw := range o.Array(name, fsm.MaxKeys) {
+	for _, raw := range o.Array(name, fsm.MaxStoreKeys) {
 		key, _ := DecodeString(raw)
 		if wrong := BadKey(key); wrong != "" {
 			o.Refuse(name, "the name of a key %s", wrong)

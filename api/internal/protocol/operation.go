@@ -197,8 +197,8 @@ func (o *Object) operations(branch string, by fsm.Caller) (ops []fsm.Operation) 
 	for i := range ops {
 		named += len(ops[i].Set) + len(ops[i].Delete) + len(ops[i].Fences)
 	}
-	if named > fsm.MaxKeys {
-		o.Refuse(branch, "names %d keys in all its operations together; at most %d are allowed", named, fsm.MaxKeys)
+	if named > fsm.MaxStoreKeys {
+		o.Refuse(branch, "names %d keys in all its operations together; at most %d are allowed", named, fsm.MaxStoreKeys)
 	}
 	return ops
 }

@@ -32,7 +32,7 @@ var Limits = []struct {
 	// Half of a command, so that a condition on the old value fits beside the new one.
 	{"value_bytes", fsm.MaxCommandBytes / 2, func(l *wire.Limits) *int { return &l.ValueBytes }},
 	// One operation must be able to replace all keys of a store.
-	{"keys_per_store", fsm.MaxKeys, func(l *wire.Limits) *int { return &l.KeysPerStore }},
+	{"keys_per_store", fsm.MaxStoreKeys, func(l *wire.Limits) *int { return &l.KeysPerStore }},
 	{"stores", 1_000, func(l *wire.Limits) *int { return &l.Stores }},                 // they are listed without pages
 	{"session_bytes", 64 << 20, func(l *wire.Limits) *int { return &l.SessionBytes }}, // a snapshot sends all of it
 	// When a node dies, one log entry names all its peers of a room; an id has up to 64 bytes.
