@@ -53,7 +53,10 @@ test('a policy shows its mistake in place, is set, says which line lets Bob chan
   await ada.set('speaker', 'bob')
   await page.keyboard.press('Enter')
   await sees(question, 'Yes. Line 3 of the policy of class-* says so: roles.guest.change.')
-  expect(await page.locator('.editor .good').getAttribute('data-text')).toBe('    change:')
+  const deciding = await page
+    .locator('.editor .good span')
+    .evaluateAll(all => all.map(span => span.getAttribute('data-text')).join(''))
+  expect(deciding).toBe('    change:')
   await page.setViewportSize(narrow)
   await page.emulateMedia({ colorScheme: 'dark' })
   await expectAccessible(page)
