@@ -190,6 +190,7 @@ func TestLock_ends_with_its_peer(t *testing.T) {
 			t.Error(err)
 		}
 		<-held.Done()
+		synctest.Wait() // OnStatus runs in a goroutine of its own
 		if !errors.Is(held.Err(), ErrNotHolder) || r.Peer() != "p2" || !rejoined.Load() {
 			t.Errorf("the lock ended with %v; peer %s, rejoined %t", held.Err(), r.Peer(), rejoined.Load())
 		}
