@@ -15,7 +15,7 @@ type Table = RoomType<{
   roles: 'host' | 'guest'
 }>
 const hooks = createRoomHooks<Table>()
-const { RoomProvider, useClaim, useEntries, useOthers, usePresence, useSelf, useValue } = hooks
+const { RoomProvider, useClaim, useEntries, useOthers, usePresence, useRoom, useSelf, useValue } = hooks
 const FixedRoom = createFixedProvider(hooks)
 afterEach(cleanup)
 
@@ -42,10 +42,21 @@ function View() {
 
 test('components use a real node under jsdom', async () => {
   const { servers, tokenFor, stop } = await startConclave({ binary: binary() })
-  onTestFinished(stop)
+  let leave: (() => Promise<unknown>) | undefined
+  function Leaver() {
+    const room = useRoom()
+    leave = () => room.leave()
+    return null
+  }
+  // A client whose node has stopped first would still reconnect after jsdom is gone.
+  onTestFinished(async () => {
+    await leave?.()
+    await stop()
+  })
   render(
     <RoomProvider room="table" servers={servers} token={tokenFor('ada', 'host', { name: 'Ada' })}>
       <View />
+      <Leaver />
     </RoomProvider>,
   )
   const patience = { timeout: 60_000 }
