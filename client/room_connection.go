@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -103,7 +105,11 @@ func (r *Room) serve(base serverURL) (lasted time.Duration, err error) {
 			r.detach(err)
 			return time.Since(begun), err
 		}
-		r.receive(f)
+		if backlog := r.receive(f); backlog {
+			// One read from the socket can hold more deltas than a watch can queue as whole values. On a busy machine,
+			// even a fast consumer would lose its queue before it has had a turn.
+			runtime.Gosched()
+		}
 	}
 }
 
@@ -200,18 +206,19 @@ func (r *Room) detach(err error) {
 	}
 }
 
-// receive handles a frame.
-func (r *Room) receive(f *wire.Frame) {
+// receive handles a frame, and reports whether the queue of a watch is filling up.
+func (r *Room) receive(f *wire.Frame) (backlog bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if f.ID != 0 {
 		r.answered(f)
-		return
+		return false
 	}
 	r.stream.receive(f)
 	if r.observe {
 		r.session = r.stream.session
 	}
+	return slices.ContainsFunc(r.stream.watches, func(w *Watch) bool { return w.bytes > watchBytes/4 })
 }
 
 // end ends everything that depends on the room. It sets err first, so that later requests end at

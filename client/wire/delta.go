@@ -40,6 +40,12 @@ func appendApplied(b, old, delta []byte) (_ []byte, ok bool) {
 
 // appendEdited appends an object or array with some of its parts changed.
 func appendEdited(b, old []byte, changes []jsonPart) ([]byte, bool) {
+	// Most deltas add one field. A search for its name is many times faster than splitting the object.
+	if len(changes) == 1 && len(old) > len("{}") && old[0] == '{' && !bytes.Contains(old, changes[0].name) {
+		b = append(append(append(append(b, old[:len(old)-1]...), ','), changes[0].name...), ':')
+		b, ok := appendApplied(b, nil, changes[0].value)
+		return append(b, '}'), ok
+	}
 	unused := make(map[string][]byte, len(changes)) // a server spells the name of a field as the value does
 	for _, c := range changes {
 		unused[string(c.name)] = c.value

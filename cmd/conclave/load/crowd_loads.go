@@ -104,11 +104,11 @@ func (r *crowdRun) countVotes(p *Person) func(client.Update) {
 	}
 }
 
-// pollInOneObject is the load "object".
+// pollInOneObject is the load "object": the example in the README of the TypeScript client.
 func (r *crowdRun) pollInOneObject(ctx context.Context) error {
 	r.Join = func(ctx context.Context, p *Person) (func(context.Context) error, error) {
 		check := func(key string, version uint64, value []byte) {
-			if key == "poll" && version == uint64(1+r.People) && maps.Equal(votesIn(value), r.result) {
+			if key == "votes" && version == uint64(1+r.People) && maps.Equal(votesIn(value), r.result) {
 				p.HasResult()
 			}
 		}
@@ -123,22 +123,22 @@ func (r *crowdRun) pollInOneObject(ctx context.Context) error {
 			}
 		})
 		return func(ctx context.Context) error {
-			_, err := room.MergePatch(ctx, "poll", map[string]any{"votes": map[string]string{room.Peer(): p.Choice()}})
+			_, err := room.MergePatch(ctx, "votes", map[string]string{UserOf(p.Number): p.Choice()})
 			return err
 		}, err
 	}
-	_, err := r.host.Put(ctx, "poll", json.RawMessage(`{"question":"What shall we have for lunch?","votes":{}}`))
+	_, err := r.host.Put(ctx, "votes", json.RawMessage(`{}`))
 	return err
 }
 
-// votesIn counts the votes of the object "poll". It returns nil if the value has another form.
+// votesIn counts the votes of the object "votes". It returns nil if the value has another form.
 func votesIn(value []byte) map[string]int {
-	var poll struct{ Votes map[string]string }
-	if json.Unmarshal(value, &poll) != nil {
+	var votes map[string]string
+	if json.Unmarshal(value, &votes) != nil {
 		return nil
 	}
 	counts := map[string]int{}
-	for _, choice := range poll.Votes {
+	for _, choice := range votes {
 		counts[choice]++
 	}
 	return counts
