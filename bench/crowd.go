@@ -44,7 +44,8 @@ func benchCrowd(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(b.work)
-	fmt.Println("| system | people | joined | result after | kB each: join, vote, most | CPU | memory | quiet p99 |")
+	fmt.Println("| system | people | joined | result after | kB each: join, vote, most | CPU | memory |",
+		"quiet p99 in ms: before, join, vote |")
 	for name := range strings.SplitSeq(*systems, ",") {
 		if err := b.runSizes(ctx, name, *sizes); err != nil {
 			return err
@@ -77,7 +78,7 @@ func (b *crowdBench) runSizes(ctx context.Context, name, sizes string) error {
 		}
 		quiet := "-"
 		if b.crowd.QuietRoom {
-			quiet = fmt.Sprintf("%.1f ms, then %.1f ms", r.QuietP99BeforeMs, r.QuietP99DuringMs)
+			quiet = fmt.Sprintf("%.1f, %.1f, %.1f", r.QuietP99BeforeMs, r.QuietP99JoiningMs, r.QuietP99VotingMs)
 		}
 		fmt.Printf("| %s | %s | %.1f s | %.2f s | %.1f, %.1f, %.1f | %.2f s | %.0f MB | %s |\n",
 			s.name, size, r.JoinSeconds, r.ResultSeconds,

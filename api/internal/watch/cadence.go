@@ -6,14 +6,6 @@ import (
 	"conclave/fsm"
 )
 
-// Counts are sent at most every countPeriodEach times the number of followers, within these bounds. Each update
-// costs a system call for each follower, which is most of what a large poll costs.
-const (
-	minCountPeriod  = 100 * time.Millisecond
-	maxCountPeriod  = time.Second
-	countPeriodEach = 2 * time.Millisecond
-)
-
 // Withheld events are sent before their interval is over if so many bytes of changes, or of whole values, have come
 // since. Otherwise the ring might drop them, and messages would be lost.
 const (
@@ -35,6 +27,8 @@ type cadence struct {
 
 	counts   throttle
 	counting map[*follower]struct{} // those that want the peer count or a tally
+	round    countRound
+	recount  bool // the counts may have changed since the round began
 }
 
 // joinCadence and leaveCadence are called with mu held.
@@ -64,7 +58,7 @@ func (f *feed) leaveCadence(w *follower) {
 // changed is called after the feed has read new frames, or a new policy.
 func (c *cadence) changed(frames []*fsm.Frame) {
 	if len(c.counting) > 0 {
-		c.counts.request()
+		c.requestCounts()
 	}
 	if len(c.waiting) == 0 {
 		c.changes, c.bytes = 0, 0
@@ -91,15 +85,30 @@ func (c *cadence) releaseEvents() (pause time.Duration) {
 	return c.interval
 }
 
+func (c *cadence) requestCounts() {
+	c.recount = true
+	c.counts.request()
+}
+
+// releaseCounts gives the newest counts to the next followers of the round. It begins a round if there is none.
 func (c *cadence) releaseCounts() (pause time.Duration) {
-	now, current := c.feed.sharedCounts(time.Now())
-	c.counts.requested = !current
-	for w := range c.counting {
+	at := time.Now()
+	if len(c.round.left) == 0 {
+		c.round, c.recount = newCountRound(at, c.counting), false
+	}
+	now, current := c.feed.sharedCounts(at)
+	for _, w := range c.round.due(at) {
 		w.counts = now
 		w.watcher.Wake(nil)
 	}
-	byCrowd := time.Duration(len(c.feed.followers)) * countPeriodEach
-	return max(c.interval, minCountPeriod, min(byCrowd, maxCountPeriod))
+	c.recount = c.recount || !current
+	if len(c.round.left) > 0 {
+		c.counts.requested = true
+		return countStep
+	}
+	c.counts.requested = c.recount
+	byCrowd := min(time.Duration(len(c.feed.followers))*countTimeEach, maxRoundTime)
+	return max(c.interval, minCountPeriod, byCrowd) - at.Sub(c.round.begun)
 }
 
 // throttle runs a function as soon as it is requested, but not during the pause that its last run has asked for. The

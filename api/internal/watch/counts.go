@@ -202,7 +202,7 @@ func (s *Stream) SendCounts() error {
 		w.watcher.Wake(nil)
 	case s.Rights != nil && now.rev < s.Rights.since:
 		now, w.counts = nil, nil // it may have gained one, and the counted keys may have been deleted before
-		w.cadence.counts.request()
+		w.cadence.requestCounts()
 	default:
 		w.counts = nil
 	}

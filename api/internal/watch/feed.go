@@ -36,6 +36,7 @@ type feed struct {
 	ring        *fsm.Ring    // of session
 	policiesRev uint64
 	followers   map[*follower]struct{}
+	joined      int // how many followers there have been
 	index       index
 	cadences    map[time.Duration]*cadence // by interval
 	tallies     map[tally.Scope]*sharedTally
@@ -47,6 +48,7 @@ type feed struct {
 type follower struct {
 	feed      *feed
 	watcher   Watcher
+	number    int // in the order of joining
 	cadence   *cadence
 	interests []interest
 
@@ -77,6 +79,8 @@ func (s *Stream) joinFeed() {
 	s.follower = &follower{feed: f, watcher: s.watcher}
 	f.mu.Lock()
 	f.followers[s.follower] = struct{}{}
+	f.joined++
+	s.follower.number = f.joined
 	f.joinCadence(s.follower, s.options.Interval)
 	f.mu.Unlock()
 	s.subscribe()

@@ -107,26 +107,28 @@ func (p *Poll) Run(ctx context.Context) (*PollReport, error) {
 	}
 	report.QuietP99BeforeMs = stopQuiet()
 
-	stopUsage, stopQuiet := watchUsage(p.Nodes), p.timeQuietRoom(ctx)
+	stopUsage := watchUsage(p.Nodes)
 	err := p.play(ctx, people, &waiting, report)
-	report.QuietP99DuringMs, report.Nodes = stopQuiet(), stopUsage()
+	report.Nodes = stopUsage()
 	return report, err
 }
 
 func (p *Poll) play(ctx context.Context, people []*Person, waiting *sync.WaitGroup, report *PollReport) error {
-	begun := time.Now()
+	begun, stopQuiet := time.Now(), p.timeQuietRoom(ctx)
 	votes := make([]func(context.Context) error, p.People)
 	err := inParallel(p.People, max(p.JoinAtOnce, setUpAtOnce), func(i int) (err error) {
 		votes[i], err = p.Join(ctx, people[i])
 		return err
 	})
+	report.JoinSeconds = time.Since(begun).Seconds()
+	report.QuietP99JoiningMs = stopQuiet()
 	if err != nil {
 		return fmt.Errorf("join: %w", err)
 	}
-	report.JoinSeconds = time.Since(begun).Seconds()
 	joining := takeReceived(people)
 
-	begun = time.Now()
+	begun, stopQuiet = time.Now(), p.timeQuietRoom(ctx)
+	defer func() { report.QuietP99VotingMs = stopQuiet() }()
 	if err := p.vote(ctx, votes); err != nil {
 		return err
 	}

@@ -27,8 +27,9 @@ type PollReport struct {
 	VoteBytes     int64   `json:"vote_bytes"`     // on average, from the first vote to the result
 	MostBytes     int64   `json:"most_bytes"`     // of the person who received the most, in both phases
 
-	QuietP99BeforeMs float64 `json:"quiet_p99_before_ms,omitempty"`
-	QuietP99DuringMs float64 `json:"quiet_p99_during_ms,omitempty"`
+	QuietP99BeforeMs  float64 `json:"quiet_p99_before_ms,omitempty"`
+	QuietP99JoiningMs float64 `json:"quiet_p99_joining_ms,omitempty"`
+	QuietP99VotingMs  float64 `json:"quiet_p99_voting_ms,omitempty"`
 
 	// Nodes has the CPU time of all nodes together, and the peak memory of the largest. It is nil if a node cannot be
 	// asked.
@@ -49,8 +50,8 @@ func (r *PollReport) table(w io.Writer) {
 	cli.Row(w, "received by each", fmt.Sprintf("%.1f kB while all join, %.1f kB while all vote; at most %.1f kB in all",
 		float64(r.JoinBytes)/1e3, float64(r.VoteBytes)/1e3, float64(r.MostBytes)/1e3))
 	if r.QuietP99BeforeMs > 0 {
-		cli.Row(w, "p99 of a quiet room", fmt.Sprintf("%v before, %v meanwhile",
-			rounded(r.QuietP99BeforeMs*1e3), rounded(r.QuietP99DuringMs*1e3)))
+		cli.Row(w, "p99 of a quiet room", fmt.Sprintf("%v before, %v while all join, %v while all vote",
+			rounded(r.QuietP99BeforeMs*1e3), rounded(r.QuietP99JoiningMs*1e3), rounded(r.QuietP99VotingMs*1e3)))
 	}
 	if r.Nodes == nil {
 		cli.Row(w, "nodes", "unknown: this caller cannot read /metrics of every server")
