@@ -29,6 +29,7 @@ type feed struct {
 	queues atomic.Bool  // one of them has changed the queue of a lock
 
 	deltas mergedDeltas
+	missed missedIndex
 
 	mu          sync.Mutex
 	rev         uint64       // all frames up to this revision have been read

@@ -31,6 +31,30 @@ const (
 	classUser // the peers of an observer's user, whose role and ban apply to the observer too
 )
 
+// hasPatterns reports whether followers can select names of the class by a prefix.
+func (c eventClass) hasPatterns() bool { return c < classPeer }
+
+// eachInterest calls f for the narrowest interests that an event matches. It returns false if the event concerns
+// everybody.
+func eachInterest(e *fsm.Event, f func(interest)) bool {
+	switch e.Type {
+	case fsm.EventPut, fsm.EventDelete:
+		f(interest{class: classEntry, store: e.Store, name: e.Key})
+	case fsm.EventLock:
+		f(interest{class: classLock, store: e.Store, name: e.Key})
+		f(interest{class: classSelf, name: subject(e)})
+	case fsm.EventMessage, fsm.EventMessageDeleted:
+		f(interest{class: classMessage, name: e.Topic})
+	case fsm.EventPeer:
+		f(interest{class: classPeer, prefix: true})
+		f(interest{class: classSelf, name: subject(e)})
+		f(interest{class: classUser, name: e.Peer.User})
+	default:
+		return false
+	}
+	return true
+}
+
 // interests returns what the stream must be woken for.
 func (s *Stream) interests() (list []interest) {
 	add := func(class eventClass, store string, patterns []string) {
@@ -132,22 +156,13 @@ func (x *index) countPrefix(in interest, n int) {
 
 // match notes the groups that an event concerns. It returns false if the event concerns everybody.
 func (x *index) match(e *fsm.Event) bool {
-	switch e.Type {
-	case fsm.EventPut, fsm.EventDelete:
-		x.matchName(classEntry, e.Store, e.Key, e.Rev)
-	case fsm.EventLock:
-		x.matchName(classLock, e.Store, e.Key, e.Rev)
-		x.note(interest{class: classSelf, name: subject(e)}, e.Rev)
-	case fsm.EventMessage, fsm.EventMessageDeleted:
-		x.matchName(classMessage, "", e.Topic, e.Rev)
-	case fsm.EventPeer:
-		x.note(interest{class: classPeer, prefix: true}, e.Rev)
-		x.note(interest{class: classSelf, name: subject(e)}, e.Rev)
-		x.note(interest{class: classUser, name: e.Peer.User}, e.Rev)
-	default:
-		return false
-	}
-	return true
+	return eachInterest(e, func(in interest) {
+		if in.class.hasPatterns() {
+			x.matchName(in.class, in.store, in.name, e.Rev)
+		} else {
+			x.note(in, e.Rev)
+		}
+	})
 }
 
 func (x *index) matchName(class eventClass, store, name string, rev uint64) {

@@ -221,6 +221,9 @@ func (s *Stream) pull(v *fsm.View, next stretch) (protocol.Reset, error) {
 	if s.ring == nil || len(s.Filters) == 0 || s.follower != nil && next.last <= s.Cursor {
 		return "", nil
 	}
+	if err := s.pullMissed(next.last); err != nil {
+		return "", err
+	}
 	bytes, backlog := pullBytes, s.ring.Backlog
 	if s.options.Interval > 0 {
 		bytes = mergeBytes
