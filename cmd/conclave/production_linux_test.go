@@ -101,6 +101,19 @@ await prints '^"forbidden"' conclave get lobby vote/ada --raw --server https://r
 `)
 }
 
+func TestProduction_a_guest_can_try_the_starter_policy(t *testing.T) {
+	t.Parallel()
+	_, start, _ := strings.Cut(oneServerPage(t, "Start the server"), "\n")
+	inWorld(t, "install_conclave\n"+start+`
+await public rooms.example.com /readyz
+cd /srv/rooms.example.com
+await prints 'public/' conclave policy get
+`+oneServerPage(t, "Try the policy")+`
+prints '^"hello"' conclave get demo user/ada/note --raw
+prints forbidden conclave put demo user/bob/note 1 --token-file ada.token --server https://rooms.example.com
+`)
+}
+
 func TestProduction_a_cluster_of_three(t *testing.T) {
 	t.Parallel()
 	inWorld(t, appPolicy+"install_conclave\n"+oneServerPage(t, "Start with three")+`
