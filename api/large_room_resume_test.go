@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,11 +52,12 @@ func TestG7_AResumeInABusyRoomMissesNothing(t *testing.T) {
 			starts = append(starts, s.store.View().Rev())
 		}
 	}
-	for _, filter := range []string{
+	filters := []string{
 		`{"keys":["a"]}`, `{"keys":["a*"]}`, `{"keys":["a/*"]}`, `{"keys":["a/b*","vote/7"]}`, `{"keys":["a/b/*"]}`,
 		`{"store":"notes"}`, `{"store":"notes","keys":["b/*","ab"]}`, `{"keys":["vote/*"]}`,
 		`{"topics":["a/*"]},{"keys":["ab"]}`, `{"types":["message","lock"]}`, `{"types":["peer"]},{"topics":["a"]}`,
-	} {
+	}
+	for _, filter := range slices.Repeat(filters, 2) { // the first resumes in a room do not build the index
 		for i, rev := range starts {
 			hello := fmt.Sprintf(`"observe":true,"watch":[%s],"resume":{"session":%q,"rev":%d}`,
 				filter, writer.hello.Session, rev)

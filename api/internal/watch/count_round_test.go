@@ -41,6 +41,7 @@ func TestCadence_spreadsCountsAndEndsWithTheNewest(t *testing.T) {
 					time.Sleep(7 * time.Millisecond)
 					f.mu.Lock()
 					f.rev++
+					f.updateTallies(nil, true)
 					c.changed(nil)
 					f.mu.Unlock()
 				}
@@ -72,5 +73,20 @@ func TestCadence_spreadsCountsAndEndsWithTheNewest(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// Otherwise cadences would keep each other busy in a room where nothing changes.
+func TestFeed_restingCountsAreCurrentUntilTheRoomChanges(t *testing.T) {
+	f, vote := feedWithTallies()
+	at := time.Now()
+	vote()
+	first, _ := f.sharedCounts(at)
+	if again, current := f.sharedCounts(at); again != first || !current {
+		t.Error("without a change, the counts are new or not current")
+	}
+	vote()
+	if _, current := f.sharedCounts(at); current {
+		t.Error("after a change, the old counts are current")
 	}
 }

@@ -58,6 +58,7 @@ type watchedTally struct {
 
 // updateTallies counts new frames. If they are not complete, it counts the session again. Callers hold mu.
 func (f *feed) updateTallies(frames []*fsm.Frame, complete bool) {
+	f.outdated = true
 	for _, t := range f.tallies {
 		if !complete {
 			t.Recount(f.session)
@@ -81,14 +82,15 @@ func (f *feed) count(scopes ...tally.Scope) (now *counts, ranked int) {
 	return now, ranked
 }
 
-// sharedCounts returns the counts with all tallies. While the feed rests, they are the previous ones and not current.
-// So the work is bounded however many cadences ask. Callers hold mu.
+// sharedCounts returns the counts with all tallies. While the feed rests, they are the previous ones, which may not be
+// current. So the work is bounded however many cadences ask. Callers hold mu.
 func (f *feed) sharedCounts(at time.Time) (_ *counts, current bool) {
 	if at.Before(f.restUntil) {
-		return f.lastCounts, false
+		return f.lastCounts, !f.outdated
 	}
 	now, ranked := f.count(slices.Collect(maps.Keys(f.tallies))...)
 	f.lastCounts, f.restUntil = now, at.Add(time.Duration(ranked+len(f.tallies))*restPerValue)
+	f.outdated = false
 	return now, true
 }
 

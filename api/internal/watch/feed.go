@@ -42,6 +42,7 @@ type feed struct {
 	cadences    map[time.Duration]*cadence // by interval
 	tallies     map[tally.Scope]*sharedTally
 	lastCounts  *counts   // see sharedCounts
+	outdated    bool      // the room has changed since lastCounts
 	restUntil   time.Time // the tallies are not ranked again before
 }
 
@@ -112,6 +113,7 @@ func (h *Hub) leaveFeed(w *follower) {
 	defer shard.mu.Unlock()
 	if f.members--; f.members == 0 {
 		delete(shard.feeds, f.room)
+		f.missed.forget()
 	}
 }
 

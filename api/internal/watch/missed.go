@@ -11,9 +11,11 @@ import (
 )
 
 // A resumed stream uses the index if it has missed more than pullBytes, and at most maxMissed frames concern it.
+// Building it costs about as much as resumesPerIndex streams that read all frames, so the first ones do without.
 // Resumes come in bursts, so a feed keeps its index only for missedIndexTime.
 const (
 	maxMissed       = 64
+	resumesPerIndex = 8
 	missedIndexTime = 10 * time.Second
 )
 
@@ -22,6 +24,8 @@ const (
 // The zero value is ready.
 type missedIndex struct {
 	mu       sync.Mutex
+	resumes  int // since the last index was dropped
+	expiry   *time.Timer
 	ring     *fsm.Ring
 	from, to uint64                // the index covers the revisions after from, and up to to
 	revs     map[interest][]uint64 // ascending; under everybody are the events that concern all followers
@@ -60,11 +64,11 @@ func (s *Stream) pullMissed(last uint64) error {
 }
 
 // find returns the revisions after the first and up to the second that may match the interests. ok is false if there
-// are more than maxMissed, or if the ring has dropped some of the frames.
+// is no index yet, if there are more than maxMissed, or if the ring has dropped some of the frames.
 func (x *missedIndex) find(ring *fsm.Ring, after, upTo uint64, interests []interest) (revs []uint64, ok bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if !x.extend(ring, upTo) || after < x.from {
+	if x.resumes++; x.resumes <= resumesPerIndex || !x.extend(ring, upTo) || after < x.from {
 		return nil, false
 	}
 	for _, in := range append(interests, everybody) {
@@ -87,8 +91,7 @@ func (x *missedIndex) find(ring *fsm.Ring, after, upTo uint64, interests []inter
 func (x *missedIndex) extend(ring *fsm.Ring, upTo uint64) bool {
 	if x.ring == nil {
 		x.ring, x.from, x.revs = ring, ring.Floor(), map[interest][]uint64{}
-		x.to = x.from
-		time.AfterFunc(missedIndexTime, x.forget)
+		x.to, x.expiry = x.from, time.AfterFunc(missedIndexTime, x.forget)
 	}
 	if x.ring != ring {
 		return false
@@ -132,7 +135,10 @@ func (x *missedIndex) note(in interest, rev uint64) {
 func (x *missedIndex) forget() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.ring, x.revs = nil, nil
+	if x.expiry != nil {
+		x.expiry.Stop()
+	}
+	x.resumes, x.expiry, x.ring, x.revs = 0, nil, nil, nil
 }
 
 // firstSegment returns a name up to and including its first slash, or "" if it has none.

@@ -72,6 +72,7 @@ func TestFeed_restsInProportionToTheRankedValues(t *testing.T) {
 	}
 
 	// A cadence that was given old counts asks again, even if nothing else changes.
+	vote()
 	f.restUntil = start.Add(time.Hour)
 	c := &cadence{feed: f}
 	if c.releaseCounts(); !c.counts.requested {
