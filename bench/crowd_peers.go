@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
 	"conclave/cmd/conclave/load"
@@ -99,7 +100,9 @@ func joinEtcd(
 	dial := grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 		return p.Dial(ctx, "tcp", addr)
 	})
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{server}, DialOptions: []grpc.DialOption{dial}})
+	c, err := clientv3.New(clientv3.Config{ // without the logger, each vote that times out would print a warning
+		Endpoints: []string{server}, DialOptions: []grpc.DialOption{dial}, Logger: zap.NewNop(),
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-// The README's example in a crowd. PEOPLE=1000 measures the figure of docs/sizing.md.
+// The README's example in a crowd. PEOPLE=250 prints the bytes for a larger one.
 import { expect, test } from 'vitest'
 import { Cluster } from '../../test/cluster.js'
 import { patient, stage, until } from './people.js'
@@ -17,7 +17,7 @@ async function forEachPerson<T>(f: (person: number) => Promise<T>): Promise<T[]>
   return results
 }
 
-test('a vote in a shared object costs each person at most 300 bytes', { timeout: 1_800_000 }, async () => {
+test('a vote in a shared object costs each person at most 300 bytes', { timeout: 600_000 }, async () => {
   const crowd = await forEachPerson(i => enter({ defaults: { votes: {} }, name: `Person ${i}` }))
   await until(() => crowd.every(([room]) => room.peers.length === people))
   for (const [, proxy] of crowd) proxy.received = 0
