@@ -18,7 +18,7 @@ async function forEachPerson<T>(f: (person: number) => Promise<T>): Promise<T[]>
 }
 
 test('a vote in a shared object costs each person at most 300 bytes', { timeout: 600_000 }, async () => {
-  const crowd = await forEachPerson(i => enter({ defaults: { votes: {} }, name: `Person ${i}` }))
+  const crowd = await forEachPerson(i => enter({ defaults: { votes: {} }, name: `Person ${i}` } as object))
   await until(() => crowd.every(([room]) => room.peers.length === people))
   for (const [, proxy] of crowd) proxy.received = 0
 
