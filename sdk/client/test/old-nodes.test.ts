@@ -1,23 +1,29 @@
 // This client against the nodes of the release bc2f171, as during an upgrade.
-import { execFileSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { Cluster } from '../../test/cluster.js'
 import { stage, until } from './people.js'
 
-/** Builds the release from the history, unless OLD_CONCLAVE names its binary. The fixed path lets Go use its cache. */
-function oldBinary(): string {
+/**
+ * Builds the release from the history, unless OLD_CONCLAVE names its binary. The fixed path lets Go use its cache.
+ * This can take minutes, and Vitest fails a run whose worker is blocked for one.
+ */
+async function oldBinary(): Promise<string> {
   if (process.env.OLD_CONCLAVE) return process.env.OLD_CONCLAVE
   const dir = join(import.meta.dirname, '../node_modules/.cache/server-bc2f171')
   mkdirSync(dir, { recursive: true })
-  const archive = execFileSync('git', ['archive', 'bc2f171'], { cwd: join(dir, '../../../../..'), maxBuffer: 2 ** 30 })
-  execFileSync('tar', ['-x', '-C', dir], { input: archive })
-  execFileSync('go', ['build', '-buildvcs=false', '-o', 'conclave', './cmd/conclave'], { cwd: dir, stdio: 'inherit' })
+  const run = promisify(execFile)
+  const archive = join(dir, 'source.tar')
+  await run('git', ['archive', '--output', archive, 'bc2f171'], { cwd: join(import.meta.dirname, '../../..') })
+  await run('tar', ['-xf', archive], { cwd: dir })
+  await run('go', ['build', '-buildvcs=false', '-o', 'conclave', './cmd/conclave'], { cwd: dir })
   return join(dir, 'conclave')
 }
 
-const program = oldBinary()
+const program = await oldBinary()
 const { enter } = stage(() => Cluster.start([], program))
 
 test('what only shortens the stream works without the node knowing it', async () => {
