@@ -78,6 +78,19 @@ func TestDev_two_single_nodes_run_side_by_side_on_free_ports(t *testing.T) {
 	}
 }
 
+// Followers learn of the leader before they have caught up with it, so the leader alone is no sign of readiness.
+func TestDev_announces_the_cluster_only_when_every_node_is_ready(t *testing.T) {
+	data := t.TempDir()
+	for range 3 { // a new cluster, and two restarts
+		d := startReadyDev(t, "--data", data)
+		for _, server := range d.Servers {
+			d.Servers = []string{server}
+			d.call(t, "health")
+		}
+		d.stop()
+	}
+}
+
 func TestDev_starts_from_a_copied_data_directory(t *testing.T) {
 	data, copied := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "copy")
 	original := startReadyDev(t, "--data", data, "--timeout", "500ms")

@@ -1,13 +1,16 @@
 package dev
 
 import (
+	"context"
 	"encoding/json"
+	"net/http"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
-// readyLine is what --ready-json prints once the cluster has a leader, its policy and its webhook. Programs depend on
-// its fields, which docs/cli.md lists.
+// readyLine is what --ready-json prints once every node is ready and the cluster has its policy and its webhook.
+// Programs depend on its fields, which docs/cli.md lists.
 type readyLine struct {
 	Ready   bool        `json:"ready"`
 	Servers []string    `json:"servers"`
@@ -51,4 +54,36 @@ func (d *devWatcher) upLine() string {
 		return "One node is up"
 	}
 	return "Three nodes are up"
+}
+
+// allReady waits briefly for every node to pass /readyz. A follower knows its leader before it has caught up with it,
+// and refuses stale reads until then.
+func (d *devWatcher) allReady(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout+time.Second)
+	defer cancel()
+	probe := &http.Client{Transport: &http.Transport{}} // no proxy
+	defer probe.CloseIdleConnections()
+	for _, n := range d.nodes {
+		for !n.isReady(ctx, probe) {
+			select {
+			case <-ctx.Done():
+				return false
+			case <-time.After(startPoll):
+			}
+		}
+	}
+	return true
+}
+
+func (n *devNode) isReady(ctx context.Context, probe *http.Client) bool {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.http+"/readyz", nil)
+	if err != nil {
+		return false
+	}
+	response, err := probe.Do(request)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	return response.StatusCode == http.StatusOK
 }

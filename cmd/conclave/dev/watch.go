@@ -71,7 +71,7 @@ func (d *devWatcher) watch(ctx context.Context) {
 			d.policy.apply(ctx, clients[i], d.out)
 			d.webhook.follow(ctx, clients[i], d.out)
 		}
-		d.printChanges(asked, answers)
+		d.printChanges(ctx, asked, answers)
 		select {
 		case <-ctx.Done():
 			return
@@ -103,13 +103,13 @@ func (d *devWatcher) ask(ctx context.Context, clients []*client.HTTP) []*wire.Cl
 }
 
 // printChanges prints what has changed since the last answers. asked are the processes at the time of the questions.
-func (d *devWatcher) printChanges(asked map[string]int64, answers []*wire.Cluster) {
+func (d *devWatcher) printChanges(ctx context.Context, asked map[string]int64, answers []*wire.Cluster) {
 	leader, term := d.leading(asked, answers)
 	if d.demo.leader.Store(nil); leader != "" {
 		d.demo.leader.Store(&leader)
 	}
 	if !d.guided.Load() {
-		if leader != "" && !slices.Contains(answers, nil) && d.policy.ready() && d.webhook.set {
+		if leader != "" && !slices.Contains(answers, nil) && d.policy.ready() && d.webhook.set && d.allReady(ctx) {
 			d.guided.Store(true)
 			d.leader, d.term, d.pids = leader, term, d.processes()
 			d.printGuide()
