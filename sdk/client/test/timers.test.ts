@@ -59,6 +59,7 @@ afterEach(async () => {
   await pass(120)
   await left
   vi.unstubAllGlobals()
+  vi.restoreAllMocks()
   vi.useRealTimers()
 })
 
@@ -134,11 +135,13 @@ test('a token function that always takes longer than an attempt still works', as
 })
 
 test('wake ends the pause between the first attempts, and interrupts none', async () => {
+  vi.spyOn(Math, 'random').mockReturnValue(0.5) // the first pause is random, and may be shorter than a millisecond
   const token = vi.fn(async () => '')
   open({ token }).wake()
   await pass(0)
   expect(token).toHaveBeenCalledTimes(1)
   token.mockResolvedValue('good')
   room.wake()
-  await room.ready
+  await pass(0)
+  expect(room.status).toBe('connected')
 })
