@@ -46,6 +46,11 @@ func TestRegression_LargeEntriesDoNotFillTheDisk(t *testing.T) {
 		leader := g.leader()
 		for range bytes / len(value) {
 			do(t, leader, put("room", "key", value))
+			// A follower that falls behind is sent a snapshot, and then has a shorter log than check expects.
+			rev := leader.View().Rev()
+			for id, node := range g.nodes {
+				eventually(t, id+" keeps up", func() bool { return node.Node == nil || node.View().Rev() >= rev })
+			}
 		}
 	}
 	check := func(when string) {

@@ -273,6 +273,7 @@ func (l *raftLog) LastIndex() (uint64, error) {
 // DeleteRange implements raft.LogStore. Entries that a snapshot has replaced are deleted while newer ones are written.
 // first is 0 if the log was empty when raft looked.
 func (l *raftLog) DeleteRange(first, last uint64) error {
+	first = max(first, 1) // raft.InmemStore computes first-1
 	if !l.awaitDurable(last) {
 		return l.err()
 	}

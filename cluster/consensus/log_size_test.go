@@ -89,3 +89,14 @@ func TestLogSize_KeepsWhatANodeNeedsAfterItsSnapshot(t *testing.T) {
 		t.Errorf("%d entries are kept later", got)
 	}
 }
+
+// raft's store in memory takes first-1 for its new last index, which wraps around if first is 0.
+func TestRegression_AnEmptyLogStaysEmptyWhenCompacted(t *testing.T) {
+	log := testLog(raft.NewInmemStore(), nil, 0)
+	if err := log.DeleteRange(0, 108); err != nil {
+		t.Fatal(err)
+	}
+	if last, err := log.LastIndex(); last != 0 || err != nil {
+		t.Errorf("it ends at %d, want 0: %v", last, err)
+	}
+}
