@@ -118,7 +118,7 @@ internal class Locks(private val core: Core) {
                         "fence" to fence,
                     )
                 }
-                core.writer.add(release)
+                core.submit(release) // The block's last writes may still be waiting for the dispatcher.
                 release.done.join()
             }
             if (!grant.granted.isCancelled) grant.finished.join()
