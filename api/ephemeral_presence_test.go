@@ -100,6 +100,20 @@ func TestPresence_ANodeThatHasMissedAValueAsksTheOthers(t *testing.T) {
 	}
 }
 
+// The sender's node may not have applied a join yet. Its value then looks older than the new peer, which has already
+// got the current values.
+func TestPresence_FromALaggingNodeReachesANewPeer(t *testing.T) {
+	s := newSocketServer(t, Config{})
+	ada := s.join("r", "").hello
+	before := s.store.View().Rev()
+	bob := s.join("r", watchesAll)
+	bob.snapshot(1)
+	s.wantPresence(bob)
+	by := fsm.By{Kind: fsm.CallerPeer, Peer: ada.Peer}
+	s.store.receive(watch.PresenceMessage("r", ada.Session, before, by, []byte(`"new"`), nil))
+	s.wantPresence(bob, "new")
+}
+
 func TestPresence_WaitsForTheJoinOfItsSender(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	witness := s.join("r", watchesAll)

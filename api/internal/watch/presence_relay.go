@@ -18,15 +18,26 @@ var toNodes = []string{ToNodes}
 
 // publish delivers and relays a message of one of this node's clients.
 func (p *presence) publish(e *cluster.Ephemeral) {
+	local := e
 	if isPresence(e) {
 		p.relayMu.Lock()
 		defer p.relayMu.Unlock()
 		p.mu.Lock()
 		p.remember(e, true)
 		p.mu.Unlock()
+		local = forEveryPeer(e)
 	}
-	p.deliver([]*cluster.Ephemeral{e})
+	p.deliver([]*cluster.Ephemeral{local})
 	p.node.Relay(e)
+}
+
+// forEveryPeer returns a value as a message that no peer has joined too late for. A peer whose join the sender's node
+// had not applied yet would otherwise keep the previous value. Watchers still wait for the sender's join.
+func forEveryPeer(e *cluster.Ephemeral) *cluster.Ephemeral {
+	m := &fsm.Message{Topic: presenceTopic, Data: e.Message.Data, Echo: e.Message.Echo}
+	out := cluster.NewEphemeral(e.Room, e.Session, math.MaxUint64, e.By, m)
+	out.Rev = e.Rev
+	return out
 }
 
 // receive takes the messages of another node.
@@ -42,15 +53,14 @@ func (p *presence) receive(es []*cluster.Ephemeral) {
 		switch {
 		case isPresence(e):
 			p.remember(e, false)
-			out = append(out, e)
+			out = append(out, forEveryPeer(e))
 		case e.Message.Topic != presenceTopic || !slices.Equal(e.Message.Peers, toNodes):
 			out = append(out, e)
 		case e.By.Kind == fsm.CallerSystem:
 			p.schedule(p.replies, e.Session)
 		case p.isNews(e):
 			p.remember(e, false)
-			out = append(out, PresenceMessage(e.Room, e.Session, math.MaxUint64, e.By, e.Message.Data, nil))
-			out[len(out)-1].Rev = e.Rev // the watchers wait for the sender's join, but none has joined too late
+			out = append(out, forEveryPeer(e))
 		}
 	}
 	p.deliver(out)
