@@ -121,9 +121,7 @@ func TestMirror_has_entries_peers_and_locks(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The number of those who wait comes with the next event of the lock.
-	if got := mirrored(socket); got["lock default/stage"] == "" {
-		t.Errorf("the lock is missing: %v", got)
-	}
+	eventually(t, "the mirror has the lock", func() bool { return mirrored(socket)["lock default/stage"] != "" })
 	stop()
 	waiter.Wait()
 	if err := l.Unlock(ctx); err != nil {
@@ -205,6 +203,10 @@ func TestG8_Mirror_shows_only_whole_revisions(t *testing.T) {
 	var last uint64
 	for range 25 { // together more than a Watch keeps for a consumer that is busy
 		last = write(strings.Repeat("x", 30_000))
+	}
+	// The events of a connection precede its later responses, so all of them have arrived after this write.
+	if _, err := watcher.Put(ctx, "unwatched", 1); err != nil {
+		t.Fatal(err)
 	}
 	close(busy)
 	catchUp(last)

@@ -64,6 +64,9 @@ func TestRegression_ANodeThatWasGivenASnapshotStartsAgain(t *testing.T) {
 		if other == id {
 			continue
 		}
+		if _, err := n.Read(t.Context()); err != nil { // a snapshot covers only what this node has applied
+			t.Fatal(err)
+		}
 		if err := n.raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}

@@ -135,6 +135,7 @@ test('what is written before leave arrives, and what comes later is refused', as
     'rejected',
   ])
   await Promise.all([leaving, Promise.allSettled(early)])
+  await expect.poll(() => b.others, { timeout: 60_000 }).toEqual([])
   expect(b.getState()).toEqual({ early: 1 })
   await b.leave()
 })
