@@ -476,6 +476,7 @@ func TestRoom_observers_follow_the_room_into_its_next_session(t *testing.T) {
 			t.Errorf("resumes %+v, which is over", m.Resume)
 		}
 		k.ok(m, fmt.Sprintf(welcome, "null"))
+		synctest.Wait()
 		stale(10, 10) // of a cluster that was founded anew, and has no revision 50
 		k.leave(r)
 	})

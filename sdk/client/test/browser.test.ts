@@ -52,7 +52,7 @@ describe.skipIf(!hasBrowser)('in a browser', () => {
     ])
     await copy.waitForLoadState()
     expect(await joinIn(copy, 'reload')).not.toBe(peer)
-    expect(await witness.evaluate(() => (window as any).room.peers.length)).toBe(3)
+    await witness.waitForFunction(() => (window as any).room.peers.length === 3)
     await page.evaluate(() => (window as any).room.leave())
     await witness.waitForFunction(() => (window as any).room.peers.length === 2)
     expect(errors).toEqual([])
