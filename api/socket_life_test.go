@@ -253,7 +253,7 @@ func (s *testStore) loseLeader(at time.Time) {
 }
 
 func TestSocket_Heartbeat(t *testing.T) {
-	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: 100 * time.Millisecond}})
+	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: 500 * time.Millisecond}})
 	t.Run("bookmarks and pings reach an idle client, its pongs keep it", func(t *testing.T) {
 		c := s.join("idle", "")
 		pings := 0
@@ -261,7 +261,7 @@ func TestSocket_Heartbeat(t *testing.T) {
 			pings++
 			return c.ws.WriteControl(websocket.PongMessage, []byte(data), time.Now().Add(time.Second))
 		})
-		for range 20 { // longer than a silent one may stay
+		for range 7 { // longer than a silent one may stay
 			if f := c.read(); f.raw != fmt.Sprintf(`{"rev":%d}`, s.store.View().Rev()) {
 				t.Fatalf("got %s, want a bookmark", f.raw)
 			}

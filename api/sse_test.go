@@ -183,7 +183,7 @@ func TestG7_EventsThatCannotResumeSayWhy(t *testing.T) {
 }
 
 func TestEvents_FormAndEnds(t *testing.T) {
-	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: 100 * time.Millisecond, Leaderless: time.Hour}, MaxSockets: 2, AddressShare: 100})
+	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: time.Second, Leaderless: time.Hour}, MaxSockets: 2, AddressShare: 100})
 	for query, field := range map[string]string{
 		"?type=weather": "type", "?key=a*b": "key", "?topic=a*b": "topic", "?topic=": "topic", "?store=a/b": "store",
 		"?store=a&store=b": "store", "?colour=red": "colour", "?limit=1": "limit",

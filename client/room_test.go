@@ -426,6 +426,7 @@ func TestRoom_joins_the_next_session(t *testing.T) {
 			t.Errorf("a get: %v", err)
 		}
 		equal(t, story(t, w, 1), []string{"3 reset=session snapshot a=3"})
+		synctest.Wait() // OnStatus runs on a goroutine of its own
 		last := seen[len(seen)-1]
 		if !last.NewSession || !last.Rejoined || last.State != Attached || r.Session() != "s2" || r.Peer() != "p2" {
 			t.Errorf("status %+v in session %s as %s", last, r.Session(), r.Peer())
