@@ -97,7 +97,7 @@ func TestIncoming_OtherRequestsGoOn(t *testing.T) {
 // TestIncoming_ASenderThatStops: what makes no progress for long is given up, and nothing
 // that comes on its connection later is taken for a request.
 func TestIncoming_ASenderThatStops(t *testing.T) {
-	r := newReceiving(t, t.TempDir(), 100*time.Millisecond)
+	r := newReceiving(t, t.TempDir(), 700*time.Millisecond)
 	middle, resume := io.Pipe()
 	sent := make(chan error, 1)
 	go func() { sent <- r.send(64<<20, io.MultiReader(io.LimitReader(zeros{}, 1<<20), middle, zeros{})) }()
