@@ -14,6 +14,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/gorilla/websocket"
@@ -23,6 +24,7 @@ import (
 // injects the faults that the scenario asks for, and records what it sees in the client's journal.
 type proxy struct {
 	journal *journal
+	roomID  string // the random part of the room's name
 	urls    []string
 	servers []*http.Server
 	work    sync.WaitGroup
@@ -37,8 +39,8 @@ type proxy struct {
 	audit   audit
 }
 
-func startProxy(nodes []string, j *journal) (*proxy, error) {
-	p := &proxy{journal: j, faults: map[string][]fault{}}
+func startProxy(nodes []string, roomID string, j *journal) (*proxy, error) {
+	p := &proxy{journal: j, roomID: roomID, faults: map[string][]fault{}}
 	for i, node := range nodes {
 		l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 		if err != nil {
@@ -56,6 +58,10 @@ func (p *proxy) handler(node int, address string) http.HandlerFunc {
 	plain := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
 	plain.ErrorLog = log.New(io.Discard, "", 0) // scenarios kill nodes on purpose
 	return func(w http.ResponseWriter, r *http.Request) {
+		// A client of a finished run may still be reconnecting, to a port that this proxy has got since.
+		if strings.HasPrefix(r.URL.Path, "/v1/rooms/") && !strings.Contains(r.URL.Path, p.roomID) {
+			panic(http.ErrAbortHandler)
+		}
 		upgrade := websocket.IsWebSocketUpgrade(r)
 		p.mu.Lock()
 		down := p.down

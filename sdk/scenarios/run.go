@@ -89,7 +89,7 @@ func (r *run) setUp(ctx context.Context, drivers []*driver) error {
 		}
 		for i, name := range names {
 			j, d := newJournal(name, r.trace), drivers[i%len(drivers)]
-			p, err := startProxy(r.cluster.http, j)
+			p, err := startProxy(r.cluster.http, strings.TrimPrefix(r.room, r.scenario.Prefix), j)
 			if err != nil {
 				return err
 			}
