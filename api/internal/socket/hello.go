@@ -254,9 +254,13 @@ func (k *Socket) joinOrAttach(r *Request, h *hello) (*fsm.Result, error) {
 					Client: h.client, Tokens: k.who.IsPeer(),
 				},
 			})
-			if err == nil || protocol.WireError(err).Code != wire.NotFound || k.who.IsPeer() {
+			if err == nil || protocol.WireError(err).Code != wire.NotFound {
 				h.key = h.resume.key
 				return res, err
+			}
+			if k.who.IsPeer() {
+				// The peer has expired since its key was checked. not_found would be final, so ask for a token.
+				return nil, cmp.Or(k.authenticate(h), err)
 			}
 		}
 	}
