@@ -9,6 +9,8 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/cluster"
+	"conclave/cluster/sim"
 	"conclave/fsm"
 )
 
@@ -61,8 +63,10 @@ func TestG13_ARightIsTakenAwayUnderLoad(t *testing.T) {
 	keys := newKeyFile(t)
 	cfg := unhurried()
 	cfg.Auth = keys.Verifier
-	cluster, servers := socketServersWith(t, cfg)
-	leader := cluster.Leader()
+	// With the usual short timeout, the leader may take a busy follower for dead and detach its peers.
+	patient := sim.Options{Seed: 1, Configure: func(c *cluster.Config) { c.Timeout = time.Second }}
+	nodes, servers := socketServersOn(t, sim.Start(t, patient), cfg)
+	leader := nodes.Leader()
 	other := servers[(leader+1)%3]
 	guests := make([]guestUnderLoad, 50)
 	var written atomic.Int64
@@ -85,7 +89,7 @@ func TestG13_ARightIsTakenAwayUnderLoad(t *testing.T) {
 	if before := written.Load(); before%2 == 0 { // the policy comes first, or the kill
 		waitFor(t, "more writes", func() bool { return written.Load() > before || len(revs) > 0 })
 	}
-	cluster.Kill(leader)
+	nodes.Kill(leader)
 	rev := <-revs
 	for i := leader; i < len(guests); i += 3 {
 		guests[i].c.ws.Close() // its process is gone

@@ -21,7 +21,11 @@ func socketServers(t *testing.T) (*sim.Cluster, []*socketServer) {
 
 func socketServersWith(t *testing.T, cfg Config) (*sim.Cluster, []*socketServer) {
 	t.Helper()
-	c := sim.NewCluster(t, 3)
+	return socketServersOn(t, sim.NewCluster(t, 3), cfg)
+}
+
+func socketServersOn(t *testing.T, c *sim.Cluster, cfg Config) (*sim.Cluster, []*socketServer) {
+	t.Helper()
 	var servers []*socketServer
 	for i := range 3 {
 		s := New(withTLS(cfg), service.NodeOf(c.Node(i)))
