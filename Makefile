@@ -24,7 +24,7 @@ VERSION  ?= $(shell cat VERSION)
 LDFLAGS   = -X main.version=$(VERSION)
 TESTFLAGS ?=
 SOAK     ?= 120
-FROM     ?= 0.3.0
+FROM     ?= 0.4.0
 
 # LiveKit's server is built once for each version, outside of this repository: its modules are none of ours.
 LIVEKIT_VERSION = v1.13.5

@@ -77,7 +77,9 @@ func TestVersion_has_a_heading_and_releases_have_commits(t *testing.T) {
 	if !strings.Contains(string(changes), "\n## "+conclave.Version()) {
 		t.Errorf("CHANGELOG.md has no heading for %s", conclave.Version())
 	}
-	for name, want := range map[string]string{"0.1.0": "3b41128", "0.2.0": "41fff5e", "0.3.0": "bc2f171", "a/b": "a/b"} {
+	for name, want := range map[string]string{
+		"0.1.0": "3b41128", "0.2.0": "41fff5e", "0.3.0": "bc2f171", "0.4.0": "08240aa", "a/b": "a/b",
+	} {
 		got, err := exec.CommandContext(t.Context(), "sh", ".ci/commit-of", name).Output()
 		if err != nil || strings.TrimSpace(string(got)) != want {
 			t.Errorf("the commit of %s is %q, want %s: %v", name, got, want, err)

@@ -12,7 +12,8 @@ const (
 	FirstRules  = 1 // of the release 3b41128
 	SecondRules = 2 // of the release 41fff5e
 	ThirdRules  = 3 // of the release bc2f171
-	NewestRules = 4 // of this program, which knows all earlier ones, too
+	FourthRules = 4 // of the release 08240aa
+	NewestRules = 5 // of this program, which knows all earlier ones, too
 )
 
 // Each change of a rule, with the number that began it. Lines of released numbers never change.

@@ -49,7 +49,7 @@ export interface Handler {
 }
 
 /** Names this client in `hello`. Servers treat the agent `js` of earlier releases differently. */
-const agent = 'js/0.4.0'
+const agent = 'js/0.5.0'
 /** The code for a socket that is given up. React Native's default is 1000, which makes the peer leave. */
 const givenUp = 4000
 const answerTimeout = 3_000

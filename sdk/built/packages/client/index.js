@@ -376,7 +376,7 @@ function tokenUser(token = "") {
 var percentEncoded = (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, "0")}`;
 
 // src/connection.ts
-var agent = "js/0.4.0";
+var agent = "js/0.5.0";
 var givenUp = 4e3;
 var answerTimeout = 3e3;
 var pingTimeout = 2e3;

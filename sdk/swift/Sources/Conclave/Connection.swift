@@ -2,7 +2,7 @@ import Foundation
 
 /// One client of a room over all its sockets: it connects, says hello, notices dead sockets, and resumes.
 final class Connection {
-  private static let agent = "swift/0.4.0"
+  private static let agent = "swift/0.5.0"
   /// The close code for a socket that is given up. With 1000, the peer would leave the room.
   private static let givenUp = 4000
   private static let attemptTimeout: TimeInterval = 10

@@ -10,7 +10,7 @@ import 'replica.dart';
 import 'requests.dart';
 import 'socket.dart';
 
-const _agent = 'dart/0.4.0';
+const _agent = 'dart/0.5.0';
 
 /// The close code for a socket that is given up. With 1000, the peer would leave the room.
 const _givenUp = 4000;
