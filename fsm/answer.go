@@ -28,6 +28,9 @@ const (
 
 const answerBytes = 48
 
+// maxSumBytes is more than any sum that the servers compute. Only adding 0 to a longer number returns more.
+const maxSumBytes = 512
+
 // newAnswer stores a result in the least space.
 func newAnswer(id uint64, r *Result) answer {
 	a := answer{id: id, rev: r.Rev}
@@ -94,7 +97,9 @@ func (a *answer) size() int {
 // withoutValues returns the result of a command as it is remembered. Values can be large, and many answers can have a
 // large one each. So only the revisions are kept, with which withValues finds the values again. A value that the same
 // transaction has changed after the operation was in the state at no revision: its Rev is 0.
-func (s *Session) withoutValues(cmd *Command, r Result) Result {
+// Sums are kept: they are small, and a caller that draws a ticket cannot learn its number in another way.
+func (c *change) withoutValues(cmd *Command, r Result) Result {
+	s := c.ses
 	if r.Refusal != nil && r.Refusal.Details.Value != nil {
 		no := *r.Refusal
 		no.Details.Value = nil
@@ -112,6 +117,8 @@ func (s *Session) withoutValues(cmd *Command, r Result) Result {
 				op.Rev = 0
 			}
 		case op.Version == 0: // the empty list that OpRemove returns for an absent entry
+			continue
+		case asked.Kind == OpAdd && len(op.Value) <= maxSumBytes && c.has(sumsAreRemembered):
 			continue
 		case op.Value != nil && (e == nil || !bytes.Equal(op.Value, e.Value)):
 			op.Rev = 0
@@ -140,6 +147,10 @@ func (c *change) withValues(cmd *Command, r *Result) {
 	for i, asked := range cmd.Txn.branch(r.Applied) {
 		op, e := &r.Ops[i], s.Entry(asked.Store, asked.Key)
 		switch {
+		case asked.Kind == OpAdd && op.Value != nil && c.has(sumsAreRemembered):
+			if !c.mayRead(asked.Store, asked.Key) {
+				op.Value = nil
+			}
 		case e == nil || e.Rev != op.Rev || !c.mayRead(asked.Store, e.Key):
 		case asked.Kind == OpGet:
 			op.Entry, op.Version, op.Rev = e, 0, 0 // as in the first answer

@@ -254,7 +254,7 @@ func (cmd *Command) givesBack() bool {
 // remember keeps the result of a command that admit has let through.
 func (c *change) remember(cmd *Command, r Result) {
 	if c.has(memoryInShares) {
-		r = c.ses.withoutValues(cmd, r)
+		r = c.withoutValues(cmd, r)
 	}
 	a := newAnswer(cmd.Request, &r)
 	if cmd.Client == "" {

@@ -58,6 +58,8 @@ const (
 
 	talliesHaveARight = 4
 	storesAreLarger   = 4 // an operation may name up to MaxStoreKeys keys
+
+	sumsAreRemembered = 5 // the response to a repeated add has its value
 )
 
 // has reports whether a rule is in force.

@@ -124,7 +124,8 @@ type Written struct {
 }
 
 // Computed answers the verbs that compute a value. If the value stayed the same, so did Version and Rev. Value is nil
-// if the first answer was lost, and the entry was changed before the request was repeated.
+// if the first answer was lost, and the entry was changed before the request was repeated. From rules 5 on, the sum of
+// an add is always there.
 type Computed struct {
 	Value   json.RawMessage `json:"value"`
 	Version uint64          `json:"version"`
