@@ -35,6 +35,7 @@ NPM_CI = sdk/node_modules/.package-lock.json
 MAKEFLAGS += --no-print-directory
 
 .PHONY: build test quick test-go test-go-norace test-e2e test-hostile test-console test-typescript scenarios
+.PHONY: scenarios-distant
 .PHONY: test-kubernetes manifest
 .PHONY: sdk sdk-build race-build bench-build bin/conclave
 .PHONY: livekit livekit-server soak sim faults upgrade bench bench-peers bench-clients fuzz lint lint-new apidiff
@@ -130,6 +131,9 @@ DRIVERS_NEED = $(if $(findstring typescript,$(or $(DRIVERS),typescript)),$(NPM_C
 scenarios: bin/conclave $(DRIVERS_NEED) ## every client against real nodes: make scenarios DRIVERS=go RUN=go/W3
 	DRIVERS='$(DRIVERS)' CONCLAVE=$(CURDIR)/bin/conclave \
 	  $(GO_TEST) -count=1 $(if $(RUN),-run 'Scenarios/$(RUN)') ./sdk/scenarios
+
+scenarios-distant: ## the same at a round trip of 150 ms: make scenarios-distant DRIVERS=go
+	DISTANT=all $(MAKE) scenarios RUN='$(or $(RUN),.*/@150ms)'
 
 livekit-server: $(LIVEKIT)/server
 

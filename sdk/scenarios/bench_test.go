@@ -19,10 +19,11 @@ const (
 	eventsPerWrite = 100
 	warmUpEvents   = 10_000
 	benchEvents    = 100_000
+	slowestWrite   = time.Second
 )
 
 // TestBenchClients measures the drivers that DRIVERS selects, and prints a Markdown table. The Go driver is always
-// among them, because it is the baseline. Only the figures are reported: none of them can fail the test.
+// among them, because it is the baseline. It fails if a write on the slow link takes longer than slowestWrite.
 func TestBenchClients(t *testing.T) {
 	if os.Getenv("BENCH_CLIENTS") == "" {
 		t.Skip("this is a benchmark; run it with make bench-clients")
@@ -54,12 +55,16 @@ func TestBenchClients(t *testing.T) {
 	for _, b := range all {
 		b.measureMemory()
 	}
-	fmt.Printf("\n| client | first join | later joins | write, p50 | ratio to Go | memory before | after %d events |\n",
-		benchEvents)
-	fmt.Println("| --- | ---: | ---: | ---: | ---: | ---: | ---: |")
 	for _, b := range all {
-		fmt.Printf("| %s | %.1f ms | %.1f ms | %.2f ms | %.2f | %.2f MB | %.2f MB |\n", b.driver.spec.Name,
-			b.joins[0]/1e3, median(b.joins[1:])/1e3, median(b.writes)/1e3, b.ratioTo(all[0]), b.before/1e6, b.after/1e6)
+		b.timeSlowLink()
+	}
+	fmt.Printf("\n| client | first join | later joins | write, p50 | ratio to Go | memory before | after %d events "+
+		"| slow link, p50 | slowest |\n", benchEvents)
+	fmt.Println("| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |")
+	for _, b := range all {
+		fmt.Printf("| %s | %.1f ms | %.1f ms | %.2f ms | %.2f | %.2f MB | %.2f MB | %d ms | %d ms |\n", b.driver.spec.Name,
+			b.joins[0]/1e3, median(b.joins[1:])/1e3, median(b.writes)/1e3, b.ratioTo(all[0]), b.before/1e6, b.after/1e6,
+			b.slowLink[len(b.slowLink)/2].Milliseconds(), slices.Max(b.slowLink).Milliseconds())
 	}
 	fmt.Println()
 }
@@ -86,8 +91,9 @@ type contender struct {
 	handle  string
 	journal *journal
 
-	joins, writes []float64 // in microseconds
-	before, after float64   // in bytes
+	joins, writes []float64       // in microseconds
+	before, after float64         // in bytes
+	slowLink      []time.Duration // sorted
 }
 
 func (b *contender) room() string { return "bench-" + b.driver.spec.Name }
@@ -138,6 +144,21 @@ func (b *contender) timeJoins() {
 			"tokens": encode([]string{b.cluster.token(b.room(), "host", time.Hour)}),
 		})
 		b.joins = append(b.joins, b.figure(ok, "took_us"))
+	}
+}
+
+// timeSlowLink runs the scenario that writes 50 times a second for 10 s at phoneRoundTrip.
+func (b *contender) timeSlowLink() {
+	scenarios, err := loadScenarios()
+	must(b.t, err)
+	at := slices.IndexFunc(scenarios, func(s *scenario) bool { return s.Name == "W9-slow-link" })
+	r := newRun(scenarios[at], b.cluster)
+	if err := r.execute(b.t.Context(), []*driver{b.driver}); err != nil {
+		b.t.Fatalf("%s: %v", b.driver.spec.Name, err)
+	}
+	b.slowLink = r.took
+	if slowest := slices.Max(r.took); slowest > slowestWrite {
+		b.t.Errorf("%s: a write on the slow link took %v, want at most %v", b.driver.spec.Name, slowest, slowestWrite)
 	}
 }
 

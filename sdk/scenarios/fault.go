@@ -12,7 +12,7 @@ import (
 
 // frameKinds are what faults and journal entries call frames. All except "snapshot" are requests.
 var frameKinds = []string{
-	"hello", "write", "ephemeral", "acquire", "release", "validate", "cancel", "leave", "ping", "snapshot",
+	"hello", "write", "ephemeral", "acquire", "release", "validate", "cancel", "leave", "ping", "tally", "snapshot",
 }
 
 var writeVerbs = []string{"put", "delete", "update", "append", "remove", "add", "patch", "merge", "replace", "send"}
@@ -39,6 +39,7 @@ func kindOf(request object) string {
 
 var faultNames = []string{
 	"pass", "silence", "lose_and_cut", "lose_response_and_cut", "hold", "hold_response", "forget_rev", "first_page",
+	"drop_value", "withhold",
 }
 
 // fault is what the proxy does to one frame. In a scenario it is one of faultNames, or an object.
@@ -80,6 +81,22 @@ func withoutRev(hello object) []byte {
 		hello["resume"] = encode(resume)
 	}
 	return encode(hello)
+}
+
+// withoutValues removes the computed values from a response, as a node does when it replays one for an entry that has
+// changed since.
+func withoutValues(frame object) []byte {
+	ok := parseObject(frame["ok"])
+	delete(ok, "value")
+	var results []object
+	if json.Unmarshal(ok["results"], &results) == nil {
+		for _, result := range results {
+			delete(result, "value")
+		}
+		ok["results"] = encode(results)
+	}
+	frame["ok"] = encode(ok)
+	return encode(frame)
 }
 
 // splitSnapshot turns the last page of a snapshot into a page that has its content, and an empty last page.

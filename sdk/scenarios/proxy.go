@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/gorilla/websocket"
 )
@@ -28,6 +29,7 @@ type proxy struct {
 	urls    []string
 	servers []*http.Server
 	work    sync.WaitGroup
+	ended   chan struct{} // closed by stop
 
 	mu      sync.Mutex         // guards everything below, and the state of the sockets
 	sockets []*socket          // in the order in which they were opened
@@ -39,13 +41,16 @@ type proxy struct {
 	audit   audit
 }
 
-func startProxy(nodes []string, roomID string, j *journal) (*proxy, error) {
-	p := &proxy{journal: j, roomID: roomID, faults: map[string][]fault{}}
+func startProxy(nodes []string, roomID string, j *journal, roundTrip time.Duration) (*proxy, error) {
+	p := &proxy{journal: j, roomID: roomID, faults: map[string][]fault{}, ended: make(chan struct{})}
 	for i, node := range nodes {
 		l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 		if err != nil {
 			p.stop()
 			return nil, err
+		}
+		if roundTrip > 0 {
+			l = &distantListener{Listener: l, oneWay: roundTrip / 2, stopped: p.ended, work: &p.work}
 		}
 		server := &http.Server{Handler: p.handler(i, node)}
 		p.urls, p.servers = append(p.urls, "http://"+l.Addr().String()), append(p.servers, server)
@@ -215,5 +220,6 @@ func (p *proxy) stop() {
 		s.node.ws.Close()
 	}
 	p.mu.Unlock()
+	close(p.ended)
 	p.work.Wait()
 }

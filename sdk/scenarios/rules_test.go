@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-const ruleCount = 31
+const ruleCount = 36
 
 // Each rule of the manual has a scenario that at least one current client runs, and scenarios name only such rules.
 func TestRules_all_have_scenarios(t *testing.T) {

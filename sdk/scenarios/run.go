@@ -28,6 +28,7 @@ type run struct {
 	clients  map[string][]*client // by the name that steps use
 	started  map[string]*task     // the steps with "as"
 	work     sync.WaitGroup       // the goroutines of steps
+	took     []time.Duration      // the calls of the last step with "every_ms", sorted
 }
 
 // client is one client of a run: a handle in a driver, behind its own proxy.
@@ -41,10 +42,18 @@ type client struct {
 
 // execute runs a scenario. Its clients are dealt out to the drivers in turn. The error includes the timeline.
 func execute(ctx context.Context, s *scenario, c *cluster, drivers []*driver) error {
-	r := &run{
+	return newRun(s, c).execute(ctx, drivers)
+}
+
+func newRun(s *scenario, c *cluster) *run {
+	return &run{
 		scenario: s, cluster: c, room: s.Prefix + rand.Text(), trace: &trace{begun: time.Now()},
 		clients: map[string][]*client{}, started: map[string]*task{},
 	}
+}
+
+func (r *run) execute(ctx context.Context, drivers []*driver) error {
+	s := r.scenario
 	ctx, cancel := context.WithCancel(ctx)
 	defer r.stop()
 	defer cancel()
@@ -89,7 +98,7 @@ func (r *run) setUp(ctx context.Context, drivers []*driver) error {
 		}
 		for i, name := range names {
 			j, d := newJournal(name, r.trace), drivers[i%len(drivers)]
-			p, err := startProxy(r.cluster.http, strings.TrimPrefix(r.room, r.scenario.Prefix), j)
+			p, err := startProxy(r.cluster.http, strings.TrimPrefix(r.room, r.scenario.Prefix), j, r.scenario.roundTrip())
 			if err != nil {
 				return err
 			}

@@ -32,7 +32,15 @@ type scenario struct {
 	Released bool              // it is only for the released clients that list it
 	Differs  map[string]string // by driver: why some steps have "only" or "except", or what the driver adds
 	Skip     map[string]string // by driver: why the scenario does not apply to it
+	Distant  bool              // it always runs at phoneRoundTrip
 	Steps    []step
+}
+
+func (s *scenario) roundTrip() time.Duration {
+	if s.Distant {
+		return phoneRoundTrip
+	}
+	return 0
 }
 
 // step is one object of a scenario's steps. Its first field says what kind of step it is.
@@ -46,12 +54,13 @@ type step struct {
 	Expect json.RawMessage // see expected
 	Until  json.RawMessage // like Expect, but the step is repeated until it matches
 	Times  int             // the step runs so many times, one after the other
+	Every  int             `json:"every_ms"` // with Times: the calls start at this pace, and overlap
 	Within int             `json:"within_ms"`
 	Only   []string
 	Except []string
 }
 
-var commonFields = []string{"as", "expect", "until", "times", "within_ms", "only", "except"}
+var commonFields = []string{"as", "expect", "until", "times", "every_ms", "within_ms", "only", "except"}
 
 func (s *step) UnmarshalJSON(data []byte) error {
 	type fields step // without this method

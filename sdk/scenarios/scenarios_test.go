@@ -4,8 +4,10 @@ package scenarios
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,7 +22,8 @@ import (
 const parallelRuns = 16
 
 // TestScenarios runs each scenario with each driver, as the subtest DRIVER/SCENARIO, and the mixed scenarios as
-// mixed/SCENARIO. The variable DRIVERS selects drivers, and CONCLAVE names a binary for the nodes.
+// mixed/SCENARIO. Some run again at a distance, as SCENARIO@150ms (see atDistance). The variable DRIVERS selects
+// drivers, and CONCLAVE names a binary for the nodes.
 func TestScenarios(t *testing.T) {
 	scenarios, err := loadScenarios()
 	must(t, err)
@@ -140,13 +143,39 @@ func (s *suite) runGroup(t *testing.T, scenarios []*scenario, specs []*driverSpe
 		must(t, err)
 		drivers = append(drivers, d)
 	}
+	scenarios = slices.DeleteFunc(slices.Clone(scenarios), func(sc *scenario) bool {
+		return sc.Mixed != mixed || !specs[0].runs(sc)
+	})
+	if commit == "" {
+		scenarios = append(scenarios, atDistance(scenarios, specs[0].Name)...)
+	}
 	var all sync.WaitGroup
 	for _, sc := range scenarios {
-		if sc.Mixed == mixed && specs[0].runs(sc) {
-			all.Go(func() { t.Run(sc.Name, func(t *testing.T) { s.runScenario(t, sc, drivers) }) })
-		}
+		all.Go(func() { t.Run(sc.Name, func(t *testing.T) { s.runScenario(t, sc, drivers) }) })
 	}
 	all.Wait()
+}
+
+// distantSample is how many scenarios each driver repeats at a distance, unless DISTANT is "all".
+const distantSample = 6
+
+// atDistance returns copies of scenarios that run at phoneRoundTrip: all, or a sample that depends on SEED and the
+// driver. The sample leaves out those that need a cluster or a process of their own, because they take longest.
+func atDistance(scenarios []*scenario, driver string) (copies []*scenario) {
+	all := os.Getenv("DISTANT") == "all"
+	for _, sc := range scenarios {
+		if !sc.Distant && sc.Skip[driver] == "" && (all || !sc.has("nodes") && !sc.has("process")) {
+			distant := *sc
+			distant.Name, distant.Distant = fmt.Sprint(sc.Name, "@", phoneRoundTrip), true
+			copies = append(copies, &distant)
+		}
+	}
+	if all {
+		return copies
+	}
+	random := rand.New(rand.NewChaCha8(sha256.Sum256([]byte(driver + os.Getenv("SEED")))))
+	random.Shuffle(len(copies), func(i, j int) { copies[i], copies[j] = copies[j], copies[i] })
+	return copies[:min(len(copies), distantSample)]
 }
 
 func (s *suite) runScenario(t *testing.T, sc *scenario, drivers []*driver) {

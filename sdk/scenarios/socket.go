@@ -18,6 +18,7 @@ type socket struct {
 	audit        socketAudit
 	pending      map[int]pendingRequest // forwarded and not answered, by id
 	refusedAt    time.Time              // when the proxy last refused a request
+	withheld     int                    // the id of the tally whose counts are withheld
 
 	silent   bool // nothing passes in either direction, not even the end of the connection
 	mute     bool // nothing reaches the client any more
@@ -114,6 +115,9 @@ func (s *socket) request(data []byte) {
 	}
 	f := s.p.nextFault(kind)
 	s.pending[id] = pendingRequest{kind, f}
+	if f.name == "withhold" {
+		s.withheld = id
+	}
 	switch {
 	case f.Refuse != "":
 		s.refusedAt = time.Now()
@@ -160,6 +164,8 @@ func (s *socket) response(frame object, data []byte) {
 		s.cut()
 	case f.name == "hold_response":
 		s.heldResponses = append(s.heldResponses, data)
+	case f.name == "drop_value" && ok != nil:
+		s.respond(id, withoutValues(frame))
 	case f.Mask != "":
 		s.unwelcome = s.unwelcome || request.kind == "hello"
 		s.respond(id, f.refusal(id))
@@ -181,6 +187,9 @@ func (s *socket) response(frame object, data []byte) {
 func (s *socket) stream(frame object, data []byte) {
 	if s.skipping = s.skipping && !frame.has("reset"); s.skipping {
 		return
+	}
+	if frame.has("tally") && frame.number("for") == s.withheld {
+		data = fmt.Appendf(nil, `{"tally":{"counts":null,"withheld":"min_changes"},"for":%d}`, s.withheld)
 	}
 	isLastPage := frame.has("snapshot") && frame.has("rev")
 	if isLastPage {

@@ -32,6 +32,10 @@ func (r *run) call(ctx context.Context, s *step) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, s.limit(), errLate)
 	defer cancel()
+	if s.Every > 0 && len(clients) > 0 {
+		r.took, err = r.paced(ctx, s, clients[0])
+		return err
+	}
 	variants := r.variants(s)
 	errs := make([]error, len(clients))
 	var all sync.WaitGroup

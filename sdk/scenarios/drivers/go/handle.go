@@ -43,6 +43,8 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		return h.leave(ctx)
 	case "read":
 		return room.readAnyKey(ctx, c, ok)
+	case "read_float":
+		return room.readFloat(c, ok)
 	case "peer_count":
 		ok["count"], err = room.PeerCount(ctx)
 	case "tally":
@@ -56,7 +58,7 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		ok["names"] = names
 	case "subscribe":
 		return h.subscribe(ctx, room, c)
-	case "set", "delete", "change", "update", "append", "remove", "add":
+	case "set", "delete", "change", "scale", "update", "append", "remove", "add":
 		return h.write(ctx, room, c, ok)
 	case "listen":
 		room.mirror.OnChange(func(u client.Update) { h.notifyMessages(u, c.Topic) })

@@ -16,7 +16,7 @@ func (h *handle) write(ctx context.Context, room *membership, c call, ok fields)
 	if l, held := h.locks.Load(c.Key); held {
 		opts = append(opts, client.Under(l.(*client.Lock)))
 	}
-	rev, err := room.apply(ctx, c, opts)
+	rev, err := room.apply(ctx, c, opts, ok)
 	if err == nil {
 		err = room.mirror.Until(ctx, func() bool { return room.mirror.Rev() >= rev })
 	}
@@ -24,7 +24,7 @@ func (h *handle) write(ctx context.Context, room *membership, c call, ok fields)
 	return err
 }
 
-func (m *membership) apply(ctx context.Context, c call, opts []client.WriteOption) (rev uint64, err error) {
+func (m *membership) apply(ctx context.Context, c call, opts []client.WriteOption, ok fields) (rev uint64, err error) {
 	var value any = json.RawMessage(c.Value)
 	if c.Value == "NaN" {
 		value = math.NaN()
@@ -44,6 +44,14 @@ func (m *membership) apply(ctx context.Context, c call, opts []client.WriteOptio
 		return deleted.Rev, nil
 	case "change":
 		return client.Transact(ctx, m.Room, func(tx *client.Tx) error { return change(ctx, tx, c, opts) })
+	case "scale":
+		return client.Transact(ctx, m.Room, func(tx *client.Tx) error {
+			n, _, err := client.GetAs[float64](ctx, tx, c.Key)
+			if err != nil {
+				return err
+			}
+			return tx.Put(c.Key, n*c.Factor, opts...)
+		})
 	}
 	compute := map[string]func(context.Context, string, any, ...client.WriteOption) (*client.Computed, error){
 		"update": m.Update, "append": m.Append, "remove": m.Remove, "add": m.Add,
@@ -52,7 +60,19 @@ func (m *membership) apply(ctx context.Context, c call, opts []client.WriteOptio
 	if err != nil {
 		return 0, err
 	}
+	if c.Do == "add" && computed.Value != nil {
+		ok["sum"] = computed.Value
+	}
 	return computed.Rev, nil
+}
+
+// readFloat reads a number from the local copy as a float64.
+func (m *membership) readFloat(c call, ok fields) error {
+	var n float64
+	e, _ := m.mirror.Get(c.Key)
+	err := json.Unmarshal(e.Value, &n)
+	ok["value"] = strconv.FormatFloat(n, 'g', -1, 64)
+	return err
 }
 
 // change adds to a number, or to a number in an object.

@@ -1,0 +1,39 @@
+//go:build unix
+
+package scenarios
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// paced makes a call "times" times, one every "every_ms", without waiting for responses in between. Each outcome must
+// match "expect". It returns how long the calls took, sorted.
+func (r *run) paced(ctx context.Context, s *step, c *client) ([]time.Duration, error) {
+	took, errs := make([]time.Duration, s.Times), make([]error, s.Times)
+	var all sync.WaitGroup
+	begun := time.Now()
+	for i := range s.Times {
+		time.Sleep(time.Until(begun.Add(time.Duration(i*s.Every) * time.Millisecond)))
+		one := new(step)
+		_ = json.Unmarshal([]byte(strings.ReplaceAll(s.text, "$index", strconv.Itoa(i))), one) // it was decoded before
+		sentAt, wait := time.Now(), r.send(one, c)
+		all.Go(func() {
+			errs[i] = r.check(ctx, one, c, func() (outcome, error) { return wait(ctx) })
+			took[i] = time.Since(sentAt)
+		})
+	}
+	all.Wait()
+	slices.Sort(took)
+	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) > 0 {
+		return took, errors.Join(fmt.Errorf("%d of %d calls have failed, the first with", len(errs), s.Times), errs[0])
+	}
+	return took, nil
+}
