@@ -14,7 +14,7 @@ RACE     := $(if $(CC_FOUND),-race)
 # _NoRace run without it: long ones with a single goroutine, variants of loads and storms, and those that move a member,
 # where hashicorp/raft has a harmless race. The end-to-end tests in PROGRAMS build and start programs, and run without
 # it. A test that ends in _Both runs with it and without it.
-PROGRAMS := ./cmd/conclave .
+PROGRAMS := ./cmd/conclave ./internal/repotest
 
 SEEDS    ?= 1000
 ROUNDS   ?= 20
@@ -197,7 +197,7 @@ lint-new: ## golangci-lint on what is new since 0.3.0; .ci/toolchains installs i
 	PATH="$$PATH:$(HOME)/.cache/conclave/golangci-lint/bin" golangci-lint run --new-from-rev "$$(.ci/commit-of 0.3.0)" ./...
 
 version: ## writes the number in the file VERSION into every package's manifest
-	go test -count=1 -run TestVersion . -update
+	go test -count=1 -run TestVersion ./internal/repotest -update
 
 apidiff: ## the exported Go API against that of the newest release: make apidiff FROM=0.2.0
 	.ci/apidiff $(APIDIFF) "$$(.ci/commit-of $(FROM))"

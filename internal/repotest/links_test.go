@@ -1,4 +1,4 @@
-package conclave_test
+package repotest
 
 import (
 	"io/fs"
@@ -26,6 +26,7 @@ func anchors(page []byte) (all []string) {
 }
 
 func TestManual_every_link_resolves(t *testing.T) {
+	t.Chdir(root)
 	links := 0
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		switch {

@@ -1,4 +1,4 @@
-package conclave_test
+package repotest
 
 import (
 	"io/fs"

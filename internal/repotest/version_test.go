@@ -1,4 +1,4 @@
-package conclave_test
+package repotest
 
 import (
 	"flag"
@@ -40,6 +40,7 @@ var versionIn = map[string][]string{
 }
 
 func TestVersion_is_in_every_package(t *testing.T) {
+	t.Chdir(root)
 	for pattern, globs := range versionIn {
 		before, after, _ := strings.Cut(pattern, "<V>")
 		re := regexp.MustCompile("(" + before + `)\d+\.\d+\.\d+(` + after + ")")
@@ -70,6 +71,7 @@ func TestVersion_is_in_every_package(t *testing.T) {
 }
 
 func TestVersion_has_a_heading_and_releases_have_commits(t *testing.T) {
+	t.Chdir(root)
 	changes, err := os.ReadFile("CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)

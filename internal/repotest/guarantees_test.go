@@ -1,4 +1,4 @@
-package conclave_test
+package repotest
 
 import (
 	"os"
@@ -19,6 +19,7 @@ var (
 // A promise without a test would be a wish, and a test whose promise nobody wrote
 // down would guard something that may be dropped unnoticed.
 func TestGuarantees_promises_and_tests_match(t *testing.T) {
+	t.Chdir(root)
 	page, err := os.ReadFile("docs/guarantees.md")
 	if err != nil {
 		t.Fatal(err)

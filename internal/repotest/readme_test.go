@@ -1,4 +1,4 @@
-package conclave_test
+package repotest
 
 import (
 	"os"
@@ -11,6 +11,7 @@ import (
 // The program that the manual shows builds in a module of its own, which uses the client from this
 // checkout as the manual says.
 func TestReadme_the_program_builds_outside_of_the_module(t *testing.T) {
+	t.Chdir(root)
 	readme, err := os.ReadFile("docs/getting-started.md")
 	if err != nil {
 		t.Fatal(err)
@@ -19,10 +20,6 @@ func TestReadme_the_program_builds_outside_of_the_module(t *testing.T) {
 	sums, err := os.ReadFile("go.sum")
 	if err != nil || program == nil {
 		t.Fatalf("no program on the page, or no go.sum: %v", err)
-	}
-	root, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
 	}
 	dir := t.TempDir()
 	for name, text := range map[string][]byte{"main.go": program[1], "go.sum": sums} {

@@ -1,6 +1,6 @@
-// Package conclave_test holds the rules of the architecture as tests. Each rule
-// says in its failure why it is one.
-package conclave_test
+// The rules of the architecture, as tests. Each rule says in its failure why it is one.
+
+package repotest
 
 import (
 	"bytes"
@@ -274,6 +274,7 @@ func TestArch_the_binary_holds_no_test_code(t *testing.T) {
 // Every module that we import ourselves has a line in docs/decisions.md, which says
 // what for, and no line is left when the import goes.
 func TestArch_dependencies_have_reasons(t *testing.T) {
+	t.Chdir(root)
 	page, err := os.ReadFile("docs/decisions.md")
 	if err != nil {
 		t.Fatal(err)
@@ -399,7 +400,7 @@ func list(t *testing.T) (pkgs []pkg) {
 	t.Helper()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), "go", "list", "-e", "-json", "./...")
-	cmd.Stderr = &stderr
+	cmd.Dir, cmd.Stderr = root, &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, &stderr)

@@ -1,4 +1,4 @@
-package conclave_test
+package repotest
 
 import (
 	"os"
@@ -16,6 +16,7 @@ var (
 // Who moves here reads docs/migrating.md: every row of its tables has a test that
 // shows it, and every test that bears a vendor's name has its row.
 func TestMigrating_rows_and_tests_match(t *testing.T) {
+	t.Chdir(root)
 	page, err := os.ReadFile("docs/migrating.md")
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package conclave_test
+package repotest
 
 import (
 	"os"
@@ -12,10 +12,10 @@ import (
 // The manual's program builds with the module from a git URL, and an empty module cache. git finds the URL in a local
 // repository, and the other modules come from what this machine has downloaded, so the test needs no network.
 func TestReadme_the_module_comes_from_a_git_URL(t *testing.T) {
+	t.Chdir(root)
 	if err := exec.Command("git", "ls-files", "--error-unmatch", "go.mod").Run(); err != nil {
 		t.Skip("this test needs git and a checkout")
 	}
-	t.Parallel()
 	env := os.Environ()
 	run := func(dir string, args ...string) string {
 		t.Helper()
