@@ -67,8 +67,7 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 		return cutOffFor(err.(*fsm.Refusal))
 	}
 	if !w.started {
-		w.started = true
-		w.shown()
+		w.started, w.at, w.had = true, w.now, w.now // also for a peer that is gone: the zero value would allow everything
 	}
 	return nil
 }
