@@ -27,6 +27,8 @@ type Config struct {
 	Auth Authenticator
 	// WebhookSecret returns the secret of a key that signs webhooks; nil if the node has no keys file.
 	WebhookSecret func(key string) ([]byte, error)
+	// WebhookTransport sends the requests of webhooks; nil means webhook.NewTransport.
+	WebhookTransport http.RoundTripper
 	// URL is where clients reach this server, such as https://n1.internal:7400. Receivers of webhooks are told so.
 	URL string
 	// MonitorSecrets are bearer tokens that read the metrics, the status, the charts and the reasons of /readyz.

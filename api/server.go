@@ -81,6 +81,9 @@ func New(cfg Config, node Node) *Server {
 		Version: cfg.Version, URL: cfg.URL, MaxSockets: cfg.MaxSockets, TLS: cfg.TLS, LogLevel: cfg.LogLevel,
 		DebugFiles: cfg.DebugFiles, WebhookSecret: cfg.WebhookSecret, Clock: cfg.clock, Wall: cfg.wall,
 	}, node, front, hub, svc, m)
+	if cfg.WebhookTransport != nil {
+		s.admin.Sender.Transport = cfg.WebhookTransport
+	}
 	s.running.Go(s.admin.KeepPoints)
 	s.running.Go(func() { svc.Recent.Run(svc.Closing) })
 	s.remove = append(s.remove, node.Observe(svc.Grants.Observe), node.Observe(m.Observe),

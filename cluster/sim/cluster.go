@@ -28,6 +28,11 @@ type Options struct {
 	Configure func(*cluster.Config)
 	// Fatal is called when a node stops itself; nil fails the test.
 	Fatal func(node string, err error)
+	// Started is called after each start of a node, to run more in its process. stop is called once, before the node
+	// closes. If the node was killed, stop must let nothing leave the process any more, and must not block.
+	Started func(i int, n *cluster.Node) (stop func(killed bool))
+	// Paused is called by Pause with true, and by Resume with false.
+	Paused func(i int, paused bool)
 }
 
 // Cluster is a simulated cluster.
@@ -169,6 +174,7 @@ func (c *Cluster) Mend() {
 		i := s.number()
 		c.Resume(i)
 		c.Skew(i, 0)
+		c.Lag(i, 0)
 		if s.process() == nil {
 			c.Restart(i)
 		}

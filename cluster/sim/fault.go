@@ -85,6 +85,7 @@ var faultKinds = []struct {
 	{"connections reset", 1, (*activeFault).resets, nil},
 	{"slow network", 1, func(t *activeFault) { t.Net.SetConditions(slowNetwork) }, nil},
 	{"lossy network", 1, func(t *activeFault) { t.Net.SetConditions(Lossy) }, nil},
+	{"lags", 1, func(t *activeFault) { t.Lag(t.victim, time.Duration(10+t.rng.IntN(90))*time.Millisecond) }, nil},
 	{"slow disk", 1, func(t *activeFault) { t.Server(t.victim).Disk.Slow(30) }, nil},
 	{"hanging disk", 1, (*activeFault).hang, (*activeFault).replaceDisk},
 	{"failing disk", 1, (*activeFault).fail, (*activeFault).replaceDisk},
@@ -148,6 +149,12 @@ func (s Storm) draw() (all Schedule) {
 	}
 	return all
 }
+
+// Faults returns the storm's schedule.
+func (s Storm) Faults() Schedule { return s.schedule() }
+
+// Inject runs the storm's faults on a cluster, for a caller that brings its own workload.
+func (s Storm) Inject(c *Cluster) { s.faults(c, s.schedule()) }
 
 // faults runs one fault after the other.
 func (s Storm) faults(c *Cluster, schedule Schedule) {

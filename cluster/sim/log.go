@@ -48,7 +48,7 @@ func (h *History) Log() (*Log, []error) {
 	for _, s := range h.Segments {
 		for _, f := range s.Frames {
 			known, ok := first[f.Rev]
-			if ok && (known.Room != s.Room || known.Session != s.Session || !reflect.DeepEqual(known.Frame, f.Frame)) {
+			if ok && (known.Room != s.Room || known.Session != s.Session || !sameFrames(known.Frame, f.Frame)) {
 				errs = append(errs, fmt.Errorf("nodes disagree on rev %d: %s has, in %s,\n%sothers have, in %s,\n%s",
 					f.Rev, s.Node, s.Session, describe(f.Frame), known.Session, describe(known.Frame)))
 			}
@@ -69,6 +69,25 @@ func (h *History) Log() (*Log, []error) {
 		errs = append(errs, l.checkSegment(s)...)
 	}
 	return l, append(errs, h.checkGaps()...)
+}
+
+// sameFrames compares two frames without their cached encodings, which only a node with watchers has.
+func sameFrames(a, b *fsm.Frame) bool {
+	same := func(a, b *fsm.Event) bool { return reflect.DeepEqual(exported(a), exported(b)) }
+	return a.Rev == b.Rev && reflect.DeepEqual(a.Policy, b.Policy) &&
+		slices.EqualFunc(a.Events, b.Events, same)
+}
+
+// exported returns the exported fields of an event.
+func exported(e *fsm.Event) (fields []any) {
+	for field, value := range reflect.ValueOf(e).Elem().Fields() {
+		if field.Name == "Replaced" && e.Replaced != nil {
+			fields = append(fields, e.Replaced.Entry)
+		} else if field.IsExported() {
+			fields = append(fields, value.Interface())
+		}
+	}
+	return fields
 }
 
 // apply records what a frame does to keys and sessions.

@@ -71,6 +71,7 @@ type host struct {
 
 	addr      string
 	paused    chan struct{} // closed on resume; nil while running
+	lag       time.Duration // of the raft messages that it receives
 	transport *transport    // nil while no process listens
 	channel   *channel
 	calls     map[string]int // raft requests that this host is handling, by the host that sent them
@@ -211,6 +212,18 @@ func (n *Network) Resume(name string) {
 		close(h.paused)
 		h.paused = nil
 	}
+}
+
+func (n *Network) setLag(name string, d time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.hosts[name].lag = d
+}
+
+func (n *Network) lagOf(h *host) time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return h.lag
 }
 
 // Swap exchanges the addresses of two hosts, as it may happen to pods that restart.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"conclave/cluster"
@@ -31,8 +32,9 @@ type Server struct {
 // process is one run of a node.
 type process struct {
 	node   *cluster.Node
-	folder *folder       // the process's real data folder; nil if its stores are simulated
-	killed chan struct{} // closed when it has died; then its answers no longer count
+	folder *folder           // the process's real data folder; nil if its stores are simulated
+	killed chan struct{}     // closed when it has died; then its answers no longer count
+	stop   func(killed bool) // see Options.Started; only its first call has an effect
 }
 
 // Node returns the running node, nil while it is down.
@@ -68,9 +70,24 @@ func (c *Cluster) Restart(i int) {
 	if c.opts.History != nil {
 		c.opts.History.record(s.Name, p)
 	}
+	p.stop = c.started(i, node)
 	s.mu.Lock()
 	s.proc = p
 	s.mu.Unlock()
+}
+
+// started calls Options.Started. A node may stop itself while Stop ends it, so the result can be called twice.
+func (c *Cluster) started(i int, node *cluster.Node) (stop func(killed bool)) {
+	if c.opts.Started == nil {
+		return func(bool) {}
+	}
+	var stopped atomic.Bool
+	once := c.opts.Started(i, node)
+	return func(killed bool) {
+		if !stopped.Swap(true) {
+			once(killed)
+		}
+	}
 }
 
 func (c *Cluster) config(s *Server, p *process) cluster.Config {
@@ -171,6 +188,7 @@ func (s *Server) kill(p *process) {
 	c := s.c
 	close(p.killed)
 	c.Net.Kill(s.Name)
+	p.stop(true)
 	s.Disk.Crash()
 	c.Net.Resume(s.Name)
 	// The goroutines of the dead process end in their own time.
@@ -193,6 +211,7 @@ func (c *Cluster) Stop(i int) {
 	if p == nil {
 		return
 	}
+	p.stop(false)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := p.node.Close(ctx); err != nil {
@@ -216,6 +235,9 @@ func (c *Cluster) Pause(i int) {
 	s := c.Server(i)
 	c.Net.Pause(s.Name)
 	s.Disk.Hang()
+	if c.opts.Paused != nil {
+		c.opts.Paused(i, true)
+	}
 }
 
 // Resume ends a Pause.
@@ -223,7 +245,14 @@ func (c *Cluster) Resume(i int) {
 	s := c.Server(i)
 	s.Disk.Work()
 	c.Net.Resume(s.Name)
+	if c.opts.Paused != nil {
+		c.opts.Paused(i, false)
+	}
 }
+
+// Lag makes all raft messages reach a node later by d, until Mend. Its node channel stays on time, so it hears of
+// commands before it has applied them.
+func (c *Cluster) Lag(i int, d time.Duration) { c.Net.setLag(c.Server(i).Name, d) }
 
 // Wipe replaces the disk of a stopped node with an empty one.
 func (c *Cluster) Wipe(i int) { c.Server(i).Disk.Wipe() }

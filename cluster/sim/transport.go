@@ -201,7 +201,7 @@ func (t *transport) carry(
 	if !net.depart(from, stop) || t.closed() {
 		return
 	}
-	if f.lost && !f.answer || !net.travel(from, to, f.delay, f.atCut, stop) {
+	if f.lost && !f.answer || !net.travel(from, to, f.delay+net.lagOf(to), f.atCut, stop) {
 		return
 	}
 	// If the request breaks the connection, it does not arrive. If the answer does, the request was handled. The
@@ -218,7 +218,7 @@ func (t *transport) carry(
 	got, ok := hand(to, id, args, snapshot, f, stop)
 	net.handling(from, to, -1)
 	back := net.fate()
-	if !ok || f.lost || !net.depart(to, stop) || !net.travel(to, from, back.delay, back.atCut, stop) {
+	if !ok || f.lost || !net.depart(to, stop) || !net.travel(to, from, back.delay+net.lagOf(from), back.atCut, stop) {
 		return
 	}
 	if f.broken {

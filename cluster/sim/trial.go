@@ -20,6 +20,18 @@ import (
 // It does not fail the test, so that many storms can be tried.
 func Trial(t *testing.T, s Storm, opts Options) (h *History, wrong []error) {
 	t.Helper()
+	wrong = Try(t, s, func(t testing.TB) {
+		h = NewHistory()
+		opts.Seed, opts.History = s.Seed, h
+		s.Run(Start(t, opts), h)
+	})
+	return h, append(wrong, h.Check()...)
+}
+
+// Try calls run in a new bubble, and returns the failures that it reports instead of failing the test. If goroutines are
+// stuck, it panics with the storm's seed and schedule.
+func Try(t *testing.T, s Storm, run func(testing.TB)) []error {
+	t.Helper()
 	v := &verdict{}
 	var bubble string
 	defer func() {
@@ -30,16 +42,14 @@ func Trial(t *testing.T, s Storm, opts Options) (h *History, wrong []error) {
 	}()
 	synctest.Test(t, func(t *testing.T) {
 		v.TB, bubble = t, bubbleName()
-		h = NewHistory()
-		opts.Seed, opts.History = s.Seed, h
 		over := make(chan struct{})
 		go func() { // a failure ends this goroutine (verdict.Fatalf)
 			defer close(over)
-			s.Run(Start(v, opts), h)
+			run(v)
 		}()
 		<-over
 	})
-	return h, append(v.wrong, h.Check()...)
+	return v.wrong
 }
 
 // bubbleName returns the name of this goroutine's synctest bubble in stack traces.
@@ -88,13 +98,20 @@ func (v *verdict) Fatal(args ...any) { v.Fatalf("%s", fmt.Sprint(args...)) }
 // interleave differently. So a shorter schedule counts as correct only after it has passed twice.
 func Shrink(t *testing.T, s Storm, opts Options, trials int) Schedule {
 	t.Helper()
+	return s.Shrink(trials, func(s Storm) bool {
+		_, wrong := Trial(t, s, opts)
+		return len(wrong) > 0
+	})
+}
+
+// Shrink is like the function Shrink, for any kind of trial.
+func (s Storm) Shrink(trials int, fails func(Storm) bool) Schedule {
 	return shrink(s.schedule(), func(part Schedule) bool {
 		for range 2 {
 			if trials--; trials < 0 {
 				return false
 			}
-			s.Schedule = part
-			if _, wrong := Trial(t, s, opts); len(wrong) > 0 {
+			if s.Schedule = part; fails(s) {
 				return true
 			}
 		}

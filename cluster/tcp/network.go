@@ -33,6 +33,10 @@ type Options struct {
 	HandshakeTimeout time.Duration
 	// Logger receives the messages of raft's transport, and why connections were refused; nil discards them.
 	Logger *slog.Logger
+	// Dialer connects to other nodes; nil means a net.Dialer with TCP keep-alive.
+	Dialer interface {
+		DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+	}
 }
 
 // maxConns limits the open connections, dialled and accepted. A cluster needs about ten for each node.
@@ -270,7 +274,10 @@ func (n *Network) dial(
 func (n *Network) connect(
 	ctx context.Context, addr string, h hello, withTLS bool,
 ) (conn net.Conn, got cluster.Identity, err error) {
-	dialer := net.Dialer{KeepAliveConfig: keepAlive}
+	dialer := n.opts.Dialer
+	if dialer == nil {
+		dialer = &net.Dialer{KeepAliveConfig: keepAlive}
+	}
 	raw, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, got, cause(err)
