@@ -41,6 +41,7 @@ type relay struct {
 	observers    []*func([]*Ephemeral)
 	superseded   uint64
 	lost         uint64
+	failed       uint64 // requests with messages that were not answered
 }
 
 // memberQueue holds what waits for one member.
@@ -108,6 +109,13 @@ func (n *Node) Relayed() (superseded, lost uint64) {
 	n.relay.mu.Lock()
 	defer n.relay.mu.Unlock()
 	return n.relay.superseded, n.relay.lost
+}
+
+// RelayFailures returns how many requests with messages a member has not confirmed. Their messages may be lost.
+func (n *Node) RelayFailures() uint64 {
+	n.relay.mu.Lock()
+	defer n.relay.mu.Unlock()
+	return n.relay.failed
 }
 
 // run sends what waits, then pauses so that more messages share the next request.
@@ -219,16 +227,19 @@ func (r *relay) sendRequest(o relaySend) {
 	ctx, cancel := context.WithTimeout(r.n.ctx, r.n.deadline) // long, since a request that fails is not repeated
 	r.n.channel.Send(ctx, o.to, methodRelay, encode(req), func(_ []byte, err error) {
 		cancel()
-		r.answered(o.queue, err)
+		r.answered(o, err)
 	})
 }
 
 // answered records whether a member has accepted a request. A node that does not know the method counts as
 // unreachable too.
-func (r *relay) answered(queue *memberQueue, err error) {
+func (r *relay) answered(o relaySend, err error) {
 	r.mu.Lock()
-	queue.inFlight--
-	queue.unreachable = err != nil
+	o.queue.inFlight--
+	o.queue.unreachable = err != nil
+	if err != nil && len(o.messages) > 0 {
+		r.failed++
+	}
 	r.mu.Unlock()
 	r.wake.send()
 }

@@ -11,6 +11,7 @@ import (
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/defect"
 )
 
 // maxClient bounds the client's name for itself (`client` in hello), in bytes.
@@ -119,20 +120,41 @@ func (k *Socket) answerHello(r *Request) {
 	// An overloaded node must not blame the client with a final close code. Each step below has a deadline of its own.
 	k.setEntering(true)
 	defer k.setEntering(false)
-	err := k.authenticate(h)
-	var entered *fsm.Result
-	switch {
-	case err != nil:
-	case h.observe:
-		err = k.observe(h)
-	default:
-		entered, err = k.joinOrAttach(r, h)
+	entered, err := k.enter(r, h)
+	if err != nil && k.keyWasReplaced(h, err) {
+		h.resume.peer, h.resume.key = "", "" // it becomes a new peer, as after its grace
+		entered, err = k.enter(r, h)
 	}
 	if err != nil {
 		k.refuseHello(r, k.clientError(r, err))
 		return
 	}
 	k.startStream(r, h, entered)
+}
+
+// enter lets the sender of a hello into the room. The result is nil for an observer.
+func (k *Socket) enter(r *Request, h *hello) (*fsm.Result, error) {
+	if err := k.authenticate(h); err != nil {
+		return nil, err
+	}
+	if h.observe {
+		return nil, k.observe(h)
+	}
+	return k.joinOrAttach(r, h)
+}
+
+// keyWasReplaced reports whether a resume was refused for its key although the peer is this client's. A copy of the
+// client's first hello can reach the log late, and then gives the peer a key that nobody learns.
+func (k *Socket) keyWasReplaced(h *hello, err error) bool {
+	if h.resume == nil || protocol.WireError(err).Details["reason"] != "resume_key" {
+		return false
+	}
+	session := k.handler.node.View().Session(k.room)
+	if session == nil {
+		return false
+	}
+	p := session.Peer(h.resume.peer)
+	return p == nil || p.Client == h.client
 }
 
 func (k *Socket) setEntering(entering bool) {
@@ -254,7 +276,7 @@ func (k *Socket) joinOrAttach(r *Request, h *hello) (*fsm.Result, error) {
 					Client: h.client, Tokens: k.who.IsPeer(),
 				},
 			})
-			if err == nil || protocol.WireError(err).Code != wire.NotFound {
+			if err == nil || protocol.WireError(err).Code != wire.NotFound || defect.ExpiryIsFinal && k.who.IsPeer() {
 				h.key = h.resume.key
 				return res, err
 			}

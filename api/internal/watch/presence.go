@@ -49,6 +49,7 @@ type presence struct {
 	sessions map[string]*sessionPresence // by id
 	bytes    int
 	byCaller map[string]int
+	failures uint64 // of the relay, at the last sweep
 }
 
 type sessionPresence struct {
@@ -67,6 +68,8 @@ type presenceValue struct {
 	rev    uint64 // of the state of the sender's node
 	local  bool   // it was sent through this node
 	caller string // whose share it takes
+	unsure int    // for how many more sweeps a failure of the relay may concern it
+	lost   bool   // the relay may have lost it, so a copy is due
 	// forAll is the value as a message that no peer has joined too late for. It is made when it is first needed.
 	forAll *cluster.Ephemeral
 }
@@ -107,6 +110,9 @@ func (p *presence) remember(e *cluster.Ephemeral, local bool) {
 	v := &presenceValue{by: e.By, data: e.Message.Data, rev: e.Rev, local: local, caller: e.Session}
 	if live := p.node.View().Session(e.Room); live != nil && live.Peer(e.By.Peer) != nil {
 		v.caller = cmp.Or(live.Peer(e.By.Peer).Address, v.caller)
+	}
+	if local {
+		v.unsure = unsureSweeps
 	}
 	n := v.size()
 	if p.bytes+n > maxPresenceBytes || s.bytes+n > MaxPresenceSessionBytes ||
@@ -181,6 +187,7 @@ func (p *presence) run(ctx context.Context) {
 			p.relayScheduled()
 		case <-ticker.C:
 			p.Sweep()
+			p.repeatLost()
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/defect"
 )
 
 // ToNodes addresses a message to the other nodes. It is not a valid peer id, so no client can name it, and a node of an
@@ -23,8 +24,14 @@ func (p *presence) publish(e *cluster.Ephemeral) {
 		p.relayMu.Lock()
 		defer p.relayMu.Unlock()
 		p.mu.Lock()
-		p.remember(e, true)
+		outdated := p.isOutdated(e)
+		if !outdated {
+			p.remember(e, true)
+		}
 		p.mu.Unlock()
+		if outdated {
+			return
+		}
 		local = forEveryPeer(e)
 	}
 	p.deliver([]*cluster.Ephemeral{local})
@@ -34,6 +41,9 @@ func (p *presence) publish(e *cluster.Ephemeral) {
 // forEveryPeer returns a value as a message that no peer has joined too late for. A peer whose join the sender's node
 // had not applied yet would otherwise keep the previous value. Watchers still wait for the sender's join.
 func forEveryPeer(e *cluster.Ephemeral) *cluster.Ephemeral {
+	if defect.PresenceSkipsNewPeers && e.Message.Named() == 0 {
+		return e
+	}
 	m := &fsm.Message{Topic: presenceTopic, Data: e.Message.Data, Echo: e.Message.Echo}
 	out := cluster.NewEphemeral(e.Room, e.Session, math.MaxUint64, e.By, m)
 	out.Rev = e.Rev
@@ -51,6 +61,7 @@ func (p *presence) receive(es []*cluster.Ephemeral) {
 	out := make([]*cluster.Ephemeral, 0, len(es))
 	for _, e := range es {
 		switch {
+		case isPresence(e) && p.isOutdated(e):
 		case isPresence(e):
 			p.remember(e, false)
 			out = append(out, forEveryPeer(e))
@@ -64,6 +75,18 @@ func (p *presence) receive(es []*cluster.Ephemeral) {
 		}
 	}
 	p.deliver(out)
+}
+
+// isOutdated reports whether a value comes late from an earlier connection of its peer. A node that serves the later
+// connection has applied its attach, so its values have greater revisions. Callers hold mu.
+func (p *presence) isOutdated(e *cluster.Ephemeral) bool {
+	s := p.sessions[e.Session]
+	if s == nil || s.values[e.By.Peer] == nil || e.Rev >= s.values[e.By.Peer].rev {
+		return false
+	}
+	// A peer without a socket may send each value through another node, so its revisions say nothing.
+	live := p.node.View().Session(e.Room)
+	return live == nil || live.Peer(e.By.Peer) == nil || live.Peer(e.By.Peer).TTL == 0
 }
 
 // isNews reports whether a copy has a value that this node has missed. Callers hold mu.
@@ -117,6 +140,43 @@ func (p *presence) relayScheduled() {
 	for _, e := range out {
 		p.node.Relay(e)
 	}
+}
+
+const (
+	unsureSweeps = 2       // a request of the relay has failed by then, if it fails
+	repeatBytes  = 2 << 20 // about, for one sweep. More would push other messages out of the relay
+)
+
+// repeatLost sends copies of the recent values after a failure of the relay. The watchers on another node would
+// otherwise keep the previous value until its peer changes it again.
+func (p *presence) repeatLost() {
+	relay, ok := p.node.(interface{ RelayFailures() uint64 }) // service.Node is released, and cannot get a method
+	if !ok {
+		return
+	}
+	p.relayMu.Lock()
+	defer p.relayMu.Unlock()
+	for _, e := range p.lostValues(relay.RelayFailures()) {
+		p.node.Relay(e)
+	}
+}
+
+// lostValues returns the copies that are due, given how often the relay has failed.
+func (p *presence) lostValues(failures uint64) (copies []*cluster.Ephemeral) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	failed, size := failures != p.failures, 0
+	p.failures = failures
+	for id, s := range p.sessions {
+		for _, v := range s.values {
+			v.lost, v.unsure = v.lost || failed && v.unsure > 0, max(v.unsure-1, 0)
+			if v.lost && size < repeatBytes {
+				v.lost, v.unsure, size = false, unsureSweeps, size+v.size()
+				copies = append(copies, PresenceMessage(s.room, id, v.rev, v.by, v.data, toNodes))
+			}
+		}
+	}
+	return copies
 }
 
 // appendCopies appends the values that were sent through this node.
