@@ -149,8 +149,9 @@ livekit: $(NPM_CI) $(LIVEKIT)/server bin/conclave ## calls on a real LiveKit ser
 soak: $(NPM_CI) bin/conclave ## 50 TypeScript clients write while nodes are killed again and again: make soak SOAK=600
 	cd sdk && SOAK_SECONDS=$(SOAK) CONCLAVE=$(CURDIR)/bin/conclave npm test -w client -- soak
 
-sim: ## the simulation with many seeds: make sim SEEDS=10000
+sim: ## the simulated cluster, and then the whole server, with many seeds: make sim SEEDS=10000
 	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Folders_Both)?$$' $(TESTFLAGS) ./cluster/sim
+	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestStorm_Both$$' $(TESTFLAGS) ./internal/stack
 
 faults: ## faults of real processes, disks and networks (some need root): make faults ROUNDS=100 SEED=7
 	ROUNDS=$(ROUNDS) FACTOR=$(FACTOR) SEED=$(SEED) \
@@ -183,7 +184,7 @@ CROSS_VET = GOGC=400 go vet -gcflags='all=-N -l -dwarf=false' ./...
 lint: ## formatting, vet for Linux, Windows and macOS, staticcheck, known vulnerabilities
 	@out=$$(go run $(GOFUMPT) -l .) && test -z "$$out" || { echo "not gofumpt-ed:"; echo "$$out"; exit 1; }
 	go vet ./...
-	go vet -tags broken ./fsm ./cluster/...
+	go vet -tags broken ./fsm ./cluster/... ./internal/...
 	GOOS=windows GOARCH=amd64 $(CROSS_VET)
 	GOOS=darwin GOARCH=arm64 $(CROSS_VET)
 	GOGC=400 go run $(STATICCHECK) ./...

@@ -40,6 +40,7 @@ var allowed = map[string][]string{
 	"conclave/access/usertext":   {},
 	"conclave/access/policytext": {"conclave/access", "conclave/access/usertext"},
 	"conclave/fsm/jsontext":      {},
+	"conclave/internal/defect":   {},
 	"conclave/internal/errno":    {},
 	"conclave/fsm":               {"conclave/fsm/jsontext", "conclave/lock", "conclave/access"},
 	// The core opens no sockets and no stores, so that a whole cluster runs in virtual time.
@@ -118,7 +119,12 @@ var allowed = map[string][]string{
 	"conclave/docs/guides":        {"conclave/client", "conclave/client/wire"},
 	"conclave/docs/guides/result": {"conclave/client/wire"},
 	// Support for tests, never part of a binary (see testSupport).
-	"conclave/cluster/sim": {"conclave/cluster", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
+	"conclave/cluster/sim":     {"conclave/cluster", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
+	"conclave/internal/memnet": {},
+	"conclave/internal/stack": {
+		"conclave/internal/memnet", "conclave/cluster/sim", "conclave/cluster", "conclave/api", "conclave/client",
+		"conclave/client/wire", "conclave/access/token", "conclave/fsm",
+	},
 	// The conformance suite reaches nodes and clients only as their users do.
 	"conclave/sdk/scenarios":            {"conclave/fsm/jsontext"},
 	"conclave/sdk/scenarios/drivers/go": {"conclave/client"},
@@ -128,7 +134,7 @@ var allowed = map[string][]string{
 func partsOfAPI(names ...string) []string {
 	paths := []string{
 		"conclave/api/webhook", "conclave/cluster", "conclave/fsm", "conclave/fsm/jsontext", "conclave/lock",
-		"conclave/client/wire", "conclave/access", "conclave/access/usertext",
+		"conclave/client/wire", "conclave/access", "conclave/access/usertext", "conclave/internal/defect",
 	}
 	for _, name := range names {
 		paths = append(paths, "conclave/api/internal/"+name)
@@ -147,7 +153,7 @@ const maxFilesInAPI = 20
 
 // testSupport are packages that exist for tests of other packages, and so may
 // import testing: the simulated cluster fails the test that it serves.
-var testSupport = []string{"conclave/cluster/sim"}
+var testSupport = []string{"conclave/cluster/sim", "conclave/internal/memnet", "conclave/internal/stack"}
 
 // stdOnly may import nothing but the standard library and each other: lock and
 // access are replicated state and must stay leaves, wire is shared with every client.

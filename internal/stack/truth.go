@@ -1,0 +1,157 @@
+package stack
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+	"time"
+
+	"conclave/client"
+	"conclave/cluster/sim"
+	"conclave/fsm"
+)
+
+// truth is what really happened, as the log tells it.
+type truth struct {
+	policyRevs []uint64
+	hall       []copyAt            // its state after each revision that changed it
+	written    map[string][]uint64 // the revisions at which each string was put or sent
+	roles      map[string][]term   // of each user in the hall, in order
+	ended      map[string]bool     // the sessions that have ended
+	removed    map[string]bool     // the users that were removed from the lobby
+	takenOver  map[string]bool     // the users with a peer that was attached while it had a connection
+	attached   map[string]bool     // the peers that have a connection at the end
+	lost       map[string]bool     // the users that have lost a lock, or a peer in the hall
+}
+
+// term is the beginning of a role.
+type term struct {
+	role string
+	rev  uint64
+	at   time.Duration // when a node first published it
+}
+
+func newTruth(log *sim.Log, policyRevs []uint64) *truth {
+	t := &truth{
+		policyRevs: policyRevs, written: map[string][]uint64{}, roles: map[string][]term{},
+		ended: map[string]bool{}, removed: map[string]bool{}, lost: map[string]bool{},
+		takenOver: map[string]bool{}, attached: map[string]bool{},
+	}
+	now := state{}
+	users := map[string]string{} // of the hall's peers
+	for _, f := range log.Frames {
+		for _, e := range f.Events {
+			t.note(f, e)
+			if f.Room != hall {
+				continue
+			}
+			now.apply(e)
+			switch {
+			case e.Type == fsm.EventPeer && (e.State == client.PeerJoined || e.State == client.PeerUpdated):
+				users[e.Peer.ID] = e.Peer.User
+				t.roles[e.Peer.User] = append(t.roles[e.Peer.User], term{e.Peer.Role, f.Rev, f.At})
+			case e.Type == fsm.EventPeer && e.State == client.PeerLeft:
+				t.lost[e.Peer.User] = true
+			case e.Type == fsm.EventLock && e.State == client.LockExpired:
+				t.lost[users[e.Holder]] = true
+			}
+		}
+		if f.Room == hall {
+			t.hall = append(t.hall, copyAt{rev: f.Rev, state: maps.Clone(now)})
+		}
+	}
+	return t
+}
+
+// note records what an event of any room proves.
+func (t *truth) note(f sim.Logged, e *fsm.Event) {
+	value := e.Data
+	switch {
+	case e.Type == fsm.EventPut:
+		value = e.Entry.Value
+	case e.Type == fsm.EventSession && e.State == client.SessionEnded:
+		t.ended[f.Session] = true
+	case e.Type == fsm.EventPeer && e.Reason == "removed":
+		t.removed[e.Peer.User] = true
+	case e.Type == fsm.EventPeer:
+		if e.State == client.PeerAttached && t.attached[e.Peer.ID] {
+			t.takenOver[e.Peer.User] = true
+		}
+		t.attached[e.Peer.ID] = e.Peer.Attached
+	}
+	var text string
+	if json.Unmarshal(value, &text) == nil {
+		t.written[text] = append(t.written[text], f.Rev)
+	}
+}
+
+func (s state) apply(e *fsm.Event) {
+	switch e.Type {
+	case fsm.EventPut:
+		s[item{kind: entry, name: e.Key}] = entryText(e.Entry.Rev, e.Entry.Value)
+	case fsm.EventDelete:
+		delete(s, item{kind: entry, name: e.Key})
+	case fsm.EventPeer:
+		it := item{kind: peer, name: e.Peer.ID}
+		if s[it] = peerText(e.Peer.Role, e.Peer.Attached); e.State == client.PeerLeft {
+			delete(s, it)
+		}
+	case fsm.EventLock:
+		if it := (item{holder, e.Key, fmt.Sprint(e.Fence)}); e.State == client.LockAcquired {
+			s[it] = e.Holder
+		} else if e.State != client.LockQueue {
+			delete(s, it)
+		}
+	case fsm.EventMessage:
+		if e.ID != 0 {
+			s[item{message, e.Topic, e.ID.String()}] = string(e.Data)
+		}
+	case fsm.EventMessageDeleted:
+		delete(s, item{message, e.Topic, e.ID.String()})
+	}
+}
+
+// hallAt returns the state of the hall at a revision.
+func (t *truth) hallAt(rev uint64) state {
+	i := sort.Search(len(t.hall), func(i int) bool { return t.hall[i].rev > rev })
+	if i == 0 {
+		return nil
+	}
+	return t.hall[i-1].state
+}
+
+// rightsAt returns what a user may see at a revision.
+func (t *truth) rightsAt(user, room string, rev uint64) rights {
+	role := guest
+	for _, term := range t.roles[user] {
+		if room == hall && term.rev <= rev {
+			role = term.role
+		}
+	}
+	set := sort.Search(len(t.policyRevs), func(i int) bool { return t.policyRevs[i] > rev })
+	return policies[max(set-1, 0)%len(policies)][role]
+}
+
+// rightsChanged reports whether a user's rights in the hall have changed after one revision, and up to another.
+func (t *truth) rightsChanged(user string, after, upTo uint64) bool {
+	had := t.rightsAt(user, hall, after)
+	for rev := after + 1; rev <= upTo; rev++ {
+		if has := t.rightsAt(user, hall, rev); !slices.Equal(has.read, had.read) || !slices.Equal(has.receive, had.receive) {
+			return true
+		}
+	}
+	return false
+}
+
+// wasGuest reports whether a user was a guest in the hall at some instant between two times.
+func (t *truth) wasGuest(user string, from, to time.Duration) bool {
+	terms := t.roles[user]
+	for i, term := range terms {
+		if term.role == guest && term.at <= to && (i == len(terms)-1 || terms[i+1].at >= from) {
+			return true
+		}
+	}
+	return false
+}
