@@ -26,6 +26,9 @@ func (r *run) call(ctx context.Context, s *step) error {
 	if err != nil {
 		return err
 	}
+	if len(clients) == 0 && r.started[s.As] != nil {
+		return nil // another step has started a call under the same name
+	}
 	if s.As != "" {
 		r.started[s.As] = r.start(ctx, s, clients)
 		return nil

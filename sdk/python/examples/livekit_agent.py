@@ -13,12 +13,12 @@ from livekit import api, rtc
 import conclave
 
 
-async def work(call: rtc.Room, room: conclave.ConclaveRoom, lock: conclave.Lock) -> None:
+async def work(call: rtc.Room, held: conclave.Fenced) -> None:
     """Record who is in the call. A real agent would transcribe here, and keep its values below 64 KiB."""
     while True:
         present = sorted(call.remote_participants)
-        line = {"by": call.local_participant.identity, "fence": lock.fence, "present": present}
-        await room.append("log", [line], under=lock)  # the servers refuse it if the lock was lost
+        line = {"by": call.local_participant.identity, "fence": held.fence, "present": present}
+        await held.append("log", [line])  # the servers refuse it if the lock was lost
         await asyncio.sleep(0.5)
 
 
@@ -32,14 +32,11 @@ async def main(room_name: str, name: str) -> None:
             while True:
                 print("standing by", flush=True)
                 try:
-                    async with room.lock("worker") as lock:
+                    async with room.fenced("worker") as held:
                         print("working", flush=True)
-                        await work(call, room, lock)
+                        await work(call, held)
                 except conclave.LockLost as error:
                     print(error, flush=True)
-                except conclave.ConclaveError as error:
-                    if error.code != "lock_timeout":  # the wait ends if this agent was away for too long
-                        raise
     finally:
         await call.disconnect()
 

@@ -19,9 +19,9 @@ async def take_part(name: str, choice: str) -> None:
         async for votes in room.watch("votes"):
             if len(votes) == len(VOTES):
                 break
-        async with room.lock("result"):
-            if "result" not in room:
-                await room.set("result", Counter(room["votes"].values()).most_common(1)[0][0])
+        async with room.fenced("result") as held:
+            if "result" not in held:
+                await held.set("result", Counter(held["votes"].values()).most_common(1)[0][0])
                 print(f"{name} has counted the votes")
 
 

@@ -2,7 +2,9 @@ import contextlib
 import uuid
 
 import pytest
-from nodes import Cluster, reserve_port
+from nodes import PATIENCE, Cluster, reserve_port
+
+import conclave
 
 
 @pytest.fixture(scope="session")
@@ -30,6 +32,19 @@ def backend(node, name):
     room = node.client.room(name)
     room.open(grace=600)
     return room
+
+
+@pytest.fixture
+async def room(node, backend):
+    async with node.join(backend.name, name="Ada") as joined:
+        yield joined
+
+
+@pytest.fixture
+async def http(node, backend):
+    """The test's room, through the async HTTP client."""
+    async with conclave.AsyncClient(node.servers, timeout=PATIENCE) as client:
+        yield client.room(backend.name)
 
 
 @pytest.fixture

@@ -13,6 +13,7 @@ from pathlib import Path
 import trustme
 
 import conclave
+from conclave._http_blocking import finish
 
 PACKAGE = Path(__file__).resolve().parent.parent
 PATIENCE = 120  # only has to end a test that has already failed
@@ -88,7 +89,7 @@ class Cluster(contextlib.ExitStack):
 
     def request(self, method, path, body=None):
         """Make a request for which the client has no method."""
-        return self.client._transport.request(method, path, body, idempotent=True)
+        return finish(self.client._transport.request(method, path, body, idempotent=True))
 
     def break_lock(self, room, key):
         self.request("DELETE", f"/v1/rooms/{room}/locks/default/{key}?break=true")

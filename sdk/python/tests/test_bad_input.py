@@ -1,4 +1,4 @@
-"""Bad input gives a `ConclaveError` that names the cause, in both clients."""
+"""Bad input gives a `ConclaveError` that names the cause, in all three clients."""
 
 import asyncio
 import pickle
@@ -14,7 +14,7 @@ CIRCULAR = []
 CIRCULAR.append(CIRCULAR)
 
 
-@pytest.fixture(params=["asyncio", "blocking"])
+@pytest.fixture(params=["asyncio", "blocking", "async_http"])
 def use(request):
     """Connect with one of the clients, and make a call."""
 
@@ -22,6 +22,9 @@ def use(request):
         if request.param == "asyncio":
             async with conclave.join(room, servers=servers, timeout=timeout, **options) as joined:
                 return await action(joined)
+        if request.param == "async_http":
+            async with conclave.AsyncClient(servers, timeout=timeout, **options) as client:
+                return await action(client.room(room))
         with conclave.Client(servers, timeout=timeout, **options) as client:
             return await asyncio.to_thread(action, client.room(room))
 
@@ -37,6 +40,10 @@ def use(request):
         (lambda r: r.set("k", {1: 2}), "bad_request: .*must be strings"),
         (lambda r: r.set("k", CIRCULAR), "bad_request: .*contains itself"),
         (lambda r: r.change("k", lambda _: b""), "bad_request: .*type bytes"),
+        (lambda r: r.transact(lambda tx: tx.set("k", {1})), "bad_request: .*type set"),
+        (lambda r: r.transact(lambda tx: tx.delete_prefix(None)), "bad_request: prefix"),
+        (lambda r: r.transact(lambda tx: [tx.set(f"k{n}", n) for n in range(129)]), "128"),
+        (lambda r: r.transact(lambda tx: [tx.set(k, "x" * (1 << 20)) for k in "ab"]), "limit_exceeded: .*2 MiB"),
         (lambda r: r.append("k", "text"), "bad_request: items"),
         (lambda r: r.set("k", "x" * 70_000), "limit_exceeded: .*65536"),
         (lambda r: r.set("k", "é" * (1 << 20)), "limit_exceeded: .*2 MiB"),
@@ -44,7 +51,7 @@ def use(request):
         (lambda r: r.set(7, 1), "bad_request: key"),
         (lambda r: r.set("k", 1, ttl=-1), "bad_request: ttl"),
         (lambda r: r.set("k", 1, timeout=float("nan")), "bad_request: timeout"),
-        (lambda r: r.set("k", 1, under=r.lock("never entered")), "bad_request: under"),
+        (lambda r: r.set("k", 1, under=getattr(r, "lock", r.fenced)("never entered")), "bad_request: under"),
         (lambda r: r.set("k", 1, under="a key"), "bad_request: under"),
         (lambda r: r.store("no spaces").set("k", 1), "bad_request: .*store"),
     ],

@@ -141,3 +141,38 @@ def test_a_lock_is_lost_when_it_cannot_be_renewed(tmp_path):
         eventually(lambda: lock.lost)
         with pytest.raises(LockLost):
             lock.__exit__(None, None, None)
+
+
+async def test_add_returns_its_own_sum_after_a_lost_response(node, backend):
+    async with Proxy(node.ports[0]) as proxy:
+        with conclave.Client(proxy.url, timeout=PATIENCE) as client:
+            proxy.lose = "responses"
+            write = asyncio.create_task(asyncio.to_thread(client.room(backend.name).add, "ticket"))
+            await proxy.lost.get()
+            second = backend.add("ticket")
+            proxy.lose = None
+            proxy.cut()
+            assert (await write, second) == (1, 2)
+
+
+async def test_an_applied_write_whose_result_cannot_be_read_is_not_safe(node, backend, monkeypatch):
+    async def unavailable(*_):
+        raise ConclaveError("unavailable", "the read has failed", "safe")
+
+    monkeypatch.setattr("conclave._remote.Remote.entry", unavailable)
+    async with Proxy(node.ports[0]) as proxy:
+        with conclave.Client(proxy.url, timeout=PATIENCE) as client:
+            proxy.lose = "responses"
+            write = asyncio.create_task(asyncio.to_thread(client.room(backend.name).append, "list", [1]))
+            await proxy.lost.get()
+            backend.append("list", [2])
+            proxy.lose = None
+            proxy.cut()
+            with pytest.raises(ConclaveError, match=r"unknown_result: .*was applied") as caught:
+                await write
+            assert caught.value.retry == "never"
+
+
+def test_the_async_client_serves_one_event_loop_after_the_other(node, backend):
+    room = conclave.AsyncClient(node.servers, timeout=PATIENCE).room(backend.name)
+    assert [asyncio.run(room.add("n")) for _ in range(2)] == [1, 2]

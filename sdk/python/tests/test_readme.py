@@ -29,7 +29,7 @@ asyncio.run(main(*sys.argv[1:]))
 
 def readme_code(marker):
     blocks = re.findall(r"```python\n(.*?)```", (PACKAGE / "README.md").read_text(), re.DOTALL)
-    assert len(blocks) == 6, "each block of the README needs a test"
+    assert len(blocks) == 8, "each block of the README needs a test"
     [block] = [block for block in blocks if marker in block]
     return block
 
@@ -55,6 +55,14 @@ async def test_large_room(node, capsys):
     exec("async def main():\n" + textwrap.indent(readme_code("keynote"), "    "), names)
     await names["main"]()
     assert capsys.readouterr().out == "1 ['I have voted']\n{'pizza': 1}\n"
+
+
+@pytest.mark.parametrize(("marker", "output"), [("close_poll", "1\n"), ("class-8", "30\n")])
+async def test_transactions(node, capsys, marker, output):
+    names = {"conclave": conclave, "SERVERS": node.servers}
+    exec("async def main():\n" + textwrap.indent(readme_code(marker), "    "), names)
+    await names["main"]()
+    assert capsys.readouterr().out == output
 
 
 def test_blocking(node, capsys):

@@ -8,12 +8,7 @@ import pytest
 from nodes import token
 
 from conclave import ConclaveError, LockLost
-
-
-@pytest.fixture
-async def room(node, backend):
-    async with node.join(backend.name, name="Ada") as joined:
-        yield joined
+from conclave._socket import AiohttpSocket
 
 
 async def test_reads_return_copies(room):
@@ -171,3 +166,30 @@ async def test_leave_ends_every_task(secure, name):
         assert await room.claim("seat").take()
     assert asyncio.all_tasks() == before
     assert secure.client.room(name).peers() == []
+
+
+async def test_another_event_loop_can_write_at_once_but_not_lock(room):
+    async def elsewhere():
+        with pytest.raises(ConclaveError, match="event loop that has joined"):
+            await room.lock("k").__aenter__()
+        with pytest.raises(ConclaveError, match="event loop that has joined"):
+            await anext(room.messages())
+        room.wake()
+        return await room.add("n", timeout=3600)
+
+    assert await asyncio.to_thread(asyncio.run, elsewhere()) == 1
+
+
+async def test_lasting_is_not_dropped_on_an_old_node(node, name):
+    async def connect(url):
+        socket = await AiohttpSocket.connect(url, None)
+        send, receive = socket.send, socket.receive
+
+        async def renamed():
+            return (await receive()).replace('"unknown_field"', '"lasting"')
+
+        socket.send, socket.receive = lambda text: send(text.replace('"lasting"', '"unknown_field"')), renamed
+        return socket
+
+    with pytest.raises(ConclaveError, match="too old for persistent rooms"):
+        await node.join(name, lasting=True, connect=connect)

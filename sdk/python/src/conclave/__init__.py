@@ -1,11 +1,14 @@
 """The Python client of Conclave: shared state and locks for realtime rooms.
 
 `join` makes an asyncio program a peer of a room, with a live local copy. `Client` makes blocking HTTP requests, for
-web backends and scripts. `sign_token` and `verify_webhook` need no connection.
+web backends and scripts, and `AsyncClient` makes them with asyncio. `sign_token` and `verify_webhook` need no
+connection.
 """
 
-from ._blocking import BlockingRoom, BlockingStore, Client
+from ._async_client import AsyncClient, AsyncFenced, AsyncRoom, AsyncStore
+from ._blocking import BlockingFenced, BlockingRoom, BlockingStore, Client
 from ._blocking_lock import BlockingLock
+from ._change import DELETE, KEEP, Action
 from ._claim import Claim
 from ._connection import VERSION as __version__  # noqa: N811
 from ._errors import ConclaveError, LockLost, Retry
@@ -15,12 +18,22 @@ from ._operations import WriteOptions
 from ._room import ConclaveRoom, Joining, join
 from ._signing import sign_token, verify_webhook
 from ._socket import Socket, SocketClosed
-from ._store import Store
+from ._store import Fenced, Fencing, Store
 from ._streams import Stream
+from ._transaction import AsyncTransaction, Transaction
 from ._watch import Watch
 
 __all__ = [
+    "DELETE",
+    "KEEP",
+    "Action",
+    "AsyncClient",
+    "AsyncFenced",
+    "AsyncRoom",
+    "AsyncStore",
+    "AsyncTransaction",
     "Author",
+    "BlockingFenced",
     "BlockingLock",
     "BlockingRoom",
     "BlockingStore",
@@ -30,6 +43,8 @@ __all__ = [
     "ConclaveError",
     "ConclaveRoom",
     "Entry",
+    "Fenced",
+    "Fencing",
     "Joining",
     "KeptMessage",
     "Lock",
@@ -44,6 +59,7 @@ __all__ = [
     "Store",
     "Stream",
     "Tally",
+    "Transaction",
     "Watch",
     "WriteOptions",
     "__version__",

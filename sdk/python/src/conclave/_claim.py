@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 from ._arguments import segment
-from ._core import Core
-from ._json import Object, dumps
+from ._batch import Write
+from ._draft import Draft
+from ._json import Object
 from ._model import Place
 from ._operations import conditional, operation
-from ._writer import Write
+from ._scope import Scope
 
 
 class Claim:
     """A key that only one peer has at a time, such as a seat. It becomes free when its holder leaves the room."""
 
-    def __init__(self, core: Core, place: Place) -> None:
+    def __init__(self, scope: Scope, place: Place) -> None:
         segment("key", place[1])
-        self._core = core
+        self._scope = scope
+        self._core = scope.core
         self._place = place
 
     @property
@@ -35,16 +37,16 @@ class Claim:
     async def take(self, value: object = True) -> bool:
         """Take the claim if it is free, store `value` under its key, and return `mine`. A lost race is not an error."""
         core = self._core
-        put = operation("put", self._place, {}, core.locks.fence(self._place), {"value": value, "bind": True})
+        core.home.check("a claim")
+        put = operation("put", self._place, {}, self._scope.fences().get(self._place), {"value": value, "bind": True})
 
-        def build() -> str | None:
+        def build(draft: Draft) -> None:
             entry = core.replica.entries.get(self._place)
-            if entry and not self._is_bound():
-                return None
-            return dumps(conditional(put, entry["rev"] if entry else 0))
+            if not entry or self._is_bound():
+                draft.write(conditional(put, entry["rev"] if entry else 0))
 
         try:
-            await core.writer.submit(Write(build, rebuilds=True), core.timeout)
+            await self._scope.submit(Write(build, rebuilds=True, leads=True))
         finally:
             if not core.closed:  # the write may also be applied after a timeout
                 probe = {"do": "locks", "store": self._place[0], "key": self._place[1]}
@@ -58,9 +60,15 @@ class Claim:
     async def release(self) -> None:
         """Give the claim back. This does nothing if this client does not have it."""
         core = self._core
-        delete = operation("delete", self._place, {}, core.locks.fence(self._place), {})
+        delete = operation("delete", self._place, {}, self._scope.fences().get(self._place), {})
 
-        def build() -> str | None:
-            return dumps(conditional(delete, core.replica.entries[self._place]["rev"])) if self._is_bound() else None
+        def build(draft: Draft) -> None:
+            if self._is_bound():
+                draft.write(conditional(delete, core.replica.entries[self._place]["rev"]))
 
-        await core.writer.submit(Write(build, rebuilds=True), core.timeout)
+        await self._scope.submit(Write(build, rebuilds=True, leads=True))
+
+    async def wait_lost(self) -> None:
+        """Return as soon as `mine` is false."""
+        self._core.home.check("a claim")
+        await self._core.holdings.until(lambda: not self.mine)

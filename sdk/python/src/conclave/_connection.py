@@ -8,6 +8,7 @@ import secrets
 from typing import Protocol
 
 from ._arguments import present
+from ._clock import Clock
 from ._credentials import Credentials
 from ._errors import ConclaveError, describe, from_wire, log, retry_after, unavailable
 from ._json import Object, dumps, loads
@@ -57,6 +58,7 @@ class Connection:
         self.status: Status = "connecting"
         self.error: ConclaveError | None = None  # why there is no connection
         self.requests = Requests()
+        self.clock = Clock()
         self.changed = Signal()  # of the status, and of whatever else the room's tasks wait for
         self._urls = urls
         self._hello = {"do": "hello", "v": 1, "agent": AGENT, "client": secrets.token_urlsafe(12), **hello}
@@ -115,6 +117,7 @@ class Connection:
         if not self._unanswered:
             resume = self._resume and {**self._resume, **present(rev=self._handler.resume_rev())}
             self._unanswered = present(id=next(self.requests.ids), resume=resume)
+        link.hello_at = now()
         link.send(dumps({**self._unanswered, **self._hello, **present(token=token)}))
         await link.serve(socket, self._receive)
 
@@ -146,7 +149,16 @@ class Connection:
 
     def _ping(self) -> None:
         self._link.pong_due = now() + _PING_TIMEOUT
-        self.request('{"do":"ping"}', "once")
+        self._ask_for_time()
+
+    def _ask_for_time(self) -> None:
+        sent_at = now()
+
+        def responded(pong: asyncio.Future[Object]) -> None:
+            if not pong.exception() and self.clock.sample(pong.result()["now"], sent_at):
+                self._ask_for_time()
+
+        self.request('{"do":"ping"}', "once").response.add_done_callback(responded)
 
     def _receive(self, text: str) -> None:
         frame = loads(text)
@@ -161,7 +173,8 @@ class Connection:
 
     def _welcomed(self, ok: Object) -> None:
         if not ok["peer_resumed"]:
-            gone = ConclaveError("lock_timeout", "this peer was away for longer than the grace period")
+            message = "this peer was away for longer than the grace period"
+            gone = ConclaveError("lock_timeout", message, details={"reason": "new_peer"})
             self.requests.drop(gone, "peer")
         key = ok.get("resume_key") or (self._resume or {}).get("key")
         peer = {"peer": ok["peer"], "key": key} if ok.get("peer") else {}
@@ -171,6 +184,9 @@ class Connection:
         self.status, self.error, self._unanswered, self._failures = "connected", None, None, 0
         self.requests.connected(self._link.send)
         self._handler.on_welcome(ok)
+        self.clock.samples = 0
+        if self.clock.sample(ok["now"], self._link.hello_at):
+            self._ask_for_time()
         self.changed.notify()
 
     def _turned_away(self, error: ConclaveError, resumed: bool) -> Exception:

@@ -16,7 +16,7 @@ from ._presence import TOPIC, Presence
 from ._replica import Replica, place_of
 from ._streams import Feed
 from ._tally import Tallies
-from ._tasks import stop
+from ._tasks import Home, Signal, stop
 from ._watch import Selection
 from ._writer import Writer
 
@@ -25,7 +25,10 @@ _NOT_IN_ROOM = "this peer is no longer in the room"
 
 class Core:
     def __init__(self, connect: Callable[[Handler], Connection], timeout: float, selection: Selection) -> None:
+        self.home = Home()
         self.selection = selection
+        self.ignored: Collection[str] = ()  # the fields of hello that the node does not know
+        self.holdings = Signal()  # a lock or a claim may have ended
         self.features: Collection[str] = ()
         self.peer_count: int | None = None  # if the node sends it instead of the list
         self.timeout = timeout
@@ -68,6 +71,7 @@ class Core:
         new_peer = self.peer is not None and not welcome["peer_resumed"]
         self.peer = welcome.get("peer")
         self.features = welcome.get("features", ())
+        self.ignored = welcome.get("ignored", ())
         if "peer_count" not in welcome.get("options", ()):
             self.peer_count = None
         if new_peer:
@@ -144,6 +148,7 @@ class Core:
         self._peers_changed()
         for place in {*self.locks.held, *snapshot.holders}:
             self.locks.review(place)
+        self.holdings.notify()
         self.connection.changed.notify()
 
     def _apply(self, events: Iterable[Object], rev: int) -> None:
@@ -161,6 +166,7 @@ class Core:
         self.replica.rev = max(self.replica.rev, rev)
         if changed:
             self.changes.publish(changed)
+            self.holdings.notify()
         if any("id" in event or event["type"] == "session" for event in others):
             self.kept_changes.publish(None)
         for event in others:

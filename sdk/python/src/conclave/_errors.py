@@ -17,7 +17,7 @@ class ConclaveError(Exception):
     Attributes:
         code: What went wrong, such as `conflict`, `forbidden` or `limit_exceeded`. The API reference lists all codes.
         message: The cause, for people.
-        retry: `never` if the same call would fail again, `safe` if it was not applied, `unknown` if it may have been.
+        retry: `never` if the call must not be repeated, `safe` if it was not applied, `unknown` if it may have been.
         details: More about the error, such as `limit`, `max` and `actual`.
     """
 
@@ -63,6 +63,12 @@ def lock_lost(key: str, why: str) -> LockLost:
 def maybe_applied(error: ConclaveError) -> ConclaveError:
     """Return the same error for a write that the servers may have applied before."""
     return ConclaveError(error.code, error.message, "unknown", error.details)
+
+
+def unknown_result(key: str, why: str) -> ConclaveError:
+    """Return the error for a write that was applied, and that the caller therefore must not repeat."""
+    message = f"the write of {key!r} was applied, but its result is unknown: {why}"
+    return ConclaveError("unknown_result", message, details={"key": key, "applied": True})
 
 
 def retry_after(error: ConclaveError) -> float:

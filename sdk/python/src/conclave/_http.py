@@ -1,60 +1,66 @@
-"""Blocking HTTP requests with failover. Any number of threads can share a `Transport`."""
+"""HTTP requests with failover. A subclass makes the single exchanges, blocking or with asyncio."""
 
 from __future__ import annotations
 
-import http.client
-import os
+import abc
 import random
 import secrets
 import ssl
-import threading
-import time
-from collections.abc import Callable
-from urllib.parse import urlencode, urlsplit
+from urllib.parse import urlencode
 
 from ._arguments import token_text
 from ._connection import AGENT
-from ._credentials import token_failure
+from ._credentials import Token, token_failure
 from ._errors import ConclaveError, describe, from_wire, maybe_applied, retry_after
 from ._json import Object, dumps, loads
 from ._time import backoff, now
 
-_CONNECT_TIMEOUT = 3
+CONNECT_TIMEOUT = 3
 _RESPONSE_TIMEOUT = 6  # a node gives up on a request after 4 s
-_MAX_IDLE = 16
 # The servers check these before they look for an earlier copy of the request.
 _NOT_REMEMBERED = ("unauthenticated", "forbidden", "no_session", "session_ended")
 
 
-class Transport:
-    def __init__(
-        self, servers: list[str], token: str | Callable[[], str] | None, timeout: float, tls: ssl.SSLContext | None
-    ) -> None:
+class Transport(abc.ABC):
+    def __init__(self, servers: list[str], token: Token | None, timeout: float, tls: ssl.SSLContext | None) -> None:
         self.timeout = timeout
+        self.reached = False  # a server has responded
         self._servers = list(dict.fromkeys(servers))
         self._server = random.choice(servers)  # used until it fails
         self._source = token if callable(token) else None
         self._token = None if token is None or callable(token) else token_text(token)
         self._tls = tls
-        self._mutex = threading.Lock()
-        self._idle: list[tuple[str, http.client.HTTPConnection]] = []  # guarded by _mutex
-        self._pid = os.getpid()
 
-    def request(
+    @abc.abstractmethod
+    async def sleep(self, duration: float) -> None: ...
+
+    @abc.abstractmethod
+    async def _exchange(
+        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
+    ) -> Object: ...
+
+    async def _resolve(self, token: object) -> object:
+        """Return the token that the application's function has returned or promised."""
+        return token
+
+    async def request(
         self,
         method: str,
         path: str,
-        body: Object | None = None,
+        body: Object | str | None = None,
         query: Object | None = None,
         *,
         timeout: float | None = None,
         wait: float = 0,
         idempotent: bool = False,
     ) -> Object:
-        """Repeat a request until it has a final response. `wait` is how long the servers may hold it on purpose."""
+        """Repeat a request until it has a final response. `wait` is how long the servers may hold it on purpose.
+
+        The response has `repeated` if an earlier copy of the request may have been applied.
+        """
         timeout = self.timeout if timeout is None else timeout
         deadline = now() + timeout + wait
-        data = None if body is None else dumps(body).encode()
+        data = None if body is None else (body if isinstance(body, str) else dumps(body)).encode()
         path += f"?{urlencode(query)}" if query else ""
         headers = {"User-Agent": AGENT, **({"Content-Type": "application/json"} if data else {})}
         if method != "GET" and not idempotent:
@@ -65,13 +71,16 @@ class Transport:
             server = self._server
             try:
                 patience = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
-                return self._exchange(server, method, path, data, headers | self._authorization(), patience)
+                ok = await self._exchange(server, method, path, data, headers | await self._authorization(), patience)
+                self.reached = True
+                return ok | {"repeated": True} if uncertain else ok
             except ConclaveError as failure:
                 error = failure
             if error.code == "unauthenticated" and self._source and not refreshed and error.retry == "never":
                 self._token, refreshed = None, True
                 continue
             if error.retry == "never":
+                self.reached |= error.code != "unavailable"
                 raise maybe_applied(error) if uncertain and error.code in _NOT_REMEMBERED else error
             uncertain |= error.retry == "unknown" and "Idempotency-Key" in headers
             if error.details.get("reason") == "certificate" and not uncertain:
@@ -87,77 +96,29 @@ class Transport:
                 if uncertain:
                     raise ConclaveError("unknown_outcome", f"{message}; the write may have been applied", "unknown")
                 raise ConclaveError(error.code, message, "safe", error.details) from error.__cause__
-            time.sleep(pause)
+            await self.sleep(pause)
 
-    def _authorization(self) -> dict[str, str]:
+    async def _authorization(self) -> dict[str, str]:
         token = self._token
         if self._source and not token:
             try:
-                token = self._source()
+                fresh = await self._resolve(self._source())
             except Exception as error:
                 raise token_failure(error) from error
-            token = self._token = token_text(token)
+            token = self._token = token_text(fresh)
         return {"Authorization": f"Bearer {token}"} if token else {}
 
-    def _exchange(
-        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
-    ) -> Object:
-        connection = self._take_idle(server) or self._connect(server, min(timeout, _CONNECT_TIMEOUT))
-        try:
-            connection.sock.settimeout(timeout)
-            connection.request(method, urlsplit(server).path + path, data, headers)
-            response = connection.getresponse()
-            content = response.read()
-        except BaseException as error:
-            connection.close()
-            if isinstance(error, (OSError, http.client.HTTPException)):
-                raise ConclaveError(
-                    "unavailable", f"no response from {server}: {describe(error)}", "unknown"
-                ) from error
-            raise
-        with self._mutex:
-            if connection.sock and len(self._idle) < _MAX_IDLE:
-                self._idle.append((server, connection))
-            else:
-                connection.close()
-        return _interpret(server, response.status, content)
 
-    def _take_idle(self, server: str) -> http.client.HTTPConnection | None:
-        if self._pid != os.getpid():  # a forked worker must not share its parent's sockets
-            self._pid, self._mutex = os.getpid(), threading.Lock()
-            self.close()
-        with self._mutex:
-            while self._idle:
-                to, connection = self._idle.pop()
-                if to == server:
-                    return connection
-                connection.close()
-        return None
-
-    def _connect(self, server: str, timeout: float) -> http.client.HTTPConnection:
-        url = urlsplit(server)
-        connection = http.client.HTTPConnection(url.netloc, timeout=timeout)
-        if url.scheme == "https":
-            self._tls = self._tls or ssl.create_default_context()
-            connection = http.client.HTTPSConnection(url.netloc, timeout=timeout, context=self._tls)
-        try:
-            connection.connect()
-        except (OSError, UnicodeError) as error:
-            connection.close()
-            untrusted = isinstance(error, ssl.SSLCertVerificationError)
-            message = f"could not connect to {server}: {describe(error)}"
-            raise ConclaveError(
-                "unavailable", message, "safe", {"reason": "certificate"} if untrusted else {}
-            ) from error
-        return connection
-
-    def close(self) -> None:
-        with self._mutex:
-            while self._idle:
-                self._idle.pop()[1].close()
+def no_connection(server: str, error: BaseException, untrusted: bool) -> ConclaveError:
+    message = f"could not connect to {server}: {describe(error)}"
+    return ConclaveError("unavailable", message, "safe", {"reason": "certificate"} if untrusted else {})
 
 
-def _interpret(server: str, status: int, content: bytes) -> Object:
+def no_response(server: str, error: BaseException) -> ConclaveError:
+    return ConclaveError("unavailable", f"no response from {server}: {describe(error)}", "unknown")
+
+
+def interpret(server: str, status: int, content: bytes) -> Object:
     try:
         body = loads(content.decode())
     except ValueError:

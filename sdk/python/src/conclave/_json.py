@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Mapping
-from decimal import Decimal
+from contextlib import suppress
+from decimal import Decimal, InvalidOperation
 from typing import Any
 
 from ._errors import ConclaveError, bad_request
@@ -18,7 +19,7 @@ _quote = json.JSONEncoder(ensure_ascii=False).encode
 
 
 class _Digits(float):
-    """A float that is written back as it was read, such as `1.50`. Arithmetic on it gives a plain float."""
+    """A number that a float would round. It is written back as it was read, and arithmetic gives a plain float."""
 
     __slots__ = ("text",)
     text: str
@@ -29,8 +30,9 @@ class _Digits(float):
 
 def _parse_float(text: str) -> float:
     number = float(text)
-    if repr(number) == text:
-        return number
+    with suppress(InvalidOperation):  # an exponent beyond Decimal's range
+        if repr(number) == text or Decimal(repr(number)) == Decimal(text):
+            return number
     digits = _Digits(number)
     digits.text = text
     return digits
@@ -56,8 +58,12 @@ def loads(text: str) -> Any:
 
 def dumps(value: object) -> str:
     """Encode a value or a request. Raise `bad_request` if it is not JSON, and `limit_exceeded` above 2 MiB."""
+    return check_size(_encode(value, 0))
+
+
+def check_size(text: str) -> str:
     # A lone surrogate has no UTF-8 form. Python's escape for it is the same as JSON's.
-    data = _encode(value, 0).encode(errors="backslashreplace")
+    data = text.encode(errors="backslashreplace")
     if len(data) > MAX_REQUEST_BYTES - 32:  # leaves room for the id
         details = {"limit": "body_bytes", "max": MAX_REQUEST_BYTES, "actual": len(data)}
         raise ConclaveError(

@@ -79,6 +79,7 @@ class Lease:
         if self._timer:
             self._timer.cancel()
         time = now()
+        self._core.holdings.notify()
         if self._probes and time >= self._until:
             self._core.locks.lose_all("the servers have not confirmed it within the grace period")
         if not self._probes:

@@ -18,7 +18,7 @@ class Link:
     def __init__(self) -> None:
         self.socket: Socket | None = None
         self.step = "connect"  # what the attempt is waiting for, for the error if that takes too long
-        self.begun_at = self.heard_at = now()
+        self.begun_at = self.heard_at = self.hello_at = now()
         self.pong_due = math.inf
         self.ended: asyncio.Future[BaseException | None] = asyncio.get_running_loop().create_future()
         self._outbox: asyncio.Queue[str] = asyncio.Queue()  # holds only requests whose callers are waiting

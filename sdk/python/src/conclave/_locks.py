@@ -4,24 +4,30 @@ from __future__ import annotations
 
 import asyncio
 import math
-import sys
+from contextvars import ContextVar
 from types import TracebackType
 from typing import TYPE_CHECKING
 
 from ._arguments import seconds, segment
-from ._errors import ConclaveError, LockLost, bad_request, lock_lost
+from ._batch import Write
+from ._errors import ConclaveError, LockLost, bad_request, lock_lost, log
+from ._interrupt import Interrupter, awaited_tasks
 from ._json import Object, dumps
 from ._model import Place
 from ._requests import Request
 from ._tasks import finishes
 from ._time import now
-from ._writer import Write
 
 if TYPE_CHECKING:
     from ._core import Core
 
 _LONGEST_WAIT = 24 * 60 * 60  # of one request
 _GONE = "the servers no longer have this grant"
+_UNCONFIRMED = "the servers have not confirmed it within the grace period"
+
+
+# The locks in whose blocks the present task runs, or was started.
+_inside: ContextVar[tuple[Lock, ...]] = ContextVar("conclave_peer_locks", default=())
 
 
 class Lock:
@@ -32,31 +38,41 @@ class Lock:
         fence: The fencing token. It grows with each grant, so other systems can refuse the writes of an earlier holder.
     """
 
-    def __init__(self, core: Core, place: Place, wait: float | None) -> None:
+    def __init__(self, core: Core, place: Place, wait: float | None, lends: bool = True) -> None:
         segment("key", place[1])
         self.place = place
         self.fence = 0
         self._core = core
+        self._lends = lends  # all writes of the key through this room carry the fence
         self._wait = math.inf if wait is None else seconds("wait", wait)
         self._turn: asyncio.Future[None] | None = None
         self._visible = True  # false if this peer may not read the key: then the local copy never shows the lock
         self._loss: LockLost | None = None
-        self._task: asyncio.Task[object] | None = None  # set while the block runs
-        self._interrupted = False
-        self._cancellations = 0  # those that the task already had when it entered the block
+        self._block: Interrupter | None = None  # set while the block runs
 
     @property
     def lost(self) -> bool:
         """Whether the lock was lost. Code that does not await for a long time can check this."""
-        return self._loss is not None or (self._task is not None and self._core.lease.over)
+        return self._loss is not None or (self._block is not None and self._core.lease.over)
+
+    def check(self) -> None:
+        """Raise `LockLost` unless the lock is still held."""
+        if self._loss:
+            raise LockLost(*self._loss.args)
+        if self.lost or not self._block:
+            raise lock_lost(self.place[1], _UNCONFIRMED if self._block else "its block has ended")
+
+    async def wait_lost(self) -> None:
+        """Return when the lock is lost or its block has ended. This is for tasks beside the block."""
+        self._core.home.check("a lock")
+        await self._core.holdings.until(lambda: self.lost or not self._block)
 
     async def __aenter__(self) -> Lock:
+        self._core.home.check("a lock")
         if self._turn:
             raise bad_request("a Lock can be entered only once; call lock() again")
         locks = self._core.locks
-        outer = locks.held.get(self.place)
-        if outer and outer._task is asyncio.current_task():
-            raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and this task already holds it")
+        self._refuse_nesting(locks.held.get(self.place))
         self._turn = locks.take_turn(self.place)
         try:
             await self._acquire(self._turn)
@@ -64,34 +80,43 @@ class Lock:
             locks.end_turn(self.place, self._turn)
             locks.release_stray(self.place, self.fence)
             raise
-        self._task = asyncio.current_task()
-        if sys.version_info >= (3, 11) and self._task:
-            self._cancellations = self._task.cancelling()
+        self._block = Interrupter()
+        _inside.set((*(lock for lock in _inside.get() if lock._block), self))
         locks.held[self.place] = self
         self._core.lease.hold(self, self._body("validate", fence=self.fence), self._validated)
         return self
+
+    def _refuse_nesting(self, outer: Lock | None) -> None:
+        if not outer or not outer._block:
+            return
+        holder, task, endless = outer._block.task, asyncio.current_task(), self._wait == math.inf
+        if holder is task or (endless and task in list(awaited_tasks(holder))):
+            raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and its block is waiting for this call")
+        if endless and outer in _inside.get():
+            log.warning("a task of the block of the lock %r waits for it; the block must not await it", self.place[1])
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
         core = self._core
         if self.lost:
-            self._lose("the servers have not confirmed it within the grace period")
-        task, self._task = self._task, None
+            self._lose(_UNCONFIRMED)
+        block, self._block = self._block, None
+        interrupted = block and block.finish(error)
+        core.holdings.notify()
         core.locks.held.pop(self.place, None)
         core.lease.drop(self)
         released = None if self._loss else core.locks.release(self.place, self.fence)
         if self._turn:
             core.locks.end_turn(self.place, self._turn)
-        ours = self._interrupted
-        if sys.version_info >= (3, 11) and ours and task:
-            ours = task.uncancel() <= self._cancellations  # otherwise somebody else has cancelled the task, too
-        if self._loss and (error is None or (ours and isinstance(error, asyncio.CancelledError))):
-            raise self._loss
         if released:
             # Without a connection, the release follows later, and nobody waits for it.
             released.add_done_callback(lambda _: core.connection.changed.notify())
             await core.connection.changed.until(lambda: released.done() or core.connection.status != "connected")
+            if not self._lends and released.done() and getattr(released.exception(), "code", "") == "not_holder":
+                self._loss = lock_lost(self.place[1], _GONE)
+        if self._loss and (error is None or interrupted):
+            raise self._loss
 
     def _body(self, do: str, **fields: object) -> Object:
         return {"do": do, "store": self.place[0], "key": self.place[1], **fields}
@@ -103,7 +128,7 @@ class Lock:
             code = "lock_timeout" if self._wait else "locked"
             raise ConclaveError(code, f"another task of this client is using the lock {self.place[1]!r}")
         if core.writer.busy or core.writer.ended:  # the acquire must not overtake earlier writes
-            barrier = core.writer.enqueue(Write(lambda: None))
+            barrier = core.writer.enqueue(Write())
             try:
                 await _result(barrier, deadline)
             finally:
@@ -114,12 +139,13 @@ class Lock:
             request = core.connection.request(dumps(self._body("acquire", wait_ms=round(wait * 1000))), "peer")
             try:
                 self.fence = (await _result(request.response, deadline))["fence"]
-            except ConclaveError as error:
-                if error.code != "lock_timeout" or now() >= until or now() < sent_at + _LONGEST_WAIT - 60:
-                    raise
-            else:
                 if await self._confirm(sent_at, request.waited, deadline):
                     return
+            except ConclaveError as error:
+                # A wait without a limit continues as the new peer after an outage, and any wait after a day.
+                new_peer = until == math.inf and error.details.get("reason") == "new_peer"
+                if error.code != "lock_timeout" or not (new_peer or sent_at + _LONGEST_WAIT - 60 <= now() < until):
+                    raise
             finally:
                 if not self.fence:
                     core.locks.abandon(self.place, request)
@@ -154,16 +180,13 @@ class Lock:
 
     def _lose(self, why: str) -> None:
         """End the grant. Writes keep carrying its fence until the block is left, so the servers refuse them."""
-        if self._loss or not self._task:
+        if self._loss or not self._block:
             return
         self._loss = lock_lost(self.place[1], why)
         self._core.lease.drop(self)
         self._core.locks.release(self.place, self.fence)  # the servers still have it if only the lease has run out
-        asyncio.get_running_loop().call_soon(self._interrupt)  # then the task is suspended, and not the caller
-
-    def _interrupt(self) -> None:
-        if self._task:
-            self._interrupted = self._task.cancel()
+        self._core.holdings.notify()
+        self._block.start()
 
 
 def _left(deadline: float) -> float | None:
@@ -184,9 +207,6 @@ class Locks:
         self._core = core
         self._turns: dict[Place, list[asyncio.Future[None]]] = {}
 
-    def fence(self, place: Place) -> int | None:
-        return self.held[place].fence if place in self.held else None
-
     def take_turn(self, place: Place) -> asyncio.Future[None]:
         turn: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         turns = self._turns.setdefault(place, [])
@@ -205,7 +225,7 @@ class Locks:
 
     def release(self, place: Place, fence: int) -> asyncio.Future[Object]:
         body = dumps({"do": "release", "store": place[0], "key": place[1], "fence": fence})
-        return self._core.writer.enqueue(Write(lambda: body))
+        return self._core.writer.enqueue(Write(request=body))
 
     def abandon(self, place: Place, acquire: Request) -> None:
         """Withdraw an acquire, and release its grant if it arrives nevertheless."""

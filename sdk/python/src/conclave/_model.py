@@ -123,7 +123,7 @@ def to_author(by: Object) -> Author:
 
 
 def to_entry(e: Object) -> Entry:
-    at, expires_at = _to_time(e["at"]), _to_time(e["expires_at"]) if "expires_at" in e else None
+    at, expires_at = to_time(e["at"]), to_time(e["expires_at"]) if "expires_at" in e else None
     value, by = clone(e["value"]), to_author(e["by"])
     return Entry(e["key"], value, e["version"], e["rev"], by, at, expires_at, e.get("bound_to"))
 
@@ -136,5 +136,5 @@ def to_peer(p: Object) -> Peer:
     return Peer(p["peer"], p["state"], p["role"], p.get("user"), p.get("ref"), p.get("name"), clone(p.get("data")))
 
 
-def _to_time(text: str) -> datetime:
+def to_time(text: str) -> datetime:
     return datetime.fromisoformat(text.replace("Z", "+00:00"))  # Python 3.10 does not know Z

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Protocol, TypedDict, runtime_checkable
 
 from ._arguments import millis, present
-from ._errors import bad_request, lock_lost
+from ._errors import bad_request, unknown_result
 from ._json import Object
 from ._model import Place
 
@@ -59,17 +59,15 @@ def conditional(write: Object, rev: int) -> Object:
     return {**write, "if": {"rev": rev} if rev else {"absent": True}}
 
 
-def transaction(write: Object, under: Grant | None) -> Object:
-    if not under:
-        return {"then": [write]}
-    return {"if": [{"store": under.place[0], "key": under.place[1], "fence": under.fence}], "then": [write]}
+def lacks_result(do: str, key: str, result: Object) -> bool:
+    """Report whether a computed value has to be read, because the entry changed before the write was repeated.
 
-
-def transaction_result(ok: Object, under: Grant | None) -> Object:
-    if under and not ok["applied"]:
-        raise lock_lost(under.place[1], "the servers have refused a write under it")
-    result: Object = ok["results"][0]
-    return result
+    Without a repeat, a result has no value only if the caller may not read the key.
+    """
+    lacks = "value" not in result and bool(result.get("repeated"))
+    if lacks and do == "add":  # the present value would be another caller's sum
+        raise unknown_result(key, "the first response was lost, and the servers have not kept the sum")
+    return lacks
 
 
 def item_list(items: Iterable[object]) -> list[object]:

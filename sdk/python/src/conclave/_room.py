@@ -6,11 +6,13 @@ import asyncio
 import copy
 import operator
 from collections.abc import Callable, Generator, Mapping, Sequence
+from datetime import datetime
 from functools import partial
 from ssl import SSLContext
 from typing import Any
 
 from ._arguments import millis, present, seconds, segment, server_list
+from ._batch import Write
 from ._connection import Connection, room_left
 from ._core import Core
 from ._credentials import Credentials, Token
@@ -18,31 +20,32 @@ from ._errors import ConclaveError, bad_request
 from ._json import Object, clone, dumps, loads, same
 from ._model import KeptMessage, Message, Peer, Status, StatusChange, to_author, to_kept, to_peer
 from ._operations import message
+from ._scope import Scope
 from ._socket import AiohttpSocket, Connect
-from ._store import Store
+from ._store import Store, single
 from ._streams import Stream
 from ._tasks import finishes, stop
 from ._watch import Selection, Watch, matches
-from ._writer import Write
 
 
 class ConclaveRoom(Store):
     """A room that this program has joined. It is also the room's `default` store. Create it with `join`.
 
-    The room reconnects by itself. Use it only from the event loop on which it was joined.
+    The room reconnects by itself. It belongs to the event loop that has joined it: other loops can only read, write and
+    leave.
 
     Attributes:
         name: The name of the room.
     """
 
     def __init__(self, core: Core, name: str) -> None:
-        super().__init__(core, "default")
+        super().__init__(Scope(core), "default")
         self.name = name
         self._leaving: asyncio.Task[None] | None = None
 
     def store(self, name: str) -> Store:
         """Return another store of the room. A store exists as soon as it has a key."""
-        return Store(self._core, name)
+        return Store(self._scope, name)
 
     @property
     def status(self) -> Status:
@@ -52,6 +55,11 @@ class ConclaveRoom(Store):
     def status_changes(self) -> Stream[StatusChange]:
         """Yield each later change of the status. The last one is `closed`."""
         return self._core.statuses.subscribe(lambda change: [change], lambda c: (c.status, c.new_peer, c.new_session))
+
+    @property
+    def time(self) -> datetime:
+        """The time on the servers' clock, which is the same for everybody in the room."""
+        return self._core.connection.clock.time
 
     @property
     def peer_id(self) -> str | None:
@@ -88,6 +96,7 @@ class ConclaveRoom(Store):
 
     def set_presence(self, value: object) -> None:
         """Show a value to the other peers without storing it. The latest value is sent up to 20 times a second."""
+        self._core.home.check("set_presence")
         self._core.presence.set(value)
 
     async def send(
@@ -101,12 +110,17 @@ class ConclaveRoom(Store):
             to: Lists of `peers`, `users`, `refs` or `roles`, such as `{"roles": ["host"]}`. By default, everybody.
             ephemeral: Bypass the log and the queue of writes. The message is dropped if there is no connection.
         """
-        core, body = self._core, dumps({"do": "send", **message(topic, data, to, ephemeral)})
-        if not ephemeral:
-            await core.writer.submit(Write(lambda: body), core.timeout)
-        elif core.writer.ended:
+        send = {"do": "send", **message(topic, data, to, ephemeral)}
+        if ephemeral:
+            await self._core.home.run(partial(self._cast, dumps(send)), self._core.timeout)
+        else:
+            await self._scope.submit(single(send))
+
+    async def _cast(self, body: str) -> None:
+        core = self._core
+        if core.writer.ended:
             raise core.writer.ended
-        elif self.status == "connected":
+        if self.status == "connected":
             response = core.connection.request(body, "once").response
             try:
                 if await finishes(response, core.timeout):
@@ -165,14 +179,21 @@ class ConclaveRoom(Store):
 
     async def _call(self, do: str, **fields: object) -> Object:
         body = dumps({"do": do, **fields})
-        return await self._submit(Write(lambda: body), {})
+        return await self._scope.submit(Write(request=body))
 
     def wake(self) -> None:
         """Check the connection now, or end the pause between two attempts. Call it when the network has changed."""
-        self._core.connection.wake()
+        if self._core.home.is_current:
+            self._core.connection.wake()
+        elif not self._core.closed:
+            self._core.home.loop.call_soon_threadsafe(self._core.connection.wake)
 
     async def leave(self) -> None:
         """Wait for earlier writes, and leave the room. Its locks and claims are released, and its streams end."""
+        if self._core.home.is_current or not self._core.closed:
+            await self._core.home.run(self._leave, 2 * self._core.timeout)
+
+    async def _leave(self) -> None:
         self._core.writer.ended = self._core.writer.ended or room_left()
         self._leaving = self._leaving or asyncio.create_task(self._core.leave(), name="conclave leave")
         await asyncio.shield(self._leaving)
@@ -206,6 +227,9 @@ class Joining:
                 raise ConclaveError(cause.code, text, "never" if cause.retry == "never" else "safe", cause.details)
             if core.closed:
                 raise core.connection.error or room_left()
+            if "lasting" in core.ignored:  # going on without it would lose the room's data
+                await room.leave()
+                raise bad_request("lasting: the servers are too old for persistent rooms")
         except BaseException:
             core.connection.close(None)
             await stop(joined)

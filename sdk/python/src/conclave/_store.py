@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from types import TracebackType
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._arguments import present, seconds
+from ._arguments import present
+from ._batch import Write
+from ._change import DELETE, KEEP, changed, returned
 from ._claim import Claim
-from ._core import Core
-from ._errors import ConclaveError, bad_request, maybe_applied
+from ._draft import ABSENT, Draft, Operation
+from ._errors import ConclaveError, bad_request, unknown_result
 from ._json import Object, clone, dumps, same
 from ._locks import Lock
 from ._model import Change, Entry, Place, Tally, to_entry
-from ._operations import WriteOptions, conditional, item_list, operation, transaction, transaction_result
+from ._operations import WriteOptions, conditional, item_list, lacks_result, message, operation
+from ._scope import Scope
 from ._streams import Stream
+from ._transaction import Transaction, not_async
 from ._watch import matches
-from ._writer import Write
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -33,8 +37,9 @@ class Store:
     If the room was joined with a `Watch`, whatever needs the local copy of an unwatched key raises `bad_request`.
     """
 
-    def __init__(self, core: Core, name: str) -> None:
-        self._core = core
+    def __init__(self, scope: Scope, name: str) -> None:
+        self._scope = scope
+        self._core = scope.core
         self._store = name
 
     def _watched(self, key: str) -> Place:
@@ -61,7 +66,7 @@ class Store:
     async def fetch(self, key: str) -> Entry | None:
         """Read an entry from the servers. The read is linearizable, and also works for a key that is not watched."""
         body = dumps({"do": "get", "store": self._store, "key": key})
-        entry = (await self._submit(Write(lambda: body), {})).get("entry")
+        entry = (await Scope(self._core).submit(Write(request=body))).get("entry")
         return to_entry(entry) if entry else None
 
     def to_dict(self, prefix: str = "") -> dict[str, Any]:
@@ -94,6 +99,7 @@ class Store:
 
         It yields None while the policy hides the counts. If the servers refuse the tally, the stream raises the error.
         """
+        self._core.home.check("a tally")
         return self._core.tallies.follow(self._store, prefix)
 
     async def set(self, key: str, value: object, **options: Unpack[WriteOptions]) -> None:
@@ -119,76 +125,148 @@ class Store:
         return await self._compute("remove", key, options, values=item_list(items))
 
     async def add(self, key: str, amount: float = 1, **options: Unpack[WriteOptions]) -> Any:
-        """Add to a number, and return the sum. An absent key counts as 0."""
+        """Add to a number, and return the sum. An absent key counts as 0.
+
+        If a response is lost and servers before 0.5.0 have not kept the sum, this raises `unknown_result`.
+        """
         return await self._compute("add", key, options, by=amount)
 
     async def change(
-        self, key: str, function: Callable[[Any], T], default: Any = None, **options: Unpack[WriteOptions]
-    ) -> T:
+        self, key: str, function: Callable[[Any], object], default: Any = None, **options: Unpack[WriteOptions]
+    ) -> Any:
         """Replace the value with `function(value)` by compare-and-set, and return the new value.
 
-        The function gets a copy of `default` if the key is absent. It runs again whenever somebody else was faster, so
-        it must have no side effects. If it raises an exception, nothing is written and `change` raises it.
+        The function gets a copy of the value, or of `default` if the key is absent. It returns the new value, `DELETE`
+        or `KEEP`, or it edits its argument and returns nothing. It may run several times, so it must have no side
+        effects. If it raises an exception, nothing is written and `change` raises it.
         """
         if options.get("if_rev") is not None:
             raise bad_request("if_rev: change sets its own condition")
-        place = self._watched(key)
-        put = operation("put", place, options, self._core.locks.fence(place), {})
+        place, scope = self._watched(key), self._scope.under(options.get("under"))
+        fence = scope.fences().get(place)
+        put, delete = operation("put", place, options, fence, {}), operation("delete", place, {}, fence, {})
+        value = None
 
-        def build() -> str:
-            entry = self._core.replica.entries.get(place)
-            put["value"] = function(clone(entry["value"] if entry else default))
-            return _encode(conditional(put, entry["rev"] if entry else 0), options)
+        def build(draft: Draft) -> None:
+            nonlocal value
+            old = default if (stored := draft.read(place)) is ABSENT else stored
+            result = changed(key, function, old)
+            value = returned(result, old)
+            if result is not KEEP:
+                write = delete if result is DELETE else {**put, "value": result}
+                draft.write(conditional(write, draft.keys.pop(place)) if place in draft.keys else write)
 
-        await self._submit(Write(build, rebuilds=True), options)
-        value: T = put["value"]
+        await scope.submit(Write(build, rebuilds=True), options.get("timeout"))
         return value
 
-    def lock(self, key: str, *, wait: float | None = None) -> Lock:
-        """Return a lock for `async with`. While it is held, only this client can write the key.
+    async def transact(self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
+        """Apply the writes of `function(tx)` together or not at all, and return its result.
 
-        If the lock is lost, the block is cancelled and `async with` raises `LockLost`. To protect other keys, pass the
-        lock to their writes as `under`. It is not reentrant: a task that already holds it gets `bad_request`.
+        The function reads the local copy, and must not be async. It runs again if something that it has read has
+        changed, so it must have no side effects. If that goes on until the timeout, `conflict` is raised.
+        """
+        fences, results = self._scope.fences(), list[T]()
+
+        def build(draft: Draft) -> None:
+            results[:] = [not_async(function(Transaction(draft, self._store, fences)))]
+
+        await self._scope.submit(Write(build, rebuilds=True), timeout)
+        return results[0]
+
+    def fenced(self, key: str, *, wait: float | None = None) -> Fencing:
+        """Return a lock for `async with`, which gives the block a `Fenced` handle to write through.
+
+        If the lock is lost, the block is cancelled and `async with` raises `LockLost`. It is not reentrant: a block
+        that awaits its own lock gets `bad_request`.
 
         Args:
-            key: The key to lock. It need not exist.
+            key: The key to lock. It need not exist. While it is locked, only the handle can write it.
             wait: How many seconds to wait before `lock_timeout` is raised. With 0, a lock that is taken raises
                 `locked`. By default, there is no limit.
+        """
+        return Fencing(self._scope, Lock(self._core, self._watched(key), wait, lends=False))
+
+    def lock(self, key: str, *, wait: float | None = None) -> Lock:
+        """Like `fenced`, but without a handle.
+
+        All tasks that share the room can write the locked key, and other keys are protected only with `under=lock`.
         """
         return Lock(self._core, self._watched(key), wait)
 
     def claim(self, key: str) -> Claim:
         """Return the claim on a key, without taking it."""
-        return Claim(self._core, self._watched(key))
+        return Claim(self._scope, self._watched(key))
 
     async def _compute(self, do: str, key: str, options: WriteOptions, **fields: object) -> Any:
         result = await self._write(do, key, options, **fields)
-        if "value" in result:
-            return result["value"]
-        # The response to a repeat has no value if the entry has changed since.
+        if not lacks_result(do, key, result):
+            return result.get("value")
         try:
             entry = self.entry(key) if self._core.selection.has((self._store, key)) else await self.fetch(key)
         except ConclaveError as error:
-            raise maybe_applied(error) from error  # the caller must not repeat the write
+            raise unknown_result(key, error.message) from error
         return entry.value if entry else None
 
     async def _write(self, do: str, key: str, options: WriteOptions, **fields: object) -> Object:
-        place = self._store, key
-        fence = self._core.locks.fence(place) if isinstance(key, str) else None
-        body = _encode(operation(do, place, options, fence, fields), options)
-        plain = do == "put" and options.keys() <= {"timeout"}
-        return await self._submit(Write(lambda: body, collapse=(place, fence) if plain else None), options)
-
-    async def _submit(self, write: Write, options: WriteOptions) -> Object:
-        under, timeout = options.get("under"), options.get("timeout")
-        if under and not (isinstance(under, Lock) and under._core is self._core and under.fence):
-            raise bad_request("under: must be a lock that was acquired in this room")
-        ok = await self._core.writer.submit(
-            write, self._core.timeout if timeout is None else seconds("timeout", timeout)
-        )
-        return transaction_result(ok, under) if under else ok
+        place, scope = (self._store, key), self._scope.under(options.get("under"))
+        fence = scope.fences().get(place) if isinstance(key, str) else None
+        write = single(operation(do, place, options, fence, fields))
+        if do == "put" and options.keys() <= {"timeout"}:
+            write.collapse = place, fence, scope.guards
+        return await scope.submit(write, options.get("timeout"))
 
 
-def _encode(write: Object, options: WriteOptions) -> str:
-    under = options.get("under")
-    return dumps({"do": "txn", **transaction(write, under)} if under else write)
+def single(write: Object) -> Write:
+    encoded = Operation.of(write)
+    return Write(lambda draft: draft.operations.append(encoded))
+
+
+class Fenced(Store):
+    """A store whose writes, to any key, are applied only while a lock is held. Otherwise they raise `LockLost`.
+
+    Attributes:
+        fence: The fencing token. It grows with each grant, so other systems can refuse the writes of an earlier holder.
+    """
+
+    def __init__(self, scope: Scope, name: str) -> None:
+        super().__init__(scope, name)
+        self._lock = scope.guards[-1]
+        self.fence = self._lock.fence
+
+    def store(self, name: str) -> Fenced:
+        """Return another store of the room, under the same lock."""
+        return Fenced(self._scope, name)
+
+    async def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
+        """Send a message, under the lock."""
+        await self._scope.submit(single({"do": "send", **message(topic, data, to, ephemeral=False)}))
+
+    @property
+    def lost(self) -> bool:
+        """Whether the lock was lost. Code that does not await for a long time can check this."""
+        return self._lock.lost
+
+    def check(self) -> None:
+        """Raise `LockLost` unless the lock is still held."""
+        self._scope.check()
+
+    async def wait_lost(self) -> None:
+        """Return when the lock is lost or its block has ended. This is for tasks beside the block."""
+        await self._lock.wait_lost()
+
+
+class Fencing:
+    """The result of `Store.fenced`. Use it in `async with`."""
+
+    def __init__(self, scope: Scope, lock: Lock) -> None:
+        self._scope = scope
+        self._lock = lock
+
+    async def __aenter__(self) -> Fenced:
+        self._scope.check()
+        return Fenced(self._scope.under(await self._lock.__aenter__()), self._lock.place[0])
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        await self._lock.__aexit__(kind, error, traceback)

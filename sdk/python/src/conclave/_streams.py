@@ -9,7 +9,7 @@ from typing import Any, Generic, TypeVar
 from weakref import WeakSet
 
 from ._errors import ConclaveError
-from ._tasks import Signal
+from ._tasks import Home, Signal
 
 T = TypeVar("T")
 E = TypeVar("E")
@@ -40,6 +40,8 @@ class Stream(AsyncIterator[T]):
 
     async def __anext__(self) -> T:
         if not self._items:
+            if not self._ended:
+                self._feed.home.check("waiting for a stream")
             # The event loop refers to tasks weakly. Without this, it could collect a task that only waits here.
             task = asyncio.current_task()
             self._feed.waiting.add(task)
@@ -79,6 +81,7 @@ class Feed(Generic[E]):
     """Passes events to the streams that are still in use."""
 
     def __init__(self) -> None:
+        self.home = Home()
         self.streams: WeakSet[Stream[Any]] = WeakSet()
         self.waiting: set[object] = set()
         self._ended = False

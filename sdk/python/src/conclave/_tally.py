@@ -69,8 +69,6 @@ class Tallies:
     def receive(self, frame: Object) -> None:
         self._prune()
         result = frame["tally"]
-        if result.get("withheld") == "min_changes":  # the node has nothing newer than the last result
-            return
         for tally in self._open.values():
             if tally.request and tally.request.id == frame["for"]:
                 hidden = result["counts"] is None

@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Callable, Coroutine
+from typing import Any, TypeVar
+
+from ._errors import ConclaveError, bad_request
+
+T = TypeVar("T")
 
 
 def quiet_future() -> asyncio.Future[Any]:
@@ -27,6 +31,38 @@ async def stop(*tasks: asyncio.Task[Any] | None) -> None:
     for task in started:
         task.cancel()
     await asyncio.gather(*started, return_exceptions=True)
+
+
+class Home:
+    """The event loop on which a room was joined. asyncio's objects work on no other."""
+
+    def __init__(self) -> None:
+        self.loop = asyncio.get_running_loop()
+
+    @property
+    def is_current(self) -> bool:
+        try:
+            return asyncio.get_running_loop() is self.loop
+        except RuntimeError:
+            return False
+
+    def check(self, what: str) -> None:
+        if not self.is_current:
+            raise bad_request(f"{what} works only on the event loop that has joined the room")
+
+    async def run(self, work: Callable[[], Coroutine[Any, Any, T]], timeout: float) -> T:
+        """Run work that ends within `timeout` on this loop, also for a caller on another one."""
+        if self.is_current:
+            return await work()
+        if not self.loop.is_running():
+            raise bad_request("the event loop that has joined the room is not running; join again on this one")
+        result = asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work(), self.loop))
+        try:
+            if not await finishes(result, timeout + 1):
+                raise ConclaveError("unknown_outcome", "the event loop that has joined the room is blocked", "unknown")
+            return result.result()
+        finally:
+            result.cancel()
 
 
 class Signal:

@@ -1,31 +1,21 @@
-"""The queue of a room's writes. One write is in flight at a time, so none overtakes another."""
+"""The queue of a room's writes.
+
+One request is in flight at a time, so no write overtakes another. What has queued behind it is sent as one transaction.
+"""
 
 from __future__ import annotations
 
 import asyncio
-import itertools
 from collections import OrderedDict
-from collections.abc import Callable, Hashable
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ._errors import ConclaveError, maybe_applied, retry_after, unavailable
+from ._batch import Batch, Write
+from ._errors import ConclaveError, lock_lost, maybe_applied, retry_after, unavailable
 from ._json import Object
-from ._tasks import quiet_future
 from ._time import backoff, now
 
 if TYPE_CHECKING:
     from ._core import Core
-
-
-@dataclass(eq=False)
-class Write:
-    build: Callable[[], str | None]  # called before each attempt; None means that there is nothing to send
-    rebuilds: bool = False  # it depends on the local copy, so a conflict is a reason to try again
-    collapse: Hashable = None  # of neighbours with the same value here, only the last is sent
-    result: asyncio.Future[Object] = field(default_factory=quiet_future)
-    sent: bool = False  # the servers may have applied it
-    refusal: ConclaveError | None = None  # of the last attempt
 
 
 class Writer:
@@ -83,58 +73,76 @@ class Writer:
                 await asyncio.sleep(retry_after(refusal) + backoff(failures, 0.005, 0.3))
 
     async def _attempt(self) -> ConclaveError | None:
-        """Try the first write once. Return the refusal if it stays in the queue for another attempt."""
-        first = next(iter(self._queue))
-        neighbours = [first]
-        if first.collapse is not None:
-            neighbours = list(itertools.takewhile(lambda w: w.collapse == first.collapse, self._queue))
-        group = [write for write in neighbours if not write.result.done()]
-        if not group:
-            del self._queue[first]
-            return None
-        last = group[-1]
+        """Try the first writes once. Return the refusal if it is a reason to pause before the next attempt."""
+        batch = Batch(self._core)
         try:
-            body = last.build()
-        except Exception as error:  # the application's function has raised it
-            self._settle(last, error)
+            for write in list(self._queue):
+                if write.result.done():
+                    del self._queue[write]
+                elif not batch.add(write):
+                    break
+            body = batch.request() if batch.writes else None
+        except Exception as error:  # the first write's function has raised it, or has made too large a request
+            self._settle(next(iter(self._queue)), error)
             return None
         try:
-            ok = await self._send(body, group) if body else {}
+            ok, repeated = await self._send(body, batch.writes) if body else ({}, False)
         except ConclaveError as error:
-            if error.retry == "unknown" or error.code == "unknown_outcome":
-                for write in group:
-                    self._settle(write, error)
-                return None
-            for write in group:
-                write.sent, write.refusal = False, error
-            if error.retry == "safe" or (error.code == "conflict" and last.rebuilds):
-                return error
-            self._settle(last, error)  # the writes that it would have replaced get their own attempt
-        else:
-            for write in group:
-                self._settle(write, ok)
+            return self._refused(batch, error)
+        if ok.get("applied") is False:
+            first = batch.writes[0]
+            if len(batch.writes) == 1 and not first.rebuilds:
+                return self._refused(batch, lock_lost(first.guards[-1].place[1], "the servers have refused its fence"))
+            return self._refused(batch, ConclaveError("conflict", "others kept changing what the function has read"))
+        for write, result in batch.results(ok).items():
+            self._settle(write, {**result, "repeated": repeated})
         return None
 
-    async def _send(self, body: str, group: list[Write]) -> Object:
+    def _refused(self, batch: Batch, error: ConclaveError) -> ConclaveError | None:
+        if error.retry == "unknown" or error.code == "unknown_outcome":
+            for write in batch.writes:
+                self._settle(write, error)
+            return None
+        # Nothing was applied. Only a write that was refused alone has the outcome that its caller must get.
+        for write in batch.writes:
+            write.sent, write.refusal = False, error if error.retry == "safe" else write.refusal
+        if error.retry == "safe":
+            return error
+        culprit = batch.culprit(error)
+        if not culprit:
+            for write in batch.writes:
+                write.company = len(batch.writes) // 2
+        elif culprit.rebuilds and error.code == "conflict":
+            culprit.refusal, culprit.leads = error, True  # so that its conflicts do not hold up the writes before it
+            return error
+        elif len(batch.writes) > 1:
+            culprit.company = 1
+        else:
+            self._settle(culprit, error)
+        return None
+
+    async def _send(self, body: str, writes: list[Write]) -> tuple[Object, bool]:
+        """Return the response, and whether it is that of a repeat."""
         core, sent_at = self._core, now()
-        for write in group:
+        for write in writes:
             write.sent = True
         self._in_flight = True
         try:
-            ok = await asyncio.shield(core.connection.request(body, "write").response)
+            request = core.connection.request(body, "write")
+            ok = await asyncio.shield(request.response)
         finally:
             self._in_flight = False
         core.lease.confirm(sent_at)
         # After a reset, the write's event is replaced by a snapshot.
         await core.connection.changed.until(lambda: core.complete or core.closed)
-        return ok
+        return ok, request.repeats > 0
 
     def _settle(self, write: Write, outcome: Object | Exception) -> None:
         self._queue.pop(write, None)
         if write.result.done():
             return
         if isinstance(outcome, StopIteration):  # a future refuses this one
-            outcome = RuntimeError("the function passed to change has raised StopIteration")
+            outcome = RuntimeError("the application's function has raised StopIteration")
         if isinstance(outcome, Exception):
             write.result.set_exception(outcome)
         else:

@@ -66,6 +66,7 @@ class Client:
     def __init__(self, name: str) -> None:
         self._name = name
         self._held: dict[str, tuple[asyncio.Event, asyncio.Task[None]]] = {}
+        self._handles: dict[str, conclave.Fenced] = {}
         self._waits: dict[str, asyncio.Task[None]] = {}
         self._stalled: list[object] = []
 
@@ -73,6 +74,8 @@ class Client:
         write({"client": self._name, "event": event, **fields})
 
     def _store(self, c: Fields) -> conclave.Store:
+        if "under" in c:
+            return self._handles[c["under"]]
         return self.room.store(c["store"]) if "store" in c else self.room
 
     async def join(self, c: Fields) -> Fields:
@@ -105,6 +108,12 @@ class Client:
 
     async def read(self, c: Fields) -> Fields:
         return text("value", self._store(c).get(c["key"], ABSENT))
+
+    async def read_float(self, c: Fields) -> Fields:
+        return {"value": json.dumps(self.room[c["key"]])}
+
+    async def clock(self, _: Fields) -> Fields:
+        return {"offset_ms": round((self.room.time.timestamp() - time.time()) * 1000)}
 
     async def peers(self, _: Fields) -> Fields:
         return {"names": sorted(peer.name or "" for peer in self.room.peers)}
@@ -142,17 +151,29 @@ class Client:
     async def _write(self, c: Fields) -> Fields:
         arguments = [loads(c["value"])] if "value" in c else []
         timeout = c.get("deadline_ms", TIMEOUT * 1000) / 1000
-        await getattr(self._store(c), c["do"])(c["key"], *arguments, timeout=timeout)
-        return await self.read(c)
+        result = await getattr(self._store(c), c["do"])(c["key"], *arguments, timeout=timeout)
+        return await self.read(c) | ({"sum": result} if c["do"] == "add" else {})
 
     set = delete = update = append = remove = add = _write
 
     async def change(self, c: Fields) -> Fields:
+        timeout = c.get("deadline_ms", TIMEOUT * 1000) / 1000
         if field := c.get("field"):
             await self.room.change(c["key"], lambda old: {**old, field: old.get(field, 0) + c["plus"]}, {})
         else:
-            await self.room.change(c["key"], lambda old: old + c["plus"], 0)
+            await self.room.change(c["key"], lambda old: old + c["plus"], 0, timeout=timeout)
         return await self.read(c)
+
+    async def scale(self, c: Fields) -> Fields:
+        await self.room.change(c["key"], lambda old: old * c["factor"])
+        return await self.read(c)
+
+    async def count(self, c: Fields) -> None:
+        def count(tx: conclave.Transaction) -> None:
+            tx.set(c["key"], len(tx.to_dict(c["prefix"])))
+            tx.delete_prefix(c["prefix"])
+
+        await self.room.transact(count)
 
     async def listen(self, c: Fields) -> None:
         consume(self.room.messages(c["topic"]), lambda m: self._notify("message", topic=m.topic, value=dumps(m.data)))
@@ -172,8 +193,12 @@ class Client:
         granted: asyncio.Future[Fields] = asyncio.get_running_loop().create_future()
 
         async def hold() -> None:
+            wait = c["wait_ms"] / 1000 if "wait_ms" in c else None
+            form = self.room.fenced if c.get("fenced") else self.room.lock
             try:
-                async with self.room.lock(key, wait=c["wait_ms"] / 1000 if "wait_ms" in c else None) as lock:
+                async with form(key, wait=wait) as lock:
+                    if isinstance(lock, conclave.Fenced):
+                        self._handles[key] = lock
                     self._held[key] = unlock, scope
                     granted.set_result({"fence": lock.fence})
                     await unlock.wait()

@@ -1,0 +1,225 @@
+"""The async HTTP client, for backends that use asyncio."""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from ssl import SSLContext
+from typing import TYPE_CHECKING, Any, TypeVar, cast
+
+from ._arguments import present, seconds, server_list
+from ._async_lock import AsyncLock
+from ._credentials import Token
+from ._draft import Draft
+from ._http_async import AsyncTransport
+from ._model import Entry, Peer, to_entry
+from ._operations import WriteOptions, item_list
+from ._remote import Reads, Remote
+from ._transaction import AsyncTransaction
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+T = TypeVar("T")
+
+
+class AsyncStore:
+    """A named set of keys with JSON values. Every method makes a request, and reads are linearizable.
+
+    All writes take `WriteOptions`. All methods raise `ConclaveError`, with the code `no_session` if the room has no
+    session: nobody has joined it, and it was not opened.
+    """
+
+    def __init__(self, remote: Remote) -> None:
+        self._remote = remote
+
+    async def get(self, key: str, default: Any = None) -> Any:
+        """Return the value of a key, or `default` if the key is absent."""
+        entry = await self._remote.entry(key)
+        return entry["value"] if entry else default
+
+    async def entry(self, key: str, *, timeout: float | None = None) -> Entry | None:
+        """Return a key's value with its revision and author, or None if the key is absent."""
+        entry = await self._remote.entry(key, timeout)
+        return to_entry(entry) if entry else None
+
+    async def to_dict(self, prefix: str = "") -> dict[str, Any]:
+        """Return the values of all keys that start with `prefix`. A large store is read in pages, not atomically."""
+        entries, _ = await self._remote.entries(prefix)
+        return {entry["key"]: entry["value"] for entry in entries}
+
+    async def set(self, key: str, value: object, **options: Unpack[WriteOptions]) -> None:
+        """Replace the value."""
+        await self._remote.write("put", key, options, value=value)
+
+    async def delete(self, key: str, **options: Unpack[WriteOptions]) -> bool:
+        """Delete a key, and return whether it existed."""
+        result = await self._remote.write("delete", key, options)
+        return bool(result.get("existed"))
+
+    async def update(self, key: str, value: object, **options: Unpack[WriteOptions]) -> Any:
+        """Merge a dict into the stored one (one level deep) or extend a list, on the servers. Return the result."""
+        return await self._remote.compute("update", key, options, value=value)
+
+    async def append(
+        self, key: str, items: Iterable[object], *, unique: bool = False, **options: Unpack[WriteOptions]
+    ) -> Any:
+        """Append items to a list, with `unique` only those that it lacks. Return the list."""
+        fields = present(values=item_list(items), unique=unique or None)
+        return await self._remote.compute("append", key, options, **fields)
+
+    async def remove(self, key: str, items: Iterable[object], **options: Unpack[WriteOptions]) -> Any:
+        """Remove every occurrence of the items from a list. Return the list."""
+        return await self._remote.compute("remove", key, options, values=item_list(items))
+
+    async def add(self, key: str, amount: float = 1, **options: Unpack[WriteOptions]) -> Any:
+        """Add to a number, and return the sum. An absent key counts as 0. See `Store.add`."""
+        return await self._remote.compute("add", key, options, by=amount)
+
+    async def change(
+        self, key: str, function: Callable[[Any], object], default: Any = None, **options: Unpack[WriteOptions]
+    ) -> Any:
+        """Replace the value with `function(value)` by compare-and-set, and return the new value. See `Store.change`."""
+        return await self._remote.change(key, function, default, options)
+
+    async def transact(
+        self, function: Callable[[AsyncTransaction], Awaitable[T] | T], *, timeout: float | None = None
+    ) -> T:
+        """Apply the writes of `await function(tx)` together or not at all, and return its result.
+
+        The function runs again if something that it has read has changed, so it must have no side effects. If that
+        goes on until the timeout, `conflict` is raised.
+        """
+
+        async def run(draft: Draft, reads: Reads) -> T:
+            result = function(AsyncTransaction(draft, self._remote.store, self._remote.fences(), reads.load))
+            return cast(T, await result if inspect.isawaitable(result) else result)
+
+        return await self._remote.transact(run, timeout)
+
+    @contextlib.asynccontextmanager
+    async def fenced(self, key: str, *, wait: float | None = None, ttl: float = 15) -> AsyncIterator[AsyncFenced]:
+        """Hold a lock for an `async with` block, which gets a handle to write through.
+
+        If the lock is lost, the block is cancelled and `async with` raises `LockLost`. The arguments are those of
+        `BlockingStore.fenced`.
+        """
+        remote = self._remote
+        lock = AsyncLock(cast(AsyncTransport, remote.transport), remote.room_path, (remote.store, key), ttl, wait)
+        await lock.enter()
+        try:
+            yield AsyncFenced(remote.under(lock), lock)
+        except BaseException as error:
+            await lock.exit(error)
+            raise
+        await lock.exit(None)
+
+
+class AsyncFenced(AsyncStore):
+    """A store whose writes, to any key, are applied only while a lock is held. Otherwise they raise `LockLost`.
+
+    Attributes:
+        fence: The fencing token. It grows with each grant, so other systems can refuse the writes of an earlier holder.
+    """
+
+    def __init__(self, remote: Remote, lock: AsyncLock) -> None:
+        super().__init__(remote)
+        self._lock = lock
+        self.fence = lock.fence
+
+    def store(self, name: str) -> AsyncFenced:
+        """Return another store of the room, under the same lock."""
+        return AsyncFenced(self._remote.in_store(name), self._lock)
+
+    async def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
+        """Send a message, under the lock."""
+        await self._remote.send(topic, data, to)
+
+    @property
+    def lost(self) -> bool:
+        """Whether the lock was lost. Without a connection, this turns true before anybody else can get the lock."""
+        return self._lock.lost
+
+    def check(self) -> None:
+        """Raise `LockLost` if the lock was lost. Call it between the steps of long work."""
+        self._lock.check()
+
+    async def wait_lost(self) -> None:
+        """Return when the lock is lost or its block has ended. This is for tasks beside the block."""
+        await self._lock.over.wait()
+
+
+class AsyncRoom(AsyncStore):
+    """A room, used from outside: the caller is not a peer. It is also the room's `default` store.
+
+    Attributes:
+        name: The name of the room.
+    """
+
+    def __init__(self, transport: AsyncTransport, name: str) -> None:
+        super().__init__(Remote.room(transport, name))
+        self.name = name
+
+    def store(self, name: str) -> AsyncStore:
+        """Return another store of the room. A store exists as soon as it has a key."""
+        return AsyncStore(self._remote.in_store(name))
+
+    async def open(
+        self,
+        *,
+        lasting: bool = False,
+        idle_timeout: float | None = None,
+        grace: float | None = None,
+        linger: float | None = None,
+        profile: str | None = None,
+    ) -> None:
+        """Start a session unless the room has one, so that it can be written before anybody joins.
+
+        Until the first peer joins, the session ends after `idle_timeout` seconds without a write (300 by default). The
+        other arguments are those of `join`.
+        """
+        await self._remote.open(lasting, idle_timeout, grace, linger, profile)
+
+    async def end(self) -> None:
+        """End the session, which deletes its data and disconnects its peers."""
+        await self._remote.end()
+
+    async def peers(self) -> list[Peer]:
+        """Return everybody in the room, in the order in which they joined."""
+        return await self._remote.peers()
+
+    async def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
+        """Send a message to everybody, or to the `peers`, `users`, `refs` or `roles` that `to` lists."""
+        await self._remote.send(topic, data, to)
+
+
+class AsyncClient:
+    """Like `Client`, but its calls are awaited, and its token function may be async. Create one for the process.
+
+    A call that is cancelled makes no further attempt, but a write that it has already sent may still be applied.
+    """
+
+    def __init__(
+        self,
+        servers: str | Sequence[str],
+        *,
+        token: Token | None = None,
+        timeout: float = 10,
+        ssl: SSLContext | None = None,
+    ) -> None:
+        self._transport = AsyncTransport(server_list(servers), token, seconds("timeout", timeout), ssl)
+
+    def room(self, name: str) -> AsyncRoom:
+        """Return a room. This makes no request."""
+        return AsyncRoom(self._transport, name)
+
+    async def close(self) -> None:
+        """Wait for the releases of locks that are under way, and close the connections of this event loop."""
+        await self._transport.close()
+
+    async def __aenter__(self) -> AsyncClient:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

@@ -1,0 +1,74 @@
+"""The lock of the async HTTP client, which a task renews."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+
+from ._errors import ConclaveError
+from ._http_async import AsyncTransport
+from ._http_lock import HttpLock
+from ._interrupt import Interrupter
+from ._model import Place
+from ._tasks import finishes, stop
+from ._time import now
+
+
+class AsyncLock(HttpLock):
+    def __init__(self, transport: AsyncTransport, room_path: str, place: Place, ttl: float, wait: float | None) -> None:
+        super().__init__(transport, room_path, place, ttl, wait, lends=False)
+        self.over = asyncio.Event()  # the lock is lost, or its block has ended
+        self._clean_up = transport.clean_up
+
+    async def enter(self) -> None:
+        self._begin()
+        try:
+            await self._acquire()
+        except asyncio.CancelledError:
+            self._retire_owner()
+            self._clean_up(self._withdraw())
+            raise
+        self._block = Interrupter()
+        self._keeper = asyncio.create_task(self._keep(), name="conclave lock")
+
+    def _retire_owner(self) -> None:
+        """Keep the task's next lock from sharing an owner whose release is still under way."""
+        self._owner.caller = (self._owner.caller[0], None, None)
+
+    async def _withdraw(self) -> None:
+        """Release a grant that was on its way when the wait was cancelled. Only asking again reveals its fence."""
+        with contextlib.suppress(ConclaveError):
+            await self._ask(0, timeout=1)
+            await self._release()
+
+    async def _keep(self) -> None:
+        renewals = asyncio.create_task(self._renew_until_lost())
+        try:
+            while not self.lost:  # this clock also runs while the machine is suspended, unlike the event loop's
+                await finishes(renewals, min(1, self._trusted_until - now()))
+            self.over.set()
+            self._block.start()
+        finally:
+            await stop(renewals)
+
+    async def _renew_until_lost(self) -> None:
+        pause = self._ttl / 3
+        while not self.lost:
+            await asyncio.sleep(pause)
+            pause = await self._keep_once()
+
+    async def exit(self, error: BaseException | None) -> None:
+        interrupted = self._block.finish(error)
+        self._end()
+        self.over.set()
+        try:
+            await asyncio.shield(self._clean_up(self._leave()))
+        except asyncio.CancelledError:
+            self._retire_owner()
+            raise
+        if error is None or interrupted:
+            self.check()
+
+    async def _leave(self) -> None:
+        await stop(self._keeper)
+        await self._release()

@@ -1,0 +1,90 @@
+"""One run of an application's function: what it has read, and what it wants to write."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Protocol
+
+from ._errors import bad_request
+from ._json import Object, clone, dumps, loads
+from ._model import Place
+
+ABSENT: Any = object()
+
+
+@dataclass(frozen=True)
+class Operation:
+    """An encoded write. It no longer changes with the value that the application has passed."""
+
+    text: str
+    do: str
+    store: str | None
+    key: str | None
+    prefix: str | None
+
+    @classmethod
+    def of(cls, write: Object) -> Operation:
+        return cls(dumps(write), write["do"], write.get("store"), write.get("key"), write.get("prefix"))
+
+    def affects(self, place: Place) -> bool:
+        store, key = place
+        return store == self.store and (key == self.key if self.prefix is None else key.startswith(self.prefix))
+
+
+class Source(Protocol):
+    """The state on which a function runs."""
+
+    def entry(self, place: Place) -> Object | None: ...
+
+    def entries(self, store: str, prefix: str) -> tuple[list[Object], int]:
+        """Return the entries under a prefix, and the revision at which they were read."""
+
+
+class UndecidedError(Exception):
+    """The function needs a value that the servers have yet to compute for an earlier write."""
+
+
+class Draft:
+    def __init__(self, source: Source, earlier: Sequence[Operation] = ()) -> None:
+        self.operations: list[Operation] = []
+        self.keys: dict[Place, int] = {}  # the revisions that were read; 0 for an absent key
+        self.lists: dict[Place, Object] = {}  # the conditions on the prefixes that were read
+        self.undecided = False
+        self.over = False
+        self._source = source
+        self._earlier = earlier  # they go first in the same transaction, so their results need no condition
+
+    def read(self, place: Place) -> Any:
+        """Return a copy of a key's value after the writes so far, or `ABSENT`."""
+        last = next((op for op in reversed([*self._earlier, *self.operations]) if op.affects(place)), None)
+        if last is None:
+            entry = self._source.entry(place)
+            if not any(store == place[0] and place[1].startswith(prefix) for store, prefix in self.lists):
+                self.keys[place] = entry["rev"] if entry else 0
+            return clone(entry["value"]) if entry else ABSENT
+        if last.do not in ("put", "delete"):
+            self.undecided = True  # in case the function catches the exception
+            raise UndecidedError
+        return loads(last.text).get("value", ABSENT)
+
+    def read_all(self, store: str, prefix: str) -> dict[str, Any]:
+        entries, rev = self._source.entries(store, prefix)
+        self.lists[store, prefix] = {"store": store, "prefix": prefix, "count": len(entries), "max_rev": rev}
+        written = (op.key for op in [*self._earlier, *self.operations] if op.store == store)
+        keys = {entry["key"] for entry in entries} | {key for key in written if key and key.startswith(prefix)}
+        return {key: value for key in sorted(keys) if (value := self.read((store, key))) is not ABSENT}
+
+    def write(self, write: Object) -> None:
+        if self.over:
+            raise bad_request("the transaction is over; use it only inside its function")
+        self.operations.append(Operation.of(write))
+
+    @property
+    def conditions(self) -> list[Object]:
+        keys = [{"store": s, "key": k, **({"rev": r} if r else {"absent": True})} for (s, k), r in self.keys.items()]
+        return [*keys, *self.lists.values()]
+
+
+def fence_conditions(fences: Mapping[Place, int]) -> list[Object]:
+    return [{"store": store, "key": key, "fence": fence} for (store, key), fence in fences.items()]

@@ -1,0 +1,159 @@
+"""Locks over HTTP: leases that are renewed while their block runs."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+import os
+import secrets
+import threading
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+
+from ._arguments import millis, seconds, segment
+from ._errors import ConclaveError, bad_request, lock_lost
+from ._http import Transport
+from ._model import Place
+from ._time import now
+
+_LONGEST_WAIT = 20  # of one request. An owner that asks again keeps its place in the queue.
+
+# The locks in whose blocks the present code runs, or was started. Threads that share a client must not share fences.
+_held: ContextVar[tuple[HttpLock, ...]] = ContextVar("conclave_locks", default=())
+
+
+def held_in(transport: Transport, room_path: str) -> list[HttpLock]:
+    return [lock for lock in _held.get() if lock._belongs_to(transport, room_path)]
+
+
+def _caller() -> tuple[int, object, object]:
+    """Identify the present process, thread and task. All three inherit `_held` from the code that has started them."""
+    task = None
+    with contextlib.suppress(RuntimeError):  # there is no event loop
+        task = asyncio.current_task()
+    return os.getpid(), threading.current_thread(), task
+
+
+@dataclass
+class _Owner:
+    """The servers grant a lock again to the owner that has it, so only code that runs in sequence may share one."""
+
+    caller: tuple[int, object, object] = field(default_factory=_caller)
+    name: str = field(default_factory=lambda: secrets.token_urlsafe(16))
+    places: set[Place] = field(default_factory=set)
+
+
+class HttpLock:
+    def __init__(
+        self, transport: Transport, room_path: str, place: Place, ttl: float, wait: float | None, lends: bool
+    ) -> None:
+        self.place = place
+        self.fence = 0
+        self._transport = transport
+        self._room_path = room_path
+        self._path = f"{room_path}/locks/{segment('store', place[0])}/{segment('key', place[1])}"
+        self._ttl = seconds("ttl", ttl)
+        self._wait = math.inf if wait is None else seconds("wait", wait)
+        self._lends = lends  # writes of the key in the block carry the fence, also without a handle
+        self._owner = _Owner()
+        self._entered = self._ended = False
+        self._trusted_until = math.inf
+        self._loss: str | None = None
+
+    @property
+    def lost(self) -> bool:
+        """Whether the lock was lost. Without a connection, this turns true before anybody else can get the lock."""
+        if now() >= self._trusted_until:
+            self._loss = self._loss or "it could not be renewed within its TTL"
+        return self._loss is not None
+
+    def check(self) -> None:
+        """Raise `LockLost` if the lock was lost. Call it between the steps of long work."""
+        if self.lost:
+            raise lock_lost(self.place[1], str(self._loss))
+
+    def _check_write(self) -> None:
+        if self._ended:
+            raise lock_lost(self.place[1], self._loss or "its block has ended")
+        if not self._is_forked:  # a fork does not see the renewals, so it leaves the decision to the servers
+            self.check()
+
+    @property
+    def _is_forked(self) -> bool:
+        return self._owner.caller[0] != os.getpid()
+
+    def _belongs_to(self, transport: Transport, room_path: str) -> bool:
+        return self._transport is transport and self._room_path == room_path
+
+    def _begin(self) -> None:
+        outer = [lock for lock in held_in(self._transport, self._room_path) if not lock._ended]
+        # A request names one owner, so nested locks share theirs.
+        owner = next((lock._owner for lock in outer if lock._owner.caller == _caller()), None) or _Owner()
+        if self._entered or self.place in owner.places or any(lock.place == self.place for lock in outer):
+            raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and each lock() can be entered only once")
+        self._entered, self._owner = True, owner
+
+    async def _acquire(self) -> None:
+        until = now() + self._wait
+        while True:
+            sent_at = now()
+            wait = min(_LONGEST_WAIT, max(0.001 if self._wait else 0, until - sent_at))
+            try:
+                await self._ask(wait)
+                # After a wait, the response does not say how old the grant is.
+                if now() - sent_at > self._ttl / 6:
+                    await self._renew(self._transport.timeout)
+                else:
+                    self._trust(sent_at)
+            except ConclaveError as error:
+                if self._wait == math.inf and self._is_outage(error):
+                    await self._transport.sleep(0.5)
+                elif error.code not in ("lock_timeout", "not_holder") or now() >= until:
+                    raise
+            else:
+                self._owner.places.add(self.place)
+                _held.set((*_held.get(), self))
+                return
+
+    def _is_outage(self, error: ConclaveError) -> bool:
+        # If no server has ever responded, the URLs are more likely to be wrong.
+        return error.retry != "never" and error.code in ("unavailable", "unknown_outcome") and self._transport.reached
+
+    async def _ask(self, wait: float, timeout: float | None = None) -> None:
+        body = {"owner": self._owner.name, "ttl_ms": millis("ttl", self._ttl), "wait_ms": millis("wait", wait)}
+        self.fence = (await self._transport.request("POST", self._path, body, wait=wait, timeout=timeout))["fence"]
+
+    def _trust(self, sent_at: float) -> None:
+        self._trusted_until = sent_at + 0.9 * self._ttl
+
+    async def _renew(self, timeout: float) -> None:
+        sent_at, body = now(), {"fence": self.fence, "owner": self._owner.name}
+        await self._transport.request("PUT", self._path, body, timeout=timeout, idempotent=True)
+        if not self._ended:
+            self._trust(sent_at)
+
+    async def _keep_once(self) -> float:
+        """Renew the lease, and return the pause before the next renewal."""
+        try:
+            await self._renew(min(self._ttl / 5, 2))  # short, so that a silent node leaves time to try another
+        except ConclaveError as error:
+            if error.retry == "never":
+                self._loss = error.message
+            return 0.05
+        return self._ttl / 3
+
+    def _end(self) -> None:
+        _held.set(tuple(lock for lock in _held.get() if lock is not self))
+        self._owner.places.discard(self.place)
+        self._ended = True
+        if not self.lost:
+            self._trusted_until = math.inf
+
+    async def _release(self) -> None:
+        try:
+            query = {"fence": self.fence, "owner": self._owner.name}
+            await self._transport.request("DELETE", self._path, query=query, timeout=1 if self._loss else None)
+        except ConclaveError as failure:  # if the servers cannot be reached, the TTL frees the lock
+            if failure.code == "not_holder":
+                self._loss = self._loss or failure.message

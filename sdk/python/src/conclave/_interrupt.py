@@ -1,0 +1,103 @@
+"""Stops the block of a lock that was lost.
+
+One cancellation is not enough, because code can swallow it: `asyncio.wait_for` does before Python 3.12. But a second
+one would abort a `finally` that awaits. So the task is cancelled again only while it is not handling a cancellation.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import inspect
+import sys
+from collections.abc import Iterator
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
+from typing import Any
+
+_INTERVAL = 0.01
+
+
+class Interrupter:
+    """Create it when the task enters the block, and call `finish` when it leaves."""
+
+    def __init__(self) -> None:
+        self.task = asyncio.current_task()
+        self._cancelling = 0  # the cancellations that the task already has
+        if sys.version_info >= (3, 11) and self.task:
+            self._cancelling = self.task.cancelling()
+        self._cancelled = False
+        self._older: list[BaseException] = []  # the block may itself be part of a cleanup
+        self._next: asyncio.Handle | None = None
+
+    def start(self) -> None:
+        if self.task and not self._next:
+            self._next = self.task.get_loop().call_soon(self._cancel)  # then the task is suspended, and not the caller
+
+    def _cancel(self) -> None:
+        task = self.task
+        if not task or task.done():
+            return
+        handled = _cancellations(task)
+        if not self._cancelled:
+            self._older, self._cancelled = handled, task.cancel()
+        elif all(error in self._older for error in handled):
+            if sys.version_info >= (3, 11):
+                task.uncancel()
+            _cancel_work_of_wait_for(task)
+            task.cancel()
+        self._next = task.get_loop().call_later(_INTERVAL, self._cancel)
+
+    def finish(self, error: BaseException | None) -> bool:
+        """Stop cancelling, and report whether the block's exception is only this object's cancellation."""
+        task, self.task = self.task, None
+        if self._next:
+            self._next.cancel()
+        ours = self._cancelled
+        if sys.version_info >= (3, 11) and ours and task:
+            ours = task.uncancel() <= self._cancelling  # otherwise somebody else has cancelled the task, too
+        return ours and isinstance(error, asyncio.CancelledError)
+
+
+def awaited_tasks(future: object) -> Iterator[asyncio.Task[Any]]:
+    """Yield a task, and the tasks that it awaits directly or through `gather`. A cancellation reaches all of them."""
+    if isinstance(future, asyncio.Task):
+        yield future
+        yield from awaited_tasks(getattr(future, "_fut_waiter", None))
+    for child in getattr(future, "_children", ()):
+        yield from awaited_tasks(child)
+
+
+def _steps(task: asyncio.Task[Any]) -> Iterator[object]:
+    """Yield the coroutines in which a task, and the tasks that it awaits, are suspended."""
+    for each in awaited_tasks(task):
+        step: object = each.get_coro()
+        while step is not None:
+            yield step
+            if isinstance(step, CoroutineType):
+                step = step.cr_await
+            elif isinstance(step, GeneratorType):
+                step = step.gi_yieldfrom
+            elif isinstance(step, AsyncGeneratorType):
+                step = step.ag_await
+            else:  # such as the result of anext
+                inner = (r for r in gc.get_referents(step) if isinstance(r, (CoroutineType, AsyncGeneratorType)))
+                step = next(inner, None)
+
+
+def _cancellations(task: asyncio.Task[Any]) -> list[BaseException]:
+    """Return the cancellations that a suspended task is handling, in an `except`, a `finally` or an `__aexit__`."""
+    # A coroutine refers to the exception that it is handling, but has no attribute for it.
+    return [referent for referent in gc.get_referents(*_steps(task)) if isinstance(referent, asyncio.CancelledError)]
+
+
+def _cancel_work_of_wait_for(task: asyncio.Task[Any]) -> None:
+    """Cancel work that `wait_for` is about to start. Work that never suspends makes it swallow every cancellation."""
+    for step in _steps(task):
+        if isinstance(step, CoroutineType) and step.cr_code is getattr(asyncio.wait_for, "__code__", None):
+            work = inspect.getcoroutinelocals(step).get("fut")
+            if isinstance(work, asyncio.Task) and _is_unstarted(work.get_coro()):
+                work.cancel()
+
+
+def _is_unstarted(work: object) -> bool:
+    return isinstance(work, CoroutineType) and inspect.getcoroutinestate(work) == inspect.CORO_CREATED

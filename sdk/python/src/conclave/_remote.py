@@ -1,0 +1,251 @@
+"""A store over HTTP. The blocking and the async client both call this, each with its own transport."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, TypeVar
+
+from ._arguments import millis, present, seconds, segment
+from ._change import DELETE, KEEP, changed, returned
+from ._draft import Draft, Operation, fence_conditions
+from ._errors import ConclaveError, bad_request, lock_lost, unknown_result
+from ._http import Transport
+from ._http_blocking import finish
+from ._http_lock import HttpLock, held_in
+from ._json import Object, check_size, dumps
+from ._model import Peer, Place, to_peer
+from ._operations import WriteOptions, lacks_result, message, operation
+from ._time import backoff, now
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class Remote:
+    transport: Transport
+    room_path: str
+    store: str = "default"
+    guards: tuple[HttpLock, ...] = ()  # writes are applied only while these locks are held
+
+    @classmethod
+    def room(cls, transport: Transport, name: str) -> Remote:
+        return cls(transport, f"/v1/rooms/{segment('room', name)}")
+
+    def in_store(self, name: str) -> Remote:
+        segment("store", name)
+        return replace(self, store=name)
+
+    def under(self, lock: object) -> Remote:
+        if not lock:
+            return self
+        if not (isinstance(lock, HttpLock) and lock._belongs_to(self.transport, self.room_path) and lock.fence):
+            raise bad_request("under: must be a lock that was acquired in this room")
+        return replace(self, guards=(*self.guards, lock))
+
+    def locks(self) -> dict[Place, HttpLock]:
+        """Return the locks whose fences the writes of their keys carry."""
+        lent = [lock for lock in held_in(self.transport, self.room_path) if lock._lends]
+        return {lock.place: lock for lock in (*lent, *self.guards)}
+
+    def fences(self) -> dict[Place, int]:
+        return {place: lock.fence for place, lock in self.locks().items()}
+
+    @property
+    def _path(self) -> str:
+        return f"{self.room_path}/stores/{segment('store', self.store)}"
+
+    async def entry(self, key: str, timeout: float | None = None) -> Object | None:
+        try:
+            return await self.transport.request("GET", f"{self._path}/keys/{segment('key', key)}", timeout=timeout)
+        except ConclaveError as error:
+            if _is_absent(error):
+                return None
+            raise
+
+    async def entries(self, prefix: str, timeout: float | None = None) -> tuple[list[Object], int]:
+        """Return the entries under a prefix, and the revision of their first page."""
+        try:
+            return await self._list(self._path, "entries", present(prefix=prefix or None), timeout)
+        except ConclaveError as error:
+            if _is_absent(error):
+                return [], 0
+            raise
+
+    async def _list(self, path: str, field: str, query: Object, timeout: float | None) -> tuple[list[Object], int]:
+        page = await self.transport.request("GET", path, query=query, timeout=timeout)
+        items, rev = page[field], page.get("rev", 0)  # a list of peers has none
+        while page.get("next"):
+            page = await self.transport.request("GET", path, query={**query, "after": page["next"]}, timeout=timeout)
+            items += page[field]
+        return items, rev
+
+    async def write(self, do: str, key: str, options: WriteOptions, **fields: object) -> Object:
+        segment("key", key)
+        place, remote = (self.store, key), self.under(options.get("under"))
+        write = Operation.of(operation(do, place, options, remote.fences().get(place), fields))
+        return await remote._write_one(write, self._timeout(options.get("timeout")))
+
+    async def _write_one(self, write: Operation, timeout: float) -> Object:
+        ok = await self._commit([write], [], timeout)
+        return {**ok["results"][0], "repeated": ok.get("repeated")}
+
+    async def compute(self, do: str, key: str, options: WriteOptions, **fields: object) -> Any:
+        result = await self.write(do, key, options, **fields)
+        if not lacks_result(do, key, result):
+            return result.get("value")
+        try:
+            return (await self.entry(key) or {}).get("value")
+        except ConclaveError as error:
+            raise unknown_result(key, error.message) from error
+
+    async def _commit(self, operations: list[Operation], conditions: list[Object], timeout: float) -> Object:
+        """Send a transaction under the locks. It raises `conflict` if one of the conditions does not hold."""
+        written = [lock for place, lock in self.locks().items() if any(op.affects(place) for op in operations)]
+        for lock in (*self.guards, *written):
+            lock._check_write()
+        owner = next((lock._owner.name for lock in (*written, *reversed(self.guards))), None)
+        # A request names one owner. The lock of a thread that has started this one is confirmed just before instead.
+        await _confirm([lock for lock in self.guards if lock._owner.name != owner], timeout)
+        guards = [lock for lock in self.guards if lock._owner.name == owner]
+        required = [*fence_conditions({lock.place: lock.fence for lock in guards}), *conditions]
+        head = f'"if":{dumps(required)},' if required else ""
+        body = check_size(f'{{{head}"then":[{",".join(op.text for op in operations)}]}}')
+        ok = await self.transport.request("POST", f"{self.room_path}/txn", body, present(owner=owner), timeout=timeout)
+        if ok["applied"]:
+            return ok
+        if conditions or len(guards) > 1:
+            await _confirm(guards, timeout)
+        if not conditions:
+            raise lock_lost(guards[-1].place[1], "the servers have refused a write under it")
+        raise ConclaveError("conflict", "what the function has read has changed")
+
+    async def change(self, key: str, function: Callable[[Any], object], default: Any, options: WriteOptions) -> Any:
+        if options.get("if_rev") is not None:
+            raise bad_request("if_rev: change sets its own condition")
+
+        async def attempt(left: Callable[[], float]) -> Any:
+            entry = await self.entry(key, left())
+            old = entry["value"] if entry else default
+            result = changed(key, function, old)
+            if result is not KEEP:
+                once: WriteOptions = {**options, "if_rev": entry["rev"] if entry else 0, "timeout": left()}
+                if result is DELETE:
+                    await self.write("delete", key, {**once, "ttl": None})
+                else:
+                    await self.write("put", key, once, value=result)
+            return returned(result, old)
+
+        return await self._until_no_conflict(attempt, options.get("timeout"), f"the key {key!r}")
+
+    async def transact(self, run: Callable[[Draft, Reads], Awaitable[T]], timeout: float | None) -> T:
+        async def attempt(left: Callable[[], float]) -> T:
+            reads = Reads(self, left)
+            draft = Draft(reads)
+            try:
+                result = await run(draft, reads)
+            except Exception as error:
+                # The reads are separate requests, so the function may have failed on a state that never existed.
+                if len(draft.conditions) > 1 and not isinstance(error, ConclaveError):
+                    await self._commit([], draft.conditions, left())
+                raise
+            finally:
+                draft.over = True
+            if draft.operations or draft.conditions:
+                await self._commit(draft.operations, draft.conditions, left())
+            return result
+
+        return await self._until_no_conflict(attempt, timeout, "what the transaction reads")
+
+    async def _until_no_conflict(
+        self, attempt: Callable[[Callable[[], float]], Awaitable[T]], timeout: float | None, what: str
+    ) -> T:
+        deadline, conflicts = now() + self._timeout(timeout), itertools.count()
+
+        def left() -> float:
+            if now() >= deadline:
+                raise ConclaveError("conflict", f"{what} could not be changed before the timeout", "safe")
+            return max(0, deadline - now())
+
+        while True:
+            try:
+                return await attempt(left)
+            except ConclaveError as error:
+                if error.code != "conflict" or error.retry != "never":
+                    raise
+                pause = backoff(next(conflicts), 0.005, 0.3)
+                if now() + pause >= deadline:
+                    raise ConclaveError("conflict", f"others kept changing {what}", "safe") from error
+                await self.transport.sleep(pause)
+
+    def _timeout(self, timeout: float | None) -> float:
+        return self.transport.timeout if timeout is None else seconds("timeout", timeout)
+
+    async def open(
+        self, lasting: bool, idle_timeout: float | None, grace: float | None, linger: float | None, profile: str | None
+    ) -> None:
+        body = present(lasting=lasting or None, profile=profile, idle_timeout_ms=millis("idle_timeout", idle_timeout))
+        body |= present(grace_ms=millis("grace", grace), linger_ms=millis("linger", linger))
+        await self.transport.request("PUT", self.room_path, body)
+
+    async def end(self) -> None:
+        await self.transport.request("DELETE", self.room_path)
+
+    async def peers(self) -> list[Peer]:
+        peers, _ = await self._list(f"{self.room_path}/peers", "peers", {}, None)
+        return [to_peer(p) for p in sorted(peers, key=lambda p: p["joined_rev"])]
+
+    async def send(self, topic: str, data: object, to: Mapping[str, Sequence[str]] | None) -> None:
+        body = message(topic, data, to, ephemeral=False)
+        if self.guards:
+            await self._write_one(Operation.of({"do": "send", **body}), self.transport.timeout)
+        else:
+            await self.transport.request("POST", f"{self.room_path}/messages", body)
+
+
+class Reads:
+    """What one run of a transaction's function has read. An async function loads before it reads."""
+
+    def __init__(self, remote: Remote, left: Callable[[], float]) -> None:
+        self._remote = remote
+        self._left = left
+        self._keys: dict[Place, Object | None] = {}
+        self._lists: dict[Place, tuple[list[Object], int]] = {}
+
+    async def load(self, place: Place, is_prefix: bool) -> None:
+        (store, name), remote = place, self._remote.in_store(place[0])
+        # The first result stays, also among concurrent reads: the conditions must be those of what the function saw.
+        if is_prefix and place not in self._lists:
+            entries, _ = self._lists.setdefault(place, await remote.entries(name, self._left()))
+            for entry in entries:
+                self._keys.setdefault((store, entry["key"]), entry)
+        elif not is_prefix and place not in self._keys:
+            found = None if self._is_listed(place) else await remote.entry(name, self._left())
+            self._keys.setdefault(place, None if self._is_listed(place) else found)
+
+    def _is_listed(self, place: Place) -> bool:
+        return any(store == place[0] and place[1].startswith(prefix) for store, prefix in self._lists)
+
+    def entry(self, place: Place) -> Object | None:
+        finish(self.load(place, is_prefix=False))
+        return self._keys[place]
+
+    def entries(self, store: str, prefix: str) -> tuple[list[Object], int]:
+        finish(self.load((store, prefix), is_prefix=True))
+        return self._lists[store, prefix]
+
+
+async def _confirm(locks: list[HttpLock], timeout: float) -> None:
+    for lock in locks:
+        try:
+            await lock._renew(timeout)
+        except ConclaveError as error:
+            if error.code == "not_holder":
+                raise lock_lost(lock.place[1], error.message) from error
+            raise
+
+
+def _is_absent(error: ConclaveError) -> bool:
+    """Tell a missing key or store from a missing route, which means that the server's URL is wrong."""
+    return error.code == "not_found" and ("key" in error.details or "store" in error.details)

@@ -1,0 +1,99 @@
+"""What the function of `transact` reads and writes through."""
+
+from __future__ import annotations
+
+import copy
+import inspect
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ._arguments import present, segment
+from ._draft import ABSENT, Draft
+from ._errors import bad_request
+from ._model import Place
+from ._operations import message, operation
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+T = TypeVar("T")
+
+
+class _Writes:
+    def __init__(self, draft: Draft, store: str, fences: Mapping[Place, int]) -> None:
+        self._draft = draft
+        self._store = store
+        self._fences = fences
+
+    def store(self, name: str) -> Self:
+        """Return the same transaction for another store."""
+        other = copy.copy(self)
+        other._store = name
+        return other
+
+    def set(self, key: str, value: object, *, ttl: float | None = None) -> None:
+        """Replace a value. With `ttl`, the entry is deleted after that many seconds."""
+        place = self._place(key)
+        self._draft.write(operation("put", place, {"ttl": ttl}, self._fences.get(place), {"value": value}))
+
+    def delete(self, key: str) -> None:
+        """Delete a key, if it exists."""
+        place = self._place(key)
+        self._draft.write(operation("delete", place, {}, self._fences.get(place), {}))
+
+    def delete_prefix(self, prefix: str) -> None:
+        """Delete all keys that start with `prefix`."""
+        if not isinstance(prefix, str):
+            raise bad_request(f"prefix: must be a string, not {type(prefix).__name__}")
+        fences = {key: n for (store, key), n in self._fences.items() if store == self._store and key.startswith(prefix)}
+        self._draft.write({"do": "delete", "store": self._store, "prefix": prefix, **present(fences=fences or None)})
+
+    def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
+        """Send a message if the transaction commits."""
+        self._draft.write({"do": "send", **message(topic, data, to, ephemeral=False)})
+
+    def _place(self, key: str) -> Place:
+        segment("key", key)
+        return self._store, key
+
+
+class Transaction(_Writes):
+    """Reads include the transaction's own writes. It commits only if everything that it has read is unchanged."""
+
+    def get(self, key: str, default: Any = None) -> Any:
+        """Return the value of a key, or `default` if the key is absent."""
+        value = self._draft.read(self._place(key))
+        return default if value is ABSENT else value
+
+    def to_dict(self, prefix: str = "") -> dict[str, Any]:
+        """Return the values of all keys that start with `prefix`. A key that is added meanwhile is a conflict, too."""
+        return self._draft.read_all(self._store, prefix)
+
+
+class AsyncTransaction(_Writes):
+    """The `Transaction` of an `AsyncClient`. Its reads are requests, so they are awaited."""
+
+    def __init__(
+        self, draft: Draft, store: str, fences: Mapping[Place, int], load: Callable[[Place, bool], Awaitable[None]]
+    ) -> None:
+        super().__init__(draft, store, fences)
+        self._load = load
+
+    async def get(self, key: str, default: Any = None) -> Any:
+        """Return the value of a key, or `default` if the key is absent."""
+        await self._load(self._place(key), False)
+        value = self._draft.read(self._place(key))
+        return default if value is ABSENT else value
+
+    async def to_dict(self, prefix: str = "") -> dict[str, Any]:
+        """Return the values of all keys that start with `prefix`. A key that is added meanwhile is a conflict, too."""
+        await self._load((self._store, prefix), True)
+        return self._draft.read_all(self._store, prefix)
+
+
+def not_async(result: T) -> T:
+    """Refuse the result of an async function, whose writes would be lost in silence."""
+    if inspect.iscoroutine(result):
+        result.close()
+        raise bad_request("the function of this transact must not be async")
+    return result

@@ -1,0 +1,148 @@
+"""`change` and `transact`, in all three clients."""
+
+import asyncio
+import inspect
+
+import pytest
+
+import conclave
+from conclave import ConclaveError
+
+
+@pytest.fixture(params=["room", "backend", "http"])
+def call(request, room, backend, http):
+    """Call a method of one of the clients."""
+    client = {"room": room, "backend": backend, "http": http}[request.param]
+
+    async def run(method, *arguments, **options):
+        method = getattr(client, method)
+        if inspect.iscoroutinefunction(method):
+            return await method(*arguments, **options)
+        return await asyncio.to_thread(method, *arguments, **options)
+
+    run.kind = request.param
+    return run
+
+
+async def test_a_function_that_edits_its_argument_stores_the_edit(call, backend):
+    default = {"a": [1]}
+    for _ in range(2):  # the second edit has no effect
+        assert await call("change", "k", lambda d: d.update(b=2), default) == {"a": [1], "b": 2}
+    for _ in range(2):
+        assert await call("change", "k", lambda d: d["a"].clear()) == {"a": [], "b": 2}
+    assert (backend.get("k"), default) == ({"a": [], "b": 2}, {"a": [1]})
+
+
+async def test_none_without_an_edit_stores_null(call, backend, caplog):
+    await call("set", "k", {"a": 1})
+    assert await call("change", "k", lambda d: d.get("b")) is None
+    assert backend.to_dict() == {"k": None}
+    assert "conclave.KEEP" in caplog.text
+
+
+async def test_change_can_decline_and_delete(call, backend):
+    assert await call("change", "k", lambda _: conclave.KEEP, 7) == 7
+    assert backend.to_dict() == {}
+    await call("set", "k", [1])
+    assert await call("change", "k", lambda old: old.append(2) or conclave.KEEP) == [1]
+    assert backend.entry("k").version == 1
+    assert await call("change", "k", lambda _: conclave.DELETE, ttl=5) is None
+    assert backend.to_dict() == {}
+
+
+async def test_a_transaction_reads_its_own_writes(call, backend, room):
+    messages = room.messages("news")
+    await call("set", "vote/a", 1)
+    await call("set", "vote/b", 2)
+
+    def write(tx):
+        tx.delete_prefix("vote/a")
+        tx.set("vote/c", 3)
+        tx.store("notes").set("n", None, ttl=600)
+        tx.send("news", "counted")
+
+    def function(tx):
+        before = tx.to_dict("vote/")
+        write(tx)
+        return before, tx.to_dict("vote/"), tx.get("vote/a", "gone"), tx.store("notes").get("n", 0)
+
+    async def async_function(tx):
+        before = await tx.to_dict("vote/")
+        write(tx)
+        return before, await tx.to_dict("vote/"), await tx.get("vote/a", "gone"), await tx.store("notes").get("n", 0)
+
+    result = await call("transact", async_function if call.kind == "http" else function)
+    assert result == ({"vote/a": 1, "vote/b": 2}, {"vote/b": 2, "vote/c": 3}, "gone", None)
+    assert backend.to_dict() == result[1]
+    assert backend.store("notes").entry("n").expires_at
+    assert call.kind == "room" or (await anext(messages)).data == "counted"
+
+
+async def test_a_key_that_appears_under_a_listed_prefix_is_a_conflict(call, backend):
+    def count(tx, votes):
+        if not votes:
+            backend.set("vote/late", 1)
+        tx.set("count", len(votes))
+
+    async def async_count(tx):
+        count(tx, await tx.to_dict("vote/"))
+
+    await call("transact", async_count if call.kind == "http" else lambda tx: count(tx, tx.to_dict("vote/")))
+    assert backend.get("count") == 1
+
+
+async def test_a_transaction_that_raises_or_is_over_writes_nothing(call, backend):
+    with pytest.raises(ZeroDivisionError):
+        await call("transact", lambda tx: (tx.set("k", 1), 1 / 0))
+    leaked = await call("transact", lambda tx: tx)
+    with pytest.raises(ConclaveError, match="transaction is over"):
+        leaked.set("k", 1)
+    assert backend.to_dict() == {}
+
+
+async def test_an_async_function_is_refused_where_it_would_not_be_awaited(room, backend):
+    async def function(tx):
+        tx.set("k", 1)
+
+    with pytest.raises(ConclaveError, match="must not be async"):
+        await room.transact(function)
+    with pytest.raises(ConclaveError, match="must not be async"):
+        backend.transact(function)
+
+
+async def test_endless_conflicts_end_with_the_timeout(room, backend):
+    def function(tx):
+        tx.set("copy", tx.get("n"))
+        backend.add("n")
+
+    with pytest.raises(ConclaveError, match="conflict") as caught:
+        backend.transact(function, timeout=2)
+    assert (caught.value.retry, backend.get("copy")) == ("safe", None)
+
+
+async def test_calls_that_wait_together_see_each_other_and_get_their_own_results(room):
+    def double(tx):
+        tx.set("n", tx.get("n") * 2)
+        return tx.get("n")
+
+    rev = (await room.set("start", 0)) or room.entry("start").rev
+    results = await asyncio.gather(
+        room.change("n", lambda n: n + 1, 0),
+        room.change("n", lambda n: n + 1),
+        room.transact(double),
+        room.add("n", 10),
+        room.add("n", 10),
+        room.change("n", lambda n: n + 1),
+        room.delete("n"),
+        room.delete("n"),
+    )
+    assert results == [1, 2, 4, 14, 24, 25, True, False]
+    await room.set("end", 0)
+    assert room.entry("end").rev - rev == 3, "only the change after add has to wait for a response"
+
+
+async def test_a_function_does_not_fail_on_a_write_that_is_refused(room):
+    results = await asyncio.gather(
+        room.set("k", "x" * 70_000), room.change("k", lambda n: n + 1, 0), room.add("k"), return_exceptions=True
+    )
+    assert (results[0].code, results[1:]) == ("limit_exceeded", [1, 2])
