@@ -16,8 +16,8 @@ Future<void> main(List<String> arguments) async {
   // Only the holder of a lock can write its key.
   await Future.wait([
     for (final (i, room) in rooms.indexed)
-      room.lock('stage', (lock) async {
-        await room.set('stage', names[i]);
+      room.fenced('stage', (held) async {
+        await held.set('stage', names[i]);
         print('${room['stage']} has the stage');
       }),
   ]);

@@ -8,6 +8,7 @@ export 'src/locks.dart' show ConclaveLock;
 export 'src/model.dart';
 export 'src/room.dart' show ConclaveRoom;
 export 'src/socket.dart';
-export 'src/store.dart' show ConclaveStore;
+export 'src/store.dart' show ConclaveChange, ConclaveFenced, ConclaveStore;
 export 'src/tally.dart' show ConclaveTally;
+export 'src/transaction.dart' show ConclaveTransaction;
 export 'src/watch.dart' show ConclaveWatch;

@@ -78,6 +78,12 @@ Future<void> start(String program, List<String> arguments) async {
 String dartBlock(String path, [int index = 0]) =>
     RegExp(r'```dart\n([^]*?)```').allMatches(File(path).readAsStringSync()).elementAt(index)[1]!;
 
+/// Runs a program of the README, and returns its output.
+Future<String> runReadme(Node node, int index) {
+  final code = dartBlock('../README.md', index).replaceAll(defaultServer, node.url);
+  return run(Platform.executable, [(File('.dart_tool/readme$index.dart')..writeAsStringSync(code)).path]);
+}
+
 /// Runs [tests] with a node, and stops it even after an uncaught error.
 Future<void> withNode(Future<void> Function(Node node) tests) async {
   final done = Completer<void>();
@@ -126,11 +132,21 @@ class Node {
     return Node._(url, directory);
   }
 
+  Future<void> breakLock(String room, String key) async {
+    final client = HttpClient();
+    final request = await client.deleteUrl(Uri.parse('$url/v1/rooms/$room/locks/default/$key?break=true'));
+    await (await request.close()).drain<void>();
+    client.close();
+  }
+
   Future<ConclaveRoom> join(
     String name, {
     String? profile,
     String Function()? token,
     ConclaveWatch watch = const ConclaveWatch(),
+    bool observe = false,
+    bool roundFractions = false,
+    ConclaveConnector? connector,
   }) async {
     final room = await ConclaveRoom.join(
       name,
@@ -138,6 +154,9 @@ class Node {
       profile: profile,
       token: token,
       watch: watch,
+      observe: observe,
+      roundFractions: roundFractions,
+      connector: connector,
       timeout: patience,
     );
     _cleanups.add(room.leave);

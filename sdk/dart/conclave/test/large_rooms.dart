@@ -1,5 +1,3 @@
-import 'dart:io';
-
 import 'package:conclave/conclave.dart';
 
 import 'harness.dart';
@@ -41,8 +39,6 @@ Future<void> testLargeRooms(Node node) async {
   });
 
   await test("the README's poll runs", () async {
-    final code = dartBlock('../README.md', 1).replaceAll(defaultServer, node.url);
-    final program = File('.dart_tool/poll.dart')..writeAsStringSync(code);
-    expect(await run(Platform.executable, [program.path]), '1 here, chat: [I have voted]\n{pizza: 1}\n');
+    expect(await runReadme(node, 2), '1 here, chat: [I have voted]\n{pizza: 1}\n');
   });
 }

@@ -3,9 +3,14 @@ import 'package:conclave/conclave.dart';
 
 Future<void> main() async {
   final server = Uri.base.queryParameters['server']!;
-  final room = await ConclaveRoom.join('web/é', servers: [server], timeout: const Duration(minutes: 3));
+  final room = await ConclaveRoom.join(
+    'web/é',
+    servers: [server],
+    roundFractions: true,
+    timeout: const Duration(minutes: 3),
+  );
   try {
-    await room.lock('value', (_) => room.change<Map<String, Object?>>('value', (old) => {...?old, 'page': true}));
+    await room.fenced('value', (held) => held.change<Map<String, Object?>>('value', (old) => {...?old, 'page': true}));
     // The server of this page is not a node.
     await ConclaveRoom.join('r', servers: [Uri.base.origin], timeout: const Duration(seconds: 1));
   } on ConclaveException catch (e) {

@@ -109,8 +109,12 @@ Future<void> main() => withNode((node) async {
         await meeting.joinStore('call-1', 'Ada');
         await meeting.spotlight('track-2');
         await meeting.leaveStore();
+
+        // The user hangs up during the join. A peer that stayed would keep this program from ending.
+        final hasty = Meeting();
+        await Future.wait([hasty.joinStore('call-1', 'Bob'), hasty.leaveStore()]);
       }''');
     expect(await run(Platform.executable, [program.path]), 'spotlight: track-1\nspotlight: track-2\n');
-    await until(() => room['spotlight'] == 'track-2');
+    await until(() => room['spotlight'] == 'track-2' && room.peers.length == 1);
   });
 });

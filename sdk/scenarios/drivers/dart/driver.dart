@@ -39,6 +39,7 @@ class Client {
   final String name;
   ConclaveRoom? joined;
   final cancels = <String, Completer<void>>{};
+  final handles = <String, ConclaveFenced>{};
   final unlocks = <String, Future<void> Function()>{};
 
   ConclaveRoom get room => joined!;
@@ -50,7 +51,7 @@ class Client {
   Future<Json> run(Json call) async {
     late final key = call['key'] as String;
     late final topic = call['topic'] as String;
-    late final store = room.store(call['store'] as String? ?? 'default');
+    late final store = handles[call['under']] ?? room.store(call['store'] as String? ?? 'default');
     late final value = call['value'] == 'NaN' ? double.nan : decodeJson(call['value'] as String);
     Duration? duration(String field) => call[field] == null ? null : Duration(milliseconds: call[field] as int);
     final timeout = duration('deadline_ms');
@@ -66,6 +67,10 @@ class Client {
         room.wake();
       case 'read':
         return read();
+      case 'read_float':
+        return {'value': jsonEncode(room.get<double>(key))};
+      case 'clock':
+        return {'offset_ms': room.time.difference(DateTime.now()).inMilliseconds};
       case 'peers':
         return {'names': room.peers.map((peer) => peer.name ?? '').toList()..sort()};
       case 'peer_count':
@@ -95,8 +100,17 @@ class Client {
         final plus = call['plus'] as int;
         return written(switch (call['field']) {
           final String field => store.change<Json>(key, (old) => {...?old, field: (old?[field] as int? ?? 0) + plus}),
-          _ => store.change<int>(key, (old) => (old ?? 0) + plus),
+          _ => store.change<int>(key, (old) => (old ?? 0) + plus, timeout: timeout),
         });
+      case 'scale':
+        return written(store.change<double>(key, (old) => old! * (call['factor'] as num)));
+      case 'count':
+        final prefix = call['prefix'] as String;
+        await store.transact(
+          (tx) => tx
+            ..set(key, tx.toMap(prefix).length)
+            ..deletePrefix(prefix),
+        );
       case 'listen':
         room.messages(topic).listen((m) => notify('message', {'topic': m.topic, 'value': encodeJson(m.data)}));
       case 'send':
@@ -107,7 +121,7 @@ class Client {
         final id = room.peers.where((peer) => peer.name == call['name']).firstOrNull?.id;
         return {if (room.presence.containsKey(id)) 'value': encodeJson(room.presence[id])};
       case 'lock':
-        return lock(key, duration('wait_ms'));
+        return lock(key, duration('wait_ms'), call['fenced'] == true);
       case 'unlock':
         await unlocks.remove(key)?.call();
       case 'cancel':
@@ -172,11 +186,13 @@ class Client {
     }, (error, _) => stderr.writeln(error));
   }
 
-  Future<Json> lock(String key, Duration? wait) {
+  Future<Json> lock(String key, Duration? wait, bool fenced) {
     final entered = Completer<Json>();
     final unlocked = Completer<void>();
     late final Future<void> scope;
-    scope = room.lock(key, wait: wait, cancel: (cancels[key] = Completer()).future, (lock) async {
+    final form = fenced ? room.fenced<void> : room.lock<void>;
+    scope = form(key, wait: wait, cancel: (cancels[key] = Completer()).future, (ConclaveLock lock) async {
+      if (lock is ConclaveFenced) handles[key] = lock;
       unlocks[key] = () {
         unlocked.complete();
         return scope;

@@ -1,12 +1,14 @@
 import 'core.dart';
+import 'draft.dart';
 import 'exception.dart';
 import 'hub.dart';
-import 'json.dart';
 import 'replica.dart';
+import 'scope.dart';
 
 /// A key that one peer has at a time, such as a seat or a turn. It becomes free when its holder leaves the room.
-final class ConclaveClaim {
-  ConclaveClaim._(this._core, this._at) {
+interface class ConclaveClaim {
+  ConclaveClaim._(this._scope, this._at) {
+    if (!_core.claims.add(_at)) return;
     void follow(Object? _) => _isBoundToSelf
         ? _core.lease.hold(this, {'do': 'locks', 'store': _at.store, 'key': _at.key})
         : _core.lease.drop(this);
@@ -14,8 +16,10 @@ final class ConclaveClaim {
     follow(null);
   }
 
-  final Core _core;
+  final Scope _scope;
   final Place _at;
+
+  Core get _core => _scope.core;
 
   bool get _isBoundToSelf => holder != null && holder == _core.connection.peer;
 
@@ -31,14 +35,14 @@ final class ConclaveClaim {
 
   /// Takes the claim if it is free, and returns [mine]. A lost race is not an error. [value] is stored under the key.
   Future<bool> take({Object? value = true, Duration? timeout}) async {
-    final request = encodeRequest({
+    final put = {
       ..._request('put'),
       'value': value,
       'bind': true,
       'if': {'absent': true},
-    });
+    };
     try {
-      await _core.writer.add(() => request, timeout ?? _core.timeout);
+      await _scope.write(put, timeout);
     } on ConclaveException catch (e) {
       if (e.code != 'conflict') rethrow;
     }
@@ -46,18 +50,20 @@ final class ConclaveClaim {
   }
 
   /// Gives the claim back. Does nothing if this client does not have it.
-  Future<void> release({Duration? timeout}) async {
-    final request = _request('delete');
-    String? build() => _isBoundToSelf
-        ? encodeRequest({
-            ...request,
-            'if': {'rev': _core.replica.entry(_at)!.rev},
-          })
-        : null;
-    await _core.writer.add(build, timeout ?? _core.timeout, conditional: true);
+  Future<void> release({Duration? timeout}) {
+    final delete = _request('delete');
+    void build(Draft draft) {
+      if (_isBoundToSelf)
+        draft.write({
+          ...delete,
+          'if': {'rev': _core.replica.entry(_at)!.rev},
+        });
+    }
+
+    return _scope.attempt(build, timeout, leads: true);
   }
 
-  Json _request(String verb) => {'do': verb, 'store': _at.store, 'key': _at.key, 'fence': ?_core.fences[_at]};
+  Map<String, Object?> _request(String verb) => keyWrite(verb, _at, _scope.fences);
 }
 
-ConclaveClaim newClaim(Core core, Place at) => ConclaveClaim._(core, at);
+ConclaveClaim newClaim(Scope scope, Place at) => ConclaveClaim._(scope, at);

@@ -31,3 +31,27 @@ String randomId() {
   final secure = Random.secure();
   return [for (var i = 0; i < 8; i++) secure.nextInt(0x10000).toRadixString(16).padLeft(4, '0')].join();
 }
+
+/// The servers' time, estimated from the fastest response that had it.
+final class RoomClock {
+  int _offset = 0;
+  double _roundTrip = double.infinity;
+  int _takenAt = 0;
+
+  /// The samples on the present connection.
+  int samples = 0;
+
+  DateTime get time => DateTime.fromMillisecondsSinceEpoch(now() + _offset, isUtc: true);
+
+  /// Takes the time from a response, and reports whether another sample is worth a ping.
+  bool sample(String serverTime, int sentAt) {
+    const drift = 2e-4; // how fast a sample ages
+    final receivedAt = now();
+    if (receivedAt - sentAt < _roundTrip + drift * (receivedAt - _takenAt)) {
+      _offset = DateTime.parse(serverTime).millisecondsSinceEpoch - (sentAt + receivedAt) ~/ 2;
+      _roundTrip = (receivedAt - sentAt).toDouble();
+      _takenAt = receivedAt;
+    }
+    return ++samples < 4 && _roundTrip > 500;
+  }
+}

@@ -2,6 +2,7 @@ import 'dart:async';
 import 'dart:math';
 
 import 'clock.dart';
+import 'digits.dart';
 import 'exception.dart';
 import 'hub.dart';
 import 'json.dart';
@@ -39,6 +40,7 @@ final class Connection {
   final Hub _hub;
   final Replica _replica;
   final _client = randomId();
+  final clock = RoomClock();
   late final requests = Requests(_retry);
   late int _server = random.nextInt(urls.length);
 
@@ -78,6 +80,9 @@ final class Connection {
 
   String? get peer => welcome['peer'] as String?;
 
+  /// Whether the client can resume without a token. An observer cannot.
+  bool get _hasKey => _resume?['key'] != null;
+
   bool hasFeature(String name) => _lists('features', name);
 
   bool _lists(String field, String name) => (welcome[field] as List<Object?>? ?? const []).contains(name);
@@ -97,7 +102,7 @@ final class Connection {
     bool isCurrent() => attempt == _attempt;
     String? token;
     try {
-      if (_needsToken || _resume == null) token = (await _token?.call())?.trim();
+      if (_needsToken || !_hasKey) token = (await _token?.call())?.trim();
     } catch (e) {
       final message = "the application's token function has failed: $e";
       if (isCurrent()) _retry(ConclaveException('unauthenticated', message, retry: ConclaveRetry.safe));
@@ -152,7 +157,8 @@ final class Connection {
     _heardAt = now();
     _ping?.cancel();
     try {
-      final frame = decodeJson(text) as Json;
+      final exact = decodeJson(text);
+      final frame = (_replica.rounds ? roundFractions(exact) : exact) as Json;
       if (frame['id'] == null) return _replica.apply(frame);
       if (frame['id'] != _hello?['id']) return requests.receive(frame);
       if (frame['error'] case final Json error) return _turnedAway(errorFromWire(error));
@@ -165,7 +171,8 @@ final class Connection {
   void _greeted(Json ok) {
     final newPeer = peer != null && ok['peer_resumed'] != true;
     final newSession = _newSession;
-    _resume = {'session': ok['session'] as String, 'peer': ok['peer'], 'key': ok['resume_key'] ?? _resume?['key']};
+    final key = ok['resume_key'] ?? _resume?['key'];
+    _resume = ok['session'] == null ? null : {'session': ok['session'], 'peer': ?ok['peer'], 'key': ?key};
     _step?.cancel();
     welcome = ok;
     _replica.self = peer;
@@ -176,12 +183,14 @@ final class Connection {
     if (ok['stream_resumed'] != true) _replica.reset();
     status = ConclaveStatus.connected;
     requests.connected(_send, newPeer: newPeer);
+    clock.samples = 0;
+    if (clock.sample(ok['now'] as String, helloSentAt)) _askForTime();
     _hub.emit(Topic.status, ConclaveStatusChange(status, newPeer: newPeer, newSession: newSession));
   }
 
   void _turnedAway(ConclaveException e) {
     if (e.code == 'unauthenticated' && _token != null && !_tokenRefused) {
-      _tokenRefused = _needsToken || _resume == null;
+      _tokenRefused = _needsToken || !_hasKey;
       _needsToken = true;
       return _dial();
     }
@@ -235,7 +244,13 @@ final class Connection {
     if (_pausing) return _dial();
     if (!isConnected || (_ping?.isActive ?? false)) return;
     _ping = after(_pingTimeout, () => _retry(unavailable('the server has not responded to a ping')));
-    _send('{"id":${requests.nextId()},"do":"ping"}');
+    _askForTime();
+  }
+
+  void _askForTime() {
+    final sentAt = now();
+    final pong = requests.add('{"do":"ping"}', Delivery.once).response;
+    pong.then((ok) => clock.sample(ok['now'] as String, sentAt) ? _askForTime() : null).ignore();
   }
 
   void _check() {

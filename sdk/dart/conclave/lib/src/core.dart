@@ -3,6 +3,7 @@ import 'dart:async';
 import 'connection.dart';
 import 'hub.dart';
 import 'lease.dart';
+import 'locks.dart';
 import 'replica.dart';
 import 'watch.dart';
 import 'writer.dart';
@@ -11,7 +12,7 @@ import 'writer.dart';
 final class Core {
   Core(this.hub, this.replica, this.connection, this.timeout, this.selection)
     : lease = Lease(connection, replica, hub) {
-    writer = Writer(connection, replica, lease, hub);
+    writer = Writer(connection, replica, selection, lease, hub);
     connection.onSessionLost = (error) {
       writer.failWaiting(error);
       lease.end();
@@ -24,11 +25,15 @@ final class Core {
   final Selection selection;
   final Lease lease;
   late final Writer writer;
+  late final locks = Locks(this);
+
+  /// The keys that the application has used as claims.
+  final claims = <Place>{};
 
   /// The default time limit of a write.
   final Duration timeout;
 
-  /// The fences of the locks whose functions are running. A lost lock keeps its fence, so that its writes fail.
+  /// The fences that `lock` lends to all writes of their keys. A lost lock keeps its fence, so that its writes fail.
   final fences = <Place, int>{};
 
   /// Waits for [work], but only for as long as the connection lasts.

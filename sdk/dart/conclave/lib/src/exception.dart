@@ -33,6 +33,8 @@ final class ConclaveException implements Exception {
 
 const roomLeft = ConclaveException('unavailable', 'the room was left');
 
+const peerReplaced = ConclaveException('lock_timeout', 'this peer was away for longer than its grace period');
+
 ConclaveException badRequest(String message) => ConclaveException('bad_request', message);
 
 ConclaveException unavailable(String message) => ConclaveException('unavailable', message, retry: ConclaveRetry.safe);

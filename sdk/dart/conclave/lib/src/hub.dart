@@ -1,7 +1,7 @@
 import 'dart:async';
 
 /// What listeners can wait for, apart from single keys, stores and message topics.
-enum Topic { status, peers, locks, snapshot, presence, lease, errors, peerArrived, peerCount, tally }
+enum Topic { status, peers, locks, snapshot, presence, lease, errors, peerArrived, peerCount, tally, closing }
 
 /// Passes notifications between the parts of a room, and to the application's streams.
 ///
@@ -48,7 +48,10 @@ final class Hub {
           paused = false;
           refresh();
         };
-        return [for (final topic in topics) on(topic, (_) => paused ? null : refresh())];
+        return [
+          for (final topic in topics) on(topic, (_) => paused ? null : refresh()),
+          on(Topic.closing, (_) => refresh()), // `await for` is paused while its body runs
+        ];
       });
 
   /// Returns a stream that calls [start] for each listener, and the functions that it returns when that cancels.
@@ -70,6 +73,7 @@ final class Hub {
 
   /// Ends all streams.
   void close() {
+    emit(Topic.closing);
     _closed = true;
     _listeners.clear();
     for (final controller in [..._controllers]) {

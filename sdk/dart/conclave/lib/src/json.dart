@@ -68,10 +68,11 @@ String encodeJson(Object? value) {
 }
 
 /// Encodes a request, and refuses one that is so large that the servers would end the room.
-String encodeRequest(Json request) {
+String encodeRequest(Json request) => checkSize(encodeJson(request));
+
+String checkSize(String text) {
   const max = 2 << 20;
   const roomForId = 32;
-  final text = encodeJson(request);
   if (text.length * 3 + roomForId > max && utf8.encode(text).length + roomForId > max) {
     throw const ConclaveException('limit_exceeded', 'a request can have at most 2 MiB', details: {'max': max});
   }

@@ -1,33 +1,55 @@
 import 'dart:async';
 import 'dart:math';
 
+import 'batch.dart';
 import 'clock.dart';
 import 'core.dart';
 import 'exception.dart';
 import 'hub.dart';
 import 'json.dart';
+import 'nesting.dart';
 import 'replica.dart';
 import 'requests.dart';
 
 /// A grant of a lock, as the function that runs under it sees it.
-final class ConclaveLock {
-  ConclaveLock._(this.fence, this._isOver);
-
+abstract interface class ConclaveLock {
   /// Grows with each grant of this lock. Other systems can refuse a smaller one than they have already seen.
-  final int fence;
-
-  final bool Function() _isOver;
-  final _lost = Completer<ConclaveException>();
-  bool _ended = false;
+  int get fence;
 
   /// Completes with the reason if the lock is lost while the function runs. It never completes with an error.
-  Future<ConclaveException> get lost => _lost.future;
+  Future<ConclaveException> get lost;
 
   /// Whether the lock can still be trusted. It reads the clock, so it is also correct right after a suspension.
-  bool get isHeld => !_ended && !_isOver();
+  bool get isHeld;
+}
+
+final class Grant implements ConclaveLock {
+  Grant._(this._core, this.at, this.fence);
+
+  final Core _core;
+  final Place at;
+  @override
+  final int fence;
+  final _lost = Completer<ConclaveException>();
+  bool _ended = false;
+  ConclaveException? loss;
+
+  /// Whether its function has not returned yet.
+  bool isRunning = true;
+
+  @override
+  Future<ConclaveException> get lost => _lost.future;
+
+  @override
+  bool get isHeld => !_ended && !_core.lease.isOver;
+
+  void check() {
+    if (!isHeld) throw loss ?? ConclaveException('stale_fence', 'the lock "${at.key}" is no longer held');
+  }
 }
 
 const _longestWait = 24 * 60 * 60 * 1000;
+const _gone = ConclaveException('stale_fence', 'the servers have ended this grant of the lock');
 const _waitOver = ConclaveException('lock_timeout', 'the wait for the lock is over');
 
 /// The locks of a room. The servers see one owner for each peer, so the callers of one room take turns here.
@@ -39,7 +61,14 @@ final class Locks {
   /// For each lock, the end of the last caller's turn.
   final _turns = <Place, Future<void>>{};
 
-  Future<T> run<T>(Place at, FutureOr<T> Function(ConclaveLock) body, Duration? wait, Future<void>? cancel) async {
+  /// Runs [body] under a lock. If it is [fenced], no other caller gets its fence, and a loss fails the call.
+  Future<T> run<T>(
+    Place at,
+    FutureOr<T> Function(Grant) body,
+    Duration? wait,
+    Future<void>? cancel, {
+    required bool fenced,
+  }) async {
     if (_core.writer.refusal case final error?) throw error;
     final before = _turns[at];
     if (before != null && wait != null && wait <= Duration.zero) {
@@ -59,36 +88,40 @@ final class Locks {
     final grant = waiter.acquire(before);
     final int fence;
     try {
-      fence = await Future.any([grant, waiter.abandoned]);
+      final outcome = Future.any([grant, waiter.abandoned]);
+      final outer = enclosingGrants.where((outer) => outer._core == _core && outer.at == at).firstOrNull;
+      if (outer != null && wait == null) await refuseNesting(outer, outcome, _core.hub);
+      fence = await outcome;
     } on ConclaveException {
+      waiter.abandon();
       // The grant may still arrive. The turn lasts until it has been released.
-      unawaited(grant.then((fence) => _release(at, fence), onError: (Object _) {}).whenComplete(endTurn));
+      unawaited(grant.then<void>((fence) => _release(at, fence), onError: (Object _) {}).whenComplete(endTurn));
       rethrow;
     } finally {
       waiter.stopTimers();
     }
-    return _hold(at, fence, body, endTurn);
+    return _hold(Grant._(_core, at, fence), body, endTurn, fenced);
   }
 
-  Future<T> _hold<T>(Place at, int fence, FutureOr<T> Function(ConclaveLock) body, void Function() endTurn) async {
+  Future<T> _hold<T>(Grant lock, FutureOr<T> Function(Grant) body, void Function() endTurn, bool fenced) async {
     final Core(:lease, :replica, :hub) = _core;
-    final lock = ConclaveLock._(fence, () => lease.isOver);
+    final Grant(:at, :fence) = lock;
     Future<void>? released;
     Future<void> release() {
       lock._ended = true;
       lease.drop(lock);
-      return released ??= _release(at, fence);
+      return released ??= _release(at, fence).then((wasHeld) => lock.loss ??= wasHeld ? null : _gone);
     }
 
     void lose(String why) {
       if (lock._ended) return;
-      lock._lost.complete(ConclaveException('stale_fence', why));
+      lock._lost.complete(lock.loss = ConclaveException('stale_fence', why));
       unawaited(release()); // the servers still have the lock if only this client's clock has run out
     }
 
     // The local copy never has the lock of a key that this peer may not read.
     var seen = false;
-    void gone() => lose('the servers have ended this grant of the lock');
+    void gone() => lose(_gone.message);
     void check(Object? _) {
       if (lease.isOver) lose('this peer has left the room, or was without a connection for too long');
       if (replica.hasGrant(at, fence)) {
@@ -99,24 +132,30 @@ final class Locks {
     }
 
     final stops = [hub.on(Topic.locks, check), hub.on(Topic.lease, check)];
-    _core.fences[at] = fence;
+    if (!fenced) _core.fences[at] = fence;
+    final T result;
     try {
       lease.hold(lock, _request('validate', at, fence), gone);
       check(null);
       if (lock._ended) throw await lock.lost;
-      return await body(lock);
+      result = await awaitLockFunction(lock, () => body(lock));
+      if (fenced) check(null);
     } finally {
+      lock.isRunning = false;
       _core.fences.remove(at);
       for (final stop in stops) {
         stop();
       }
       await _core.whileConnected(release().whenComplete(endTurn));
     }
+    if (lock.loss case final loss? when fenced) throw loss;
+    return result;
   }
 
-  /// Releases a grant after the writes that were made under it. An error means that it had already ended.
-  Future<void> _release(Place at, int fence) =>
-      _core.writer.add(() => encodeJson(_request('release', at, fence)), null).then((_) {}, onError: (Object _) {});
+  /// Releases a grant after the writes that were made under it. Returns false if the servers had already ended it.
+  Future<bool> _release(Place at, int fence) => _core.writer
+      .add(Write.alone(_request('release', at, fence)), null)
+      .then((_) => true, onError: (Object e) => e is! ConclaveException || e.code != 'not_holder');
 }
 
 Json _request(String verb, Place at, int fence) => {'do': verb, 'store': at.store, 'key': at.key, 'fence': fence};
@@ -164,8 +203,15 @@ final class _Waiter {
       final sentAt = now();
       final body = encodeRequest({'do': 'acquire', 'store': _at.store, 'key': _at.key, 'wait_ms': wait});
       final request = _acquire = _core.connection.requests.add(body, Delivery.peer);
-      final fence = (await request.response)['fence'] as int;
-      if (await _isCurrent(fence, request.waited || !_core.replica.hasGrant(_at, fence) ? null : sentAt)) return fence;
+      try {
+        final fence = (await request.response)['fence'] as int;
+        final confirmedAt = request.waited || !_core.replica.hasGrant(_at, fence) ? null : sentAt;
+        if (await _isCurrent(fence, confirmedAt)) return fence;
+      } on ConclaveException catch (e) {
+        // A wait without a limit continues as the new peer after an outage, and any wait after a day.
+        final isDayOver = e.code == 'lock_timeout' && wait == _longestWait && now() - sentAt > _longestWait - 60000;
+        if (!isDayOver && !(e == peerReplaced && _until == null)) rethrow;
+      }
     }
     throw _waitOver;
   }

@@ -64,6 +64,7 @@ final class ConclaveEntry {
       version = json['version'] as int,
       rev = json['rev'] as int,
       by = ConclaveAuthor.fromJson(json['by'] as Map<String, Object?>),
+      expiresAt = DateTime.tryParse(json['expires_at'] as String? ?? ''),
       boundTo = json['bound_to'] as String?;
 
   /// The key.
@@ -80,6 +81,9 @@ final class ConclaveEntry {
 
   /// The author of the last write.
   final ConclaveAuthor by;
+
+  /// When the entry is deleted, if it was written with a `ttl`. Compare it with the room's `time`.
+  final DateTime? expiresAt;
 
   /// The peer whose departure deletes the entry.
   final String? boundTo;

@@ -1,9 +1,15 @@
+import 'digits.dart';
 import 'hub.dart';
 import 'json.dart';
 import 'model.dart';
 
 /// A key in a store. It is also the topic under which the key's changes are announced.
 typedef Place = ({String store, String key});
+
+final _exactValues = Expando<Object>();
+
+/// Returns the value of an entry of the local copy with all its digits.
+Object? exactValue(ConclaveEntry entry) => _exactValues[entry] ?? entry.value;
 
 final class _State {
   final stores = <String, Map<String, ConclaveEntry>>{};
@@ -15,7 +21,10 @@ final class _State {
 
   Iterable<Place> get places => stores.entries.expand((s) => s.value.keys.map((key) => (store: s.key, key: key)));
 
-  void put(String store, Json entry) => (stores[store] ??= {})[entry['key'] as String] = ConclaveEntry.fromJson(entry);
+  void put(String store, Json json) {
+    final entry = (stores[store] ??= {})[json['key'] as String] = ConclaveEntry.fromJson(json);
+    if (unrounded(json) case final exact when !identical(exact, json)) _exactValues[entry] = exact['value'];
+  }
 
   void keep(Json json) {
     final message = ConclaveKeptMessage.fromJson(json);
@@ -27,8 +36,10 @@ final class _State {
 
 /// The local copy of a room. It always shows one whole revision.
 final class Replica {
-  Replica(this._hub);
+  Replica(this._hub, {required this.rounds});
 
+  /// Whether the application sees all fractions as doubles.
+  final bool rounds;
   final Hub _hub;
   _State _state = _State();
   _State? _pages;
@@ -123,6 +134,9 @@ final class Replica {
         state == 'left' ? peers.remove(peer['peer']) : _state.putPeer(peer);
         changed.add(Topic.peers);
         if (state == 'joined' || state == 'attached') notices.add((Topic.peerArrived, peer['peer'] as String));
+      case {'type': 'session', 'state': 'ended'} when self == null: // an observer stays for the next session
+        changed.addAll([..._state.places, for (final topic in _state.kept.keys) (kept: topic), Topic.peers]);
+        _state = _State();
       case {'type': 'message_deleted', 'topic': final String topic}:
         _state.kept[topic]?.remove(event['id']);
         changed.add((kept: topic));
@@ -130,7 +144,7 @@ final class Replica {
         _state.keep(event);
         changed.add((kept: topic));
         // The sender gets a kept message for its list, even if it has not asked for an echo.
-        if (from['peer'] != self || event['echo'] == true) notices.add(_message(event));
+        if (self == null || from['peer'] != self || event['echo'] == true) notices.add(_message(event));
       case {'type': 'message'}:
         notices.add(_message(event));
     }

@@ -77,10 +77,7 @@ final class Requests {
 
   /// Repeats the open requests on a new socket.
   void connected(void Function(String text) send, {required bool newPeer}) {
-    if (newPeer) {
-      const error = ConclaveException('lock_timeout', 'this peer was away for longer than its grace period');
-      _drop(error, only: Delivery.peer);
-    }
+    if (newPeer) _drop(peerReplaced, only: Delivery.peer);
     _send = send;
     _open.where((request) => request._pause == null).toList().forEach(_transmit);
   }

@@ -1,6 +1,7 @@
 import 'dart:async';
 
 import 'address.dart';
+import 'batch.dart';
 import 'clock.dart';
 import 'connection.dart';
 import 'core.dart';
@@ -11,6 +12,7 @@ import 'model.dart';
 import 'presence.dart';
 import 'replica.dart';
 import 'requests.dart';
+import 'scope.dart';
 import 'socket.dart';
 import 'socket_io.dart' if (dart.library.js_interop) 'socket_web.dart';
 import 'store.dart';
@@ -23,8 +25,8 @@ import 'watch.dart';
 /// room.watch('slide').listen(print);
 /// await room.change<int>('slide', (n) => (n ?? 0) + 1);
 /// ```
-final class ConclaveRoom extends ConclaveStore {
-  ConclaveRoom._(this._core) : _presence = Presence(_core), super.internal(_core, 'default');
+interface class ConclaveRoom extends ConclaveStore {
+  ConclaveRoom._(this._core) : _presence = Presence(_core), super.internal(Scope(_core), 'default');
 
   final Core _core;
   final Presence _presence;
@@ -42,6 +44,9 @@ final class ConclaveRoom extends ConclaveStore {
   /// [keep] says how many messages each topic keeps for late joiners, and needs the right `open`. [watch] limits what
   /// this client receives.
   ///
+  /// With [observe], the client watches the room without becoming a peer, and cannot hold locks or claims. With
+  /// [roundFractions], every fraction is read as the nearest double, and never as an `ExactNumber`.
+  ///
   /// [timeout] limits the join, and is the default for each write. [connector] replaces the platform's WebSocket.
   static Future<ConclaveRoom> join(
     String room, {
@@ -54,6 +59,8 @@ final class ConclaveRoom extends ConclaveStore {
     Duration? grace,
     Duration? linger,
     bool lasting = false,
+    bool observe = false,
+    bool roundFractions = false,
     Map<String, int>? keep,
     ConclaveWatch watch = const ConclaveWatch(),
     Duration timeout = const Duration(seconds: 10),
@@ -68,11 +75,12 @@ final class ConclaveRoom extends ConclaveStore {
       'grace_ms': ?grace?.inMilliseconds,
       'linger_ms': ?linger?.inMilliseconds,
       if (lasting) 'lasting': true,
+      if (observe) 'observe': true,
       'keep': ?keep,
       ...selection.hello,
     });
     final hub = Hub();
-    final replica = Replica(hub);
+    final replica = Replica(hub, rounds: roundFractions);
     final urls = socketUrls(room, servers);
     final connection = Connection(
       urls,
@@ -117,11 +125,16 @@ final class ConclaveRoom extends ConclaveStore {
   /// Every change of [status]. The last one is [ConclaveStatus.closed].
   Stream<ConclaveStatusChange> get statusChanges => _core.hub.events(Topic.status);
 
-  /// Errors that no call waits for: refusals of presence values and of ephemeral messages.
+  /// Errors that no call waits for: refusals of presence values and of ephemeral messages, and nested locks.
   Stream<ConclaveException> get errors => _core.hub.events(Topic.errors);
 
   /// The id of this client's peer. It changes after an outage that is longer than the grace period.
-  String get peerId => _core.connection.peer!;
+  ///
+  /// An observer has none, so for it this throws `bad_request`.
+  String get peerId => _core.connection.peer ?? (throw badRequest('an observer is not a peer'));
+
+  /// The time on the servers' clock, which is the same for everybody in the room.
+  DateTime get time => _core.connection.clock.time;
 
   /// The peers in the room, including this one.
   List<ConclavePeer> get peers => List.unmodifiable(_core.replica.peers.values);
@@ -136,7 +149,8 @@ final class ConclaveRoom extends ConclaveStore {
   Stream<int> watchPeerCount() => _core.hub.state(Topic.peerCount, [Topic.peers, Topic.peerCount], () => peerCount);
 
   /// Returns another store of this room. It exists on the servers once it has a key.
-  ConclaveStore store(String name) => name == 'default' ? this : _stores[name] ??= ConclaveStore.internal(_core, name);
+  ConclaveStore store(String name) =>
+      name == 'default' ? this : _stores[name] ??= ConclaveStore.internal(Scope(_core), name);
 
   /// Sends a message to the other peers, or only to the peers whose ids are in [to]. With [echo], this one gets it too.
   ///
@@ -151,16 +165,9 @@ final class ConclaveRoom extends ConclaveStore {
     Duration? timeout,
   }) async {
     if (_core.writer.refusal case final error?) throw error;
-    final request = encodeRequest({
-      'do': 'send',
-      'topic': topic,
-      'data': data,
-      if (to != null) 'to': {'peers': to},
-      if (echo) 'echo': true,
-      if (ephemeral) 'ephemeral': true,
-    });
-    if (ephemeral) return unawaited(_cast(request));
-    await _core.writer.add(() => request, timeout ?? _core.timeout);
+    final message = messageWrite(topic, data, to, echo);
+    if (ephemeral) return unawaited(_cast(encodeRequest({...message, 'ephemeral': true})));
+    await Scope(_core).write(message, timeout);
   }
 
   Future<void> _cast(String request) async {
@@ -198,7 +205,7 @@ final class ConclaveRoom extends ConclaveStore {
   /// Ends the session, which deletes its data and closes the room for everybody.
   Future<void> end() => _call({'do': 'end'});
 
-  Future<void> _call(Json request) => _core.writer.add(() => encodeRequest(request), _core.timeout);
+  Future<void> _call(Json request) async => _core.writer.add(Write.alone(request), _core.timeout);
 
   /// Shows the others a value that changes often, such as a cursor. It is sent at most 20 times a second.
   void setPresence(Object? value) => _presence.set(value);

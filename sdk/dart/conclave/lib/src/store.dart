@@ -1,28 +1,43 @@
 import 'dart:async';
 
+import 'batch.dart';
 import 'claim.dart';
 import 'core.dart';
+import 'digits.dart';
 import 'exception.dart';
 import 'json.dart';
 import 'locks.dart';
 import 'model.dart';
 import 'replica.dart';
+import 'scope.dart';
 import 'tally.dart';
+import 'transaction.dart';
+
+/// What the function of [ConclaveStore.tryChange] can return in place of a value.
+enum ConclaveChange {
+  /// Deletes the key.
+  delete,
+
+  /// Writes nothing.
+  keep,
+}
 
 /// A set of keys with JSON values. A room is its own default store.
 ///
 /// Reads use the local copy and never wait. Writes take effect in the order of the calls, and the local copy has a
 /// write when its future completes. A write that fails throws a [ConclaveException]. Its `timeout` replaces the room's.
+/// With `ttl`, the entry is deleted after that time.
 ///
 /// If the room watches only some keys, whatever needs the local copy of another key throws `bad_request`.
-base class ConclaveStore {
+class ConclaveStore {
   /// For the package's own use. Applications call `ConclaveRoom.store`.
-  ConclaveStore.internal(this._core, this._store);
+  ConclaveStore.internal(this._scope, this._store);
 
-  final Core _core;
+  final Scope _scope;
   final String _store;
-  late final _locks = Locks(_core);
   final _claims = <String, ConclaveClaim>{};
+
+  Core get _core => _scope.core;
 
   Place _at(String key) => (store: _store, key: key);
 
@@ -30,6 +45,9 @@ base class ConclaveStore {
 
   /// Returns the value of [key], or null if it is absent. Lists and maps are unmodifiable.
   Object? operator [](String key) => entry(key)?.value;
+
+  /// Like `[]`, but throws `wrong_type` if the value is not a [T]. As a `double`, any number is rounded to the nearest.
+  T? get<T>(String key) => castValue<T>(key, this[key]);
 
   /// Returns the entry of [key]. Unlike `[]`, it distinguishes the value null from an absent key.
   ConclaveEntry? entry(String key) => _core.replica.entry(_watched(key));
@@ -62,85 +80,145 @@ base class ConclaveStore {
 
   /// Reads [key] from the servers. The result includes every write that anybody completed before the call.
   Future<ConclaveEntry?> fetch(String key, {Duration? timeout}) async {
-    final request = encodeRequest({'do': 'get', 'store': _store, 'key': key});
-    final entry = (await _core.writer.add(() => request, timeout ?? _core.timeout))['entry'];
+    final request = Write.alone({'do': 'get', 'store': _store, 'key': key});
+    final entry = (await _core.writer.add(request, timeout ?? _core.timeout))['entry'];
     return entry is Json ? ConclaveEntry.fromJson(entry) : null;
   }
 
   /// Writes [value], which is anything that `jsonEncode` accepts.
   ///
   /// If several calls for one key wait next to each other in the queue, only the last value is sent.
-  Future<void> set(String key, Object? value, {Duration? timeout}) => _write('put', key, {'value': value}, timeout);
+  Future<void> set(String key, Object? value, {Duration? ttl, Duration? timeout}) =>
+      _write('put', key, {'value': value}, timeout, ttl);
 
   /// Deletes [key], if it exists.
   Future<void> delete(String key, {Duration? timeout}) => _write('delete', key, {}, timeout);
 
   /// Sets these [fields] of an object and keeps its other fields. The servers merge them, so no update is lost.
-  Future<void> update(String key, Map<String, Object?> fields, {Duration? timeout}) =>
-      _write('update', key, {'value': fields}, timeout);
+  Future<void> update(String key, Map<String, Object?> fields, {Duration? ttl, Duration? timeout}) =>
+      _write('update', key, {'value': fields}, timeout, ttl);
 
   /// Appends [items] to a list. With [unique], it leaves out those that the list already has.
-  Future<void> append(String key, List<Object?> items, {bool unique = false, Duration? timeout}) =>
-      _write('append', key, {'values': items, if (unique) 'unique': true}, timeout);
+  Future<void> append(String key, List<Object?> items, {bool unique = false, Duration? ttl, Duration? timeout}) =>
+      _write('append', key, {'values': items, if (unique) 'unique': true}, timeout, ttl);
 
   /// Removes all items from a list that equal one of [items].
-  Future<void> remove(String key, List<Object?> items, {Duration? timeout}) =>
-      _write('remove', key, {'values': items}, timeout);
+  Future<void> remove(String key, List<Object?> items, {Duration? ttl, Duration? timeout}) =>
+      _write('remove', key, {'values': items}, timeout, ttl);
 
   /// Adds [amount] to a number. An absent key counts as 0.
-  Future<void> add(String key, num amount, {Duration? timeout}) => _write('add', key, {'by': amount}, timeout);
+  Future<void> add(String key, num amount, {Duration? ttl, Duration? timeout}) =>
+      _write('add', key, {'by': amount}, timeout, ttl);
 
   /// Replaces the value with what [compute] makes of it, by compare-and-set, and returns the new value.
   ///
   /// [compute] gets null for an absent key. It runs again after a conflict, so it must have no side effects. If the
   /// current value is not a [T], the call fails with `wrong_type`.
-  Future<T> change<T>(String key, T Function(T? current) compute, {Duration? timeout}) async {
-    _watched(key);
-    final request = _request('put', key);
-    late T result;
-    String build() {
-      final current = entry(key);
-      result = compute(_cast<T>(key, current?.value));
-      final condition = current == null ? {'absent': true} : {'rev': current.rev};
-      return encodeRequest({...request, 'value': result, 'if': condition});
-    }
+  Future<T> change<T>(String key, T Function(T? current) compute, {Duration? ttl, Duration? timeout}) async =>
+      await _change<T>(key, compute, ttl, timeout) as T;
 
-    await _core.writer.add(build, timeout ?? _core.timeout, conditional: true);
+  /// Like [change], but [compute] may also return [ConclaveChange.delete] or [ConclaveChange.keep].
+  ///
+  /// It returns the value that the key has afterwards, or null if the key is absent.
+  Future<T?> tryChange<T>(String key, Object? Function(T? current) compute, {Duration? ttl, Duration? timeout}) async {
+    Object? checked(T? current) => switch (compute(current)) {
+      final ConclaveChange action => action,
+      final value => castValue<T>(key, value),
+    };
+    return await _change<T>(key, checked, ttl, timeout) as T?;
+  }
+
+  Future<Object?> _change<T>(String key, Object? Function(T?) compute, Duration? ttl, Duration? timeout) async {
+    final (at, fences) = (_watched(key), _scope.fences);
+    Object? result;
+    await _scope.attempt((draft) {
+      final current = draft.read<T>(at)?.value;
+      switch (result = compute(current)) {
+        case ConclaveChange.keep:
+          result = current;
+        case ConclaveChange.delete:
+          result = null;
+          draft.write({...keyWrite('delete', at, fences), 'if': ?draft.takeCondition(at)});
+        case final value:
+          final put = keyWrite('put', at, fences, ttl);
+          draft.write({...put, 'value': draft.restore(at, value), 'if': ?draft.takeCondition(at)});
+      }
+    }, timeout);
     return result;
   }
 
-  /// Waits for the lock of [key], runs [body], and releases the lock. Locks are not reentrant.
+  /// Applies the writes of [body] together or not at all, and returns its result.
   ///
-  /// While [body] runs, this room's writes of [key] carry the lock's fence, so they fail with `stale_fence` once the
-  /// lock is lost. Dart cannot interrupt [body]: long work should watch [ConclaveLock.lost].
+  /// [body] reads the local copy, and must not be async. It runs again if something that it has read has changed, so
+  /// it must have no side effects. If that goes on until the timeout, the call fails with `conflict`.
+  Future<T> transact<T>(T Function(ConclaveTransaction tx) body, {Duration? timeout}) async {
+    final fences = _scope.fences;
+    late T result;
+    await _scope.attempt((draft) {
+      if (result = body(newTransaction(draft, _store, fences)) case final Future<Object?> future) {
+        future.ignore();
+        throw badRequest('the function of transact must not be async');
+      }
+    }, timeout);
+    return result;
+  }
+
+  /// Waits for the lock of [key], runs [body] with a handle to write through, and releases the lock.
   ///
-  /// The wait ends with `lock_timeout` after [wait] (a day at most), or when [cancel] completes. If [wait] is zero, a
-  /// lock that is taken fails with `locked`.
+  /// If the lock is lost, the handle's writes and this call fail with `stale_fence`. Dart cannot interrupt [body], so
+  /// long work should watch [ConclaveLock.lost]. Locks are not reentrant.
+  ///
+  /// The wait ends with `lock_timeout` after [wait], or when [cancel] completes. If [wait] is zero, a lock that is
+  /// taken fails with `locked`.
+  Future<T> fenced<T>(
+    String key,
+    FutureOr<T> Function(ConclaveFenced held) body, {
+    Duration? wait,
+    Future<void>? cancel,
+  }) async {
+    _scope.check();
+    FutureOr<T> run(Grant grant) => body(ConclaveFenced._(_scope.under(grant), _store, grant));
+    return _core.locks.run(_watched(key), run, wait, cancel, fenced: true);
+  }
+
+  /// Like [fenced], but without a handle: all of this room's writes of [key] carry the fence, and no other key is
+  /// protected. It returns the result of [body] even if the lock was lost.
   Future<T> lock<T>(
     String key,
     FutureOr<T> Function(ConclaveLock lock) body, {
     Duration? wait,
     Future<void>? cancel,
-  }) async => _locks.run(_watched(key), body, wait, cancel);
+  }) async => _core.locks.run(_watched(key), body, wait, cancel, fenced: false);
 
   /// Returns the claim on [key], without taking it.
-  ConclaveClaim claim(String key) => _claims[key] ??= newClaim(_core, _watched(key));
+  ConclaveClaim claim(String key) => _claims[key] ??= newClaim(_scope, _watched(key));
 
-  Json _request(String verb, String key) => {'do': verb, 'store': _store, 'key': key, 'fence': ?_core.fences[_at(key)]};
-
-  Future<void> _write(String verb, String key, Json fields, Duration? timeout) async {
-    final request = encodeRequest({..._request(verb, key), ...fields});
-    final collapses = verb == 'put' ? (_at(key), _core.fences[_at(key)]) : null;
-    await _core.writer.add(() => request, timeout ?? _core.timeout, collapses: collapses);
+  Future<void> _write(String verb, String key, Json fields, Duration? timeout, [Duration? ttl]) {
+    final write = keyWrite(verb, _at(key), _scope.fences, ttl);
+    final collapses = verb == 'put' ? (_at(key), write['fence']) : null;
+    return _scope.write({...write, ...fields}, timeout, collapses: collapses);
   }
 }
 
-T? _cast<T>(String key, Object? value) {
-  if (value is T?) return value;
-  // JSON has one type of number, and other languages write 2 for 2.0, or the reverse.
-  if (value is num && value.abs() <= 9007199254740991) {
-    final Object other = value is double && value == value.roundToDouble() ? value.toInt() : value.toDouble();
-    if (other case final T converted) return converted;
-  }
-  throw ConclaveException('wrong_type', 'the value of "$key" is not of type $T', details: {'key': key});
+/// A store whose writes, to any key, are applied only while a lock is held. Otherwise they fail with `stale_fence`.
+interface class ConclaveFenced extends ConclaveStore implements ConclaveLock {
+  ConclaveFenced._(super.scope, super.store, this._grant) : super.internal();
+
+  final Grant _grant;
+
+  @override
+  int get fence => _grant.fence;
+
+  @override
+  Future<ConclaveException> get lost => _grant.lost;
+
+  @override
+  bool get isHeld => _grant.isHeld;
+
+  /// Returns another store of the room, under the same lock.
+  ConclaveFenced store(String name) => ConclaveFenced._(_scope, name, _grant);
+
+  /// Sends a message, under the lock. See `ConclaveRoom.send`.
+  Future<void> send(String topic, Object? data, {List<String>? to, bool echo = false, Duration? timeout}) =>
+      _scope.write(messageWrite(topic, data, to, echo), timeout);
 }

@@ -74,8 +74,7 @@ final class TallyFeed {
   void _receive(Object? event) {
     final frame = event as Json;
     final tally = frame['tally'] as Json;
-    // A node that waits for more changes has nothing newer than the last result.
-    if (frame['for'] != _request?.id || tally['withheld'] == 'min_changes') return;
+    if (frame['for'] != _request?.id) return;
     _out.add(tally['counts'] == null ? null : ConclaveTally.fromJson(tally));
   }
 

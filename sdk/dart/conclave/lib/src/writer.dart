@@ -1,6 +1,7 @@
 import 'dart:async';
 import 'dart:collection';
 
+import 'batch.dart';
 import 'clock.dart';
 import 'connection.dart';
 import 'exception.dart';
@@ -10,28 +11,13 @@ import 'lease.dart';
 import 'model.dart';
 import 'replica.dart';
 import 'requests.dart';
+import 'watch.dart';
 
-final class _Write extends LinkedListEntry<_Write> {
-  _Write(this.build, this.collapses, this.conditional);
-
-  final String? Function() build;
-  final Object? collapses;
-  final bool conditional;
-  final done = Completer<Json>();
-  Timer? deadline;
-  int conflicts = 0;
-
-  void finish({Json? ok, Object? error, StackTrace? trace}) {
-    if (done.isCompleted) return;
-    deadline?.cancel();
-    if (list != null) unlink();
-    error == null ? done.complete(ok ?? const {}) : done.completeError(error, trace);
-  }
-}
-
-/// The queue of a room's writes. One is in flight at a time, so that none overtakes another.
+/// The queue of a room's writes.
+///
+/// One request is in flight at a time, so no write overtakes another. What has queued behind it is sent together.
 final class Writer {
-  Writer(this._connection, this._replica, this._lease, Hub hub) {
+  Writer(this._connection, this._replica, this._selection, this._lease, Hub hub) {
     hub.on(Topic.snapshot, (_) => _wake());
     hub.on(Topic.status, (_) {
       if (_connection.status == ConclaveStatus.closed) failWaiting(refusal = _connection.lastError ?? roomLeft);
@@ -41,11 +27,15 @@ final class Writer {
 
   final Connection _connection;
   final Replica _replica;
+  final Selection _selection;
   final Lease _lease;
 
+  /// The queue serves all callers, so it runs in the room's zone and not in that of the first one.
+  final _zone = Zone.current;
+
   /// The writes that the servers have certainly not applied.
-  final _waiting = LinkedList<_Write>();
-  List<_Write> _flight = [];
+  final _waiting = LinkedList<Write>();
+  List<Write> _flight = [];
   Completer<void>? _sleep;
   bool _running = false;
 
@@ -53,19 +43,13 @@ final class Writer {
   ConclaveException? refusal;
 
   /// Completes when all writes that have been made so far have ended.
-  Future<void> get flushed => Future.wait([
-    for (final write in [..._flight, ..._waiting]) write.done.future.then<void>((_) {}, onError: (Object _) {}),
-  ]);
+  Future<void> get flushed => Future.wait([..._flight, ..._waiting].map((write) => write.ended.future));
 
-  /// Queues a request. [build] makes it when its turn comes, and returns null if there is nothing to send.
-  ///
-  /// A [conditional] write is built again after a conflict. Of neighbours with equal [collapses], the last is sent.
-  Future<Json> add(String? Function() build, Duration? timeout, {Object? collapses, bool conditional = false}) {
+  Future<Json> add(Write write, Duration? timeout) {
     if (refusal case final error?) return Future.error(error);
-    final write = _Write(build, collapses, conditional);
     if (timeout != null) write.deadline = after(timeout.inMilliseconds, () => _expire(write));
     _waiting.add(write);
-    if (!_running) unawaited(_run());
+    if (!_running) unawaited(_zone.run(_run));
     return write.done.future;
   }
 
@@ -75,14 +59,14 @@ final class Writer {
     }
   }
 
-  void _expire(_Write write) {
+  void _expire(Write write) {
     const late = 'the request was not confirmed in time';
     final cause = _connection.lastError?.message ?? 'the servers are busy';
     write.finish(
       error: write.list == null
           ? const ConclaveException('unknown_outcome', '$late, and may be applied', retry: ConclaveRetry.unknown)
           : write.conflicts > 3
-          ? const ConclaveException('conflict', 'others kept changing the key', retry: ConclaveRetry.safe)
+          ? const ConclaveException('conflict', 'others kept changing what it has read', retry: ConclaveRetry.safe)
           : unavailable('$late, and was not applied: $cause'),
     );
   }
@@ -96,47 +80,72 @@ final class Writer {
   }
 
   Future<void> _sendNext() async {
-    final flight = _flight = [];
-    do {
-      flight.add(_waiting.first..unlink());
-    } while (flight.last.collapses != null && _waiting.firstOrNull?.collapses == flight.last.collapses);
-    final write = flight.last;
+    final batch = Batch(_replica, _selection);
+    final first = _waiting.first;
+    final flight = _flight = batch.writes;
     final String? request;
     try {
-      request = write.build();
-    } catch (error, trace) {
-      return write.finish(error: error, trace: trace);
-    }
-    if (request == null) return write.finish();
-    try {
-      final sentAt = now();
-      final ok = await _connection.requests.add(request, Delivery.write).response;
-      _lease.confirm(sentAt);
-      // The event of a write precedes its response, except after a reset. Then the snapshot has the write.
-      while (_replica.rev == null && !_isClosed) {
-        await _nextChange();
+      while (_waiting.isNotEmpty && batch.add(_waiting.first)) {
+        flight.last.unlink();
       }
-      for (final each in flight) {
-        each.finish(ok: ok);
+      request = batch.request();
+    } catch (error, trace) {
+      return first.finish(error: error, trace: trace); // its function has thrown, or has made too large a request
+    }
+    try {
+      final ok = request == null ? null : await _send(request);
+      if (ok?['applied'] == false) {
+        throw first.conditional || flight.length > 1
+            ? const ConclaveException('conflict', 'what the function has read has changed')
+            : const ConclaveException('stale_fence', 'the servers have refused the fence of the lock');
+      }
+      for (final write in flight) {
+        write.finish(ok: ok);
       }
     } on ConclaveException catch (e) {
-      await _refused(flight, e);
+      await _refused(batch, e);
     }
   }
 
-  Future<void> _refused(List<_Write> flight, ConclaveException e) async {
-    final write = flight.last;
-    final conflict = write.conditional && e.code == 'conflict';
-    final again = conflict || e.retry == ConclaveRetry.safe;
+  Future<Json> _send(String request) async {
+    final sentAt = now();
+    final ok = await _connection.requests.add(request, Delivery.write).response;
+    _lease.confirm(sentAt);
+    // The event of a write precedes its response, except after a reset. Then the snapshot has the write.
+    while (_replica.rev == null && !_isClosed) {
+      await _nextChange();
+    }
+    return ok;
+  }
+
+  Future<void> _refused(Batch batch, ConclaveException e) async {
+    final flight = batch.writes;
+    _flight = [];
     final endsAll =
         _isClosed || e.retry == ConclaveRetry.unknown || const {'unknown_outcome', 'session_ended'}.contains(e.code);
-    for (final each in flight.reversed) {
-      // If the last value is refused, the values that it would have replaced still get their turn.
-      if (endsAll || (each == write && !again)) each.finish(error: e);
-      if (!each.done.isCompleted) _waiting.addFirst(each);
+    for (final write in flight.reversed) {
+      if (endsAll) write.finish(error: e);
+      if (!write.done.isCompleted) _waiting.addFirst(write);
     }
-    if (!again) return;
-    final pause = conflict ? backoff(write.conflicts++, base: 2, limit: 500) : retryAfter(e) + 50 + random.nextInt(50);
+    if (endsAll) return;
+    if (e.retry == ConclaveRetry.safe) return _pause(retryAfter(e) + 50 + random.nextInt(50));
+    // Nothing was applied. Only a write that was refused alone has the outcome that its caller must get.
+    switch (batch.culprit(e)) {
+      case null:
+        for (final write in flight) {
+          write.company = flight.length ~/ 2;
+        }
+      case final write when write.conditional && e.code == 'conflict':
+        write.leads = true; // so that its conflicts do not hold up the writes before it
+        await _pause(backoff(write.conflicts++, base: 2, limit: 500));
+      case final write when flight.length > 1:
+        write.company = 1;
+      case final write:
+        write.finish(error: e);
+    }
+  }
+
+  Future<void> _pause(int pause) async {
     final until = now() + pause;
     final timer = after(pause, _wake);
     while (timer.isActive && now() < until && !_isClosed) {

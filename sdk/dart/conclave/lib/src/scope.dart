@@ -1,0 +1,60 @@
+import 'batch.dart';
+import 'core.dart';
+import 'draft.dart';
+import 'json.dart';
+import 'locks.dart';
+import 'replica.dart';
+
+/// The locks under which a store writes.
+final class Scope {
+  Scope(this.core, [this._guards = const []]);
+
+  final Core core;
+  final List<Grant> _guards;
+
+  Scope under(Grant grant) => Scope(core, [..._guards, grant]);
+
+  /// The fences that writes of locked keys carry now.
+  Map<Place, int> get fences => {...core.fences, for (final grant in _guards) grant.at: grant.fence};
+
+  /// Throws `stale_fence` unless all locks are still held.
+  void check() {
+    for (final grant in _guards) {
+      grant.check();
+    }
+  }
+
+  /// Queues a write that does not depend on the local copy. Of neighbours with equal [collapses], the last is sent.
+  Future<void> write(Json write, Duration? timeout, {Object? collapses}) async {
+    final operation = Operation(write);
+    check();
+    final same = collapses == null ? null : (collapses, _guards);
+    final call = Write(build: (draft) => draft.operations.add(operation), collapses: same, guards: _guards);
+    await core.writer.add(call, timeout ?? core.timeout);
+  }
+
+  /// Queues a write that is built again after a conflict. With [leads], no earlier write is sent with it.
+  Future<void> attempt(void Function(Draft) build, Duration? timeout, {bool leads = false}) async {
+    check();
+    await core.writer.add(
+      Write(build: build, conditional: true, leads: leads, guards: _guards),
+      timeout ?? core.timeout,
+    );
+  }
+}
+
+Json keyWrite(String verb, Place at, Map<Place, int> fences, [Duration? ttl]) => {
+  'do': verb,
+  'store': at.store,
+  'key': at.key,
+  'fence': ?fences[at],
+  if (ttl != null) 'ttl_ms': (ttl.inMicroseconds / 1000).ceil(),
+};
+
+Json messageWrite(String topic, Object? data, List<String>? to, bool echo) => {
+  'do': 'send',
+  'topic': topic,
+  'data': data,
+  if (to != null) 'to': {'peers': to},
+  if (echo) 'echo': true,
+};
