@@ -12,6 +12,7 @@ import (
 	"conclave/cluster"
 	"conclave/cluster/sim"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // guestUnderLoad writes and watches until its right is gone, or its node. It notes the greatest revisions of its writes
@@ -60,6 +61,10 @@ func (g *guestUnderLoad) run(i int, written *atomic.Int64) {
 // Fifty guests write through all nodes while the right to write and to read is taken away, and the leader is killed.
 // What comes after the policy in the log is judged by it, whichever node took it.
 func TestG13_ARightIsTakenAwayUnderLoad(t *testing.T) {
+	memnet.Bubble(t, testG13_ARightIsTakenAwayUnderLoad)
+}
+
+func testG13_ARightIsTakenAwayUnderLoad(t *testing.T) {
 	keys := newKeyFile(t)
 	cfg := unhurried()
 	cfg.Auth = keys.Verifier

@@ -16,6 +16,7 @@ import (
 	"conclave/api/internal/socket"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // strangers are callers without a valid token, by the reason of their refusal.
@@ -160,7 +161,9 @@ func (s *testServer) furnish() (peer string) {
 
 // TestG13_EachRoute sends a request to each route that gin knows, as each caller. A new route must be added to the
 // table.
-func TestG13_EachRoute(t *testing.T) {
+func TestG13_EachRoute(t *testing.T) { memnet.Bubble(t, testG13_EachRoute) }
+
+func testG13_EachRoute(t *testing.T) {
 	s, keys := newGuarded(t)
 	for name, routes := range map[string]gin.RoutesInfo{
 		"for clients": s.routes().Routes(), "for operators": s.AdminHandler().(*gin.Engine).Routes(),
@@ -280,7 +283,9 @@ var verbRules = map[string]struct {
 var peersOnly = []string{"guest", "host", "server"}
 
 // TestG13_EachVerb sends each verb that the server knows, as each caller. A new verb must be added to the table.
-func TestG13_EachVerb(t *testing.T) {
+func TestG13_EachVerb(t *testing.T) { memnet.Bubble(t, testG13_EachVerb) }
+
+func testG13_EachVerb(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
 	for do := range socket.Verbs {

@@ -10,6 +10,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"conclave/access/token"
+	"conclave/internal/memnet"
 )
 
 // strict accepts no caller.
@@ -21,10 +22,12 @@ func (strict) Verify(context.Context, string) (*token.Identity, error) {
 
 // With a port for operators, their routes are there and nowhere else, and this machine needs no token.
 func TestAdminHandler_HasTheOperatorsRoutesAlone(t *testing.T) {
+	memnet.Bubble(t, testAdminHandler_HasTheOperatorsRoutesAlone)
+}
+
+func testAdminHandler_HasTheOperatorsRoutesAlone(t *testing.T) {
 	s := newTestServer(t, Config{Admin: true, Auth: strict{}})
-	h := httptest.NewUnstartedServer(s.AdminHandler())
-	h.Listener = s.AdminListener(h.Listener)
-	h.Start()
+	h := s.startAdminHTTP()
 	defer h.Close()
 	ask := func(server *httptest.Server, method, path string, header http.Header) (status int) {
 		t.Helper()
@@ -85,6 +88,10 @@ func TestAdminHandler_HasTheOperatorsRoutesAlone(t *testing.T) {
 
 // Only this machine is trusted without a token.
 func TestAdminHandler_WantsATokenFromOthers(t *testing.T) {
+	memnet.Bubble(t, testAdminHandler_WantsATokenFromOthers)
+}
+
+func testAdminHandler_WantsATokenFromOthers(t *testing.T) {
 	s := newTestServer(t, Config{Admin: true, Auth: strict{}})
 	for _, path := range []string{"/metrics", "/v1/cluster", "/v1/rooms/r", "/debug/pprof/heap"} {
 		w := httptest.NewRecorder()

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // Each request has all the faults of those after it, too. Both transports name the same one.
-func TestAdmit_RefusesInOneOrder(t *testing.T) {
-	t.Parallel()
+func TestAdmit_RefusesInOneOrder(t *testing.T) { memnet.Bubble(t, testAdmit_RefusesInOneOrder) }
+
+func testAdmit_RefusesInOneOrder(t *testing.T) {
 	keys := newKeyFile(t)
 	cfg := new(testClock).of(unhurried())
 	cfg.Auth, cfg.TokenWritesBurst = keys.Verifier, 1

@@ -7,11 +7,14 @@ import (
 	"testing"
 
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // What somebody does to others has one line in the log, with who has asked for it. What is refused, and what is only
 // the caller's own, has none.
-func TestG13_TheAuditLog(t *testing.T) {
+func TestG13_TheAuditLog(t *testing.T) { memnet.Bubble(t, testG13_TheAuditLog) }
+
+func testG13_TheAuditLog(t *testing.T) {
 	log := &lockedBuffer{}
 	keys := newKeyFile(t)
 	cfg := unhurried()
@@ -59,6 +62,10 @@ func TestG13_TheAuditLog(t *testing.T) {
 
 // A write that the policy can never allow is refused before the log. But a right that is on its way there counts.
 func TestG13_ADeniedWriteIsNotLogged(t *testing.T) {
+	memnet.Bubble(t, testG13_ADeniedWriteIsNotLogged)
+}
+
+func testG13_ADeniedWriteIsNotLogged(t *testing.T) {
 	s, keys := newGuarded(t)
 	s.setPolicy(keys, `{"roles":{"host":{"all":true},"guest":{"join":true,"create":{"key":"a","while":{"open":true}}}}}`)
 	c := s.sockets().join("r", keys.hello("ada", "guest"))

@@ -12,14 +12,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gorilla/websocket"
-
 	"conclave/access/token"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // keyFile is a keys file with a Verifier, whose clock the test sets, and makes tokens.
@@ -132,6 +131,10 @@ func (s *testServer) setPolicy(keys *keyFile, policy string) {
 
 // The end of a token bounds joining, not staying.
 func TestG13_ATokenCountsForJoining(t *testing.T) {
+	memnet.Bubble(t, testG13_ATokenCountsForJoining)
+}
+
+func testG13_ATokenCountsForJoining(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
 	short := fmt.Sprintf(`"token":%q`, keys.token(token.Claims{User: "ada", Role: "guest", Rooms: []string{"r"}, Lifetime: 5 * time.Second}))
@@ -154,7 +157,9 @@ func TestG13_ATokenCountsForJoining(t *testing.T) {
 }
 
 // Without a valid token, hello says nothing about a room, and the socket is closed soon.
-func TestG13_StrangersLearnNothing(t *testing.T) {
+func TestG13_StrangersLearnNothing(t *testing.T) { memnet.Bubble(t, testG13_StrangersLearnNothing) }
+
+func testG13_StrangersLearnNothing(t *testing.T) {
 	keys := newKeyFile(t)
 	s := newSocketServer(t, Config{Auth: keys.Verifier, Pace: protocol.Pace{Greeting: 2 * time.Second}})
 	c := s.join("r", keys.hello("ada", "guest"))
@@ -185,6 +190,10 @@ func TestG13_StrangersLearnNothing(t *testing.T) {
 
 // A peer is who its token says, and nobody can change that.
 func TestG13_TheTokenSaysWhoAPeerIs(t *testing.T) {
+	memnet.Bubble(t, testG13_TheTokenSaysWhoAPeerIs)
+}
+
+func testG13_TheTokenSaysWhoAPeerIs(t *testing.T) {
 	s, keys := newGuarded(t)
 	c := s.sockets().join("r", fmt.Sprintf(`"token":%q,"name":"Eve","ref":"boss","data":1`, keys.token(token.Claims{
 		User: "ada", Role: "guest", Rooms: []string{"r*"}, Name: "Ada", Ref: "u7",
@@ -224,6 +233,10 @@ const keys0 = "/v1/rooms/r/stores/default/keys/k"
 
 // auth replaces role and variables in place; it cannot make somebody else of a peer.
 func TestG13_AnotherTokenOfTheSameUser(t *testing.T) {
+	memnet.Bubble(t, testG13_AnotherTokenOfTheSameUser)
+}
+
+func testG13_AnotherTokenOfTheSameUser(t *testing.T) {
 	s, keys := newGuarded(t)
 	c := s.sockets().join("r", keys.hello("ada", "guest"))
 	host := s.sockets().join("r", keys.hello("eve", "host")+`,"watch":[{"types":["peer"]}]`)
@@ -243,7 +256,9 @@ func TestG13_AnotherTokenOfTheSameUser(t *testing.T) {
 }
 
 // A removed user cannot come back with the same token until somebody allows it.
-func TestG13_ARemovedUserStaysOut(t *testing.T) {
+func TestG13_ARemovedUserStaysOut(t *testing.T) { memnet.Bubble(t, testG13_ARemovedUserStaysOut) }
+
+func testG13_ARemovedUserStaysOut(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
 	host := sockets.join("r", keys.hello("eve", "host"))
@@ -266,7 +281,9 @@ func TestG13_ARemovedUserStaysOut(t *testing.T) {
 }
 
 // Revoked tokens count for nothing, and the connections that came with them are closed. Newer ones are valid.
-func TestG13_RevokedTokens(t *testing.T) {
+func TestG13_RevokedTokens(t *testing.T) { memnet.Bubble(t, testG13_RevokedTokens) }
+
+func testG13_RevokedTokens(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
 	old := keys.hello("ada", "guest")
@@ -289,6 +306,10 @@ func TestG13_RevokedTokens(t *testing.T) {
 
 // An observer that reads slowly does not see what was written after its user got another role.
 func TestG13_ASlowObserverLosesItsRightsAtOnce(t *testing.T) {
+	memnet.Bubble(t, testG13_ASlowObserverLosesItsRightsAtOnce)
+}
+
+func testG13_ASlowObserverLosesItsRightsAtOnce(t *testing.T) {
 	s, keys := newGuarded(t)
 	s.setPolicy(keys, `{"roles":{"host":{"all":true},"guest":{"join":true,"observe":true,"read":true},"out":{"join":true,"observe":true}}}`)
 	host, ada := s.sockets().join("r", keys.hello("eve", "host")), s.sockets().join("r", keys.hello("ada", "guest"))
@@ -320,6 +341,10 @@ func TestG13_ASlowObserverLosesItsRightsAtOnce(t *testing.T) {
 
 // An observer that comes back may see more than before: then the events since are not enough.
 func TestG13_AnObserverWithANewRoleGetsASnapshot(t *testing.T) {
+	memnet.Bubble(t, testG13_AnObserverWithANewRoleGetsASnapshot)
+}
+
+func testG13_AnObserverWithANewRoleGetsASnapshot(t *testing.T) {
 	s, keys := newGuarded(t)
 	s.setPolicy(keys, `{"roles":{"host":{"all":true},"guest":{"join":true,"observe":true,"read":true},"out":{"join":true,"observe":true}}}`)
 	host, ada := s.sockets().join("r", keys.hello("eve", "host")), s.sockets().join("r", keys.hello("ada", "out"))
@@ -338,6 +363,10 @@ func TestG13_AnObserverWithANewRoleGetsASnapshot(t *testing.T) {
 
 // A watcher gets the events of a key as long as it may read it. Then it gets a reset, and what is left.
 func TestG13_WatchersSeeWhatTheyMayRead(t *testing.T) {
+	memnet.Bubble(t, testG13_WatchersSeeWhatTheyMayRead)
+}
+
+func testG13_WatchersSeeWhatTheyMayRead(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
 	const policy = `{"roles":{"host":{"all":true},"guest":{"join":true,"read":["chat/*"%s],"write":"hand/$peer","receive":"news"},"viewer":{"observe":true,"read":"chat/*"},"nobody":{"read":true}}}`
@@ -417,6 +446,10 @@ func eventsOf(c *wsClient, n int) (seen []string) {
 
 // Only the token, or a backend, chooses the limits of a session.
 func TestG13_TheTokenChoosesTheProfile(t *testing.T) {
+	memnet.Bubble(t, testG13_TheTokenChoosesTheProfile)
+}
+
+func testG13_TheTokenChoosesTheProfile(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
 	s.do("PUT", "/v1/rooms/r", `{"profile":"large"}`, keys.as("eve", "host")...).refused("forbidden")
@@ -430,15 +463,21 @@ func TestG13_TheTokenChoosesTheProfile(t *testing.T) {
 }
 
 // The header is refused as hello's token is: a browser sees no HTTP status of a failed upgrade.
-func TestG13_ASocketTakesTheHeader(t *testing.T) {
+func TestG13_ASocketTakesTheHeader(t *testing.T) { memnet.Bubble(t, testG13_ASocketTakesTheHeader) }
+
+func testG13_ASocketTakesTheHeader(t *testing.T) {
 	s, keys := newGuarded(t)
-	c := s.sockets().dialWith("r", map[string][]string{"Authorization": {"Bearer " + keys.of("ada", "guest")}}, websocket.DefaultDialer)
+	c := s.sockets().dialWith("r", map[string][]string{"Authorization": {"Bearer " + keys.of("ada", "guest")}}, nil)
 	c.sendHello("")
 	c.must(nil, "put", `"key":"k","value":1`)
 }
 
 // Server-Sent Events show what the token, or the peer, may see. They end with the peer.
 func TestG13_EventStreamsSeeWhatTheyMayRead(t *testing.T) {
+	memnet.Bubble(t, testG13_EventStreamsSeeWhatTheyMayRead)
+}
+
+func testG13_EventStreamsSeeWhatTheyMayRead(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
 	const policy = `{"roles":{"host":{"all":true},"guest":{"join":true,"read":"a"},"viewer":{"observe":true,"read":[%s]}}}`

@@ -7,10 +7,13 @@ import (
 
 	"conclave/api/internal/admin"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // TestBackup_isWholeOrBreaksOff: a client that has got all of the answer has got all of the backup.
-func TestBackup_isWholeOrBreaksOff(t *testing.T) {
+func TestBackup_isWholeOrBreaksOff(t *testing.T) { memnet.Bubble(t, testBackup_isWholeOrBreaksOff) }
+
+func testBackup_isWholeOrBreaksOff(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	s.do("PUT", keys+"k", "1").want(201)
@@ -25,7 +28,9 @@ func TestBackup_isWholeOrBreaksOff(t *testing.T) {
 }
 
 // TestBackup_severalAtATime: each keeps a copy of the state, so there are few.
-func TestBackup_severalAtATime(t *testing.T) {
+func TestBackup_severalAtATime(t *testing.T) { memnet.Bubble(t, testBackup_severalAtATime) }
+
+func testBackup_severalAtATime(t *testing.T) {
 	s := newTestServer(t, Config{})
 	for range admin.MaxBackups {
 		s.admin.Backups <- struct{}{}

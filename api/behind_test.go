@@ -15,12 +15,13 @@ import (
 	"conclave/cluster"
 	"conclave/cluster/sim"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // serverOf serves a node of a simulated cluster.
 func serverOf(t *testing.T, cfg Config, n *cluster.Node) *testServer {
-	s := &testServer{Server: New(withTLS(cfg), service.NodeOf(n)), t: t}
-	s.http = startHTTP(s.Server)
+	s := &testServer{Server: New(forTest(t, cfg), service.NodeOf(n)), t: t}
+	s.http = startHTTP(t, s.Server)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
@@ -32,6 +33,10 @@ func serverOf(t *testing.T, cfg Config, n *cluster.Node) *testServer {
 
 // A restarted node without a majority has an empty view. It must refuse nothing for good that the cluster would accept.
 func TestG14_ANodeThatHasJustStartedRefusesNothingForGood(t *testing.T) {
+	memnet.Bubble(t, testG14_ANodeThatHasJustStartedRefusesNothingForGood)
+}
+
+func testG14_ANodeThatHasJustStartedRefusesNothingForGood(t *testing.T) {
 	keys := newKeyFile(t)
 	cfg := unhurried()
 	cfg.Auth, cfg.WebhookSecret = keys.Verifier, anyWebhookKey
@@ -99,6 +104,10 @@ func TestG14_ANodeThatHasJustStartedRefusesNothingForGood(t *testing.T) {
 
 // Pages with the TypeScript client of a release take a safe refusal of a repeat to mean that no copy was applied.
 func TestG9_AnOldPageIsNotToldThatARepeatIsSafe(t *testing.T) {
+	memnet.Bubble(t, testG9_AnOldPageIsNotToldThatARepeatIsSafe)
+}
+
+func testG9_AnOldPageIsNotToldThatARepeatIsSafe(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	for agent, withheld := range map[string]bool{"js": true, "js/0.4.0": false, "go": false} {
 		for _, repeat := range []bool{true, false} {

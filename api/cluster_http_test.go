@@ -9,6 +9,7 @@ import (
 
 	"conclave/api/internal/service"
 	"conclave/cluster/sim"
+	"conclave/internal/memnet"
 )
 
 // httpServers are servers of the nodes of one real cluster, in real time.
@@ -17,8 +18,8 @@ func httpServers(t *testing.T) (*sim.Cluster, []*testServer) {
 	c := sim.NewCluster(t, 3)
 	var servers []*testServer
 	for i := range 3 {
-		s := &testServer{Server: New(withTLS(Config{Version: "test"}), service.NodeOf(c.Node(i))), t: t}
-		s.http = startHTTP(s.Server)
+		s := &testServer{Server: New(forTest(t, Config{Version: "test"}), service.NodeOf(c.Node(i))), t: t}
+		s.http = startHTTP(t, s.Server)
 		t.Cleanup(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
@@ -38,12 +39,14 @@ func (s *testServer) line(key string) int {
 	return 0
 }
 
-func TestHTTP_onThreeNodes(t *testing.T) {
+func TestHTTP_onThreeNodes(t *testing.T) { memnet.Bubble(t, testHTTP_onThreeNodes) }
+
+func testHTTP_onThreeNodes(t *testing.T) {
 	c, servers := httpServers(t)
 	a, b, d := servers[0], servers[1], servers[2]
 	a.open("r")
 
-	t.Run("one request id, three nodes, one change", func(t *testing.T) {
+	memnet.Step(t, "one request id, three nodes, one change", func(t *testing.T) {
 		first := a.do("PUT", keys+"once", "1", "Idempotency-Key", "x").want(201)
 		for _, s := range servers {
 			if again := s.do("PUT", keys+"once", "1", "Idempotency-Key", "x").want(201); again.body != first.body {
@@ -54,7 +57,7 @@ func TestHTTP_onThreeNodes(t *testing.T) {
 			t.Errorf("applied %d times", v)
 		}
 	})
-	t.Run("racing compare-and-set loses nothing", func(t *testing.T) {
+	memnet.Step(t, "racing compare-and-set loses nothing", func(t *testing.T) {
 		const each = 40
 		a.do("PUT", keys+"count", "0").want(201)
 		var all sync.WaitGroup
@@ -83,7 +86,7 @@ func TestHTTP_onThreeNodes(t *testing.T) {
 			t.Errorf("got %s", got.body)
 		}
 	})
-	t.Run("a write is read on any node with its revision", func(t *testing.T) {
+	memnet.Step(t, "a write is read on any node with its revision", func(t *testing.T) {
 		for n := range 20 {
 			rev := servers[n%3].do("PUT", keys+"own", fmt.Sprint(n), "Idempotency-Key", fmt.Sprint("own", n)).number("rev")
 			other := servers[(n+1)%3].do("GET", fmt.Sprintf("%sown?consistency=stale&min_rev=%d&raw", keys, rev), "").want(200)
@@ -92,7 +95,7 @@ func TestHTTP_onThreeNodes(t *testing.T) {
 			}
 		}
 	})
-	t.Run("a lock is handed from node to node", func(t *testing.T) {
+	memnet.Step(t, "a lock is handed from node to node", func(t *testing.T) {
 		fence := a.do("POST", locks+"pen", `{"owner":"a","ttl_ms":60000}`).want(200).number("fence")
 		wait := b.later(context.Background(), "POST", locks+"pen", `{"owner":"b","ttl_ms":60000,"wait_ms":60000}`)
 		waitFor(t, "the place in line", func() bool { return d.line("pen") == 1 })
@@ -105,7 +108,7 @@ func TestHTTP_onThreeNodes(t *testing.T) {
 			t.Errorf("%d ms are left", left)
 		}
 	})
-	t.Run("who waits at a node that dies is skipped", func(t *testing.T) {
+	memnet.Step(t, "who waits at a node that dies is skipped", func(t *testing.T) {
 		leader := c.Leader()
 		dies, lives, asks := servers[(leader+1)%3], servers[(leader+2)%3], servers[leader]
 		fence := asks.do("POST", locks+"mic", `{"owner":"a","ttl_ms":600000}`).want(200).number("fence")
@@ -122,7 +125,7 @@ func TestHTTP_onThreeNodes(t *testing.T) {
 			t.Errorf("got %s", got.body)
 		}
 	})
-	t.Run("a node without a majority says so", func(t *testing.T) {
+	memnet.Step(t, "a node without a majority says so", func(t *testing.T) {
 		leader := c.Leader()
 		last := (leader + 1) % 3
 		if c.Node(last) == nil {
@@ -148,7 +151,9 @@ func TestHTTP_onThreeNodes(t *testing.T) {
 	})
 }
 
-func TestCluster_limits(t *testing.T) {
+func TestCluster_limits(t *testing.T) { memnet.Bubble(t, testCluster_limits) }
+
+func testCluster_limits(t *testing.T) {
 	s := newTestServer(t, Config{})
 	expect := func(a reply, want string) {
 		t.Helper()

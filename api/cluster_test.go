@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 func decodeInto(t testing.TB, body string, into any) {
@@ -15,7 +16,9 @@ func decodeInto(t testing.TB, body string, into any) {
 	}
 }
 
-func TestCluster_status(t *testing.T) {
+func TestCluster_status(t *testing.T) { memnet.Bubble(t, testCluster_status) }
+
+func testCluster_status(t *testing.T) {
 	s := newTestServer(t, Config{})
 	r := s.do("GET", "/v1/cluster", "").want(200)
 	var got wire.Cluster
@@ -38,7 +41,9 @@ func TestCluster_status(t *testing.T) {
 	}
 }
 
-func TestCluster_membership(t *testing.T) {
+func TestCluster_membership(t *testing.T) { memnet.Bubble(t, testCluster_membership) }
+
+func testCluster_membership(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.do("POST", "/v1/cluster/members", `{"id":"n4","peer_addr":"127.0.0.1:7503","replica":true}`, "If-Match", `"2"`).refused("conflict")
 	r := s.do("POST", "/v1/cluster/members", `{"id":"n4","peer_addr":"127.0.0.1:7503","replica":true}`, "If-Match", `"3"`).want(200)

@@ -15,6 +15,7 @@ import (
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // get asks a path from an address of this machine, and keeps the connection open. It returns nil if the server has
@@ -42,6 +43,10 @@ func (s *testServer) get(local, path string) net.Conn {
 
 // Connections of one address used to take all descriptors of the process. Then the node answered nobody.
 func TestRegression_ConnectionsOfOneAddressLeaveRoomForOthers(t *testing.T) {
+	memnet.Bubble(t, testRegression_ConnectionsOfOneAddressLeaveRoomForOthers)
+}
+
+func testRegression_ConnectionsOfOneAddressLeaveRoomForOthers(t *testing.T) {
 	s := newTestServer(t, Config{
 		MaxConnections: 8, MaxSockets: 100, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.9/32")},
 	})
@@ -75,6 +80,10 @@ func TestRegression_ConnectionsOfOneAddressLeaveRoomForOthers(t *testing.T) {
 
 // Clients that have asked once and keep their connections hold up nobody.
 func TestListener_ClosesIdleConnectionsForNewOnes(t *testing.T) {
+	memnet.Bubble(t, testListener_ClosesIdleConnectionsForNewOnes)
+}
+
+func testListener_ClosesIdleConnectionsForNewOnes(t *testing.T) {
 	s := newTestServer(t, Config{MaxConnections: 8})
 	isIdle := func(n int) func() bool {
 		return func() bool {
@@ -98,6 +107,10 @@ func TestListener_ClosesIdleConnectionsForNewOnes(t *testing.T) {
 
 // 10,000 sockets of one address used to take the places of everybody.
 func TestRegression_SocketsOfOneAddressLeaveRoomForOthers(t *testing.T) {
+	memnet.Bubble(t, testRegression_SocketsOfOneAddressLeaveRoomForOthers)
+}
+
+func testRegression_SocketsOfOneAddressLeaveRoomForOthers(t *testing.T) {
 	s := newSocketServer(t, Config{MaxSockets: 4, AddressShare: 50, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
 	from := func(addr string) http.Header { return http.Header{"X-Forwarded-For": {addr}} }
 	s.dialWith("r", from("2001:db8::1"), nil).sendHello("")
@@ -110,7 +123,7 @@ func TestRegression_SocketsOfOneAddressLeaveRoomForOthers(t *testing.T) {
 	}
 	for addr, want := range map[string]int{"2001:db8::4": http.StatusServiceUnavailable, "192.0.2.2": http.StatusOK} {
 		events.Header = from(addr)
-		r, err := http.DefaultClient.Do(events)
+		r, err := s.http.Client().Do(events)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -123,6 +136,10 @@ func TestRegression_SocketsOfOneAddressLeaveRoomForOthers(t *testing.T) {
 
 // A client that sent requests and read no answer used to keep its connection and a goroutine for ever.
 func TestRegression_AClientThatReadsNoAnswerIsCutOff(t *testing.T) {
+	memnet.Bubble(t, testRegression_AClientThatReadsNoAnswerIsCutOff)
+}
+
+func testRegression_AClientThatReadsNoAnswerIsCutOff(t *testing.T) {
 	s := newTestServer(t, Config{Pace: protocol.Pace{Stall: 200 * time.Millisecond}})
 	conn, err := dialTCP(s.http, "")
 	if err != nil {

@@ -17,9 +17,14 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/rooms"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 func TestHTTP_SpeaksTheSamplesOfTheConsole(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfTheConsole)
+}
+
+func testHTTP_SpeaksTheSamplesOfTheConsole(t *testing.T) {
 	x := &exchanges{s: newTestServer(t, Config{wall: wallStart.UnixMilli})}
 	x.ask("GET", "/v1/caller", "").want(200)
 	x.ask("GET", "/v1/cluster/charts", "").want(200)
@@ -38,7 +43,9 @@ func TestHTTP_SpeaksTheSamplesOfTheConsole(t *testing.T) {
 	compareSamples(t, "http_console.json", x.list)
 }
 
-func TestHistory_AllEvents(t *testing.T) {
+func TestHistory_AllEvents(t *testing.T) { memnet.Bubble(t, testHistory_AllEvents) }
+
+func testHistory_AllEvents(t *testing.T) {
 	s, keys := newGuarded(t)
 	eve := keys.as("eve", "operator")
 	ada := s.sockets().join("r", keys.hello("ada", "guest"))
@@ -83,6 +90,10 @@ func TestHistory_AllEvents(t *testing.T) {
 }
 
 func TestG13_OperatorsSeeTheNodeOfAPeerAndTheTimeOfALease(t *testing.T) {
+	memnet.Bubble(t, testG13_OperatorsSeeTheNodeOfAPeerAndTheTimeOfALease)
+}
+
+func testG13_OperatorsSeeTheNodeOfAPeerAndTheTimeOfALease(t *testing.T) {
 	s, keys := newGuarded(t)
 	ada := s.sockets().join("r", keys.hello("ada", "guest"))
 	ada.must(nil, "acquire", `"key":"pen","ttl_ms":60000`)
@@ -101,7 +112,9 @@ func TestG13_OperatorsSeeTheNodeOfAPeerAndTheTimeOfALease(t *testing.T) {
 	}
 }
 
-func TestRooms_PagesByPosition(t *testing.T) {
+func TestRooms_PagesByPosition(t *testing.T) { memnet.Bubble(t, testRooms_PagesByPosition) }
+
+func testRooms_PagesByPosition(t *testing.T) {
 	var clock, wall atomic.Int64
 	keys := newKeyFile(t)
 	s := newTestServer(t, Config{
@@ -158,6 +171,10 @@ func TestRooms_PagesByPosition(t *testing.T) {
 }
 
 func TestRanking_IsNotMadeAgainWhileNothingHappens(t *testing.T) {
+	memnet.Bubble(t, testRanking_IsNotMadeAgainWhileNothingHappens)
+}
+
+func testRanking_IsNotMadeAgainWhileNothingHappens(t *testing.T) {
 	var clock atomic.Int64
 	s := newTestServer(t, Config{clock: func() time.Duration { return time.Duration(clock.Load()) }})
 	s.open("r")
@@ -169,6 +186,10 @@ func TestRanking_IsNotMadeAgainWhileNothingHappens(t *testing.T) {
 }
 
 func TestCharts_APointForEachMinute(t *testing.T) {
+	memnet.Bubble(t, testCharts_APointForEachMinute)
+}
+
+func testCharts_APointForEachMinute(t *testing.T) {
 	s := newTestServer(t, Config{wall: wallStart.UnixMilli})
 	s.open("r")
 	s.do("GET", "/v1/rooms/r", "").want(200)
@@ -211,6 +232,10 @@ func TestCharts_APointForEachMinute(t *testing.T) {
 
 // During an upgrade, nodes get the reports of both versions.
 func TestLoadReport_IsReadByBothVersions(t *testing.T) {
+	memnet.Bubble(t, testLoadReport_IsReadByBothVersions)
+}
+
+func testLoadReport_IsReadByBothVersions(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	var load metrics.Tallies
@@ -223,6 +248,10 @@ func TestLoadReport_IsReadByBothVersions(t *testing.T) {
 }
 
 func TestTestPolicy_AsAPeerOfTheRoom(t *testing.T) {
+	memnet.Bubble(t, testTestPolicy_AsAPeerOfTheRoom)
+}
+
+func testTestPolicy_AsAPeerOfTheRoom(t *testing.T) {
 	s, keys := newGuarded(t)
 	s.setPolicy(keys, `{"roles":{"guest":{"join":true,"write":"hand/$user"}}}`)
 	bob := s.sockets().join("r", keys.hello("bob", "guest")).hello.Peer
@@ -242,6 +271,10 @@ func TestTestPolicy_AsAPeerOfTheRoom(t *testing.T) {
 }
 
 func TestCluster_AStaleStatusIsSharedWhileAllIsWell(t *testing.T) {
+	memnet.Bubble(t, testCluster_AStaleStatusIsSharedWhileAllIsWell)
+}
+
+func testCluster_AStaleStatusIsSharedWhileAllIsWell(t *testing.T) {
 	var clock atomic.Int64
 	s := newTestServer(t, Config{clock: func() time.Duration { return time.Duration(clock.Load()) }})
 	want := func(when, query string, asks bool) wire.Cluster {

@@ -5,7 +5,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,18 +12,19 @@ import (
 
 	"conclave/access/token"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // atAdminPort is the same server, asked at its port for operators.
 func (s *testServer) atAdminPort() *testServer {
-	h := httptest.NewUnstartedServer(s.AdminHandler())
-	h.Listener = s.AdminListener(h.Listener)
-	h.Start()
+	h := s.startAdminHTTP()
 	s.t.Cleanup(h.Close)
 	return &testServer{Server: s.Server, t: s.t, store: s.store, http: h}
 }
 
-func TestConsole_Files(t *testing.T) {
+func TestConsole_Files(t *testing.T) { memnet.Bubble(t, testConsole_Files) }
+
+func testConsole_Files(t *testing.T) {
 	s := newTestServer(t, Config{Auth: strict{}})
 	page := s.do("GET", "/console/", "", "Accept-Encoding", "identity").want(200)
 	for _, want := range []string{"default-src 'none'", "connect-src 'self'", "frame-ancestors 'none'"} {
@@ -55,6 +55,10 @@ func TestConsole_Files(t *testing.T) {
 }
 
 func TestConsole_IsOnThePortForOperators(t *testing.T) {
+	memnet.Bubble(t, testConsole_IsOnThePortForOperators)
+}
+
+func testConsole_IsOnThePortForOperators(t *testing.T) {
 	s := newTestServer(t, Config{Admin: true})
 	if got := s.do("GET", "/console/", "").want(404); !strings.Contains(got.body, "--admin") {
 		t.Errorf("the port for clients says %s", got.body)
@@ -77,6 +81,10 @@ func TestConsole_IsOnThePortForOperators(t *testing.T) {
 }
 
 func TestG13_TheCallerLearnsWhatIsOpenToIt(t *testing.T) {
+	memnet.Bubble(t, testG13_TheCallerLearnsWhatIsOpenToIt)
+}
+
+func testG13_TheCallerLearnsWhatIsOpenToIt(t *testing.T) {
 	keys := newKeyFile(t)
 	s := newTestServer(t, Config{Auth: keys.Verifier, MonitorSecrets: []string{"secret"}})
 	for shown, want := range map[string]string{
@@ -97,6 +105,10 @@ func TestG13_TheCallerLearnsWhatIsOpenToIt(t *testing.T) {
 }
 
 func TestG13_AChangeIsAuditedOnRequest(t *testing.T) {
+	memnet.Bubble(t, testG13_AChangeIsAuditedOnRequest)
+}
+
+func testG13_AChangeIsAuditedOnRequest(t *testing.T) {
 	log, keys := &lockedBuffer{}, newKeyFile(t)
 	s := newTestServer(t, Config{Auth: keys.Verifier, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	noted := append(keys.as("eve", "operator"), "Conclave-Audit", `ticket "7"`)
@@ -131,6 +143,10 @@ func TestG13_AChangeIsAuditedOnRequest(t *testing.T) {
 }
 
 func TestManual_IsServedWithoutATokenUnlessItIsSwitchedOff(t *testing.T) {
+	memnet.Bubble(t, testManual_IsServedWithoutATokenUnlessItIsSwitchedOff)
+}
+
+func testManual_IsServedWithoutATokenUnlessItIsSwitchedOff(t *testing.T) {
 	manual := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.URL.Path) })
 	for _, test := range []struct {
 		manual     http.Handler
@@ -143,7 +159,7 @@ func TestManual_IsServedWithoutATokenUnlessItIsSwitchedOff(t *testing.T) {
 	} {
 		s := newTestServer(t, Config{Auth: tokens{}, Manual: test.manual})
 		r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, s.http.URL+test.path, nil)
-		got, err := http.DefaultClient.Do(r)
+		got, err := s.http.Client().Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -26,7 +26,7 @@ type contract struct {
 	mu       sync.Mutex // guards all below
 	compiler *jsonschema.Compiler
 	schemas  map[string]*jsonschema.Schema // by where they stand
-	seen     map[string]int                // exchanges by operation and status
+	seen     map[exchangeKind]int
 }
 
 // contractURL is where the schemas stand for the compiler.
@@ -44,7 +44,7 @@ func newContract(text []byte) (*contract, error) {
 	if !ok {
 		return nil, fmt.Errorf("the document is no object")
 	}
-	c := &contract{compiler: jsonschema.NewCompiler(), schemas: map[string]*jsonschema.Schema{}, seen: map[string]int{}}
+	c := &contract{compiler: jsonschema.NewCompiler(), schemas: map[string]*jsonschema.Schema{}, seen: map[exchangeKind]int{}}
 	closeObjects(doc)
 	resolved, err := resolve(doc, doc, 0)
 	if err != nil {
@@ -221,23 +221,28 @@ func (o *operation) parameters() (ps []parameter) {
 	return ps
 }
 
-// maxExchanges is how many exchanges of one operation and status are checked: enough
-// to see all shapes, few enough to cost little.
-const maxExchanges = 20
+// maxExchanges is how many exchanges of one operation and status are checked in each test. Only loads have more.
+const maxExchanges = 200
+
+// exchangeKind is what is counted. Each test has its own counts, so that it is checked alike alone and among others.
+type exchangeKind struct {
+	test testing.TB
+	kind string
+}
+
+// count counts an exchange, and returns how many of its kind the test has had.
+func (c *contract) count(t testing.TB, kind string) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.seen[exchangeKind{t, kind}]++
+	return c.seen[exchangeKind{t, kind}]
+}
 
 // check holds one exchange to the contract. A request that was refused for its form
 // need not fit; all others must, and every answer.
 func (c *contract) check(r *http.Request, body string, status int, header http.Header, answer string) (faults []string) {
 	o := c.operation(r)
 	if o == nil || status == http.StatusMethodNotAllowed {
-		return nil
-	}
-	key := fmt.Sprintf("%s %d", o.id(), status)
-	c.mu.Lock()
-	c.seen[key]++
-	enough := c.seen[key] > maxExchanges
-	c.mu.Unlock()
-	if enough {
 		return nil
 	}
 	say := func(format string, args ...any) {
@@ -349,6 +354,7 @@ func (c *contract) literal(v string, p parameter) string {
 }
 
 func (c *contract) checkBody(o *operation, r *http.Request, body string, say func(string, ...any)) {
+	body = strings.TrimPrefix(body, "\ufeff") // the server ignores a byte-order mark
 	described := under(o.op, "requestBody")
 	if body == "" {
 		if described["required"] == true {
@@ -374,6 +380,9 @@ func checked(t testing.TB, r *http.Request, status int, header http.Header, answ
 	c, err := theContract()
 	if err != nil {
 		t.Fatalf("openapi.yaml: %v", err)
+	}
+	if o := c.operation(r); o != nil && c.count(t, fmt.Sprint(o.id(), status)) > maxExchanges {
+		return
 	}
 	var body []byte
 	if r.GetBody != nil {

@@ -8,6 +8,7 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // written is the answer to any write.
@@ -31,6 +32,10 @@ func (s *socketServer) wantValue(room, store, key, want string) {
 }
 
 func TestEdits_ComputeAndAnswerTheValue(t *testing.T) {
+	memnet.Bubble(t, testEdits_ComputeAndAnswerTheValue)
+}
+
+func testEdits_ComputeAndAnswerTheValue(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", "")
 	for _, test := range []struct{ do, members, value string }{
@@ -59,7 +64,7 @@ func TestEdits_ComputeAndAnswerTheValue(t *testing.T) {
 			t.Errorf("%s %s: answered %+v, stored %+v", test.do, test.members, got, e)
 		}
 	}
-	t.Run("what changes nothing answers the entry as it is", func(t *testing.T) {
+	memnet.Step(t, "what changes nothing answers the entry as it is", func(t *testing.T) {
 		before := s.session("r").Entry(protocol.DefaultStore, "q")
 		s.put("r", "other", "1") // the room's revision is not the entry's
 		var got written
@@ -69,7 +74,7 @@ func TestEdits_ComputeAndAnswerTheValue(t *testing.T) {
 		}
 		c.must(nil, "put", fmt.Sprintf(`"key":"q","value":1,"if":{"rev":%d}`, got.Rev))
 	})
-	t.Run("taking out of what is absent makes nothing", func(t *testing.T) {
+	memnet.Step(t, "taking out of what is absent makes nothing", func(t *testing.T) {
 		var got written
 		c.must(&got, "remove", `"key":"absent","values":[1]`)
 		if string(got.Value) != `[]` || got.Version != 0 || got.Rev != 0 {
@@ -77,7 +82,7 @@ func TestEdits_ComputeAndAnswerTheValue(t *testing.T) {
 		}
 		s.wantValue("r", protocol.DefaultStore, "absent", "")
 	})
-	t.Run("what is of another type stays as it is", func(t *testing.T) {
+	memnet.Step(t, "what is of another type stays as it is", func(t *testing.T) {
 		for _, test := range [][2]string{
 			{"append", `"key":"o","values":[1]`}, {"remove", `"key":"o","values":[1]`}, {"add", `"key":"o","by":1`},
 		} {
@@ -87,7 +92,7 @@ func TestEdits_ComputeAndAnswerTheValue(t *testing.T) {
 		}
 		s.wantValue("r", protocol.DefaultStore, "o", `{"c":[7],"d":{"e":1},"f":3}`)
 	})
-	t.Run("conditions and ends of entries apply", func(t *testing.T) {
+	memnet.Step(t, "conditions and ends of entries apply", func(t *testing.T) {
 		c.fails(wire.Conflict, "update", `"key":"o","value":{},"if":{"absent":true}`)
 		c.fails(wire.Conflict, "patch", `"key":"o","ops":[{"op":"test","path":"/f","value":4}]`)
 		c.must(nil, "append", `"key":"t","values":[1],"ttl_ms":5000,"bind":true`)
@@ -99,14 +104,16 @@ func TestEdits_ComputeAndAnswerTheValue(t *testing.T) {
 		b := s.join("r", "")
 		b.fails(wire.Locked, "add", `"key":"n","by":1`)
 	})
-	t.Run("a malformed patch is named", func(t *testing.T) {
+	memnet.Step(t, "a malformed patch is named", func(t *testing.T) {
 		if e := c.fails(wire.BadRequest, "patch", `"key":"o","ops":[{"op":"grow","path":""}]`); e.Details["field"] != "ops" {
 			t.Errorf("got %v", e.Details)
 		}
 	})
 }
 
-func TestEdits_WholeStores(t *testing.T) {
+func TestEdits_WholeStores(t *testing.T) { memnet.Bubble(t, testEdits_WholeStores) }
+
+func testEdits_WholeStores(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", `"watch":[{"store":"v"}]`)
 	c.snapshot(1)
@@ -145,6 +152,10 @@ func TestEdits_WholeStores(t *testing.T) {
 
 // A key that is locked is not written in passing.
 func TestG4_WholeStoresNeedTheFencesOfLockedKeys(t *testing.T) {
+	memnet.Bubble(t, testG4_WholeStoresNeedTheFencesOfLockedKeys)
+}
+
+func testG4_WholeStoresNeedTheFencesOfLockedKeys(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c, other := s.join("r", ""), s.join("r", "")
 	c.must(nil, "put", `"key":"stage","value":1`)
@@ -170,7 +181,9 @@ func TestG4_WholeStoresNeedTheFencesOfLockedKeys(t *testing.T) {
 	s.wantValue("r", protocol.DefaultStore, "stage", "")
 }
 
-func TestEdits_InTransactions(t *testing.T) {
+func TestEdits_InTransactions(t *testing.T) { memnet.Bubble(t, testEdits_InTransactions) }
+
+func testEdits_InTransactions(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", "")
 	var got wire.TxnResult
@@ -190,6 +203,10 @@ func TestEdits_InTransactions(t *testing.T) {
 
 // Updates are computed where they are applied, so racing ones lose nothing.
 func TestG2_RacingUpdatesLoseNothing(t *testing.T) {
+	memnet.Bubble(t, testG2_RacingUpdatesLoseNothing)
+}
+
+func testG2_RacingUpdatesLoseNothing(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	const clients, each = 8, 50
 	var all sync.WaitGroup
@@ -223,7 +240,9 @@ func TestG2_RacingUpdatesLoseNothing(t *testing.T) {
 	}
 }
 
-func TestSocket_RemovePeer(t *testing.T) {
+func TestSocket_RemovePeer(t *testing.T) { memnet.Bubble(t, testSocket_RemovePeer) }
+
+func testSocket_RemovePeer(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	host, guest := s.join("r", `"watch":[{"types":["peer"]}]`), s.join("r", "")
 	host.snapshot(1)

@@ -11,6 +11,7 @@ import (
 
 	"conclave/api/internal/watch"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 const watchesAll = `"watch":[{"types":["message"]}]`
@@ -34,6 +35,10 @@ func (s *socketServer) wantPresence(c *wsClient, values ...string) {
 }
 
 func TestPresence_OnlyWhoConnectsIsSentTheCurrentValues(t *testing.T) {
+	memnet.Bubble(t, testPresence_OnlyWhoConnectsIsSentTheCurrentValues)
+}
+
+func testPresence_OnlyWhoConnectsIsSentTheCurrentValues(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	var want []string
 	for i := range 150 { // more than fit into one frame
@@ -67,6 +72,10 @@ func TestPresence_OnlyWhoConnectsIsSentTheCurrentValues(t *testing.T) {
 }
 
 func TestPresence_AResumedStreamGetsWhatItHasMissed(t *testing.T) {
+	memnet.Bubble(t, testPresence_AResumedStreamGetsWhatItHasMissed)
+}
+
+func testPresence_AResumedStreamGetsWhatItHasMissed(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	ada, bob, witness := s.join("r", ""), s.join("r", watchesAll), s.join("r", watchesAll)
 	_, rev := bob.snapshot(1)
@@ -84,6 +93,10 @@ func TestPresence_AResumedStreamGetsWhatItHasMissed(t *testing.T) {
 }
 
 func TestPresence_ANodeThatHasMissedAValueAsksTheOthers(t *testing.T) {
+	memnet.Bubble(t, testPresence_ANodeThatHasMissedAValueAsksTheOthers)
+}
+
+func testPresence_ANodeThatHasMissedAValueAsksTheOthers(t *testing.T) {
 	_, servers := socketServers(t)
 	ada := servers[0].join("r", "")
 	ada.shows("here")
@@ -103,6 +116,10 @@ func TestPresence_ANodeThatHasMissedAValueAsksTheOthers(t *testing.T) {
 // The sender's node may not have applied a join yet. Its value then looks older than the new peer, which has already
 // got the current values.
 func TestPresence_FromALaggingNodeReachesANewPeer(t *testing.T) {
+	memnet.Bubble(t, testPresence_FromALaggingNodeReachesANewPeer)
+}
+
+func testPresence_FromALaggingNodeReachesANewPeer(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	ada := s.join("r", "").hello
 	before := s.store.View().Rev()
@@ -115,6 +132,10 @@ func TestPresence_FromALaggingNodeReachesANewPeer(t *testing.T) {
 }
 
 func TestPresence_WaitsForTheJoinOfItsSender(t *testing.T) {
+	memnet.Bubble(t, testPresence_WaitsForTheJoinOfItsSender)
+}
+
+func testPresence_WaitsForTheJoinOfItsSender(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	witness := s.join("r", watchesAll)
 	witness.snapshot(1)
@@ -130,6 +151,10 @@ func TestPresence_WaitsForTheJoinOfItsSender(t *testing.T) {
 }
 
 func TestPresence_MemoryIsBoundedAndFreed(t *testing.T) {
+	memnet.Bubble(t, testPresence_MemoryIsBoundedAndFreed)
+}
+
+func testPresence_MemoryIsBoundedAndFreed(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "large"})
 	p := s.hub.Presence
 	used := func() (bytes, records int) {
@@ -154,6 +179,10 @@ func TestPresence_MemoryIsBoundedAndFreed(t *testing.T) {
 }
 
 func TestPresence_OneUserLeavesRoomForOthers(t *testing.T) {
+	memnet.Bubble(t, testPresence_OneUserLeavesRoomForOthers)
+}
+
+func testPresence_OneUserLeavesRoomForOthers(t *testing.T) {
 	guarded, keys := newGuarded(t)
 	s := guarded.sockets()
 	guarded.do("PUT", "/v1/rooms/r", `{"profile":"large"}`, keys.as("backend", "server")...).want(201)
@@ -168,6 +197,10 @@ func TestPresence_OneUserLeavesRoomForOthers(t *testing.T) {
 }
 
 func TestPresence_CurrentValuesCountAsBytesRead(t *testing.T) {
+	memnet.Bubble(t, testPresence_CurrentValuesCountAsBytesRead)
+}
+
+func testPresence_CurrentValuesCountAsBytesRead(t *testing.T) {
 	cfg := Config{Profile: "large", BytesOutPerS: 16 << 10}
 	cfg.clock = func() time.Duration { return time.Hour }
 	s := newSocketServer(t, cfg)
@@ -186,6 +219,10 @@ func TestPresence_CurrentValuesCountAsBytesRead(t *testing.T) {
 
 // Otherwise a message for a few would be taken for a node's copy of a value, and reach everybody at the other nodes.
 func TestPresence_NoClientCanAddressTheNodes(t *testing.T) {
+	memnet.Bubble(t, testPresence_NoClientCanAddressTheNodes)
+}
+
+func testPresence_NoClientCanAddressTheNodes(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.join("r", "").fails("bad_request", "send",
 		`"topic":"~presence","ephemeral":true,"data":1,"to":{"peers":["`+watch.ToNodes+`"],"users":["bob"]}`)

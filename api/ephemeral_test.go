@@ -15,6 +15,7 @@ import (
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // catches reads the ephemeral messages that a watcher gets, up to the one that says
@@ -68,6 +69,10 @@ func (s *socketServer) counted(name string) (sum float64) {
 }
 
 func TestEphemeral_ReachesWhomItIsFor(t *testing.T) {
+	memnet.Bubble(t, testEphemeral_ReachesWhomItIsFor)
+}
+
+func testEphemeral_ReachesWhomItIsFor(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	const watch = `"watch":[{"types":["message"]}]`
 	ada, bob, eve := s.join("r", watch+`,"ref":"u1"`), s.join("r", watch+`,"ref":"u2"`), s.join("r", watch)
@@ -141,6 +146,10 @@ func TestEphemeral_ReachesWhomItIsFor(t *testing.T) {
 }
 
 func TestEphemeral_IsRefusedLikeAMessage(t *testing.T) {
+	memnet.Bubble(t, testEphemeral_IsRefusedLikeAMessage)
+}
+
+func testEphemeral_IsRefusedLikeAMessage(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", `"watch":[{}]`)
 	c.snapshot(1)
@@ -186,6 +195,10 @@ func TestEphemeral_IsRefusedLikeAMessage(t *testing.T) {
 
 // A node that is behind may not know of a new role yet, so it refuses only after a linearizable read.
 func TestEphemeral_IsForbiddenOnlyByThePresentState(t *testing.T) {
+	memnet.Bubble(t, testEphemeral_IsForbiddenOnlyByThePresentState)
+}
+
+func testEphemeral_IsForbiddenOnlyByThePresentState(t *testing.T) {
 	s, keys := newGuarded(t)
 	s.setPolicy(keys, `{"roles":{"guest":{"join":true}}}`)
 	c := s.sockets().join("r", keys.hello("ada", "guest"))
@@ -199,7 +212,9 @@ func TestEphemeral_IsForbiddenOnlyByThePresentState(t *testing.T) {
 
 // A peer without a socket is the sender of what it sends, and a server of what it
 // sends.
-func TestEphemeral_OverHTTP(t *testing.T) {
+func TestEphemeral_OverHTTP(t *testing.T) { memnet.Bubble(t, testEphemeral_OverHTTP) }
+
+func testEphemeral_OverHTTP(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", `"watch":[{"topics":["*"]}]`)
 	c.snapshot(1)
@@ -231,6 +246,10 @@ func TestEphemeral_OverHTTP(t *testing.T) {
 // Messages from another node may come late, after the session has ended or the sender has left, or early, before this
 // node has applied the sender's join.
 func TestEphemeral_OfAnotherNodeComesInItsTime(t *testing.T) {
+	memnet.Bubble(t, testEphemeral_OfAnotherNodeComesInItsTime)
+}
+
+func testEphemeral_OfAnotherNodeComesInItsTime(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	const watch = `"observe":true,"watch":[{"types":["message","peer"]}]`
 	first := s.join("r", "")
@@ -275,6 +294,10 @@ func TestEphemeral_OfAnotherNodeComesInItsTime(t *testing.T) {
 
 // A peer that joined after a message was sent does not get it, even if the message arrives later.
 func TestEphemeral_IsNotForWhoJoinedLater(t *testing.T) {
+	memnet.Bubble(t, testEphemeral_IsNotForWhoJoinedLater)
+}
+
+func testEphemeral_IsNotForWhoJoinedLater(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	keeper := s.join("r", "")
 	before := s.store.View().Rev()
@@ -290,6 +313,10 @@ func TestEphemeral_IsNotForWhoJoinedLater(t *testing.T) {
 
 // A client may queue a message before its first hello. It was answered with ok and went nowhere.
 func TestRegression_AnEphemeralMessageOlderThanItsHello(t *testing.T) {
+	memnet.Bubble(t, testRegression_AnEphemeralMessageOlderThanItsHello)
+}
+
+func testRegression_AnEphemeralMessageOlderThanItsHello(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", `"watch":[{"types":["message"]}]`)
 	c.snapshot(1)
@@ -311,6 +338,10 @@ func TestRegression_AnEphemeralMessageOlderThanItsHello(t *testing.T) {
 // A watcher that takes its time gets the latest of each sender and topic; nobody
 // waits for it, and a quick one gets everything.
 func TestG12_SlowWatcherGetsTheLatestEphemeral(t *testing.T) {
+	memnet.Bubble(t, testG12_SlowWatcherGetsTheLatestEphemeral)
+}
+
+func testG12_SlowWatcherGetsTheLatestEphemeral(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "large"})
 	slow := s.dialWith("r", nil, small)
 	slow.sendHello(`"watch":[{"types":["message"]}]`)
@@ -340,6 +371,10 @@ func TestG12_SlowWatcherGetsTheLatestEphemeral(t *testing.T) {
 
 // However many ephemeral messages come, a watcher learns where the log is.
 func TestEphemeral_PutsNoBookmarkOff(t *testing.T) {
+	memnet.Bubble(t, testEphemeral_PutsNoBookmarkOff)
+}
+
+func testEphemeral_PutsNoBookmarkOff(t *testing.T) {
 	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: 300 * time.Millisecond}})
 	c := s.join("r", `"watch":[{"types":["message"]}]`)
 	c.snapshot(1)
@@ -364,7 +399,9 @@ func TestEphemeral_PutsNoBookmarkOff(t *testing.T) {
 }
 
 // The cursors of peers on three nodes: everybody gets them, and the log does not move.
-func TestEphemeral_CostsNoLogEntry(t *testing.T) {
+func TestEphemeral_CostsNoLogEntry(t *testing.T) { memnet.Bubble(t, testEphemeral_CostsNoLogEntry) }
+
+func testEphemeral_CostsNoLogEntry(t *testing.T) {
 	c, servers := socketServers(t)
 	const each = 6
 	var peers []*wsClient

@@ -7,11 +7,16 @@ import (
 
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // A peer that resumes without a token may expire between the check of its key and its attach. Clients give up after
 // not_found, but they fetch a token after unauthenticated.
 func TestRegression_APeerThatExpiresDuringItsHelloIsAskedForAToken(t *testing.T) {
+	memnet.Bubble(t, testRegression_APeerThatExpiresDuringItsHelloIsAskedForAToken)
+}
+
+func testRegression_APeerThatExpiresDuringItsHelloIsAskedForAToken(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
 	sockets.join("r", keys.hello("bob", "guest")) // keeps the session alive

@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"conclave/internal/memnet"
 )
 
 // under asks a path under a Host of its own. The Origin is the same site's, as a page
@@ -29,7 +31,9 @@ func (s *testServer) under(host, method, path, body string, headers ...string) r
 
 // A page of evil.example whose name has been pointed to 127.0.0.1 is of the same
 // origin as this server, as far as its browser can tell (DNS rebinding).
-func TestRegression_DNSRebinding(t *testing.T) {
+func TestRegression_DNSRebinding(t *testing.T) { memnet.Bubble(t, testRegression_DNSRebinding) }
+
+func testRegression_DNSRebinding(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	const evil = "evil.example:7400"
@@ -59,7 +63,9 @@ func TestRegression_DNSRebinding(t *testing.T) {
 	s.do("GET", "/v1/rooms/r/stores/default/keys/k", "").refused("not_found")
 }
 
-func TestServer_hosts(t *testing.T) {
+func TestServer_hosts(t *testing.T) { memnet.Bubble(t, testServer_hosts) }
+
+func testServer_hosts(t *testing.T) {
 	s := newTestServer(t, Config{Hosts: []string{"N1.Internal:7400", "[fd00::1]:7400"}, Origins: []string{"https://app.example"}})
 	for _, host := range []string{
 		"localhost", "localhost:7400", "LocalHost:80", "localhost.", "localhost.:7400", "demo.localhost:7400",
@@ -75,11 +81,11 @@ func TestServer_hosts(t *testing.T) {
 	} {
 		s.under(host, "GET", "/livez", "").refused("forbidden")
 	}
-	t.Run("everybody may call anyway", func(t *testing.T) {
+	memnet.Step(t, "everybody may call anyway", func(t *testing.T) {
 		s := newTestServer(t, Config{Origins: []string{"*"}})
 		s.under("any.example", "GET", "/livez", "").want(200)
 	})
-	t.Run("no browser leaves the host out", func(t *testing.T) {
+	memnet.Step(t, "no browser leaves the host out", func(t *testing.T) {
 		conn, err := dialTCP(s.http, "")
 		if err != nil {
 			t.Fatal(err)
@@ -95,7 +101,7 @@ func TestServer_hosts(t *testing.T) {
 			t.Errorf("got %s", r.Status)
 		}
 	})
-	t.Run("other machines may use any name", func(t *testing.T) {
+	memnet.Step(t, "other machines may use any name", func(t *testing.T) {
 		for local, want := range map[string]int{"10.0.0.1": 200, "127.0.0.1": 403, "::1": 403} {
 			r := httptest.NewRequest("GET", "http://lb.example/livez", nil)
 			r = r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(local), Port: 7400}))

@@ -3,26 +3,24 @@ package api
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"conclave/access/token"
-	"conclave/api/internal/rooms"
 	"conclave/api/internal/service"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
-// testServer is a Server over a testStore, reached over real HTTP.
+// testServer is a Server over a testStore, reached over HTTP.
 type testServer struct {
 	*Server
 	t     testing.TB
@@ -38,8 +36,8 @@ func newTestServer(t testing.TB, cfg Config) *testServer {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.NewTextHandler(logWriter{t}, nil))
 	}
-	s.Server = New(withTLS(cfg), s.store)
-	s.http = startHTTP(s.Server)
+	s.Server = New(forTest(t, cfg), s.store)
+	s.http = startHTTP(t, s.Server)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
@@ -49,27 +47,6 @@ func newTestServer(t testing.TB, cfg Config) *testServer {
 		s.http.Close()
 	})
 	return s
-}
-
-// withTLS adds TLS to a configuration if the tests are to run over it.
-func withTLS(cfg Config) Config {
-	if mode := os.Getenv(variableTLS); mode != "" {
-		cfg.TLS, cfg.PlainToo = certificate.ForClients(tls.VersionTLS13), mode == "optional"
-	}
-	return cfg
-}
-
-// startHTTP serves clients as the program does.
-func startHTTP(s *Server) *httptest.Server {
-	h := httptest.NewUnstartedServer(s.Handler())
-	h.Listener, h.Config.ConnState = s.Listener(h.Listener), s.ConnState
-	h.Config.ConnContext = rooms.ConnContext
-	h.Start()
-	if s.cfg.TLS != nil {
-		h.URL = "https" + strings.TrimPrefix(h.URL, "http")
-		h.Client().Transport.(*http.Transport).TLSClientConfig = &tls.Config{InsecureSkipVerify: true}
-	}
-	return h
 }
 
 // sockets is the same server, asked over sockets.
@@ -203,6 +180,10 @@ func (s *testServer) open(room string) reply {
 }
 
 func TestServer_unknownRoutesAndMethods(t *testing.T) {
+	memnet.Bubble(t, testServer_unknownRoutesAndMethods)
+}
+
+func testServer_unknownRoutesAndMethods(t *testing.T) {
 	s := newTestServer(t, Config{})
 	for _, path := range []string{"/v2", "/v1/rooms/r/stores/s/keys/a/b", "/v1/nothing"} {
 		s.do("GET", path, "").refused("not_found")
@@ -219,7 +200,9 @@ func TestServer_unknownRoutesAndMethods(t *testing.T) {
 	}
 }
 
-func TestServer_describesItself(t *testing.T) {
+func TestServer_describesItself(t *testing.T) { memnet.Bubble(t, testServer_describesItself) }
+
+func testServer_describesItself(t *testing.T) {
 	s := newTestServer(t, Config{Version: "1.2.3"})
 	got := s.do("GET", "/v1", "").want(200)
 	if want := `{"v":1,"version":"1.2.3","node":"n1","features":["claims_and_values","lasting","webhooks","call_endings","unrevoke","max_body","prefix_conditions","kept_messages","session_changed","tally","large_stores","presence"]}`; got.body != want {
@@ -231,7 +214,9 @@ func TestServer_describesItself(t *testing.T) {
 	}
 }
 
-func TestServer_health(t *testing.T) {
+func TestServer_health(t *testing.T) { memnet.Bubble(t, testServer_health) }
+
+func testServer_health(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.do("GET", "/livez", "").want(200)
 	s.do("GET", "/readyz", "").want(200)
@@ -244,7 +229,9 @@ func TestServer_health(t *testing.T) {
 	}
 }
 
-func TestServer_readyUntilItCloses(t *testing.T) {
+func TestServer_readyUntilItCloses(t *testing.T) { memnet.Bubble(t, testServer_readyUntilItCloses) }
+
+func testServer_readyUntilItCloses(t *testing.T) {
 	s := newTestServer(t, Config{})
 	if err := s.Close(t.Context()); err != nil {
 		t.Fatal(err)
@@ -258,7 +245,9 @@ func TestServer_readyUntilItCloses(t *testing.T) {
 }
 
 // Besides the content: calls of /metrics in a loop must not each ask the leader.
-func TestServer_metrics(t *testing.T) {
+func TestServer_metrics(t *testing.T) { memnet.Bubble(t, testServer_metrics) }
+
+func testServer_metrics(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	s.do("PUT", "/v1/rooms/r/stores/default/keys/k", "1").want(201)
@@ -299,6 +288,10 @@ func TestServer_metrics(t *testing.T) {
 
 // The metrics tell what all rooms hold, and requests over sockets by verb. The errors have one count for both ways.
 func TestMetrics_OfSocketsAndLimits(t *testing.T) {
+	memnet.Bubble(t, testMetrics_OfSocketsAndLimits)
+}
+
+func testMetrics_OfSocketsAndLimits(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.do("PUT", "/v1/cluster/limits", `{"rooms":1000}`).want(200)
 	s.do("GET", "/v1/nowhere", "").want(404)
@@ -330,6 +323,10 @@ func TestMetrics_OfSocketsAndLimits(t *testing.T) {
 
 // A condition that does not apply was ignored, and what it should have prevented done.
 func TestServer_conditionsThatDoNotApplyAreRefused(t *testing.T) {
+	memnet.Bubble(t, testServer_conditionsThatDoNotApplyAreRefused)
+}
+
+func testServer_conditionsThatDoNotApplyAreRefused(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	peer := s.do("POST", peers, `{"ttl_ms":10000}`).want(201).text("peer")
@@ -372,7 +369,9 @@ func TestServer_conditionsThatDoNotApplyAreRefused(t *testing.T) {
 }
 
 // A panic in a handler is internal, told to the client by its id alone.
-func TestServer_panicIsInternal(t *testing.T) {
+func TestServer_panicIsInternal(t *testing.T) { memnet.Bubble(t, testServer_panicIsInternal) }
+
+func testServer_panicIsInternal(t *testing.T) {
 	s := newTestServer(t, Config{Auth: panicking{}})
 	r := s.do("GET", "/v1/rooms", "")
 	details := r.refused("internal")
@@ -390,6 +389,10 @@ func (panicking) Verify(context.Context, string) (*token.Identity, error) { pani
 
 // Whatever authenticates callers decides on every route.
 func TestServer_asksTheAuthenticator(t *testing.T) {
+	memnet.Bubble(t, testServer_asksTheAuthenticator)
+}
+
+func testServer_asksTheAuthenticator(t *testing.T) {
 	s := newTestServer(t, Config{Auth: onlyToken("good")})
 	for _, tc := range []struct{ method, path, body string }{
 		{"GET", "/v1/rooms", ""},
@@ -446,7 +449,9 @@ func (o onlyToken) Verify(_ context.Context, text string) (*token.Identity, erro
 }
 
 // HEAD answers what GET does, without the body: probes ask with it, of metrics too.
-func TestServer_head(t *testing.T) {
+func TestServer_head(t *testing.T) { memnet.Bubble(t, testServer_head) }
+
+func testServer_head(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	s.do("PUT", "/v1/rooms/r/stores/default/keys/k", `"a value"`).want(201)
@@ -474,6 +479,10 @@ func TestServer_head(t *testing.T) {
 }
 
 func TestServer_readsNoCompressedBody(t *testing.T) {
+	memnet.Bubble(t, testServer_readsNoCompressedBody)
+}
+
+func testServer_readsNoCompressedBody(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	if d := s.do("PUT", "/v1/rooms/r/stores/default/keys/k", "1", "Content-Encoding", "gzip").refused("bad_request"); d["field"] != "Content-Encoding" {
@@ -485,6 +494,10 @@ func TestServer_readsNoCompressedBody(t *testing.T) {
 
 // What was never handed to the log is safe to repeat; what may have been is not.
 func TestG14_refusalsSayWhetherToRepeat(t *testing.T) {
+	memnet.Bubble(t, testG14_refusalsSayWhetherToRepeat)
+}
+
+func testG14_refusalsSayWhetherToRepeat(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	s.store.breakWith(unavailable("no leader"))

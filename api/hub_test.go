@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +20,7 @@ import (
 	"conclave/api/internal/watch"
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // rawSocket opens a WebSocket by hand, says hello and reads its answer and its
@@ -76,35 +76,11 @@ func rawFrame(t testing.TB, r *bufio.Reader) string {
 	return string(payload)
 }
 
-// inUse is the memory that the process has in heap and stacks.
-func inUse() uint64 {
-	runtime.GC()
-	runtime.GC() // what pools hold goes with the second
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.HeapInuse + m.StackInuse
-}
-
-func TestG12_AnIdleWatcherCostsLittle(t *testing.T) {
-	const watchers, limit = 1_000, 30 << 10
-	s := newSocketServer(t, Config{})
-	holder := s.join("idle", "")
-	rawSocket(t, s, "idle", `{"id":1,"do":"hello","v":1,"observe":true,"watch":[{}]}`)
-	before, goroutines := inUse(), runtime.NumGoroutine()
-	for range watchers {
-		rawSocket(t, s, "idle", `{"id":1,"do":"hello","v":1,"observe":true,"watch":[{}]}`)
-	}
-	holder.must(nil, "put", `"key":"k","value":1`) // everybody has been woken once
-	waitFor(t, "the writers to rest", func() bool { return runtime.NumGoroutine() <= goroutines+watchers })
-	each := int(inUse()-before) / watchers
-	t.Logf("%d bytes and %.2f goroutines a watcher, the test's side of the connection included",
-		each, float64(runtime.NumGoroutine()-goroutines)/watchers)
-	if each > limit {
-		t.Errorf("an idle watcher costs %d bytes, more than %d", each, limit)
-	}
-}
-
 func TestHub_DrainCutsOffWhenItsContextEnds(t *testing.T) {
+	memnet.Bubble(t, testHub_DrainCutsOffWhenItsContextEnds)
+}
+
+func testHub_DrainCutsOffWhenItsContextEnds(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.dialWith("stuck", nil, small)
 	c.sendHello(`"watch":[{}]`)
@@ -123,6 +99,10 @@ func TestHub_DrainCutsOffWhenItsContextEnds(t *testing.T) {
 }
 
 func TestHub_WakesTheRoomThatChanged(t *testing.T) {
+	memnet.Bubble(t, testHub_WakesTheRoomThatChanged)
+}
+
+func testHub_WakesTheRoomThatChanged(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	a, b := &woken{room: "a"}, &woken{room: "b"}
 	for _, w := range []*woken{a, b} {

@@ -10,6 +10,7 @@ import (
 
 	"conclave/access/token"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 func answerAs[T any](t *testing.T, r reply) (answer T) {
@@ -21,6 +22,10 @@ func answerAs[T any](t *testing.T, r reply) (answer T) {
 }
 
 func TestHTTP_SpeaksTheSamplesOfInspection(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfInspection)
+}
+
+func testHTTP_SpeaksTheSamplesOfInspection(t *testing.T) {
 	x := &exchanges{s: newTestServer(t, Config{wall: wallStart.UnixMilli})}
 	x.ask("GET", "/v1/cluster/top", "").want(200)
 	room := x.openStudio()
@@ -33,6 +38,10 @@ func TestHTTP_SpeaksTheSamplesOfInspection(t *testing.T) {
 }
 
 func TestHistory_PagesAndWhatIsForgotten(t *testing.T) {
+	memnet.Bubble(t, testHistory_PagesAndWhatIsForgotten)
+}
+
+func testHistory_PagesAndWhatIsForgotten(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	s.do("PUT", "/v1/rooms/r/stores/other/keys/a", "0").want(201)
@@ -57,7 +66,9 @@ func TestHistory_PagesAndWhatIsForgotten(t *testing.T) {
 	}
 }
 
-func TestRooms_SortedByFigures(t *testing.T) {
+func TestRooms_SortedByFigures(t *testing.T) { memnet.Bubble(t, testRooms_SortedByFigures) }
+
+func testRooms_SortedByFigures(t *testing.T) {
 	var later atomic.Int64
 	s := newTestServer(t, Config{wall: func() int64 { return wallStart.UnixMilli() + later.Load() }})
 	for i, room := range []string{"a", "b", "c", "d", "e"} {
@@ -82,7 +93,9 @@ func TestRooms_SortedByFigures(t *testing.T) {
 	s.do("GET", "/v1/rooms?sort=bytes&after=a", "").refused(wire.BadRequest)
 }
 
-func TestG13_OperatorsSeeWho(t *testing.T) {
+func TestG13_OperatorsSeeWho(t *testing.T) { memnet.Bubble(t, testG13_OperatorsSeeWho) }
+
+func testG13_OperatorsSeeWho(t *testing.T) {
 	s, keys := newGuarded(t)
 	operator := []string{"Authorization", "Bearer " + keys.token(token.Claims{User: "olga", Role: "operator"})}
 	s.sockets().join("r", keys.hello("ada", "guest")).must(nil, "put", `"key":"k","value":1`)
@@ -99,6 +112,10 @@ func TestG13_OperatorsSeeWho(t *testing.T) {
 }
 
 func TestG13_TheSecretForMonitoringOpensNothingElse(t *testing.T) {
+	memnet.Bubble(t, testG13_TheSecretForMonitoringOpensNothingElse)
+}
+
+func testG13_TheSecretForMonitoringOpensNothingElse(t *testing.T) {
 	s := newTestServer(t, Config{Auth: strict{}, MonitorSecrets: []string{"old", "new"}})
 	s.store.reasons = []string{"a reason"}
 	for route, rule := range routeRules {

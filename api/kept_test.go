@@ -8,9 +8,14 @@ import (
 
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 func TestSocket_SpeaksTheSamplesOfKeptMessages(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfKeptMessages)
+}
+
+func testSocket_SpeaksTheSamplesOfKeptMessages(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	v := &conversation{c: s.dial(sampleRoom)}
 	v.say(`{"id":1,"do":"hello","v":1,"client":"h1","name":"Ada","keep":{"chat":2,"qa/*":{"messages":9,"bytes":4096}},` +
@@ -30,6 +35,10 @@ func TestSocket_SpeaksTheSamplesOfKeptMessages(t *testing.T) {
 }
 
 func TestHTTP_SpeaksTheSamplesOfKeptMessages(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfKeptMessages)
+}
+
+func testHTTP_SpeaksTheSamplesOfKeptMessages(t *testing.T) {
 	x := newExchanges(t)
 	room := "/v1/rooms/" + sampleRoom
 	x.ask("PUT", room, `{"keep":{"chat":10}}`).want(201)
@@ -72,6 +81,10 @@ func (c *wsClient) keptSnapshot() (list []wire.Event, pages int) {
 }
 
 func TestKept_WhoeverJoinsDuringAChatHasNoGapAndNoDuplicate(t *testing.T) {
+	memnet.Bubble(t, testKept_WhoeverJoinsDuringAChatHasNoGapAndNoDuplicate)
+}
+
+func testKept_WhoeverJoinsDuringAChatHasNoGapAndNoDuplicate(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	s.join("r", `"keep":{"chat":300}`)
 	var want []string
@@ -99,6 +112,10 @@ func TestKept_WhoeverJoinsDuringAChatHasNoGapAndNoDuplicate(t *testing.T) {
 }
 
 func TestKept_ALongChatComesInPages(t *testing.T) {
+	memnet.Bubble(t, testKept_ALongChatComesInPages)
+}
+
+func testKept_ALongChatComesInPages(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	s.join("r", `"profile":"large","keep":{"*":1000}`)
 	for i := range 200 {
@@ -111,6 +128,10 @@ func TestKept_ALongChatComesInPages(t *testing.T) {
 
 // A page that was written before topics kept messages would take an old one for a command.
 func TestKept_OnlyForWatchersThatAsk(t *testing.T) {
+	memnet.Bubble(t, testKept_OnlyForWatchersThatAsk)
+}
+
+func testKept_OnlyForWatchersThatAsk(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.join("r", `"keep":{"*":1}`)
 	s.message("r", &fsm.Message{Topic: "chat", Data: []byte(`"old"`)})
@@ -131,6 +152,10 @@ func TestKept_OnlyForWatchersThatAsk(t *testing.T) {
 }
 
 func TestG13_KeptMessagesNeedTheRightToReceive(t *testing.T) {
+	memnet.Bubble(t, testG13_KeptMessagesNeedTheRightToReceive)
+}
+
+func testG13_KeptMessagesNeedTheRightToReceive(t *testing.T) {
 	s, keys := newGuarded(t)
 	s.setPolicy(keys, `{"keep":{"*":1},"roles":{"host":{"all":true},"guest":{"join":true,"receive":"chat"}}}`)
 	sockets := s.sockets()
@@ -154,7 +179,9 @@ func TestG13_KeptMessagesNeedTheRightToReceive(t *testing.T) {
 	s.do("GET", "/v1/rooms/r/messages/hosts", "", keys.as("bob", "guest")...).refused(wire.Forbidden)
 }
 
-func TestKept_MistakesAreNamed(t *testing.T) {
+func TestKept_MistakesAreNamed(t *testing.T) { memnet.Bubble(t, testKept_MistakesAreNamed) }
+
+func testKept_MistakesAreNamed(t *testing.T) {
 	s := newTestServer(t, Config{})
 	for _, keep := range []string{`{}`, `["chat"]`, `{"chat":0}`, `{"chat":true}`, `{"a*b":1}`, `{"chat":{}}`, `{"chat":{"messages":1,"byte":1}}`} {
 		got := s.do("PUT", "/v1/rooms/r", `{"keep":`+keep+`}`).refused(wire.BadRequest)
@@ -167,6 +194,10 @@ func TestKept_MistakesAreNamed(t *testing.T) {
 }
 
 func TestWebhooks_WarnIfTheyWillHearNothingOfPersistentRooms(t *testing.T) {
+	memnet.Bubble(t, testWebhooks_WarnIfTheyWillHearNothingOfPersistentRooms)
+}
+
+func testWebhooks_WarnIfTheyWillHearNothingOfPersistentRooms(t *testing.T) {
 	s, keys := newGuarded(t)
 	set := func(name, more string) {
 		settings, _ := taking(t, more)

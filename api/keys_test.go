@@ -10,11 +10,14 @@ import (
 	"time"
 
 	"conclave/api/internal/protocol"
+	"conclave/internal/memnet"
 )
 
 const keys = "/v1/rooms/r/stores/default/keys/"
 
-func TestKeys_putGetDelete(t *testing.T) {
+func TestKeys_putGetDelete(t *testing.T) { memnet.Bubble(t, testKeys_putGetDelete) }
+
+func testKeys_putGetDelete(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	created := s.do("PUT", keys+"poll%2F1", ` {"q": 1.50, "a":[1, 2]} `).want(201)
@@ -61,7 +64,9 @@ func TestKeys_putGetDelete(t *testing.T) {
 }
 
 // A name is the bytes of one escaped segment, nothing more and nothing less.
-func TestKeys_namesSurviveTheURL(t *testing.T) {
+func TestKeys_namesSurviveTheURL(t *testing.T) { memnet.Bubble(t, testKeys_namesSurviveTheURL) }
+
+func testKeys_namesSurviveTheURL(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	for _, key := range []string{"a/b", "a b", "a+b", "a%2Fb", "ß/😀", "/", "//", "a?b", "a#b", "%", "+", "...", ".a", "x;y", "x&y=z", `"`, `\`, "<"} {
@@ -78,7 +83,9 @@ func TestKeys_namesSurviveTheURL(t *testing.T) {
 	s.do("GET", keys+"plus%2Bsign", "").want(200)
 }
 
-func TestG3_conditionsOverHTTP(t *testing.T) {
+func TestG3_conditionsOverHTTP(t *testing.T) { memnet.Bubble(t, testG3_conditionsOverHTTP) }
+
+func testG3_conditionsOverHTTP(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	first := s.do("PUT", keys+"k", `"a"`, "If-None-Match", "*").want(201)
@@ -101,6 +108,10 @@ func TestG3_conditionsOverHTTP(t *testing.T) {
 }
 
 func TestKeys_badInputChangesNothing(t *testing.T) {
+	memnet.Bubble(t, testKeys_badInputChangesNothing)
+}
+
+func testKeys_badInputChangesNothing(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	before := s.do("GET", "/v1", "").header.Get("Conclave-Rev")
@@ -144,7 +155,7 @@ func TestKeys_badInputChangesNothing(t *testing.T) {
 		"an open_ms of nothing":     {path: k + "?open_ms=0", body: "1", field: "open_ms"},
 		"a bind to nobody's id":     {path: k + "?bind=a*b", body: "1", field: "bind"},
 	} {
-		t.Run(name, func(t *testing.T) {
+		memnet.Step(t, name, func(t *testing.T) {
 			var headers []string
 			if tc.header != "" {
 				headers = []string{tc.header, tc.value}
@@ -196,7 +207,9 @@ func TestKeys_badInputChangesNothing(t *testing.T) {
 	}
 }
 
-func TestKeys_limits(t *testing.T) {
+func TestKeys_limits(t *testing.T) { memnet.Bubble(t, testKeys_limits) }
+
+func testKeys_limits(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	before := s.do("GET", "/v1", "").header.Get("Conclave-Rev")
@@ -208,12 +221,12 @@ func TestKeys_limits(t *testing.T) {
 	if d := s.do("PUT", keys+"k", value(protocol.MaxBodyBytes)).refused("limit_exceeded"); d["limit"] != "command_bytes" {
 		t.Errorf("got %v", d)
 	}
-	t.Run("a body over 2 MiB", func(t *testing.T) {
+	memnet.Step(t, "a body over 2 MiB", func(t *testing.T) {
 		if d := s.do("PUT", keys+"k", value(protocol.MaxBodyBytes+1)).refused("limit_exceeded"); d["limit"] != "body_bytes" || d["actual"] != float64(protocol.MaxBodyBytes+1) {
 			t.Errorf("got %v", d)
 		}
 	})
-	t.Run("a body of unknown length", func(t *testing.T) {
+	memnet.Step(t, "a body of unknown length", func(t *testing.T) {
 		// Chunked, and by hand: a client that stops reading early would hide the answer.
 		conn, err := dialTCP(s.http, "")
 		if err != nil {
@@ -239,7 +252,9 @@ func TestKeys_limits(t *testing.T) {
 	s.do("PUT", keys+"k", value(64<<10)).want(201)
 }
 
-func TestG9_idempotencyKey(t *testing.T) {
+func TestG9_idempotencyKey(t *testing.T) { memnet.Bubble(t, testG9_idempotencyKey) }
+
+func testG9_idempotencyKey(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	first := s.do("PUT", keys+"k", "1", "Idempotency-Key", "x1").want(201)
@@ -264,7 +279,9 @@ func TestG9_idempotencyKey(t *testing.T) {
 	s.do("PUT", keys+"k", "1", "Idempotency-Key", "x2", "If-None-Match", "*").refused("conflict")
 }
 
-func TestKeys_ttlBindAndOpen(t *testing.T) {
+func TestKeys_ttlBindAndOpen(t *testing.T) { memnet.Bubble(t, testKeys_ttlBindAndOpen) }
+
+func testKeys_ttlBindAndOpen(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.do("PUT", keys+"k", "1").refused("no_session")
 	s.do("GET", keys+"k", "").refused("no_session")
@@ -294,6 +311,10 @@ func TestKeys_ttlBindAndOpen(t *testing.T) {
 }
 
 func TestG10_aNamedSessionIsTheOneMeant(t *testing.T) {
+	memnet.Bubble(t, testG10_aNamedSessionIsTheOneMeant)
+}
+
+func testG10_aNamedSessionIsTheOneMeant(t *testing.T) {
 	s := newTestServer(t, Config{})
 	first := s.open("r").text("session")
 	s.do("PUT", keys+"k", "1", "Conclave-Session", first).want(201)
@@ -307,7 +328,9 @@ func TestG10_aNamedSessionIsTheOneMeant(t *testing.T) {
 	s.do("GET", keys+"k", "").refused("not_found")
 }
 
-func TestG11_minRevWaits(t *testing.T) {
+func TestG11_minRevWaits(t *testing.T) { memnet.Bubble(t, testG11_minRevWaits) }
+
+func testG11_minRevWaits(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	rev := s.do("PUT", keys+"k", "1").want(201).number("rev")

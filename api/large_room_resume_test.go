@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"conclave/internal/memnet"
 )
 
 // eventsUntilPong returns a line for each event that arrives before the response to a ping.
@@ -26,6 +28,10 @@ func (c *wsClient) eventsUntilPong() (events []string) {
 
 // A watcher with an option finds its missed events through an index. One without reads every frame.
 func TestG7_AResumeInABusyRoomMissesNothing(t *testing.T) {
+	memnet.Bubble(t, testG7_AResumeInABusyRoomMissesNothing)
+}
+
+func testG7_AResumeInABusyRoomMissesNothing(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))

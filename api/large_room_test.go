@@ -14,6 +14,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // localCopy is what a client builds from the frames of its stream.
@@ -120,6 +121,10 @@ func randomWrite(random *rand.Rand, n int) (verb, fields string) {
 
 // After every frame, a copy has the values that the room had at the frame's revision, byte for byte.
 func TestG7_ACopyFromDeltasAndMergedFramesIsAlwaysAStateOfTheRoom(t *testing.T) {
+	memnet.Bubble(t, testG7_ACopyFromDeltasAndMergedFramesIsAlwaysAStateOfTheRoom)
+}
+
+func testG7_ACopyFromDeltasAndMergedFramesIsAlwaysAStateOfTheRoom(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -168,6 +173,10 @@ func TestG7_ACopyFromDeltasAndMergedFramesIsAlwaysAStateOfTheRoom(t *testing.T) 
 }
 
 func TestDeltas_needAValueFromThisConnection(t *testing.T) {
+	memnet.Bubble(t, testDeltas_needAValueFromThisConnection)
+}
+
+func testDeltas_needAValueFromThisConnection(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	writer := s.join(sampleRoom, "")
 	writer.must(nil, "put", `"key":"k","value":`+largeObject)
@@ -188,6 +197,10 @@ func TestDeltas_needAValueFromThisConnection(t *testing.T) {
 
 // The whole values of these writes are more than a ring holds.
 func TestDeltas_aBurstOfSmallChangesCausesNoReset(t *testing.T) {
+	memnet.Bubble(t, testDeltas_aBurstOfSmallChangesCausesNoReset)
+}
+
+func testDeltas_aBurstOfSmallChangesCausesNoReset(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	c := s.localCopy("r", `"deltas":true,"watch":[{}]`)
 	value := func(n int) string { return fmt.Sprintf(`{"pad":"%s","n":%d}`, strings.Repeat("p", 40_000), n) }
@@ -219,6 +232,10 @@ func (s *testStore) applyTogether(room string, ops []fsm.Operation) {
 
 // A narrow watcher needs no reset when the events that it does not want have left the ring.
 func TestFeed_skipsWhatAWatcherDoesNotWant(t *testing.T) {
+	memnet.Bubble(t, testFeed_skipsWhatAWatcherDoesNotWant)
+}
+
+func testFeed_skipsWhatAWatcherDoesNotWant(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	c := s.localCopy("r", `"deltas":true,"watch":[{"keys":["wanted"]}]`)
 	c.catchUp()
@@ -238,6 +255,10 @@ func TestFeed_skipsWhatAWatcherDoesNotWant(t *testing.T) {
 }
 
 func TestG11_AnIntervalEndsWithAResponse(t *testing.T) {
+	memnet.Bubble(t, testG11_AnIntervalEndsWithAResponse)
+}
+
+func testG11_AnIntervalEndsWithAResponse(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	c := s.localCopy("r", `"interval_ms":10000,"watch":[{"keys":["k","own"]}]`)
 	c.catchUp()
@@ -256,6 +277,10 @@ func TestG11_AnIntervalEndsWithAResponse(t *testing.T) {
 }
 
 func TestG7_NoBookmarkPassesAWithheldChange(t *testing.T) {
+	memnet.Bubble(t, testG7_NoBookmarkPassesAWithheldChange)
+}
+
+func testG7_NoBookmarkPassesAWithheldChange(t *testing.T) {
 	cfg := unhurried()
 	cfg.Pace = protocol.Pace{Ping: 500 * time.Millisecond}
 	s := newSocketServer(t, cfg)
@@ -277,6 +302,10 @@ func TestG7_NoBookmarkPassesAWithheldChange(t *testing.T) {
 
 // Watchers share a merged frame only if they may see the same.
 func TestG13_MergedFramesFollowEachWatchersRights(t *testing.T) {
+	memnet.Bubble(t, testG13_MergedFramesFollowEachWatchersRights)
+}
+
+func testG13_MergedFramesFollowEachWatchersRights(t *testing.T) {
 	h, keys := newGuarded(t)
 	h.setPolicy(keys, `{"roles":{"host":{"all":true},"guest":{"join":true,"receive":true,"read":["end","own/$user"]}}}`)
 	s := h.sockets()
@@ -303,6 +332,10 @@ func TestG13_MergedFramesFollowEachWatchersRights(t *testing.T) {
 }
 
 func TestPeerCount_replacesTheOtherPeers(t *testing.T) {
+	memnet.Bubble(t, testPeerCount_replacesTheOtherPeers)
+}
+
+func testPeerCount_replacesTheOtherPeers(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	others := []*wsClient{s.join("r", "")}
 	c := s.localCopy("r", `"peer_count":true,"watch":[{}]`)
@@ -330,6 +363,10 @@ func TestPeerCount_replacesTheOtherPeers(t *testing.T) {
 }
 
 func TestG13_ThePeerCountNeedsTheRightToSeePeers(t *testing.T) {
+	memnet.Bubble(t, testG13_ThePeerCountNeedsTheRightToSeePeers)
+}
+
+func testG13_ThePeerCountNeedsTheRightToSeePeers(t *testing.T) {
 	h, keys := newGuarded(t)
 	h.setPolicy(keys, `{"roles":{"guest":{"join":true}}}`)
 	c := h.sockets().localCopy("r", keys.hello("ada", "guest")+`,"peer_count":true`)
@@ -342,6 +379,10 @@ func TestG13_ThePeerCountNeedsTheRightToSeePeers(t *testing.T) {
 }
 
 func TestOwnLocks_leaveOutOtherOwners(t *testing.T) {
+	memnet.Bubble(t, testOwnLocks_leaveOutOtherOwners)
+}
+
+func testOwnLocks_leaveOutOtherOwners(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	const shared = `"key":"door","mode":"shared"`
 	s.join("r", "").must(nil, "acquire", shared)
@@ -363,6 +404,10 @@ func TestOwnLocks_leaveOutOtherOwners(t *testing.T) {
 }
 
 func TestSocket_SpeaksTheSamplesOfLargeRooms(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfLargeRooms)
+}
+
+func testSocket_SpeaksTheSamplesOfLargeRooms(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.put(sampleRoom, "poll", `{"question":"`+strings.Repeat("x", 300)+`","votes":{}}`)
 	s.put(sampleRoom, "vote/bob", `"soup"`)

@@ -7,9 +7,14 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 func TestHTTP_SpeaksTheSamplesOfLastingRooms(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfLastingRooms)
+}
+
+func testHTTP_SpeaksTheSamplesOfLastingRooms(t *testing.T) {
 	x := newExchanges(t)
 	x.ask("PUT", "/v1/rooms/board", `{"lasting":true}`).want(201)
 	x.ask("PUT", "/v1/rooms/wiki", `{"lasting":true,"silence_ms":0}`).want(201)
@@ -32,12 +37,20 @@ func TestHTTP_SpeaksTheSamplesOfLastingRooms(t *testing.T) {
 }
 
 func TestSocket_SpeaksTheSampleOfALastingRoom(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSampleOfALastingRoom)
+}
+
+func testSocket_SpeaksTheSampleOfALastingRoom(t *testing.T) {
 	v := &conversation{c: newSocketServer(t, Config{}).dial(sampleRoom)}
 	v.next(`"do":"hello","v":1,"client":"h1","lasting":true,"grace_ms":60000`)
 	compareSamples(t, "ws_hello_lasting.json", v.samples)
 }
 
 func TestG13_OnlyHostsChooseHowLongARoomLasts(t *testing.T) {
+	memnet.Bubble(t, testG13_OnlyHostsChooseHowLongARoomLasts)
+}
+
+func testG13_OnlyHostsChooseHowLongARoomLasts(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
 	guest, host := keys.hello("ada", "guest"), keys.hello("eve", "host")
@@ -60,7 +73,9 @@ func TestG13_OnlyHostsChooseHowLongARoomLasts(t *testing.T) {
 	}
 }
 
-func TestProfile_MakesRoomsLast(t *testing.T) {
+func TestProfile_MakesRoomsLast(t *testing.T) { memnet.Bubble(t, testProfile_MakesRoomsLast) }
+
+func testProfile_MakesRoomsLast(t *testing.T) {
 	keys := newKeyFile(t)
 	board, _ := protocol.BuiltinProfile(protocol.StandardProfile)
 	board.Lasting, board.Silence = true, 48*time.Hour
@@ -77,6 +92,10 @@ func TestProfile_MakesRoomsLast(t *testing.T) {
 }
 
 func TestHTTP_AServerChangesTheSilence(t *testing.T) {
+	memnet.Bubble(t, testHTTP_AServerChangesTheSilence)
+}
+
+func testHTTP_AServerChangesTheSilence(t *testing.T) {
 	s := newTestServer(t, unhurried())
 	s.do("PUT", "/v1/rooms/r", `{"lasting":true,"silence_ms":0}`).want(201)
 	s.do("PUT", "/v1/rooms/r", `{"lasting":true}`).want(200)

@@ -10,10 +10,15 @@ import (
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // The node of a peer's earlier connection may relay a value after the peer has sent a newer one through another node.
 func TestRegression_ALateValueDoesNotReplaceNewerPresence(t *testing.T) {
+	memnet.Bubble(t, testRegression_ALateValueDoesNotReplaceNewerPresence)
+}
+
+func testRegression_ALateValueDoesNotReplaceNewerPresence(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	ada := s.join("r", "")
 	before := s.store.View().Rev()
@@ -32,6 +37,10 @@ func TestRegression_ALateValueDoesNotReplaceNewerPresence(t *testing.T) {
 // The first copy of a hello may reach the log after the second, whose response the client has. That replaces the resume
 // key. forbidden would end the client for good.
 func TestRegression_AClientWhoseKeyALateHelloHasReplacedJoinsAgain(t *testing.T) {
+	memnet.Bubble(t, testRegression_AClientWhoseKeyALateHelloHasReplacedJoinsAgain)
+}
+
+func testRegression_AClientWhoseKeyALateHelloHasReplacedJoinsAgain(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	hello := func(id int, more string) *wsClient {
 		c := s.dial("r")
@@ -55,6 +64,10 @@ func TestRegression_AClientWhoseKeyALateHelloHasReplacedJoinsAgain(t *testing.T)
 // A peer may be removed between its attach and the start of its stream. It then has no rights, and must not be taken
 // for a caller who needs none.
 func TestG13_Regression_APeerThatIsRemovedDuringItsHelloSeesNoSecrets(t *testing.T) {
+	memnet.Bubble(t, testG13_Regression_APeerThatIsRemovedDuringItsHelloSeesNoSecrets)
+}
+
+func testG13_Regression_APeerThatIsRemovedDuringItsHelloSeesNoSecrets(t *testing.T) {
 	s, keys := newGuarded(t)
 	s.setPolicy(keys, `{"roles":{"guest":{"join":true,"read":"open/*"}}}`)
 	sockets := s.sockets()

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/socket"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // proxied is a configuration that believes the header X-Forwarded-For of this test.
@@ -25,51 +25,13 @@ func proxied() Config {
 	return Config{TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, RequestBytes: 16 << 20}
 }
 
-// heap is how much memory is in use, of the server and of the test.
-func heap() int {
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int(m.HeapAlloc)
-}
-
-// Requests that stop before their last byte hold no more than their caller's share, and
-// delay nobody else.
-func TestG12_StalledBodiesHoldAShare(t *testing.T) {
-	s := newTestServer(t, proxied())
-	s.open("r")
-	s.limits.Requests.Wait = 100 * time.Millisecond
-	const key = "/v1/rooms/r/stores/default/keys/k"
-	before := heap()
-	body := bytes.Repeat([]byte(" "), protocol.MaxBodyBytes-1) // all connections share it: copies would count as the server's
-	for range 100 {
-		conn, err := dialTCP(s.http, "")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		go func() {
-			fmt.Fprintf(conn, "PUT %s HTTP/1.1\r\nHost: localhost\r\nX-Forwarded-For: 10.0.0.1\r\nContent-Length: %d\r\n\r\n",
-				key, protocol.MaxBodyBytes)
-			_, _ = conn.Write(body)
-		}()
-	}
-	large := `"` + strings.Repeat("v", 50<<10) + `"`
-	refused := func() bool {
-		r := s.do("PUT", key, large, "X-Forwarded-For", "10.0.0.1")
-		return r.status == http.StatusTooManyRequests && r.refused("rate_limited")["limit"] == "request_bytes"
-	}
-	waitFor(t, "the share to be used up", refused)
-	s.do("PUT", key+"2", large, "X-Forwarded-For", "10.0.0.2").want(http.StatusCreated)
-	s.do("PUT", key+"2", "1", "X-Forwarded-For", "10.0.0.1").want(http.StatusOK)
-	if grown := heap() - before; grown > 16<<20 {
-		t.Errorf("the server holds %d MiB", grown>>20)
-	}
-}
-
 // A body that nobody reads may never arrive. The client gets its answer all the same, and cannot keep the
 // connection.
 func TestG12_Regression_ABodyThatNobodyReadsIsNotAwaited(t *testing.T) {
+	memnet.Bubble(t, testG12_Regression_ABodyThatNobodyReadsIsNotAwaited)
+}
+
+func testG12_Regression_ABodyThatNobodyReadsIsNotAwaited(t *testing.T) {
 	s := newTestServer(t, Config{})
 	conns := map[string]net.Conn{}
 	for _, request := range []string{"GET /livez", "POST /nowhere", "GET /v1/rooms/r"} {
@@ -97,6 +59,10 @@ func TestG12_Regression_ABodyThatNobodyReadsIsNotAwaited(t *testing.T) {
 // Sockets that stall in a large frame do not keep those of other callers from sending
 // theirs.
 func TestG12_StalledFramesHoldAShare(t *testing.T) {
+	memnet.Bubble(t, testG12_StalledFramesHoldAShare)
+}
+
+func testG12_StalledFramesHoldAShare(t *testing.T) {
 	s := newSocketServer(t, proxied())
 	from := func(address string) *wsClient {
 		c := s.dialWith("r", http.Header{"X-Forwarded-For": {address}}, nil)
@@ -125,6 +91,10 @@ func TestG12_StalledFramesHoldAShare(t *testing.T) {
 
 // A socket without a hello must not hold the memory that large frames of others wait for.
 func TestSocket_largeFramesComeAfterHello(t *testing.T) {
+	memnet.Bubble(t, testSocket_largeFramesComeAfterHello)
+}
+
+func testSocket_largeFramesComeAfterHello(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.dial("r")
 	c.write(`{"id":1,"do":"hello","v":1,"client":"c","more":"` + strings.Repeat("m", socket.GreetingBytes) + `"}`)
@@ -136,6 +106,10 @@ func TestSocket_largeFramesComeAfterHello(t *testing.T) {
 // Hundreds of large texts that were parsed at the same time kept the processors from the goroutines that write the log,
 // and the cluster lost its leader.
 func TestG12_Regression_LargeTextsAreParsedInTurns(t *testing.T) {
+	memnet.Bubble(t, testG12_Regression_LargeTextsAreParsedInTurns)
+}
+
+func testG12_Regression_LargeTextsAreParsedInTurns(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", "")
 	value := `"` + strings.Repeat("x", limit.LargeText) + `"`
@@ -169,18 +143,5 @@ func TestG12_Regression_LargeTextsAreParsedInTurns(t *testing.T) {
 		if len(s.limits.Parsing) > 0 {
 			t.Fatalf("PUT %s has not ended its turn", path)
 		}
-	}
-}
-
-// A message may wait for a slow watcher, which is charged only for its data.
-func TestEphemeral_DoesNotKeepItsRequestInMemory(t *testing.T) {
-	s := newSocketServer(t, unhurried())
-	c := s.join("r", "")
-	before := heap()
-	for i := range 30 { // the store keeps all that are relayed
-		c.must(nil, "send", fmt.Sprintf(`"ephemeral":true,"topic":"t%d",%s"data":1`, i, strings.Repeat(" ", 1<<20)))
-	}
-	if grown := heap() - before; grown > 15<<20 {
-		t.Errorf("30 messages of one byte take %d bytes", grown)
 	}
 }

@@ -14,10 +14,15 @@ import (
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // The protocol's table of limit profiles, as GET room and hello serve it.
 func TestProfiles_ServeTheProtocolsNumbers(t *testing.T) {
+	memnet.Bubble(t, testProfiles_ServeTheProtocolsNumbers)
+}
+
+func testProfiles_ServeTheProtocolsNumbers(t *testing.T) {
 	const columns = "value_bytes keys_per_store stores session_bytes peers peer_data_bytes message_bytes locks lock_waiters writes_per_s writes_burst grace_ms linger_ms"
 	table := map[string][]float64{
 		"standard":    {64 << 10, 1_000, 32, 1 << 20, 2_500, 4 << 10, 4 << 10, 1_000, 1_000, 100, 200, 15_000, 300_000},
@@ -64,6 +69,10 @@ func TestProfiles_ServeTheProtocolsNumbers(t *testing.T) {
 // name says, as its users meet it: white space does not count, key names do, what
 // is over is refused whole, with the numbers, and nothing is cut off.
 func Test100ms_LimitsToTheByteOverTheWire(t *testing.T) {
+	memnet.Bubble(t, test100ms_LimitsToTheByteOverTheWire)
+}
+
+func test100ms_LimitsToTheByteOverTheWire(t *testing.T) {
 	s := newTestServer(t, Config{Profile: "100ms"})
 	s.open("r")
 	c := s.sockets().join("r", "")
@@ -168,6 +177,10 @@ func noSpace(r rune) rune {
 
 // TestDaily_LimitsToTheByteOverTheWire: 320 KiB in one key or in all of them.
 func TestDaily_LimitsToTheByteOverTheWire(t *testing.T) {
+	memnet.Bubble(t, testDaily_LimitsToTheByteOverTheWire)
+}
+
+func testDaily_LimitsToTheByteOverTheWire(t *testing.T) {
 	s := newTestServer(t, Config{Profile: "daily"})
 	s.open("r")
 	text := func(n int) string { return `"` + strings.Repeat("x", n-2) + `"` }
@@ -183,6 +196,10 @@ func TestDaily_LimitsToTheByteOverTheWire(t *testing.T) {
 // A limit at its hard bound works: the largest value passes over HTTP, over a
 // socket, and with a condition on the one before.
 func TestProfiles_TheLargestValueFitsEverywhere(t *testing.T) {
+	memnet.Bubble(t, testProfiles_TheLargestValueFitsEverywhere)
+}
+
+func testProfiles_TheLargestValueFitsEverywhere(t *testing.T) {
 	widest := protocol.Profile{Grace: 10 * time.Minute, Linger: 24 * time.Hour}
 	for _, l := range protocol.Limits {
 		widest.Set(l.Name, l.Most)

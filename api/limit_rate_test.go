@@ -18,6 +18,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // testClock is the meter's time in a test: it stands still until moved.
@@ -156,6 +157,10 @@ func TestMeter_ManyCallersAtOnce(t *testing.T) {
 // wait and leaves nothing in the log, reads go on, and a refused write holds none
 // behind it back.
 func TestG12_APeerWritesAtTheRateOfItsSession(t *testing.T) {
+	memnet.Bubble(t, testG12_APeerWritesAtTheRateOfItsSession)
+}
+
+func testG12_APeerWritesAtTheRateOfItsSession(t *testing.T) {
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(Config{Profile: "realtimekit"})) // 20/s, burst 40
 	c, other := s.join("fast", ""), s.join("fast", "")
@@ -217,6 +222,10 @@ func TestG12_APeerWritesAtTheRateOfItsSession(t *testing.T) {
 
 // A peer that has exceeded its rate can still release a lock and cancel a wait.
 func TestG12_ReleaseAndCancelAreNotHeldUp(t *testing.T) {
+	memnet.Bubble(t, testG12_ReleaseAndCancelAreNotHeldUp)
+}
+
+func testG12_ReleaseAndCancelAreNotHeldUp(t *testing.T) {
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(Config{Profile: "realtimekit"}))
 	c, other := s.join("back", ""), s.join("back", "")
@@ -251,6 +260,10 @@ func TestG12_ReleaseAndCancelAreNotHeldUp(t *testing.T) {
 // What a connection repeats was counted before, and may have been applied: "not
 // applied" would be a lie that makes a client apply it twice.
 func TestG9_RepeatsAreNotRefusedAsTooFast(t *testing.T) {
+	memnet.Bubble(t, testG9_RepeatsAreNotRefusedAsTooFast)
+}
+
+func testG9_RepeatsAreNotRefusedAsTooFast(t *testing.T) {
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(Config{Profile: "realtimekit"}))
 	c := s.dial("again")
@@ -282,6 +295,10 @@ func TestG9_RepeatsAreNotRefusedAsTooFast(t *testing.T) {
 // A connection whose hellos are refused must not go on for ever: each one that is
 // in order goes through the log.
 func TestG12_HellosOfAConnectionAreCounted(t *testing.T) {
+	memnet.Bubble(t, testG12_HellosOfAConnectionAreCounted)
+}
+
+func testG12_HellosOfAConnectionAreCounted(t *testing.T) {
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(Config{}))
 	first := s.join("hello", "")
@@ -299,6 +316,10 @@ func TestG12_HellosOfAConnectionAreCounted(t *testing.T) {
 
 // Over HTTP a peer draws from the bucket that its socket draws from.
 func TestG12_APeerOverHTTPIsCounted(t *testing.T) {
+	memnet.Bubble(t, testG12_APeerOverHTTPIsCounted)
+}
+
+func testG12_APeerOverHTTPIsCounted(t *testing.T) {
 	clock := &testClock{}
 	s := newTestServer(t, clock.of(Config{Profile: "realtimekit"}))
 	joined := s.do("POST", "/v1/rooms/r/peers", `{"ttl_ms":60000}`).want(201)
@@ -341,7 +362,9 @@ func TestG12_APeerOverHTTPIsCounted(t *testing.T) {
 
 // All callers with the same token share its bucket in a room: over HTTP, as observers and as peers. Peers also have a
 // bucket of their own.
-func TestG12_ATokenWritesAtItsRate(t *testing.T) {
+func TestG12_ATokenWritesAtItsRate(t *testing.T) { memnet.Bubble(t, testG12_ATokenWritesAtItsRate) }
+
+func testG12_ATokenWritesAtItsRate(t *testing.T) {
 	clock := &testClock{}
 	s := newTestServer(t, clock.of(Config{Auth: subjects{newKeyFile(t)}, TokenWritesPerS: 10, TokenWritesBurst: 30}))
 	sockets := s.sockets()
@@ -374,6 +397,10 @@ func TestG12_ATokenWritesAtItsRate(t *testing.T) {
 // A flood of writes, far over the rate, is answered to its end and in order, and
 // the session has no more than the burst of it.
 func TestG12_AFloodIsRefusedAndNotLogged(t *testing.T) {
+	memnet.Bubble(t, testG12_AFloodIsRefusedAndNotLogged)
+}
+
+func testG12_AFloodIsRefusedAndNotLogged(t *testing.T) {
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(Config{}))
 	c := s.join("flood", "")
@@ -401,6 +428,10 @@ func TestG12_AFloodIsRefusedAndNotLogged(t *testing.T) {
 // Ephemeral messages have a bucket of their own, with the numbers of the other: a
 // cursor in motion does not use up what its peer may write, and has a rate.
 func TestG12_EphemeralMessagesHaveABucketOfTheirOwn(t *testing.T) {
+	memnet.Bubble(t, testG12_EphemeralMessagesHaveABucketOfTheirOwn)
+}
+
+func testG12_EphemeralMessagesHaveABucketOfTheirOwn(t *testing.T) {
 	clock := &testClock{}
 	s := newTestServer(t, clock.of(Config{Profile: "realtimekit"}))
 	c := s.sockets().join("r", "")

@@ -14,6 +14,7 @@ import (
 	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // wide is a list of about 45 kB, and costly a transaction of 2.5 kB that looks through it
@@ -27,6 +28,10 @@ var (
 // forty times. What they cost counts, not how many they are, and it is their sender who
 // pays.
 func TestG12_Regression_CostlyWritesAreCharged(t *testing.T) {
+	memnet.Bubble(t, testG12_Regression_CostlyWritesAreCharged)
+}
+
+func testG12_Regression_CostlyWritesAreCharged(t *testing.T) {
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(Config{}))
 	c, other := s.join("r", ""), s.join("r", "")
@@ -58,6 +63,10 @@ func TestG12_Regression_CostlyWritesAreCharged(t *testing.T) {
 
 // Work on a large value is charged in full even if the write of that value is not applied yet.
 func TestG12_WorkIsChargedOnValuesThatAreComing(t *testing.T) {
+	memnet.Bubble(t, testG12_WorkIsChargedOnValuesThatAreComing)
+}
+
+func testG12_WorkIsChargedOnValuesThatAreComing(t *testing.T) {
 	s := newSocketServer(t, (&testClock{}).of(Config{}))
 	c := s.join("r", "")
 	put := c.send("put", `"key":"wide","value":`+wide)
@@ -84,6 +93,10 @@ func TestG12_WorkIsChargedOnValuesThatAreComing(t *testing.T) {
 
 // No number of peers takes more than their room's share, and other rooms have theirs.
 func TestG12_ARoomHasItsShareOfWork_NoRace(t *testing.T) {
+	memnet.Bubble(t, testG12_ARoomHasItsShareOfWork_NoRace)
+}
+
+func testG12_ARoomHasItsShareOfWork_NoRace(t *testing.T) {
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(Config{AddressShare: 100}))
 	first, elsewhere := s.join("r", ""), s.join("elsewhere", "")
@@ -209,6 +222,10 @@ func TestMeter_CorrectsWhatWorkCost(t *testing.T) {
 // A transaction whose condition fails changes nothing. It is in the log of every node all the same, and a flood of such
 // transactions would fill their disks.
 func TestG12_Regression_WhatChangesNothingFillsNoDisk_NoRace(t *testing.T) {
+	memnet.Bubble(t, testG12_Regression_WhatChangesNothingFillsNoDisk_NoRace)
+}
+
+func testG12_Regression_WhatChangesNothingFillsNoDisk_NoRace(t *testing.T) {
 	clock := &testClock{}
 	s := newSocketServer(t, clock.of(Config{}))
 	c := s.join("r", "")
@@ -246,6 +263,10 @@ func TestG12_Regression_NewRoomsHaveNoBudgetOfTheirOwn(t *testing.T) {
 
 // A flood of messages and rooms that are refused for their size filled the log of every node.
 func TestG12_Regression_WhatHasNoRoomIsNotLogged(t *testing.T) {
+	memnet.Bubble(t, testG12_Regression_WhatHasNoRoomIsNotLogged)
+}
+
+func testG12_Regression_WhatHasNoRoomIsNotLogged(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.overHTTP().do("PUT", "/v1/cluster/limits", `{"bytes":400000}`).want(200)
 	c := s.join("r", "")

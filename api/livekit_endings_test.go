@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // liveCall is the room r with Ada in it, and a LiveKit server that reports on its call.
@@ -46,6 +47,10 @@ func (c *liveCall) send(event, reason string) {
 func (c *liveCall) hasSession() bool { return c.store.View().Session("r") != nil }
 
 func TestLiveKit_EndingTheCallForAllEndsOnlyItsOwnSession(t *testing.T) {
+	memnet.Bubble(t, testLiveKit_EndingTheCallForAllEndsOnlyItsOwnSession)
+}
+
+func testLiveKit_EndingTheCallForAllEndsOnlyItsOwnSession(t *testing.T) {
 	events := [][2]string{
 		{"participant_left", `"ROOM_DELETED"`},
 		{"participant_left", "5"},
@@ -70,6 +75,10 @@ func TestLiveKit_EndingTheCallForAllEndsOnlyItsOwnSession(t *testing.T) {
 }
 
 func TestLiveKit_AStoppingServerKeepsTheState(t *testing.T) {
+	memnet.Bubble(t, testLiveKit_AStoppingServerKeepsTheState)
+}
+
+func testLiveKit_AStoppingServerKeepsTheState(t *testing.T) {
 	for _, test := range []struct{ left, finished string }{
 		{`"SERVER_SHUTDOWN"`, "null"}, // LiveKit before 1.13.7
 		{`"MIGRATION"`, "null"},
@@ -96,6 +105,10 @@ func TestLiveKit_AStoppingServerKeepsTheState(t *testing.T) {
 }
 
 func TestLiveKit_AnAbortedConnectionCanBeARemoval(t *testing.T) {
+	memnet.Bubble(t, testLiveKit_AnAbortedConnectionCanBeARemoval)
+}
+
+func testLiveKit_AnAbortedConnectionCanBeARemoval(t *testing.T) {
 	c := newLiveCall(t)
 	c.send("participant_connection_aborted", `"JOIN_FAILURE"`)
 	c.do("PUT", keys0, "1", c.keys.as("ada", "guest")...).want(201)
@@ -104,6 +117,10 @@ func TestLiveKit_AnAbortedConnectionCanBeARemoval(t *testing.T) {
 }
 
 func TestLiveKit_TheWebhooksOfARevokedKeyAreRefused(t *testing.T) {
+	memnet.Bubble(t, testLiveKit_TheWebhooksOfARevokedKeyAreRefused)
+}
+
+func testLiveKit_TheWebhooksOfARevokedKeyAreRefused(t *testing.T) {
 	c := newLiveCall(t)
 	c.do("POST", "/v1/policy/revoke", `{"key":"APIcall"}`, c.keys.operator()...).want(200)
 	c.wait(2)

@@ -8,6 +8,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // renewed is the header with a token such as LiveKit's server gives to a participant every five minutes.
@@ -24,6 +25,10 @@ func (f *keyFile) renewed(user string) []string {
 }
 
 func TestLiveKit_OnlyUnrevokeLiftsTheRevocationOfAUser(t *testing.T) {
+	memnet.Bubble(t, testLiveKit_OnlyUnrevokeLiftsTheRevocationOfAUser)
+}
+
+func testLiveKit_OnlyUnrevokeLiftsTheRevocationOfAUser(t *testing.T) {
 	c := newLiveCall(t)
 	c.do("PUT", keys0, "1", c.keys.renewed("bob")...).want(201)
 	c.do("POST", "/v1/policy/revoke", `{"user":"bob"}`, c.keys.operator()...).want(200)

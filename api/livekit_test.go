@@ -17,6 +17,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 const liveKitPath = "/v1/livekit/webhook"
@@ -63,7 +64,7 @@ func TestLiveKit_ARecordedCallInAnyOrderHarmsNobody(t *testing.T) {
 	const seeds, end = 40, 101
 	call := recordedCall(t)
 	for seed := range uint64(seeds) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+		memnet.Run(t, fmt.Sprint(seed), func(t *testing.T) {
 			random, drops, arrivals := rand.New(rand.NewPCG(seed, 0)), seed > seeds/2, call
 			if seed > 0 {
 				arrivals = map[int][]string{}
@@ -126,6 +127,10 @@ func TestLiveKit_ARecordedCallInAnyOrderHarmsNobody(t *testing.T) {
 }
 
 func TestLiveKit_OnlyItsOwnWebhooksCountAndNoBodyIsLogged(t *testing.T) {
+	memnet.Bubble(t, testLiveKit_OnlyItsOwnWebhooksCountAndNoBodyIsLogged)
+}
+
+func testLiveKit_OnlyItsOwnWebhooksCountAndNoBodyIsLogged(t *testing.T) {
 	keys, log := newKeyFile(t), &lockedBuffer{}
 	logger := slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	s := newTestServer(t, Config{Auth: keys.Verifier, Logger: logger})

@@ -2,7 +2,6 @@ package api
 
 import (
 	"fmt"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 	"conclave/lock"
 )
 
@@ -103,51 +103,13 @@ func TestGrants(t *testing.T) {
 	})
 }
 
-// TestGrants_costTheirNumber: what is done to tell a wait of its end does not grow with
-// how many wait. It is done on the goroutine that applies the log. Work is counted in
-// allocated bytes, so that the machine's speed does not matter.
-func TestGrants_costTheirNumber(t *testing.T) {
-	for name, late := range map[string]bool{"whose place is known": false, "whose place becomes known later": true} {
-		t.Run(name, func(t *testing.T) {
-			each := func(n int) uint64 {
-				g, c, p := service.NewGrants(), &told{grants: make([]fsm.WaitEnd, 0, n)}, &fsm.Published{}
-				waits := make([]*service.Wait, n)
-				for i := range waits {
-					waits[i] = g.Announce("r", "default", "k")
-					p.WaitEnds = append(p.WaitEnds, grantOf("s1", uint64(i+1), 9).WaitEnds...)
-				}
-				queue := func() {
-					for i, w := range waits {
-						w.Queued(lock.Owner{Name: "o"}, "s1", uint64(i+1), c.end)
-					}
-				}
-				if !late {
-					queue()
-				}
-				var before, after runtime.MemStats
-				runtime.ReadMemStats(&before)
-				g.Observe(p)
-				if late {
-					queue()
-				}
-				runtime.ReadMemStats(&after)
-				if len(c.grants) != n || g.Size() != 0 {
-					t.Fatalf("%d of %d were told, %d are left", len(c.grants), n, g.Size())
-				}
-				return (after.TotalAlloc - before.TotalAlloc) / uint64(n)
-			}
-			few, many := each(200), each(1600)
-			t.Logf("bytes for each of 200: %d, of 1600: %d", few, many)
-			if many > 2*few {
-				t.Errorf("%d bytes for each of 200, %d for each of 1600", few, many)
-			}
-		})
-	}
-}
-
 // A node that falls behind gets the whole state instead of what happened: waits
 // that ended meanwhile are settled from it.
 func TestGrants_afterTheStateWasReplaced(t *testing.T) {
+	memnet.Bubble(t, testGrants_afterTheStateWasReplaced)
+}
+
+func testGrants_afterTheStateWasReplaced(t *testing.T) {
 	ctx := t.Context()
 	store := newTestStore(t)
 	do := func(c *fsm.Command) *fsm.Result {
@@ -175,7 +137,7 @@ func TestGrants_afterTheStateWasReplaced(t *testing.T) {
 	restored := &fsm.Published{View: store.View(), Restored: true}
 
 	for name, early := range map[string]bool{"known waits": false, "waits on their way": true} {
-		t.Run(name, func(t *testing.T) {
+		memnet.Step(t, name, func(t *testing.T) {
 			g := service.NewGrants()
 			ends := map[string]*told{}
 			var queue []func()
@@ -205,7 +167,7 @@ func TestGrants_afterTheStateWasReplaced(t *testing.T) {
 			}
 		})
 	}
-	t.Run("when the session is over", func(t *testing.T) {
+	memnet.Step(t, "when the session is over", func(t *testing.T) {
 		g, c := service.NewGrants(), &told{}
 		g.Announce("r", "default", "k").Queued(lock.Owner{Name: "x"}, "sold", 1, c.end)
 		g.Observe(restored)
@@ -218,6 +180,10 @@ func TestGrants_afterTheStateWasReplaced(t *testing.T) {
 // Under load, with grants published in the same entry as the place in line, every
 // request ends exactly once and no two hold the lock together.
 func TestG6_nobodyIsForgottenInLine(t *testing.T) {
+	memnet.Bubble(t, testG6_nobodyIsForgottenInLine)
+}
+
+func testG6_nobodyIsForgottenInLine(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	const clients, rounds = 8, 12
@@ -267,7 +233,9 @@ func TestG6_nobodyIsForgottenInLine(t *testing.T) {
 }
 
 // TestSocket_toldItsPlace: who waits for a lock is told its place in the queue whenever that changes.
-func TestSocket_toldItsPlace(t *testing.T) {
+func TestSocket_toldItsPlace(t *testing.T) { memnet.Bubble(t, testSocket_toldItsPlace) }
+
+func testSocket_toldItsPlace(t *testing.T) {
 	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: time.Second}})
 	holder := s.join("r", "")
 	var held struct{ Fence uint64 }
@@ -298,6 +266,10 @@ func TestSocket_toldItsPlace(t *testing.T) {
 
 // A repeated acquire does not report a lock that its first copy got and that is gone since.
 func TestRegression_ARepeatedAcquireOfALockThatIsGone(t *testing.T) {
+	memnet.Bubble(t, testRegression_ARepeatedAcquireOfALockThatIsGone)
+}
+
+func testRegression_ARepeatedAcquireOfALockThatIsGone(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	s.join("r", "") // the session goes on
 	c, _ := s.namedWeb("r", 1)

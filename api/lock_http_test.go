@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"regexp"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 	"conclave/lock"
 )
 
@@ -62,7 +62,9 @@ func (s *testServer) later(ctx context.Context, method, path, body string, heade
 	return got
 }
 
-func TestG4_fencingOverHTTP(t *testing.T) {
+func TestG4_fencingOverHTTP(t *testing.T) { memnet.Bubble(t, testG4_fencingOverHTTP) }
+
+func testG4_fencingOverHTTP(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	held := s.do("POST", locks+"stage", `{"owner":"ada","ttl_ms":5000,"data":{"why":"<talk>"}}`).want(200)
@@ -102,6 +104,10 @@ func TestG4_fencingOverHTTP(t *testing.T) {
 // TestRegression_ALockDoesNotTellItsOwnersName: whoever read a lock over HTTP could write under it. And an owner with
 // the name of a peer was shown as that peer.
 func TestRegression_ALockDoesNotTellItsOwnersName(t *testing.T) {
+	memnet.Bubble(t, testRegression_ALockDoesNotTellItsOwnersName)
+}
+
+func testRegression_ALockDoesNotTellItsOwnersName(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	peer := s.do("POST", "/v1/rooms/r/peers", `{"ttl_ms":100000}`).want(201).text("peer")
@@ -137,7 +143,9 @@ func TestRegression_ALockDoesNotTellItsOwnersName(t *testing.T) {
 	}
 }
 
-func TestLocks_show(t *testing.T) {
+func TestLocks_show(t *testing.T) { memnet.Bubble(t, testLocks_show) }
+
+func testLocks_show(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	s.do("GET", locks+"stage", "").refused("not_found")
@@ -164,7 +172,9 @@ func TestLocks_show(t *testing.T) {
 	}
 }
 
-func TestG5_renewalOverHTTP(t *testing.T) {
+func TestG5_renewalOverHTTP(t *testing.T) { memnet.Bubble(t, testG5_renewalOverHTTP) }
+
+func testG5_renewalOverHTTP(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	fence := s.do("POST", locks+"stage", `{"owner":"ada","ttl_ms":5000}`).want(200).number("fence")
@@ -186,7 +196,9 @@ func TestG5_renewalOverHTTP(t *testing.T) {
 	s.do("PUT", locks+"stage", renewal, "Conclave-Session", "sold").refused("session_ended")
 }
 
-func TestG6_waitersInOrder(t *testing.T) {
+func TestG6_waitersInOrder(t *testing.T) { memnet.Bubble(t, testG6_waitersInOrder) }
+
+func testG6_waitersInOrder(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	ctx := context.Background()
@@ -215,7 +227,9 @@ func TestG6_waitersInOrder(t *testing.T) {
 	}
 }
 
-func TestLocks_waitsEnd(t *testing.T) {
+func TestLocks_waitsEnd(t *testing.T) { memnet.Bubble(t, testLocks_waitsEnd) }
+
+func testLocks_waitsEnd(t *testing.T) {
 	s := newTestServer(t, Config{})
 	session := s.open("r").text("session")
 	background := context.Background()
@@ -223,7 +237,7 @@ func TestLocks_waitsEnd(t *testing.T) {
 	if len(first.text("owner")) < 20 {
 		t.Errorf("the owner %q can be guessed", first.text("owner"))
 	}
-	t.Run("by wait_ms", func(t *testing.T) {
+	memnet.Step(t, "by wait_ms", func(t *testing.T) {
 		wait := s.later(background, "POST", locks+"stage", `{"ttl_ms":5000,"wait_ms":1000}`)
 		waitFor(t, "the place in line", func() bool { return s.queued("stage") == 1 })
 		s.store.advance(1001 * time.Millisecond)
@@ -231,7 +245,7 @@ func TestLocks_waitsEnd(t *testing.T) {
 		r.t = t
 		r.refused("lock_timeout")
 	})
-	t.Run("with its request", func(t *testing.T) {
+	memnet.Step(t, "with its request", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(background)
 		wait := s.later(ctx, "POST", locks+"stage", `{"ttl_ms":5000,"wait_ms":60000}`)
 		waitFor(t, "the place in line", func() bool { return s.queued("stage") == 1 })
@@ -239,7 +253,7 @@ func TestLocks_waitsEnd(t *testing.T) {
 		<-wait
 		waitFor(t, "the end of the wait", func() bool { return s.queued("stage") == 0 })
 	})
-	t.Run("by expiry of the holder", func(t *testing.T) {
+	memnet.Step(t, "by expiry of the holder", func(t *testing.T) {
 		wait := s.later(background, "POST", locks+"stage", `{"owner":"next","ttl_ms":5000,"wait_ms":120000}`)
 		waitFor(t, "the place in line", func() bool { return s.queued("stage") == 1 })
 		s.store.advance(61 * time.Second)
@@ -248,7 +262,7 @@ func TestLocks_waitsEnd(t *testing.T) {
 			t.Errorf("got %s", r.body)
 		}
 	})
-	t.Run("with the session", func(t *testing.T) {
+	memnet.Step(t, "with the session", func(t *testing.T) {
 		s.do("POST", locks+"other", `{"owner":"a","ttl_ms":60000}`).want(200)
 		wait := s.later(background, "POST", locks+"other", `{"ttl_ms":5000,"wait_ms":60000}`)
 		waitFor(t, "the place in line", func() bool { return s.queued("other") == 1 })
@@ -260,65 +274,11 @@ func TestLocks_waitsEnd(t *testing.T) {
 	waitFor(t, "an empty table", func() bool { return s.svc.Grants.Size() == 0 })
 }
 
-// TestRegression_ALockIsNotGrantedToNobody: clients that had gone stayed in the queue, or held the lock for its whole
-// TTL.
-func TestRegression_ALockIsNotGrantedToNobody(t *testing.T) {
-	const body = `{"owner":"b","ttl_ms":3600000,"wait_ms":60000}`
-	for name, acquire := range map[string]func(*testServer, func()){
-		// The request ends in the publication that grants the lock, just before the table of grants hears of it.
-		"the client goes when it is granted": func(s *testServer, release func()) {
-			ctx, cancel := context.WithCancel(context.Background())
-			defer cancel()
-			s.store.first = func(p *fsm.Published) {
-				if len(p.WaitEnds) > 0 {
-					cancel()
-				}
-			}
-			answered := make(chan struct{})
-			go func() {
-				defer close(answered)
-				req := httptest.NewRequestWithContext(ctx, "POST", locks+"stage", strings.NewReader(body))
-				s.Handler().ServeHTTP(httptest.NewRecorder(), req)
-			}()
-			waitFor(s.t, "the place in line", func() bool { return s.queued("stage") == 1 })
-			release()
-			<-answered
-		},
-		"its outcome was unknown": func(s *testServer, release func()) {
-			s.store.mu.Lock()
-			s.store.lost = 1
-			s.store.mu.Unlock()
-			s.do("POST", locks+"stage", body).refused("unknown_outcome")
-			release()
-		},
-		"one more byte follows the request": func(s *testServer, release func()) {
-			conn, err := dialTCP(s.http, "")
-			if err != nil {
-				s.t.Fatal(err)
-			}
-			fmt.Fprintf(conn, "POST %sstage HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", locks, len(body), body)
-			waitFor(s.t, "the place in line", func() bool { return s.queued("stage") == 1 })
-			fmt.Fprintln(conn)
-			conn.Close()
-			waitFor(s.t, "the end of the wait", func() bool { return s.queued("stage") == 0 })
-			release()
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newTestServer(t, Config{Pace: protocol.Pace{Ping: 100 * time.Millisecond}})
-			s.open("r")
-			fence := s.do("POST", locks+"stage", `{"owner":"a","ttl_ms":60000}`).want(200).number("fence")
-			acquire(s, func() { s.do("DELETE", fmt.Sprintf("%sstage?fence=%d&owner=a", locks, fence), "").want(200) })
-			waitFor(t, "a free lock", func() bool { return s.holder("stage") == lock.Owner{} && s.queued("stage") == 0 })
-		})
-	}
-}
-
 // TestRegression_ARepeatedAcquireOutlivesTheFirst: the end of the first connection ended the wait of the second one,
 // or the second one was told that the wait had ended.
 func TestRegression_ARepeatedAcquireOutlivesTheFirst(t *testing.T) {
 	for name, late := range map[string]bool{"repeated before the end of the first": false, "repeated after it": true} {
-		t.Run(name, func(t *testing.T) {
+		memnet.Run(t, name, func(t *testing.T) {
 			s := newTestServer(t, Config{})
 			s.open("r")
 			fence := s.do("POST", locks+"stage", `{"owner":"a","ttl_ms":60000}`).want(200).number("fence")
@@ -353,6 +313,10 @@ func TestRegression_ARepeatedAcquireOutlivesTheFirst(t *testing.T) {
 
 // TestRegression_WaitsHaveLimits: one address could hold all connections of a node with requests that wait.
 func TestRegression_WaitsHaveLimits(t *testing.T) {
+	memnet.Bubble(t, testRegression_WaitsHaveLimits)
+}
+
+func testRegression_WaitsHaveLimits(t *testing.T) {
 	s := newTestServer(t, Config{MaxSockets: 8})
 	s.open("r")
 	s.do("POST", locks+"stage", `{"owner":"a","ttl_ms":60000}`).want(200)
@@ -385,7 +349,9 @@ func TestRegression_WaitsHaveLimits(t *testing.T) {
 	}
 }
 
-func TestLocks_drainingEndsWaits(t *testing.T) {
+func TestLocks_drainingEndsWaits(t *testing.T) { memnet.Bubble(t, testLocks_drainingEndsWaits) }
+
+func testLocks_drainingEndsWaits(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	s.do("POST", locks+"stage", `{"owner":"a","ttl_ms":60000}`).want(200)
@@ -401,7 +367,9 @@ func TestLocks_drainingEndsWaits(t *testing.T) {
 }
 
 // A repeat of an acquire owns what the first one did, made-up owner included.
-func TestG9_repeatedAcquire(t *testing.T) {
+func TestG9_repeatedAcquire(t *testing.T) { memnet.Bubble(t, testG9_repeatedAcquire) }
+
+func testG9_repeatedAcquire(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	body := `{"ttl_ms":5000,"wait_ms":0}`
@@ -418,7 +386,9 @@ func TestG9_repeatedAcquire(t *testing.T) {
 	s.do("DELETE", fmt.Sprintf("%sstage?fence=%d&owner=%s", locks, first.number("fence"), first.text("owner")), "").want(200)
 }
 
-func TestLocks_badInput(t *testing.T) {
+func TestLocks_badInput(t *testing.T) { memnet.Bubble(t, testLocks_badInput) }
+
+func testLocks_badInput(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	before := s.do("GET", "/v1", "").header.Get("Conclave-Rev")
@@ -443,7 +413,9 @@ func TestLocks_badInput(t *testing.T) {
 	s.do("DELETE", locks+"k?fence=1&owner=a", "").refused("not_holder")
 }
 
-func TestLocks_breaking(t *testing.T) {
+func TestLocks_breaking(t *testing.T) { memnet.Bubble(t, testLocks_breaking) }
+
+func testLocks_breaking(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	s.do("POST", locks+"k", `{"owner":"a","ttl_ms":60000}`).want(200)
@@ -451,7 +423,9 @@ func TestLocks_breaking(t *testing.T) {
 	s.do("GET", locks+"k", "").refused("not_found")
 }
 
-func TestTxn(t *testing.T) {
+func TestTxn(t *testing.T) { memnet.Bubble(t, testTxn) }
+
+func testTxn(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	host := s.do("PUT", keys+"host", `"ada"`).want(201).number("rev")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"conclave/fsm"
+	"conclave/internal/memnet"
 	"conclave/lock"
 )
 
@@ -37,12 +38,16 @@ func (n leavingClient) Do(ctx context.Context, c *fsm.Command) (*fsm.Result, err
 
 // A client that left while the node asked the leader for the time left kept the lock for its whole TTL.
 func TestRegression_AClientThatGoesBeforeTheAnswerKeepsNoLock(t *testing.T) {
+	memnet.Bubble(t, testRegression_AClientThatGoesBeforeTheAnswerKeepsNoLock)
+}
+
+func testRegression_AClientThatGoesBeforeTheAnswerKeepsNoLock(t *testing.T) {
 	for _, early := range []bool{true, false} {
 		ctx, leave := context.WithCancel(t.Context())
 		defer leave()
 		s := &testServer{t: t, store: newTestStore(t)}
-		s.Server = New(withTLS(Config{}), leavingClient{s.store, leave, early, t})
-		s.http = startHTTP(s.Server)
+		s.Server = New(forTest(t, Config{}), leavingClient{s.store, leave, early, t})
+		s.http = startHTTP(t, s.Server)
 		defer s.http.Close()
 		defer s.Close(t.Context())
 		s.open("r")

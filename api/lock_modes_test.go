@@ -11,6 +11,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // lockNow is a lock as the server shows it.
@@ -33,7 +34,9 @@ func (s *testServer) release(key, owner string, fence uint64) {
 	s.do("DELETE", fmt.Sprintf("%s%s?fence=%d&owner=%s", locks, key, fence, owner), "").want(200)
 }
 
-func TestLocks_shared(t *testing.T) {
+func TestLocks_shared(t *testing.T) { memnet.Bubble(t, testLocks_shared) }
+
+func testLocks_shared(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	ada, bob := s.acquire("doc", "ada", `"mode":"shared"`), s.acquire("doc", "bob", `"mode":"shared"`)
@@ -78,7 +81,9 @@ func TestLocks_shared(t *testing.T) {
 	}
 }
 
-func TestLocks_semaphore(t *testing.T) {
+func TestLocks_semaphore(t *testing.T) { memnet.Bubble(t, testLocks_semaphore) }
+
+func testLocks_semaphore(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	a := s.acquire("seats", "a", `"permits":2`)
@@ -94,7 +99,9 @@ func TestLocks_semaphore(t *testing.T) {
 }
 
 // A lock's delay is shown in lists and refusals. Breaking the lock ends it.
-func TestLocks_delay(t *testing.T) {
+func TestLocks_delay(t *testing.T) { memnet.Bubble(t, testLocks_delay) }
+
+func testLocks_delay(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	fence := s.do("POST", locks+"gate", `{"owner":"a","ttl_ms":5000,"delay_ms":30000}`).want(200).number("fence")
@@ -124,7 +131,9 @@ func TestLocks_delay(t *testing.T) {
 }
 
 // Every kind of refused request tells how much time the holder has left.
-func TestLocks_timeLeftInRefusals(t *testing.T) {
+func TestLocks_timeLeftInRefusals(t *testing.T) { memnet.Bubble(t, testLocks_timeLeftInRefusals) }
+
+func testLocks_timeLeftInRefusals(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	a, b := s.join("left", ""), s.join("left", "")
 	a.must(nil, "acquire", `"key":"pen","ttl_ms":9000`)
@@ -146,7 +155,9 @@ func TestLocks_timeLeftInRefusals(t *testing.T) {
 }
 
 // Validating, renewing and releasing an ended grant tell how it has ended.
-func TestLocks_howAGrantEnded(t *testing.T) {
+func TestLocks_howAGrantEnded(t *testing.T) { memnet.Bubble(t, testLocks_howAGrantEnded) }
+
+func testLocks_howAGrantEnded(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	a := s.join("ends", "")
 	grant := func(key string) (fence uint64, members string) {
@@ -188,7 +199,9 @@ func TestLocks_howAGrantEnded(t *testing.T) {
 
 // A transaction takes and gives back several locks, all or none, and mixes them with
 // reads and messages; what it took it writes without a fence.
-func TestTxn_locks(t *testing.T) {
+func TestTxn_locks(t *testing.T) { memnet.Bubble(t, testTxn_locks) }
+
+func testTxn_locks(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	a, b := s.join("many", ""), s.join("many", "")
 	var r wire.TxnResult

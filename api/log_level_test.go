@@ -6,10 +6,15 @@ import (
 	"testing"
 
 	"conclave/api/internal/admin"
+	"conclave/internal/memnet"
 )
 
 // The level changes at once. The line of the audit log is there whether the level rises or falls.
 func TestLogLevel_ChangesWhileTheNodeRuns(t *testing.T) {
+	memnet.Bubble(t, testLogLevel_ChangesWhileTheNodeRuns)
+}
+
+func testLogLevel_ChangesWhileTheNodeRuns(t *testing.T) {
 	log := &lockedBuffer{}
 	level := new(slog.LevelVar)
 	level.Set(slog.LevelWarn)

@@ -13,6 +13,7 @@ import (
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // hears reads what a watcher of messages gets, up to the one that says end.
@@ -62,6 +63,10 @@ func (s *socketServer) setRole(room, peer, role string) {
 }
 
 func TestMessages_ReachWhomTheyAreFor(t *testing.T) {
+	memnet.Bubble(t, testMessages_ReachWhomTheyAreFor)
+}
+
+func testMessages_ReachWhomTheyAreFor(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	const watch = `"watch":[{"types":["message"]}]`
 	ada, bob, eve := s.join("r", watch+`,"ref":"u1"`), s.join("r", watch+`,"ref":"u2"`), s.join("r", watch)
@@ -117,7 +122,9 @@ func TestMessages_ReachWhomTheyAreFor(t *testing.T) {
 	}
 }
 
-func TestMessages_TopicsAndForm(t *testing.T) {
+func TestMessages_TopicsAndForm(t *testing.T) { memnet.Bubble(t, testMessages_TopicsAndForm) }
+
+func testMessages_TopicsAndForm(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", `"watch":[{"topics":["chat","news/*"]}]`)
 	c.snapshot(1)
@@ -157,6 +164,10 @@ func TestMessages_TopicsAndForm(t *testing.T) {
 // A watcher that may not see a message of a transaction gets the rest of its frame with the same revision. The message
 // is encoded once for all others.
 func TestG7_MessagesAreOrderedWithTheState(t *testing.T) {
+	memnet.Bubble(t, testG7_MessagesAreOrderedWithTheState)
+}
+
+func testG7_MessagesAreOrderedWithTheState(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	ada, bob, eve := s.join("r", ""), s.join("r", `"watch":[{}]`), s.join("r", `"watch":[{}]`)
 	bob.snapshot(1)
@@ -177,6 +188,10 @@ func TestG7_MessagesAreOrderedWithTheState(t *testing.T) {
 
 // A message is replayed to a peer that was disconnected, but not to peers that joined later.
 func TestG7_MessagesAreReplayedToWhoResumes(t *testing.T) {
+	memnet.Bubble(t, testG7_MessagesAreReplayedToWhoResumes)
+}
+
+func testG7_MessagesAreReplayedToWhoResumes(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	const watch = `"watch":[{"types":["message"]}]`
 	ada, keeper := s.join("r", watch+`,"ref":"u1"`), s.join("r", "")
@@ -218,6 +233,10 @@ func (f *frames) Frame(_ uint64, payload []byte) error {
 // Between a join and the snapshot that follows it messages may be sent. They are in
 // no snapshot, so the stream has to bring them.
 func TestG8_NoMessageIsLostBetweenJoinAndSnapshot(t *testing.T) {
+	memnet.Bubble(t, testG8_NoMessageIsLostBetweenJoinAndSnapshot)
+}
+
+func testG8_NoMessageIsLostBetweenJoinAndSnapshot(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.put("r", "k", "1")
 	s.message("r", &fsm.Message{Topic: "chat", Data: []byte(`"before"`)})
@@ -259,6 +278,10 @@ func TestG8_NoMessageIsLostBetweenJoinAndSnapshot(t *testing.T) {
 // Its socket is closed when the log has removed a peer; what is sent meanwhile is
 // not for it any more.
 func TestMessages_EndForAPeerThatIsRemoved(t *testing.T) {
+	memnet.Bubble(t, testMessages_EndForAPeerThatIsRemoved)
+}
+
+func testMessages_EndForAPeerThatIsRemoved(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	keeper, c := s.join("r", ""), s.join("r", "")
 	var got frames
@@ -287,7 +310,9 @@ func TestMessages_EndForAPeerThatIsRemoved(t *testing.T) {
 	}
 }
 
-func TestMessages_OverHTTP(t *testing.T) {
+func TestMessages_OverHTTP(t *testing.T) { memnet.Bubble(t, testMessages_OverHTTP) }
+
+func testMessages_OverHTTP(t *testing.T) {
 	s := newTestServer(t, Config{})
 	const messages = "/v1/rooms/r/messages"
 	s.do("POST", messages, `{"topic":"t","data":1}`).refused("no_session")

@@ -20,6 +20,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // The document is one by OpenAPI's own schema (spec.openapis.org/oas/3.1/schema), and
@@ -85,6 +86,10 @@ func validDocument(t *testing.T, text []byte) error {
 
 // Every route has its description, and every description its route. HEAD goes with GET.
 func TestOpenAPI_describesTheRoutes(t *testing.T) {
+	memnet.Bubble(t, testOpenAPI_describesTheRoutes)
+}
+
+func testOpenAPI_describesTheRoutes(t *testing.T) {
 	c, err := theContract()
 	if err != nil {
 		t.Fatal(err)
@@ -306,6 +311,10 @@ func (s *testServer) stage() *strings.Replacer {
 // Each operation is asked once so that it succeeds, and in each situation in which it
 // says that it may fail. testServer holds all answers to the document.
 func TestOpenAPI_answersAreAsDescribed(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) { askOperations(t, func(id string) bool { return id != "getDebugReport" }) })
+}
+
+func askOperations(t *testing.T, wanted func(id string) bool) {
 	c, err := theContract()
 	if err != nil {
 		t.Fatal(err)
@@ -314,7 +323,7 @@ func TestOpenAPI_answersAreAsDescribed(t *testing.T) {
 		for method := range under(c.doc, "paths", path) {
 			op := under(c.doc, "paths", path, method)
 			id, _ := op["operationId"].(string)
-			if id == "" || id == "openSocket" || id == "watchEvents" {
+			if id == "" || id == "openSocket" || id == "watchEvents" || !wanted(id) {
 				continue // see TestOpenAPI_streams
 			}
 			r, ok := requests[id]
@@ -360,7 +369,9 @@ func TestOpenAPI_answersAreAsDescribed(t *testing.T) {
 }
 
 // The two routes that stay open. What a stream carries are frames as described.
-func TestOpenAPI_streams(t *testing.T) {
+func TestOpenAPI_streams(t *testing.T) { memnet.Bubble(t, testOpenAPI_streams) }
+
+func testOpenAPI_streams(t *testing.T) {
 	c, err := theContract()
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // pages walks a list over HTTP and returns the names of its items; names reads those
@@ -34,7 +35,9 @@ func (s *testServer) pages(path string, limit int, names func(body string) (page
 	}
 }
 
-func TestPages_peers(t *testing.T) {
+func TestPages_peers(t *testing.T) { memnet.Bubble(t, testPages_peers) }
+
+func testPages_peers(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	var want []string
@@ -68,7 +71,9 @@ func TestPages_peers(t *testing.T) {
 	}
 }
 
-func TestPages_locks(t *testing.T) {
+func TestPages_locks(t *testing.T) { memnet.Bubble(t, testPages_locks) }
+
+func testPages_locks(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	var want []string
@@ -105,7 +110,9 @@ func TestPages_locks(t *testing.T) {
 	s.do("GET", "/v1/rooms/r/locks?store=a", "").refused("bad_request")
 }
 
-func TestPages_rooms(t *testing.T) {
+func TestPages_rooms(t *testing.T) { memnet.Bubble(t, testPages_rooms) }
+
+func testPages_rooms(t *testing.T) {
 	s := newTestServer(t, Config{})
 	want := []string{"r-a", "r-b", "r-b1", "s"}
 	for _, room := range want {
@@ -132,7 +139,9 @@ func TestPages_rooms(t *testing.T) {
 	}
 }
 
-func TestPages_overSockets(t *testing.T) {
+func TestPages_overSockets(t *testing.T) { memnet.Bubble(t, testPages_overSockets) }
+
+func testPages_overSockets(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("pages", "")
 	want := []string{c.hello.Peer}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 const (
@@ -13,7 +14,9 @@ const (
 	jsonPatch  = "application/json-patch+json; charset=utf-8"
 )
 
-func TestPatchKey_EveryKind(t *testing.T) {
+func TestPatchKey_EveryKind(t *testing.T) { memnet.Bubble(t, testPatchKey_EveryKind) }
+
+func testPatchKey_EveryKind(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	for _, tc := range []struct {
@@ -56,6 +59,10 @@ func TestPatchKey_EveryKind(t *testing.T) {
 }
 
 func TestPatchKey_ConditionsAndEnds(t *testing.T) {
+	memnet.Bubble(t, testPatchKey_ConditionsAndEnds)
+}
+
+func testPatchKey_ConditionsAndEnds(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.do("PATCH", keys+"k", `{"add":1}`).refused("no_session")
 	first := s.do("PATCH", keys+"k?open_ms=60000", `{"add":1}`, "If-None-Match", "*").want(201)
@@ -81,7 +88,9 @@ func TestPatchKey_ConditionsAndEnds(t *testing.T) {
 	s.do("GET", keys+"t", "").refused("not_found")
 }
 
-func TestStores_ReplaceAndMerge(t *testing.T) {
+func TestStores_ReplaceAndMerge(t *testing.T) { memnet.Bubble(t, testStores_ReplaceAndMerge) }
+
+func testStores_ReplaceAndMerge(t *testing.T) {
 	s := newTestServer(t, Config{})
 	const store = "/v1/rooms/r/stores/votes"
 	s.do("PUT", store, `{"a":1}`).refused("no_session")

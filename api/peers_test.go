@@ -10,11 +10,14 @@ import (
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 const peers = "/v1/rooms/r/peers"
 
-func TestPeers_withoutSocket(t *testing.T) {
+func TestPeers_withoutSocket(t *testing.T) { memnet.Bubble(t, testPeers_withoutSocket) }
+
+func testPeers_withoutSocket(t *testing.T) {
 	s := newTestServer(t, Config{})
 	joined := s.do("POST", peers, `{"name":"Ada","ref":"u7","data":{"hand": true},"ttl_ms":10000}`).want(201)
 	id, key := joined.text("peer"), joined.text("resume_key")
@@ -51,7 +54,9 @@ func TestPeers_withoutSocket(t *testing.T) {
 	s.do("PUT", locks+"stage", fmt.Sprintf(`{"fence":%d}`, held.number("fence")), as...).want(200)
 }
 
-func TestPeers_aliveAndGone(t *testing.T) {
+func TestPeers_aliveAndGone(t *testing.T) { memnet.Bubble(t, testPeers_aliveAndGone) }
+
+func testPeers_aliveAndGone(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	joined := s.do("POST", peers, `{"ttl_ms":10000}`).want(201)
@@ -71,6 +76,10 @@ func TestPeers_aliveAndGone(t *testing.T) {
 
 // The error about an unknown member names all those that a change of a peer may have.
 func TestRegression_AnUnknownMemberOfAPeer(t *testing.T) {
+	memnet.Bubble(t, testRegression_AnUnknownMemberOfAPeer)
+}
+
+func testRegression_AnUnknownMemberOfAPeer(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", "")
 	over := s.overHTTP().do("PATCH", peers+"/"+c.hello.Peer, `{"nmae":1}`).want(400)
@@ -83,7 +92,9 @@ func TestRegression_AnUnknownMemberOfAPeer(t *testing.T) {
 	}
 }
 
-func TestPeers_change(t *testing.T) {
+func TestPeers_change(t *testing.T) { memnet.Bubble(t, testPeers_change) }
+
+func testPeers_change(t *testing.T) {
 	s := newTestServer(t, Config{})
 	a := s.do("POST", peers, `{"name":"Ada","ttl_ms":10000}`).want(201)
 	b := s.do("POST", peers, `{"ttl_ms":10000}`).want(201)
@@ -107,7 +118,9 @@ func TestPeers_change(t *testing.T) {
 	s.do("GET", peers, "").refused("no_session")
 }
 
-func TestPeers_badInput(t *testing.T) {
+func TestPeers_badInput(t *testing.T) { memnet.Bubble(t, testPeers_badInput) }
+
+func testPeers_badInput(t *testing.T) {
 	s := newTestServer(t, Config{})
 	for body, field := range map[string]string{
 		`{}`: "ttl_ms", ``: "ttl_ms", `{"ttl_ms":0}`: "ttl_ms", `{"ttl_ms":1000,"role":"host"}`: "role", `{"ttl_ms":1000,"name":1}`: "name",
@@ -120,7 +133,9 @@ func TestPeers_badInput(t *testing.T) {
 }
 
 // A repeated join gets the same peer, and a new key in place of the first one: the servers know neither.
-func TestG9_repeatedJoin(t *testing.T) {
+func TestG9_repeatedJoin(t *testing.T) { memnet.Bubble(t, testG9_repeatedJoin) }
+
+func testG9_repeatedJoin(t *testing.T) {
 	s := newTestServer(t, Config{})
 	first := s.do("POST", peers, `{"ttl_ms":10000}`, "Idempotency-Key", "j1").want(201)
 	again := s.do("POST", peers, `{"ttl_ms":10000}`, "Idempotency-Key", "j1").want(201)
@@ -143,7 +158,9 @@ func TestG9_repeatedJoin(t *testing.T) {
 }
 
 // A request that names its session learns that the session has ended, not that the next one lacks its peer.
-func TestPeers_ofAnEndedSession(t *testing.T) {
+func TestPeers_ofAnEndedSession(t *testing.T) { memnet.Bubble(t, testPeers_ofAnEndedSession) }
+
+func testPeers_ofAnEndedSession(t *testing.T) {
 	s := newTestServer(t, Config{})
 	first := s.do("POST", peers, `{"ttl_ms":10000}`).want(201)
 	as := []string{
@@ -158,7 +175,9 @@ func TestPeers_ofAnEndedSession(t *testing.T) {
 }
 
 // A peer may decide about another's role, but not about what it says of itself.
-func TestPeers_changeOthers(t *testing.T) {
+func TestPeers_changeOthers(t *testing.T) { memnet.Bubble(t, testPeers_changeOthers) }
+
+func testPeers_changeOthers(t *testing.T) {
 	s := newTestServer(t, Config{})
 	a := s.do("POST", peers, `{"ttl_ms":10000}`).want(201)
 	b := s.do("POST", peers, `{"ttl_ms":10000}`).want(201)
@@ -173,7 +192,9 @@ func TestPeers_changeOthers(t *testing.T) {
 }
 
 // A long answer goes out in pieces.
-func TestPeers_longPage(t *testing.T) {
+func TestPeers_longPage(t *testing.T) { memnet.Bubble(t, testPeers_longPage) }
+
+func testPeers_longPage(t *testing.T) {
 	s := newTestServer(t, Config{})
 	data := `"` + strings.Repeat("x", 3000) + `"`
 	const n = 100

@@ -15,6 +15,7 @@ import (
 
 	"conclave/access/token"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // The policies of docs/guides/access.md do what their titles say. Each line is a request of a caller, user/role, and
@@ -89,7 +90,9 @@ var policySteps = map[string]string{
 		bob/viewer  put "store":"docs","key":"b","value":1         no`,
 }
 
-func TestG13_ThePoliciesOfTheGuide(t *testing.T) {
+func TestG13_ThePoliciesOfTheGuide(t *testing.T) { memnet.Bubble(t, testG13_ThePoliciesOfTheGuide) }
+
+func testG13_ThePoliciesOfTheGuide(t *testing.T) {
 	s, keys := newGuarded(t)
 	files, err := filepath.Glob("../access/testdata/*.yaml")
 	if err != nil || len(files) != len(policySteps) {
@@ -97,7 +100,7 @@ func TestG13_ThePoliciesOfTheGuide(t *testing.T) {
 	}
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".yaml")
-		t.Run(name, func(t *testing.T) {
+		memnet.Step(t, name, func(t *testing.T) {
 			text, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
@@ -156,7 +159,9 @@ func (l *lockedBuffer) String() string {
 }
 
 // No secret is in a log, an error, a metric, or what others see: planted ones are looked for.
-func TestG13_SecretsStaySecret(t *testing.T) {
+func TestG13_SecretsStaySecret(t *testing.T) { memnet.Bubble(t, testG13_SecretsStaySecret) }
+
+func testG13_SecretsStaySecret(t *testing.T) {
 	log := &lockedBuffer{}
 	keys := newKeyFile(t)
 	cfg := unhurried()

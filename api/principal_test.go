@@ -19,6 +19,7 @@ import (
 	"conclave/api/internal/service"
 	"conclave/api/internal/web"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // roomRequest is a request to a route of the room r. Its path and headers may have :peer.
@@ -88,7 +89,10 @@ func (s *testServer) joinOverHTTP(headers ...string) []string {
 // A valid peer key decides alone: each route answers as it does without the token, whatever the token is. With a wrong
 // key nothing succeeds.
 func TestG13_EachPairOfTokenAndPeer(t *testing.T) {
-	t.Parallel()
+	memnet.Bubble(t, testG13_EachPairOfTokenAndPeer)
+}
+
+func testG13_EachPairOfTokenAndPeer(t *testing.T) {
 	keys := newKeyFile(t)
 	cfg := unhurried()
 	cfg.Auth, cfg.TokenWritesBurst = keys.Verifier, limit.MaxTokenWrites
@@ -144,7 +148,10 @@ func TestG13_EachPairOfTokenAndPeer(t *testing.T) {
 }
 
 func TestG13_ARevokedTokenIsIgnoredBesideAResumeKey(t *testing.T) {
-	t.Parallel()
+	memnet.Bubble(t, testG13_ARevokedTokenIsIgnoredBesideAResumeKey)
+}
+
+func testG13_ARevokedTokenIsIgnoredBesideAResumeKey(t *testing.T) {
 	s, keys := newGuarded(t)
 	first := s.sockets().join("r", keys.hello("ada", "guest"))
 	revoked := keys.hello("gone", "server")
@@ -155,12 +162,14 @@ func TestG13_ARevokedTokenIsIgnoredBesideAResumeKey(t *testing.T) {
 }
 
 func TestAdminHandler_TrustsNoPageAndNoProxy(t *testing.T) {
+	memnet.Bubble(t, testAdminHandler_TrustsNoPageAndNoProxy)
+}
+
+func testAdminHandler_TrustsNoPageAndNoProxy(t *testing.T) {
 	const app = "https://app.example"
 	admin := func(auth service.Authenticator) *httptest.Server {
 		s := newTestServer(t, Config{Admin: true, Auth: auth, Origins: []string{app}, Dev: true, Hosts: []string{"n1.internal"}})
-		h := httptest.NewUnstartedServer(s.AdminHandler())
-		h.Listener = s.AdminListener(h.Listener)
-		h.Start()
+		h := s.startAdminHTTP()
 		t.Cleanup(h.Close)
 		return h
 	}
@@ -209,6 +218,10 @@ func TestAdminHandler_TrustsNoPageAndNoProxy(t *testing.T) {
 }
 
 func TestBy_TellsAGuestOverHTTPFromABackend(t *testing.T) {
+	memnet.Bubble(t, testBy_TellsAGuestOverHTTPFromABackend)
+}
+
+func testBy_TellsAGuestOverHTTPFromABackend(t *testing.T) {
 	s, keys := newGuarded(t)
 	host := s.sockets().join("r", keys.hello("eve", "host")+`,"watch":[{}]`)
 	host.snapshot(1)

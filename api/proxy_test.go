@@ -3,9 +3,15 @@ package api
 import (
 	"strings"
 	"testing"
+
+	"conclave/internal/memnet"
 )
 
 func TestServer_takes_what_proxies_and_editors_have_changed(t *testing.T) {
+	memnet.Bubble(t, testServer_takes_what_proxies_and_editors_have_changed)
+}
+
+func testServer_takes_what_proxies_and_editors_have_changed(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	const k = "/v1/rooms/r/stores/default/keys/k"
@@ -28,6 +34,10 @@ func TestServer_takes_what_proxies_and_editors_have_changed(t *testing.T) {
 }
 
 func TestProxy_aTagWithItsCodingCounts(t *testing.T) {
+	memnet.Bubble(t, testProxy_aTagWithItsCodingCounts)
+}
+
+func testProxy_aTagWithItsCodingCounts(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	tag := strings.TrimSuffix(s.do("PUT", keys+"k", "1").header.Get("ETag"), `"`) + `-gzip"`

@@ -10,6 +10,7 @@ import (
 
 	"conclave/access/token"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // awaitJSON reads a route until its response is as wanted. The records are made on a goroutine of their own.
@@ -31,6 +32,10 @@ func awaitJSON[T any](s *testServer, path string, headers []string, ok func(T) b
 }
 
 func TestRefusals_NameTheUserAndTheLineOfThePolicy(t *testing.T) {
+	memnet.Bubble(t, testRefusals_NameTheUserAndTheLineOfThePolicy)
+}
+
+func testRefusals_NameTheUserAndTheLineOfThePolicy(t *testing.T) {
 	s, keys := newGuarded(t)
 	s.setPolicy(keys, `{"roles":{"guest":{"join":true,"read":"seat","create":["seat",
 		{"key":"vote/$user","while":{"open":true}},{"key":"mood","value":{"type":"number"}}]}}}`)
@@ -62,6 +67,10 @@ func TestRefusals_NameTheUserAndTheLineOfThePolicy(t *testing.T) {
 }
 
 func TestSessions_TellWhenWhyWhoAndWhatTheWebhooksAnswered(t *testing.T) {
+	memnet.Bubble(t, testSessions_TellWhenWhyWhoAndWhatTheWebhooksAnswered)
+}
+
+func testSessions_TellWhenWhyWhoAndWhatTheWebhooksAnswered(t *testing.T) {
 	s, keys := newGuarded(t)
 	takes, _ := taking(t, "")
 	s.do("PUT", "/v1/webhooks/takes", takes, keys.operator()...).want(200)
@@ -102,6 +111,10 @@ func TestSessions_TellWhenWhyWhoAndWhatTheWebhooksAnswered(t *testing.T) {
 }
 
 func TestHTTP_SpeaksTheSamplesOfRecentRecords(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfRecentRecords)
+}
+
+func testHTTP_SpeaksTheSamplesOfRecentRecords(t *testing.T) {
 	x := &exchanges{s: newTestServer(t, Config{wall: wallStart.UnixMilli})}
 	room := x.openStudio()
 	x.s.do("POST", room+"/peers", `{"name":"Ada","ref":"u7","ttl_ms":60000}`).want(201)

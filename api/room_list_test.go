@@ -9,9 +9,14 @@ import (
 	"conclave/api/internal/rooms"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 func TestListRooms_LooksOnlyAtTheTenantsRooms(t *testing.T) {
+	memnet.Bubble(t, testListRooms_LooksOnlyAtTheTenantsRooms)
+}
+
+func testListRooms_LooksOnlyAtTheTenantsRooms(t *testing.T) {
 	s, keys := newGuarded(t)
 	all := []string{"a", "ab", "b-1", "b-2", "b-21", "c", "c1", "z"}
 	for i := range 300 {

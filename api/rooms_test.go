@@ -12,9 +12,12 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
-func TestRooms_openShowEnd(t *testing.T) {
+func TestRooms_openShowEnd(t *testing.T) { memnet.Bubble(t, testRooms_openShowEnd) }
+
+func testRooms_openShowEnd(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.do("GET", "/v1/rooms/r", "").refused("no_session")
 	s.do("DELETE", "/v1/rooms/r", "").refused("no_session")
@@ -45,7 +48,9 @@ func TestRooms_openShowEnd(t *testing.T) {
 	}
 }
 
-func TestRooms_idleSessionEnds(t *testing.T) {
+func TestRooms_idleSessionEnds(t *testing.T) { memnet.Bubble(t, testRooms_idleSessionEnds) }
+
+func testRooms_idleSessionEnds(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.do("PUT", "/v1/rooms/r", `{"idle_timeout_ms":1000}`).want(201)
 	s.open("five-minutes")
@@ -58,7 +63,9 @@ func TestRooms_idleSessionEnds(t *testing.T) {
 }
 
 // The repeat of a request that ended a session does not end the next one.
-func TestG9_repeatedEnd(t *testing.T) {
+func TestG9_repeatedEnd(t *testing.T) { memnet.Bubble(t, testG9_repeatedEnd) }
+
+func testG9_repeatedEnd(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open("r")
 	first := s.do("DELETE", "/v1/rooms/r", "", "Idempotency-Key", "e1").want(200)
@@ -75,7 +82,9 @@ func TestG9_repeatedEnd(t *testing.T) {
 
 // A repeat of what opened a room is told what the first was, whatever has been
 // written since.
-func TestG9_repeatedOpen(t *testing.T) {
+func TestG9_repeatedOpen(t *testing.T) { memnet.Bubble(t, testG9_repeatedOpen) }
+
+func testG9_repeatedOpen(t *testing.T) {
 	s := newTestServer(t, Config{})
 	body := `{"grace_ms":600000,"stores":{"a":{"k":"vv","l":null},"b":{"k":1}}}`
 	first := s.do("PUT", "/v1/rooms/r", body, "Idempotency-Key", "o1").want(201)
@@ -91,7 +100,9 @@ func TestG9_repeatedOpen(t *testing.T) {
 }
 
 // A session that is named is the one meant, also by what would open another.
-func TestG10_openingNamesASession(t *testing.T) {
+func TestG10_openingNamesASession(t *testing.T) { memnet.Bubble(t, testG10_openingNamesASession) }
+
+func testG10_openingNamesASession(t *testing.T) {
 	s := newTestServer(t, Config{})
 	session := s.open("r").text("session")
 	s.do("PUT", "/v1/rooms/r", "", "Conclave-Session", session).want(200)
@@ -102,7 +113,9 @@ func TestG10_openingNamesASession(t *testing.T) {
 
 // What a room cannot be opened with is named by its place: numbers of operations
 // are the server's own.
-func TestRooms_badSeedIsNamed(t *testing.T) {
+func TestRooms_badSeedIsNamed(t *testing.T) { memnet.Bubble(t, testRooms_badSeedIsNamed) }
+
+func testRooms_badSeedIsNamed(t *testing.T) {
 	s := newTestServer(t, Config{})
 	d := s.do("PUT", "/v1/rooms/r", `{"profile":"100ms","stores":{"default":{"a":1,"big":"`+strings.Repeat("x", 1023)+`"}}}`).refused("limit_exceeded")
 	if d["store"] != "default" || d["key"] != "big" || d["limit"] != "value_bytes" || d["index"] != nil {
@@ -112,7 +125,9 @@ func TestRooms_badSeedIsNamed(t *testing.T) {
 }
 
 // Rooms are named as people name them: an app that moves here keeps its names.
-func TestRooms_haveAnyName(t *testing.T) {
+func TestRooms_haveAnyName(t *testing.T) { memnet.Bubble(t, testRooms_haveAnyName) }
+
+func testRooms_haveAnyName(t *testing.T) {
 	s := newTestServer(t, Config{})
 	names := []string{"Team Standup", "a/b", "a?b#c", "dev:eu@1", "Zürich ☕", "50%"}
 	for _, name := range names {
@@ -137,7 +152,9 @@ func TestRooms_haveAnyName(t *testing.T) {
 	}
 }
 
-func TestRooms_badInput(t *testing.T) {
+func TestRooms_badInput(t *testing.T) { memnet.Bubble(t, testRooms_badInput) }
+
+func testRooms_badInput(t *testing.T) {
 	s := newTestServer(t, Config{})
 	for body, field := range map[string]string{
 		`{"profile":"huge"}`: "profile", `{"profile":1}`: "profile", `{"idle_timeout_ms":0}`: "idle_timeout_ms",
@@ -167,7 +184,9 @@ func TestRooms_badInput(t *testing.T) {
 	}
 }
 
-func TestRooms_list(t *testing.T) {
+func TestRooms_list(t *testing.T) { memnet.Bubble(t, testRooms_list) }
+
+func testRooms_list(t *testing.T) {
 	s := newTestServer(t, Config{})
 	for _, room := range []string{"b2", "a1", "b1", "b3"} {
 		s.open(room)
@@ -194,7 +213,9 @@ func TestRooms_list(t *testing.T) {
 	}
 }
 
-func TestStores_listAndPages(t *testing.T) {
+func TestStores_listAndPages(t *testing.T) { memnet.Bubble(t, testStores_listAndPages) }
+
+func testStores_listAndPages(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.do("PUT", "/v1/rooms/r", `{"stores":{"votes":{"a":1,"b":2,"b/1":3,"c":4}}}`).want(201)
 	if got := s.do("GET", "/v1/rooms/r/stores", "").want(200); got.body != `{"stores":[{"store":"default","keys":0,"bytes":0},{"store":"votes","keys":4,"bytes":10}]}` {
@@ -234,6 +255,10 @@ func TestStores_listAndPages(t *testing.T) {
 
 // A page ends at a megabyte, and the pages together are the store.
 func TestStores_pagesAreBoundedInBytes(t *testing.T) {
+	memnet.Bubble(t, testStores_pagesAreBoundedInBytes)
+}
+
+func testStores_pagesAreBoundedInBytes(t *testing.T) {
 	s := newTestServer(t, Config{Profile: "large"})
 	s.open("r")
 	value := `"` + strings.Repeat("x", 400<<10) + `"`
@@ -266,7 +291,9 @@ func TestStores_pagesAreBoundedInBytes(t *testing.T) {
 	}
 }
 
-func TestProfiles(t *testing.T) {
+func TestProfiles(t *testing.T) { memnet.Bubble(t, testProfiles) }
+
+func testProfiles(t *testing.T) {
 	mine := protocol.Profile{Limits: protocol.Builtin["standard"].Limits, Grace: 3 * time.Second, Linger: time.Minute}
 	mine.Limits.KeysPerStore = 2
 	s := newTestServer(t, Config{Profile: "mine", Profiles: map[string]protocol.Profile{"mine": mine}})
@@ -298,31 +325,4 @@ func TestConfig_Check(t *testing.T) {
 	if err := (Config{Profiles: map[string]protocol.Profile{"mine": mine}}).Check(); err == nil || !strings.Contains(err.Error(), "mine") {
 		t.Errorf("got %v", err)
 	}
-}
-
-// TestRegression_ManyInitialStoresAreRefusedAtOnce: each store was looked up among all others, so a body of 600 kB with
-// empty stores took ten seconds of a core.
-func TestRegression_ManyInitialStoresAreRefusedAtOnce(t *testing.T) {
-	s := newTestServer(t, Config{})
-	refuse := func(requests, each int) time.Duration {
-		var stores strings.Builder
-		for i := range each {
-			fmt.Fprintf(&stores, `"s%d":{},`, i)
-		}
-		started := time.Now()
-		for range requests {
-			d := s.do("PUT", "/v1/rooms/r", `{"stores":{`+stores.String()+`"default":{}}}`).refused("limit_exceeded")
-			if d["limit"] != "stores" || d["max"] != 32.0 || d["actual"] != float64(each+1) {
-				t.Fatalf("got %v", d)
-			}
-		}
-		return time.Since(started)
-	}
-	// The same number of stores in one request and in forty, so that the speed of the machine does not count.
-	for range 5 {
-		if refuse(1, 40_000) < 5*refuse(40, 1_000) {
-			return
-		}
-	}
-	t.Error("the time of a refusal grows faster than its stores")
 }

@@ -17,6 +17,7 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // closing is a close code: whether to come back and resume, and with which words a
@@ -31,6 +32,10 @@ type closing struct {
 // The close codes, with the words of a server where it can be had to close a socket
 // that way at once.
 func TestSocket_SpeaksTheSamplesOfCloses(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfCloses)
+}
+
+func testSocket_SpeaksTheSamplesOfCloses(t *testing.T) {
 	said := map[int]string{}
 	hear := func(c *wsClient) {
 		t.Helper()

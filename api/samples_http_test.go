@@ -14,6 +14,7 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // The exchanges over HTTP. Each file is one server, in the order asked.
@@ -29,6 +30,10 @@ func (x *exchanges) openStudio() string {
 }
 
 func TestHTTP_SpeaksTheSamplesOfServers(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfServers)
+}
+
+func testHTTP_SpeaksTheSamplesOfServers(t *testing.T) {
 	x := newExchanges(t)
 	x.ask("GET", "/v1", "").want(200)
 	x.ask("GET", "/livez", "").want(200)
@@ -54,12 +59,20 @@ func TestHTTP_SpeaksTheSamplesOfServers(t *testing.T) {
 }
 
 func TestHTTP_SpeaksTheSamplesOfUpgrades(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfUpgrades)
+}
+
+func testHTTP_SpeaksTheSamplesOfUpgrades(t *testing.T) {
 	x := newExchanges(t)
 	x.ask("POST", "/v1/cluster/finish-upgrade", "").want(200)
 	compareSamples(t, "http_upgrade.json", x.list)
 }
 
 func TestHTTP_SpeaksTheSamplesOfRooms(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfRooms)
+}
+
+func testHTTP_SpeaksTheSamplesOfRooms(t *testing.T) {
 	x := newExchanges(t)
 	x.ask("GET", "/v1/rooms", "").want(200)
 	x.ask("PUT", "/v1/rooms/studio", `{"profile":"100ms","linger_ms":1000,"grace_ms":60000,"idle_timeout_ms":300000,`+
@@ -79,6 +92,10 @@ func TestHTTP_SpeaksTheSamplesOfRooms(t *testing.T) {
 }
 
 func TestHTTP_SpeaksTheSamplesOfStores(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfStores)
+}
+
+func testHTTP_SpeaksTheSamplesOfStores(t *testing.T) {
 	x := newExchanges(t)
 	room := x.openStudio()
 	key := room + "/stores/default/keys/"
@@ -112,6 +129,10 @@ func TestHTTP_SpeaksTheSamplesOfStores(t *testing.T) {
 }
 
 func TestHTTP_SpeaksTheSamplesOfLocks(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfLocks)
+}
+
+func testHTTP_SpeaksTheSamplesOfLocks(t *testing.T) {
 	x := newExchanges(t)
 	room := x.openStudio()
 	at := room + "/locks/default/"
@@ -143,6 +164,10 @@ func TestHTTP_SpeaksTheSamplesOfLocks(t *testing.T) {
 }
 
 func TestHTTP_SpeaksTheSamplesOfPeers(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfPeers)
+}
+
+func testHTTP_SpeaksTheSamplesOfPeers(t *testing.T) {
 	x := newExchanges(t)
 	room := x.openStudio()
 	join := x.ask("POST", room+"/peers", `{"name":"Ada","ref":"u7","data":{"hand":false},"ttl_ms":60000}`).want(201)
@@ -161,6 +186,10 @@ func TestHTTP_SpeaksTheSamplesOfPeers(t *testing.T) {
 }
 
 func TestHTTP_SpeaksTheSamplesOfPolicies(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfPolicies)
+}
+
+func testHTTP_SpeaksTheSamplesOfPolicies(t *testing.T) {
 	x := newExchanges(t)
 	x.s.open(sampleRoom)
 	acme := "/v1/policy?rooms=acme:*"
@@ -182,6 +211,10 @@ func TestHTTP_SpeaksTheSamplesOfPolicies(t *testing.T) {
 
 // Every code of the table as a problem; rate_limited has a file of its own.
 func TestHTTP_SpeaksTheSamplesOfErrors(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfErrors)
+}
+
+func testHTTP_SpeaksTheSamplesOfErrors(t *testing.T) {
 	x := newExchanges(t)
 	refused := func(code wire.Code, method, path, body string, headers ...string) {
 		t.Helper()
@@ -284,6 +317,10 @@ func (s *testServer) read(path string, headers map[string]string, n int, between
 }
 
 func TestHTTP_SpeaksTheSamplesOfEvents(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfEvents)
+}
+
+func testHTTP_SpeaksTheSamplesOfEvents(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.open(sampleRoom)
 	room := "/v1/rooms/" + sampleRoom

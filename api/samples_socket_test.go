@@ -12,6 +12,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // The conversations of sockets. Each file is one connection.
@@ -46,7 +47,7 @@ func (c *wsClient) resume(rev uint64) string {
 }
 
 func TestSocket_SpeaksTheSamplesOfHello(t *testing.T) {
-	t.Run("resumed, peer and stream", func(t *testing.T) {
+	memnet.Run(t, "resumed, peer and stream", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		c := s.join(sampleRoom, `"name":"Ada","watch":[{}]`)
 		_, rev := c.snapshot(1)
@@ -59,7 +60,7 @@ func TestSocket_SpeaksTheSamplesOfHello(t *testing.T) {
 		}
 		compareSamples(t, "ws_hello_resumed.json", v.samples)
 	})
-	t.Run("resumed, nothing kept", func(t *testing.T) {
+	memnet.Run(t, "resumed, nothing kept", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		s.join(sampleRoom, "") // keeps the session
 		c := s.join(sampleRoom, `"watch":[{"keys":["title"]}]`)
@@ -73,7 +74,7 @@ func TestSocket_SpeaksTheSamplesOfHello(t *testing.T) {
 		v.hear() // the snapshot
 		compareSamples(t, "ws_hello_compacted.json", v.samples)
 	})
-	t.Run("resumed, the peer alone", func(t *testing.T) {
+	memnet.Run(t, "resumed, the peer alone", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		c := s.join(sampleRoom, "")
 		s.drop(c)
@@ -81,7 +82,7 @@ func TestSocket_SpeaksTheSamplesOfHello(t *testing.T) {
 		v.next(`"do":"hello","v":1,"client":"h1",` + c.resuming())
 		compareSamples(t, "ws_hello_peer_resumed.json", v.samples)
 	})
-	t.Run("observed", func(t *testing.T) {
+	memnet.Run(t, "observed", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		s.put(sampleRoom, "title", `"x"`)
 		first := s.join(sampleRoom, `"observe":true,"watch":[{"keys":["title"]}]`)
@@ -96,7 +97,7 @@ func TestSocket_SpeaksTheSamplesOfHello(t *testing.T) {
 		v.hearClose()
 		compareSamples(t, "ws_hello_observer.json", v.samples)
 	})
-	t.Run("of a session that is over", func(t *testing.T) {
+	memnet.Run(t, "of a session that is over", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		c := s.join(sampleRoom, "")
 		c.must(nil, "leave", "")
@@ -106,7 +107,7 @@ func TestSocket_SpeaksTheSamplesOfHello(t *testing.T) {
 		v.hearClose()
 		compareSamples(t, "ws_hello_session_ended.json", v.samples)
 	})
-	t.Run("refused", func(t *testing.T) {
+	memnet.Run(t, "refused", func(t *testing.T) {
 		s := newSocketServer(t, Config{Auth: tokens{}, Pace: protocol.Pace{Greeting: 3 * time.Second}})
 		c := s.join(sampleRoom, "")
 		v := &conversation{c: s.dial(sampleRoom)}
@@ -121,6 +122,10 @@ func TestSocket_SpeaksTheSamplesOfHello(t *testing.T) {
 
 // An observer stays connected while sessions of its room start and end.
 func TestSocket_SpeaksTheSamplesOfSessions(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfSessions)
+}
+
+func testSocket_SpeaksTheSamplesOfSessions(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	room := "/v1/rooms/" + sampleRoom
 	v := &conversation{c: s.dial(sampleRoom)}
@@ -147,6 +152,10 @@ func TestSocket_SpeaksTheSamplesOfSessions(t *testing.T) {
 }
 
 func TestSocket_SpeaksTheSamplesOfEvents(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfEvents)
+}
+
+func testSocket_SpeaksTheSamplesOfEvents(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	room := "/v1/rooms/" + sampleRoom
 	v := &conversation{c: s.dial(sampleRoom)}
@@ -197,6 +206,10 @@ func TestSocket_SpeaksTheSamplesOfEvents(t *testing.T) {
 }
 
 func TestSocket_SpeaksTheSamplesOfLocks(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfLocks)
+}
+
+func testSocket_SpeaksTheSamplesOfLocks(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	v := &conversation{c: s.dial(sampleRoom)}
 	v.next(`"do":"hello","v":1,"client":"h1","watch":[{"types":["lock"]}]`)
@@ -253,6 +266,10 @@ func TestSocket_SpeaksTheSamplesOfLocks(t *testing.T) {
 // Every code that a request of a peer may be refused with; those of hello are with
 // the samples of hello.
 func TestSocket_SpeaksTheSamplesOfErrors(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfErrors)
+}
+
+func testSocket_SpeaksTheSamplesOfErrors(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	v := &conversation{c: s.dial(sampleRoom)}
 	v.next(`"do":"hello","v":1,"client":"h1"`)
@@ -289,6 +306,10 @@ func TestSocket_SpeaksTheSamplesOfErrors(t *testing.T) {
 
 // Transactions with all that they may have, and lists in pages.
 func TestSocket_SpeaksTheSamplesOfTransactionsAndPages(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfTransactionsAndPages)
+}
+
+func testSocket_SpeaksTheSamplesOfTransactionsAndPages(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	v := &conversation{c: s.dial(sampleRoom)}
 	v.next(`"do":"hello","v":1,"client":"h1","watch":[{}]`)
@@ -320,6 +341,10 @@ func (c *wsClient) first(t *testing.T, samples []sample) string {
 }
 
 func TestSocket_SpeaksTheSamplesOfSnapshots(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfSnapshots)
+}
+
+func testSocket_SpeaksTheSamplesOfSnapshots(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	for i := range 5 { // of which four fill a page
 		s.put(sampleRoom, fmt.Sprintf("big/%d", i), `"`+strings.Repeat("x", 60<<10)+`"`)
@@ -337,6 +362,10 @@ func TestSocket_SpeaksTheSamplesOfSnapshots(t *testing.T) {
 }
 
 func TestSocket_SpeaksTheSamplesOfResets(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfResets)
+}
+
+func testSocket_SpeaksTheSamplesOfResets(t *testing.T) {
 	s := newSocketServer(t, Config{Backlog: 1 << 10})
 	s.put(sampleRoom, "title", `"x"`)
 	v := &conversation{c: s.dial(sampleRoom)}
@@ -356,6 +385,10 @@ func TestSocket_SpeaksTheSamplesOfResets(t *testing.T) {
 
 // A peer with a token, whose rights change.
 func TestSocket_SpeaksTheSamplesOfAccess(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfAccess)
+}
+
+func testSocket_SpeaksTheSamplesOfAccess(t *testing.T) {
 	keys := newKeyFile(t)
 	s := newSocketServer(t, Config{Auth: keys.Verifier})
 	s.put(sampleRoom, "title", `"x"`)
@@ -375,6 +408,10 @@ func TestSocket_SpeaksTheSamplesOfAccess(t *testing.T) {
 }
 
 func TestSocket_SpeaksTheSamplesOfBookmarks(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfBookmarks)
+}
+
+func testSocket_SpeaksTheSamplesOfBookmarks(t *testing.T) {
 	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: 200 * time.Millisecond}})
 	v := &conversation{c: s.dial(sampleRoom)}
 	v.next(`"do":"hello","v":1,"client":"h1"`)
@@ -384,6 +421,10 @@ func TestSocket_SpeaksTheSamplesOfBookmarks(t *testing.T) {
 
 // A peer that writes faster than it may, over its socket and over HTTP.
 func TestSocket_SpeaksTheSamplesOfRates(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfRates)
+}
+
+func testSocket_SpeaksTheSamplesOfRates(t *testing.T) {
 	s := newSocketServer(t, new(testClock).of(Config{}))
 	v := &conversation{c: s.dial(sampleRoom)}
 	welcome := v.next(`"do":"hello","v":1,"client":"h1","profile":"realtimekit"`) // 20/s, burst 40

@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"conclave/api/internal/protocol"
+	"conclave/internal/memnet"
 )
 
 // Samples of the frames on the wire. They are the contract, so samples are only added.
-func TestSocket_SpeaksTheSamples(t *testing.T) {
+func TestSocket_SpeaksTheSamples(t *testing.T) { memnet.Bubble(t, testSocket_SpeaksTheSamples) }
+
+func testSocket_SpeaksTheSamples(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	v := &conversation{c: s.dial("studio")}
 	v.say(`{"id":1,"do":"hello","v":1,"agent":"test/1","client":"h1","name":"Ada","ref":"u7","data":{"hand":false},"watch":[{}]}`)
@@ -48,6 +51,10 @@ func TestSocket_SpeaksTheSamples(t *testing.T) {
 
 // The frames of the verbs that compute values and change whole stores.
 func TestSocket_SpeaksTheSamplesOfEdits(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfEdits)
+}
+
+func testSocket_SpeaksTheSamplesOfEdits(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	v := &conversation{c: s.dial("studio")}
 	v.say(`{"id":1,"do":"hello","v":1,"client":"h1","watch":[{}]}`)
@@ -77,6 +84,10 @@ func TestSocket_SpeaksTheSamplesOfEdits(t *testing.T) {
 
 // The frames of messages.
 func TestSocket_SpeaksTheSamplesOfMessages(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfMessages)
+}
+
+func testSocket_SpeaksTheSamplesOfMessages(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	v := &conversation{c: s.dial("studio")}
 	v.say(`{"id":1,"do":"hello","v":1,"client":"h1","ref":"u7","watch":[{"types":["message"]}]}`)
@@ -98,6 +109,10 @@ func TestSocket_SpeaksTheSamplesOfMessages(t *testing.T) {
 
 // The frames of ephemeral messages.
 func TestSocket_SpeaksTheSamplesOfEphemeralMessages(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfEphemeralMessages)
+}
+
+func testSocket_SpeaksTheSamplesOfEphemeralMessages(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	v := &conversation{c: s.dial("studio")}
 	v.say(`{"id":1,"do":"hello","v":1,"client":"h1","ref":"u7","watch":[{"types":["message"]}]}`)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // first is in every text of a room's first session, and in none of its second.
@@ -24,6 +25,10 @@ func none(t *testing.T, what, text string) {
 // and in lists, on this node or another; and nothing that was meant for the first
 // gets in.
 func TestG10_TheSecondSessionShowsNothingOfTheFirst(t *testing.T) {
+	memnet.Bubble(t, testG10_TheSecondSessionShowsNothingOfTheFirst)
+}
+
+func testG10_TheSecondSessionShowsNothingOfTheFirst(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	h := s.overHTTP()
 	rooms := "/v1/rooms/twice"
@@ -70,7 +75,7 @@ func TestG10_TheSecondSessionShowsNothingOfTheFirst(t *testing.T) {
 	other := newSocketServer(t, Config{})
 	other.store.become(s.store)
 	for name, s := range map[string]*socketServer{"this node": s, "another node": other} {
-		t.Run(name, func(t *testing.T) {
+		memnet.Step(t, name, func(t *testing.T) {
 			s.t = t
 			h := s.overHTTP()
 			// Who resumes a socket of the first session.

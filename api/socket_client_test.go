@@ -22,7 +22,7 @@ import (
 	"conclave/fsm"
 )
 
-// socketServer is a Server over a testStore, on a real port.
+// socketServer is a Server over a testStore, reached over WebSocket.
 type socketServer struct {
 	*Server
 	t     testing.TB
@@ -33,8 +33,8 @@ type socketServer struct {
 func newSocketServer(t testing.TB, cfg Config) *socketServer {
 	t.Helper()
 	store := newTestStore(t)
-	s := New(withTLS(cfg), store)
-	h := startHTTP(s)
+	s := New(forTest(t, cfg), store)
+	h := startHTTP(t, s)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
@@ -102,10 +102,7 @@ func (s *socketServer) dial(room string) *wsClient {
 
 func (s *socketServer) dialWith(room string, header http.Header, dialer *websocket.Dialer) *wsClient {
 	s.t.Helper()
-	if dialer == nil {
-		dialer = websocket.DefaultDialer
-	}
-	ws, _, err := dialer.Dial("ws"+strings.TrimPrefix(s.http.URL, "http")+"/v1/rooms/"+room+"/socket", header)
+	ws, _, err := s.dialerLike(dialer).Dial("ws"+strings.TrimPrefix(s.http.URL, "http")+"/v1/rooms/"+room+"/socket", header)
 	if err != nil {
 		s.t.Fatalf("dial %s: %v", room, err)
 	}
@@ -362,16 +359,6 @@ func (c *wsClient) takeEvents() (seen []string) {
 	c.other = nil
 	return seen
 }
-
-// small is a dialer whose connections push back before megabytes have piled up.
-var small = &websocket.Dialer{NetDialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, network, addr)
-	if err == nil {
-		err = conn.(*net.TCPConn).SetReadBuffer(256 << 10)
-	}
-	return conn, err
-}}
 
 // find is the socket of a peer.
 func find(h *watch.Hub, peer string) *socket.Socket {

@@ -11,6 +11,7 @@ import (
 	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/cluster/sim"
+	"conclave/internal/memnet"
 )
 
 // socketServers are servers of the nodes of one real cluster, in real time.
@@ -28,8 +29,8 @@ func socketServersOn(t *testing.T, c *sim.Cluster, cfg Config) (*sim.Cluster, []
 	t.Helper()
 	var servers []*socketServer
 	for i := range 3 {
-		s := New(withTLS(cfg), service.NodeOf(c.Node(i)))
-		h := startHTTP(s)
+		s := New(forTest(t, cfg), service.NodeOf(c.Node(i)))
+		h := startHTTP(t, s)
 		t.Cleanup(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
@@ -42,6 +43,10 @@ func socketServersOn(t *testing.T, c *sim.Cluster, cfg Config) (*sim.Cluster, []
 }
 
 func TestG7_ResumeOnAnotherNodeMissesNothing(t *testing.T) {
+	memnet.Bubble(t, testG7_ResumeOnAnotherNodeMissesNothing)
+}
+
+func testG7_ResumeOnAnotherNodeMissesNothing(t *testing.T) {
 	c, servers := socketServers(t)
 	writer := servers[c.Leader()].join("move", "")
 	done := make(chan struct{})
@@ -76,7 +81,9 @@ func TestG7_ResumeOnAnotherNodeMissesNothing(t *testing.T) {
 	}
 }
 
-func TestG11_OwnWritesOnEveryNode(t *testing.T) {
+func TestG11_OwnWritesOnEveryNode(t *testing.T) { memnet.Bubble(t, testG11_OwnWritesOnEveryNode) }
+
+func testG11_OwnWritesOnEveryNode(t *testing.T) {
 	_, servers := socketServers(t)
 	for i, s := range servers {
 		c := s.join("own", `"watch":[{"keys":["*"]}]`)
@@ -100,9 +107,13 @@ func TestG11_OwnWritesOnEveryNode(t *testing.T) {
 }
 
 func TestSocket_PeersOfSeveralNodes(t *testing.T) {
+	memnet.Bubble(t, testSocket_PeersOfSeveralNodes)
+}
+
+func testSocket_PeersOfSeveralNodes(t *testing.T) {
 	_, servers := socketServers(t)
 	a, b := servers[0].join("nodes", ""), servers[1].join("nodes", "")
-	t.Run("a lock goes from node to node", func(t *testing.T) {
+	memnet.Step(t, "a lock goes from node to node", func(t *testing.T) {
 		var grant struct{ Fence uint64 }
 		a.must(&grant, "acquire", `"key":"pen"`)
 		id := b.send("acquire", `"key":"pen","wait_ms":60000`)
@@ -113,7 +124,7 @@ func TestSocket_PeersOfSeveralNodes(t *testing.T) {
 			t.Errorf("fence %d after %d", next.Fence, grant.Fence)
 		}
 	})
-	t.Run("a connection to another node replaces the older", func(t *testing.T) {
+	memnet.Step(t, "a connection to another node replaces the older", func(t *testing.T) {
 		newer := servers[2].join("nodes", a.resuming())
 		if !newer.hello.PeerResumed {
 			t.Errorf("hello %+v", newer.hello)
@@ -125,7 +136,9 @@ func TestSocket_PeersOfSeveralNodes(t *testing.T) {
 
 // The leader dies under a connection's writes: they take effect once, in the
 // order sent, and their events come before their answers.
-func TestSocket_OutlivesTheLeader(t *testing.T) {
+func TestSocket_OutlivesTheLeader(t *testing.T) { memnet.Bubble(t, testSocket_OutlivesTheLeader) }
+
+func testSocket_OutlivesTheLeader(t *testing.T) {
 	c, servers := socketServers(t)
 	leader := c.Leader()
 	k := servers[(leader+1)%3].join("kill", `"watch":[{"keys":["k"]}]`)

@@ -5,9 +5,14 @@ import (
 	"testing"
 
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 func TestSocket_SpeaksTheSamplesOfAHost(t *testing.T) {
+	memnet.Bubble(t, testSocket_SpeaksTheSamplesOfAHost)
+}
+
+func testSocket_SpeaksTheSamplesOfAHost(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	guest := s.join(sampleRoom, "")
 	v := &conversation{c: s.dial(sampleRoom)}
@@ -25,6 +30,10 @@ func TestSocket_SpeaksTheSamplesOfAHost(t *testing.T) {
 }
 
 func TestSocket_AnObserverEndsTheSessionAndStays(t *testing.T) {
+	memnet.Bubble(t, testSocket_AnObserverEndsTheSessionAndStays)
+}
+
+func testSocket_AnObserverEndsTheSessionAndStays(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	guest, observer := s.join("r", ""), s.join("r", `"observe":true`)
 	observer.must(nil, "end", "")

@@ -13,9 +13,12 @@ import (
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
-func TestSocket_EndsOfAPeer(t *testing.T) {
+func TestSocket_EndsOfAPeer(t *testing.T) { memnet.Bubble(t, testSocket_EndsOfAPeer) }
+
+func testSocket_EndsOfAPeer(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	stays := s.join("ends", `"name":"stays"`)
 	state := func(peer string) string {
@@ -27,7 +30,7 @@ func TestSocket_EndsOfAPeer(t *testing.T) {
 		}
 		return "detached"
 	}
-	t.Run("a broken connection detaches", func(t *testing.T) {
+	memnet.Step(t, "a broken connection detaches", func(t *testing.T) {
 		c := s.join("ends", "")
 		c.ws.NetConn().Close()
 		waitFor(t, "the detach", func() bool { return state(c.hello.Peer) == "detached" })
@@ -36,19 +39,19 @@ func TestSocket_EndsOfAPeer(t *testing.T) {
 			t.Errorf("%s after its grace", got)
 		}
 	})
-	t.Run("going away detaches", func(t *testing.T) {
+	memnet.Step(t, "going away detaches", func(t *testing.T) {
 		c := s.join("ends", "")
 		c.closeWith(websocket.CloseGoingAway)
 		s.wantClose(c, websocket.CloseGoingAway)
 		waitFor(t, "the detach", func() bool { return state(c.hello.Peer) == "detached" })
 	})
-	t.Run("a normal close leaves", func(t *testing.T) {
+	memnet.Step(t, "a normal close leaves", func(t *testing.T) {
 		c := s.join("ends", "")
 		c.closeWith(websocket.CloseNormalClosure)
 		s.wantClose(c, websocket.CloseNormalClosure)
 		waitFor(t, "the leave", func() bool { return state(c.hello.Peer) == "left" })
 	})
-	t.Run("leave leaves, then the server closes", func(t *testing.T) {
+	memnet.Step(t, "leave leaves, then the server closes", func(t *testing.T) {
 		c := s.join("ends", "")
 		c.must(nil, "leave", "")
 		if got := state(c.hello.Peer); got != "left" {
@@ -56,7 +59,7 @@ func TestSocket_EndsOfAPeer(t *testing.T) {
 		}
 		s.wantClose(c, websocket.CloseNormalClosure)
 	})
-	t.Run("who is removed is told", func(t *testing.T) {
+	memnet.Step(t, "who is removed is told", func(t *testing.T) {
 		c := s.join("ends", "")
 		if _, err := s.store.Do(s.t.Context(), &fsm.Command{
 			Kind: fsm.CommandLeave, Room: "ends", Target: c.hello.Peer, Reason: "removed",
@@ -65,7 +68,7 @@ func TestSocket_EndsOfAPeer(t *testing.T) {
 		}
 		s.wantClose(c, wire.CloseRemoved)
 	})
-	t.Run("a newer connection replaces the older", func(t *testing.T) {
+	memnet.Step(t, "a newer connection replaces the older", func(t *testing.T) {
 		old := s.join("ends", `"watch":[{"types":["peer"]}]`)
 		old.snapshot(1)
 		newer := s.join("ends", old.resuming())
@@ -78,7 +81,7 @@ func TestSocket_EndsOfAPeer(t *testing.T) {
 			t.Errorf("%s, though its newer connection lives", got)
 		}
 	})
-	t.Run("a late copy of the client's hello sends it away to come back", func(t *testing.T) {
+	memnet.Step(t, "a late copy of the client's hello sends it away to come back", func(t *testing.T) {
 		c := s.join("ends", "")
 		client := s.session("ends").Peer(c.hello.Peer).Client
 		res, err := s.store.Do(s.t.Context(), &fsm.Command{
@@ -96,7 +99,7 @@ func TestSocket_EndsOfAPeer(t *testing.T) {
 		}
 		s.wantClose(c, wire.CloseNoQuorum)
 	})
-	t.Run("a newer connection of the same client replaces the older", func(t *testing.T) {
+	memnet.Step(t, "a newer connection of the same client replaces the older", func(t *testing.T) {
 		c := s.join("ends", "")
 		if _, err := s.store.Do(s.t.Context(), &fsm.Command{
 			Kind: fsm.CommandAttach, Room: "ends", Session: c.hello.Session, Hello: c.id,
@@ -109,7 +112,7 @@ func TestSocket_EndsOfAPeer(t *testing.T) {
 		}
 		s.wantClose(c, wire.CloseReplaced)
 	})
-	t.Run("a node taken for dead sends its peers away to come back", func(t *testing.T) {
+	memnet.Step(t, "a node taken for dead sends its peers away to come back", func(t *testing.T) {
 		c := s.join("ends", "")
 		p := s.session("ends").Peer(c.hello.Peer)
 		s.store.control(fsm.Control{
@@ -118,7 +121,7 @@ func TestSocket_EndsOfAPeer(t *testing.T) {
 		})
 		s.wantClose(c, wire.CloseNoQuorum)
 	})
-	t.Run("the session's end comes as an event, then as a close", func(t *testing.T) {
+	memnet.Step(t, "the session's end comes as an event, then as a close", func(t *testing.T) {
 		c := s.join("ends", `"watch":[{"types":["session"]}]`)
 		c.snapshot(1)
 		if _, err := s.store.Do(s.t.Context(), &fsm.Command{Kind: fsm.CommandEnd, Room: "ends"}); err != nil {
@@ -139,9 +142,11 @@ func (s *testStore) control(c fsm.Control) {
 	s.apply(&fsm.LogEntry{Controls: []fsm.Control{c}})
 }
 
-func TestSocket_Resume(t *testing.T) {
+func TestSocket_Resume(t *testing.T) { memnet.Bubble(t, testSocket_Resume) }
+
+func testSocket_Resume(t *testing.T) {
 	s := newSocketServer(t, Config{})
-	t.Run("in another session is refused and starts nothing", func(t *testing.T) {
+	memnet.Step(t, "in another session is refused and starts nothing", func(t *testing.T) {
 		c := s.join("gone", "")
 		c.must(nil, "leave", "")
 		s.store.advance(5 * time.Minute)
@@ -152,7 +157,7 @@ func TestSocket_Resume(t *testing.T) {
 			t.Error("a session was started")
 		}
 	})
-	t.Run("in a session of another cluster, which had more revisions, is refused", func(t *testing.T) {
+	memnet.Step(t, "in a session of another cluster, which had more revisions, is refused", func(t *testing.T) {
 		s.join("anew", "")
 		for _, who := range []string{`"observe":true,"resume":{`, `"resume":{"peer":"p1","key":"k1",`} {
 			c := s.dial("anew")
@@ -160,7 +165,7 @@ func TestSocket_Resume(t *testing.T) {
 			s.wantClose(c, wire.CloseSessionEnded)
 		}
 	})
-	t.Run("after a revision that never was begins with a snapshot", func(t *testing.T) {
+	memnet.Step(t, "after a revision that never was begins with a snapshot", func(t *testing.T) {
 		c := s.join("future", "")
 		again := s.join("future", fmt.Sprintf(`"watch":[{}],"resume":{"session":%q,"peer":%q,"key":%q,"rev":1000000}`,
 			c.hello.Session, c.hello.Peer, c.hello.ResumeKey))
@@ -172,12 +177,12 @@ func TestSocket_Resume(t *testing.T) {
 		}
 		again.snapshot(again.id)
 	})
-	t.Run("with another key is forbidden", func(t *testing.T) {
+	memnet.Step(t, "with another key is forbidden", func(t *testing.T) {
 		c := s.join("key", "")
 		c.hello.ResumeKey += "x"
 		s.dial("key").fails(wire.Forbidden, "hello", `"v":1,`+c.resuming())
 	})
-	t.Run("after the grace joins anew", func(t *testing.T) {
+	memnet.Step(t, "after the grace joins anew", func(t *testing.T) {
 		holds := s.join("late", "")
 		c := s.join("late", "")
 		c.ws.NetConn().Close()
@@ -192,17 +197,17 @@ func TestSocket_Resume(t *testing.T) {
 }
 
 func TestSocket_NodeComesAndGoes(t *testing.T) {
-	t.Run("no hello in time", func(t *testing.T) {
+	memnet.Run(t, "no hello in time", func(t *testing.T) {
 		s := newSocketServer(t, Config{Pace: protocol.Pace{Greeting: 50 * time.Millisecond, Ping: 200 * time.Millisecond}})
 		s.wantClose(s.dial("slow"), wire.CloseProtocol)
 	})
-	t.Run("without a leader for long", func(t *testing.T) {
+	memnet.Run(t, "without a leader for long", func(t *testing.T) {
 		s := newSocketServer(t, Config{Pace: protocol.Pace{Leaderless: 50 * time.Millisecond, Ping: 200 * time.Millisecond}})
 		c := s.join("headless", "")
 		s.store.loseLeader(time.Now())
 		s.wantClose(c, wire.CloseNoQuorum)
 	})
-	t.Run("leaving service", func(t *testing.T) {
+	memnet.Run(t, "leaving service", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		first, second := s.join("drain", ""), s.join("drain", "")
 		s.Drain(30 * time.Millisecond)
@@ -214,7 +219,7 @@ func TestSocket_NodeComesAndGoes(t *testing.T) {
 		}
 		s.overHTTP().do("GET", "/v1/rooms", "").want(200)
 	})
-	t.Run("draining", func(t *testing.T) {
+	memnet.Run(t, "draining", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		c := s.join("drain", "")
 		closed := make(chan error, 1)
@@ -228,7 +233,7 @@ func TestSocket_NodeComesAndGoes(t *testing.T) {
 		}
 		s.wantClose(s.dial("drain"), wire.CloseDraining)
 	})
-	t.Run("too many", func(t *testing.T) {
+	memnet.Run(t, "too many", func(t *testing.T) {
 		s := newSocketServer(t, Config{MaxSockets: 2, AddressShare: 100})
 		a, _ := s.join("full", ""), s.join("full", "")
 		s.wantClose(s.dial("full"), wire.CloseFull)
@@ -240,7 +245,7 @@ func TestSocket_NodeComesAndGoes(t *testing.T) {
 			return err == nil && f.OK != nil
 		})
 	})
-	t.Run("from a foreign origin", func(t *testing.T) {
+	memnet.Run(t, "from a foreign origin", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		s.wantClose(s.dialWith("origin", http.Header{"Origin": {"https://elsewhere.example"}}, nil), wire.CloseForbidden)
 	})
@@ -252,9 +257,11 @@ func (s *testStore) loseLeader(at time.Time) {
 	s.leader = at
 }
 
-func TestSocket_Heartbeat(t *testing.T) {
+func TestSocket_Heartbeat(t *testing.T) { memnet.Bubble(t, testSocket_Heartbeat) }
+
+func testSocket_Heartbeat(t *testing.T) {
 	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: 500 * time.Millisecond}})
-	t.Run("bookmarks and pings reach an idle client, its pongs keep it", func(t *testing.T) {
+	memnet.Step(t, "bookmarks and pings reach an idle client, its pongs keep it", func(t *testing.T) {
 		c := s.join("idle", "")
 		pings := 0
 		c.ws.SetPingHandler(func(data string) error {
@@ -270,7 +277,7 @@ func TestSocket_Heartbeat(t *testing.T) {
 			t.Error("no ping")
 		}
 	})
-	t.Run("a client's ping is answered", func(t *testing.T) {
+	memnet.Step(t, "a client's ping is answered", func(t *testing.T) {
 		c := s.join("idle", "")
 		ponged := ""
 		c.ws.SetPongHandler(func(data string) error { ponged = data; return nil })
@@ -284,13 +291,15 @@ func TestSocket_Heartbeat(t *testing.T) {
 			t.Errorf("pong %q", ponged)
 		}
 	})
-	t.Run("a silent link is dropped and its peer detached", func(t *testing.T) {
+	memnet.Step(t, "a silent link is dropped and its peer detached", func(t *testing.T) {
 		c := s.join("idle", "") // and never read again: no pongs
 		waitFor(t, "the detach", func() bool { return !s.session("idle").Peer(c.hello.Peer).Attached })
 	})
 }
 
-func TestSocket_UnavailableIsSaid(t *testing.T) {
+func TestSocket_UnavailableIsSaid(t *testing.T) { memnet.Bubble(t, testSocket_UnavailableIsSaid) }
+
+func testSocket_UnavailableIsSaid(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("down", "")
 	s.store.breakWith(&cluster.UnavailableError{Reason: "no leader"})
@@ -329,6 +338,10 @@ func TestSocket_UnavailableIsSaid(t *testing.T) {
 // A node was away for so long that the others let its peers go, and is sent a snapshot. It does not know why they left,
 // and tells their clients to come back, not that they were removed.
 func TestRegression_APeerOfANodeThatWasAwayComesBack(t *testing.T) {
+	memnet.Bubble(t, testRegression_APeerOfANodeThatWasAwayComesBack)
+}
+
+func testRegression_APeerOfANodeThatWasAwayComesBack(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	s.join("away", "") // keeps the session
 	c := s.join("away", "")
@@ -352,6 +365,10 @@ func TestRegression_APeerOfANodeThatWasAwayComesBack(t *testing.T) {
 // A client resumes from the newest revision that a frame of the stream had. If its connection breaks within the
 // snapshot, it still gets all keys afterwards.
 func TestRegression_AConnectionThatBreaksWithinItsSnapshot(t *testing.T) {
+	memnet.Bubble(t, testRegression_AConnectionThatBreaksWithinItsSnapshot)
+}
+
+func testRegression_AConnectionThatBreaksWithinItsSnapshot(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	const keys = 13 // of which four fill a page
 	for i := range keys {

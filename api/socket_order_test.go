@@ -6,10 +6,15 @@ import (
 	"testing"
 
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // Requests that were sent before a leave are answered before it, and as if the peer were still there.
 func TestRegression_ReadsBeforeALeave(t *testing.T) {
+	memnet.Bubble(t, testRegression_ReadsBeforeALeave)
+}
+
+func testRegression_ReadsBeforeALeave(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	for range 20 {
 		c := s.join("r", "")
@@ -40,6 +45,10 @@ func TestRegression_ReadsBeforeALeave(t *testing.T) {
 // A client that sends a request twice on one connection gets its one answer. The copy must not be refused before that:
 // the client would take the request for not applied.
 func TestRegression_ARequestThatIsSentTwiceOnAConnection(t *testing.T) {
+	memnet.Bubble(t, testRegression_ARequestThatIsSentTwiceOnAConnection)
+}
+
+func testRegression_ARequestThatIsSentTwiceOnAConnection(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	c, holder := s.join("r", ""), s.join("r", "")
 	var held struct{ Fence uint64 }

@@ -14,13 +14,14 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/socket"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // Limits that keep the schema checks out of the way of load tests.
 const (
 	maxCheckedFrames = 40      // per socket and direction
 	maxCheckedBytes  = 4 << 10 // per frame
-	maxCheckedKind   = 40      // per verb or kind of frame, in the whole test binary
+	maxCheckedKind   = 40      // per verb or kind of frame, in each test
 )
 
 // trafficCheck validates the frames of one test socket against openapi.yaml. Every frame of the server must match.
@@ -69,11 +70,7 @@ func (tc *trafficCheck) checkFrame(t testing.TB, f wsFrame) {
 	if len(f.Events) > 0 {
 		kind += f.Events[0].Type + f.Events[0].State
 	}
-	c.mu.Lock()
-	c.seen[kind]++
-	enough = c.seen[kind] > maxCheckedKind
-	c.mu.Unlock()
-	if enough {
+	if c.count(t, kind) > maxCheckedKind {
 		return
 	}
 	if err := c.checkSocket(request, f.raw); err != nil {
@@ -175,6 +172,10 @@ var smallestRequests = map[string][]string{
 
 // When the server refuses an unknown field, it lists the fields that the verb has. They must be those of the schema.
 func TestOpenAPI_describesEveryFieldOfARequest(t *testing.T) {
+	memnet.Bubble(t, testOpenAPI_describesEveryFieldOfARequest)
+}
+
+func testOpenAPI_describesEveryFieldOfARequest(t *testing.T) {
 	c := mustContract(t)
 	client := newSocketServer(t, unhurried()).join("studio", "")
 	for verb := range socket.Verbs {

@@ -8,6 +8,7 @@ import (
 	"conclave/access/token"
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // slowAuth verifies a token once it is allowed to go on.
@@ -24,6 +25,10 @@ func (a slowAuth) Verify(ctx context.Context, text string) (*token.Identity, err
 
 // When thousands join at once, a join may take longer than a client has to send its hello.
 func TestSocket_IsNotClosedForGoodWhileTheNodeWorksOnItsHello(t *testing.T) {
+	memnet.Bubble(t, testSocket_IsNotClosedForGoodWhileTheNodeWorksOnItsHello)
+}
+
+func testSocket_IsNotClosedForGoodWhileTheNodeWorksOnItsHello(t *testing.T) {
 	auth := slowAuth{newKeyFile(t), make(chan struct{}), make(chan struct{})}
 	s := newSocketServer(t, Config{Auth: auth, Pace: protocol.Pace{Greeting: 2 * time.Second, Ping: 5 * time.Second}})
 	c := s.dial("r")

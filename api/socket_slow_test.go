@@ -15,6 +15,7 @@ import (
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // link is a sink of a reader whose link is slow: while it carries a number of bytes,
@@ -60,7 +61,7 @@ func TestG12_ASlowReaderMakesProgress_NoRace(t *testing.T) {
 		name       string
 		size, keys int
 	}{{"large values", 20 << 10, 150}, {"many small keys", 1, 9_000}, {"peers", 100, 1}} {
-		t.Run(tc.name, func(t *testing.T) {
+		memnet.Run(t, tc.name, func(t *testing.T) {
 			s := newSocketServer(t, Config{Profile: "large"})
 			for i := range tc.keys {
 				s.put("slow", fmt.Sprintf("k%05d", i), `"`+strings.Repeat("v", tc.size)+`"`)
@@ -90,7 +91,7 @@ func TestG12_ASlowReaderMakesProgress_NoRace(t *testing.T) {
 			}
 		})
 	}
-	t.Run("one whose link carries less than the room brings gets states, and an end", func(t *testing.T) {
+	memnet.Run(t, "one whose link carries less than the room brings gets states, and an end", func(t *testing.T) {
 		s := newSocketServer(t, Config{})
 		for i := range 40 {
 			s.put("slow", fmt.Sprintf("k%d", i), `"`+strings.Repeat("v", 20<<10)+`"`)
@@ -123,6 +124,10 @@ func TestG12_ASlowReaderMakesProgress_NoRace(t *testing.T) {
 // A reader that takes a large snapshot slowly has no chance to answer a ping, which
 // is behind it: that it takes what is written is a sign of life.
 func TestG12_WhoTakesASnapshotSlowlyIsAlive(t *testing.T) {
+	memnet.Bubble(t, testG12_WhoTakesASnapshotSlowlyIsAlive)
+}
+
+func testG12_WhoTakesASnapshotSlowlyIsAlive(t *testing.T) {
 	const ping = time.Second
 	s := newSocketServer(t, Config{Profile: "large", Pace: protocol.Pace{Ping: ping}})
 	for i := range 120 {
@@ -154,6 +159,10 @@ func TestG12_WhoTakesASnapshotSlowlyIsAlive(t *testing.T) {
 }
 
 func TestG12_SlowWatcherIsResetAndOthersGoOn(t *testing.T) {
+	memnet.Bubble(t, testG12_SlowWatcherIsResetAndOthersGoOn)
+}
+
+func testG12_SlowWatcherIsResetAndOthersGoOn(t *testing.T) {
 	cfg := unhurried()
 	cfg.Pace = protocol.Pace{Stall: 5 * time.Minute}
 	clock := &testClock{}
@@ -199,6 +208,10 @@ func TestG12_SlowWatcherIsResetAndOthersGoOn(t *testing.T) {
 }
 
 func TestG12_WhoTakesNothingIsDropped(t *testing.T) {
+	memnet.Bubble(t, testG12_WhoTakesNothingIsDropped)
+}
+
+func testG12_WhoTakesNothingIsDropped(t *testing.T) {
 	s := newSocketServer(t, Config{Pace: protocol.Pace{Stall: 200 * time.Millisecond}})
 	stuck := s.dialWith("stuck", nil, small)
 	stuck.sendHello(`"watch":[{"keys":["*"]}]`)
@@ -210,6 +223,10 @@ func TestG12_WhoTakesNothingIsDropped(t *testing.T) {
 }
 
 func TestG12_OneLargeFrameIsNoReason(t *testing.T) {
+	memnet.Bubble(t, testG12_OneLargeFrameIsNoReason)
+}
+
+func testG12_OneLargeFrameIsNoReason(t *testing.T) {
 	s := newSocketServer(t, Config{Backlog: 10 << 10})
 	c := s.join("large", `"watch":[{"keys":["*"]}]`)
 	c.snapshot(1)
@@ -243,11 +260,13 @@ func (o *overtaken) Frame(_ uint64, payload []byte) error {
 	return nil
 }
 
-func TestG12_NoEndlessResets(t *testing.T) {
+func TestG12_NoEndlessResets(t *testing.T) { memnet.Bubble(t, testG12_NoEndlessResets) }
+
+func testG12_NoEndlessResets(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.put("lag", "k", "0")
 	nothing := func(*fsm.View, *fsm.Session) error { return nil }
-	t.Run("a reader who never catches up is given up", func(t *testing.T) {
+	memnet.Step(t, "a reader who never catches up is given up", func(t *testing.T) {
 		out := &overtaken{s: s, room: "lag", patience: 100}
 		st := s.hub.NewStream("lag", out, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
 		defer st.Watch(nil)
@@ -261,7 +280,7 @@ func TestG12_NoEndlessResets(t *testing.T) {
 			t.Errorf("%d resets, want %d", out.resets, watch.MaxResets)
 		}
 	})
-	t.Run("one who does is not, however often it lags", func(t *testing.T) {
+	memnet.Step(t, "one who does is not, however often it lags", func(t *testing.T) {
 		out := &overtaken{s: s, room: "lag", patience: watch.MaxResets}
 		st := s.hub.NewStream("lag", out, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
 		defer st.Watch(nil)

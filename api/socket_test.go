@@ -14,11 +14,14 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
-func TestSocket_Hello(t *testing.T) {
+func TestSocket_Hello(t *testing.T) { memnet.Bubble(t, testSocket_Hello) }
+
+func testSocket_Hello(t *testing.T) {
 	s := newSocketServer(t, Config{})
-	t.Run("joins as a peer and starts the session", func(t *testing.T) {
+	memnet.Step(t, "joins as a peer and starts the session", func(t *testing.T) {
 		c := s.join("hello", `"name":"Ada","ref":"u7","data":{"hand":false},"unknown":[1]`)
 		h := c.hello
 		sess := s.session("hello")
@@ -45,7 +48,7 @@ func TestSocket_Hello(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	t.Run("observes without starting a session", func(t *testing.T) {
+	memnet.Step(t, "observes without starting a session", func(t *testing.T) {
 		c := s.join("empty", `"observe":true,"watch":[{}]`)
 		if c.hello.Session != "" || c.hello.Peer != "" || s.session("empty") != nil {
 			t.Errorf("hello %+v", c.hello)
@@ -54,7 +57,7 @@ func TestSocket_Hello(t *testing.T) {
 			t.Errorf("snapshot %+v", snap)
 		}
 	})
-	t.Run("repeated after a lost answer gets the same peer", func(t *testing.T) {
+	memnet.Step(t, "repeated after a lost answer gets the same peer", func(t *testing.T) {
 		hello := `{"id":4,"do":"hello","v":1,"client":"handle"}`
 		var first, second helloAnswer
 		a := s.dial("again")
@@ -74,13 +77,13 @@ func TestSocket_Hello(t *testing.T) {
 		b.id = 4
 		b.must(nil, "put", `"key":"k","value":1`) // with the generation that counts
 	})
-	t.Run("is the first request and said once", func(t *testing.T) {
+	memnet.Step(t, "is the first request and said once", func(t *testing.T) {
 		c := s.dial("order")
 		c.fails(wire.BadRequest, "put", `"key":"k","value":1`)
 		c.sendHello("")
 		c.fails(wire.BadRequest, "hello", `"v":1`)
 	})
-	t.Run("chooses the profile of the session that it starts", func(t *testing.T) {
+	memnet.Step(t, "chooses the profile of the session that it starts", func(t *testing.T) {
 		s.join("of-daily", `"profile":"daily"`)
 		s.join("of-daily", `"profile":"large"`) // too late
 		if sess := s.session("of-daily"); sess.Profile != "daily" || sess.Limits.ValueBytes != 320<<10 || sess.Linger != 0 {
@@ -88,7 +91,7 @@ func TestSocket_Hello(t *testing.T) {
 		}
 		s.dial("of-none").fails(wire.BadRequest, "hello", `"v":1,"profile":"none"`)
 	})
-	t.Run("refuses another version and a wrong watch", func(t *testing.T) {
+	memnet.Step(t, "refuses another version and a wrong watch", func(t *testing.T) {
 		c := s.dial("form")
 		c.fails(wire.BadRequest, "hello", `"v":2`)
 		c.fails(wire.BadRequest, "hello", ``)
@@ -100,6 +103,10 @@ func TestSocket_Hello(t *testing.T) {
 
 // "key" for "keys" in hello watched the whole room.
 func TestRegression_AMisspeltWatchInHello(t *testing.T) {
+	memnet.Bubble(t, testRegression_AMisspeltWatchInHello)
+}
+
+func testRegression_AMisspeltWatchInHello(t *testing.T) {
 	c := newSocketServer(t, Config{}).dial("r")
 	if e := c.fails(wire.BadRequest, "hello", `"v":1,"watch":[{"key":"notes"}]`); e.Details["field"] != "watch[0].key" {
 		t.Errorf("got %v, want the field watch[0].key", e)
@@ -109,6 +116,10 @@ func TestRegression_AMisspeltWatchInHello(t *testing.T) {
 
 // A hello with "obsreve" joined as a peer, and its sender learnt nothing of it.
 func TestRegression_AMisspeltMemberOfHello(t *testing.T) {
+	memnet.Bubble(t, testRegression_AMisspeltMemberOfHello)
+}
+
+func testRegression_AMisspeltMemberOfHello(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.dial("r")
 	if c.must(&c.hello, "hello", `"v":1,"client":"c","obsreve":true,"watch":[]`); !slices.Equal(c.hello.Ignored, []string{"obsreve"}) {
@@ -120,7 +131,9 @@ func TestRegression_AMisspeltMemberOfHello(t *testing.T) {
 	}
 }
 
-func TestSocket_ReadsAndWrites(t *testing.T) {
+func TestSocket_ReadsAndWrites(t *testing.T) { memnet.Bubble(t, testSocket_ReadsAndWrites) }
+
+func testSocket_ReadsAndWrites(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("verbs", "")
 	var put struct{ Version, Rev uint64 }
@@ -191,7 +204,9 @@ func TestSocket_ReadsAndWrites(t *testing.T) {
 	}
 }
 
-func TestSocket_RefusesBadRequests(t *testing.T) {
+func TestSocket_RefusesBadRequests(t *testing.T) { memnet.Bubble(t, testSocket_RefusesBadRequests) }
+
+func testSocket_RefusesBadRequests(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("bad", "")
 	for _, test := range []struct{ do, members, field string }{
@@ -241,6 +256,10 @@ func TestSocket_RefusesBadRequests(t *testing.T) {
 }
 
 func TestSocket_ClosesWhatIsNoRequest(t *testing.T) {
+	memnet.Bubble(t, testSocket_ClosesWhatIsNoRequest)
+}
+
+func testSocket_ClosesWhatIsNoRequest(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	for name, send := range map[string]func(c *wsClient) error{
 		"binary frame": func(c *wsClient) error { return c.ws.WriteMessage(websocket.BinaryMessage, []byte(`{"id":2}`)) },
@@ -254,7 +273,7 @@ func TestSocket_ClosesWhatIsNoRequest(t *testing.T) {
 		},
 		"not an object": func(c *wsClient) error { return c.ws.WriteMessage(websocket.TextMessage, []byte(`[1]`)) },
 	} {
-		t.Run(name, func(t *testing.T) {
+		memnet.Step(t, name, func(t *testing.T) {
 			other := s.join("close", `"watch":[{}]`)
 			other.snapshot(1)
 			c := s.join("close", "")
@@ -268,7 +287,9 @@ func TestSocket_ClosesWhatIsNoRequest(t *testing.T) {
 	}
 }
 
-func TestSocket_Locks(t *testing.T) {
+func TestSocket_Locks(t *testing.T) { memnet.Bubble(t, testSocket_Locks) }
+
+func testSocket_Locks(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	a, b := s.join("locks", `"name":"a"`), s.join("locks", `"name":"b"`)
 	var grant struct {
@@ -353,7 +374,9 @@ func TestSocket_Locks(t *testing.T) {
 	}
 }
 
-func TestSocket_WaitEndsByTime(t *testing.T) {
+func TestSocket_WaitEndsByTime(t *testing.T) { memnet.Bubble(t, testSocket_WaitEndsByTime) }
+
+func testSocket_WaitEndsByTime(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	a, b := s.join("wait", ""), s.join("wait", "")
 	a.must(nil, "acquire", `"key":"pen"`)

@@ -5,9 +5,14 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 func TestHub_DetachesAPeerThatNobodyServes(t *testing.T) {
+	memnet.Bubble(t, testHub_DetachesAPeerThatNobodyServes)
+}
+
+func testHub_DetachesAPeerThatNobodyServes(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	served := s.join("unclaimed", "")
 	open, _ := s.svc.NewSession("", 0)

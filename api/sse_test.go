@@ -15,6 +15,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // eventReader reads one stream of Server-Sent Events.
@@ -50,7 +51,7 @@ func (s *socketServer) eventsWith(room, query string, headers ...string) *eventR
 			req.Header.Set(headers[i], headers[i+1])
 		}
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := s.http.Client().Do(req)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -122,6 +123,10 @@ func isReset(why string) func(sseEvent) bool {
 }
 
 func TestG7_EventsResumeByLastEventID(t *testing.T) {
+	memnet.Bubble(t, testG7_EventsResumeByLastEventID)
+}
+
+func testG7_EventsResumeByLastEventID(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.put("sse", "a", "1")
 	r := s.events("sse", "?key=a&key=b/*", "")
@@ -153,6 +158,10 @@ func TestG7_EventsResumeByLastEventID(t *testing.T) {
 }
 
 func TestG7_EventsThatCannotResumeSayWhy(t *testing.T) {
+	memnet.Bubble(t, testG7_EventsThatCannotResumeSayWhy)
+}
+
+func testG7_EventsThatCannotResumeSayWhy(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	rev := s.put("sse", "a", "1").Rev
 	s.outrun("sse", rev)
@@ -182,7 +191,9 @@ func TestG7_EventsThatCannotResumeSayWhy(t *testing.T) {
 	}
 }
 
-func TestEvents_FormAndEnds(t *testing.T) {
+func TestEvents_FormAndEnds(t *testing.T) { memnet.Bubble(t, testEvents_FormAndEnds) }
+
+func testEvents_FormAndEnds(t *testing.T) {
 	s := newSocketServer(t, Config{Pace: protocol.Pace{Ping: time.Second, Leaderless: time.Hour}, MaxSockets: 2, AddressShare: 100})
 	for query, field := range map[string]string{
 		"?type=weather": "type", "?key=a*b": "key", "?topic=a*b": "topic", "?topic=": "topic", "?store=a/b": "store",
@@ -225,7 +236,9 @@ func TestEvents_FormAndEnds(t *testing.T) {
 }
 
 // Messages pass by topic, with all types or only messages. Those for other recipients never pass.
-func TestEvents_ByTopic(t *testing.T) {
+func TestEvents_ByTopic(t *testing.T) { memnet.Bubble(t, testEvents_ByTopic) }
+
+func testEvents_ByTopic(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("topics", "")
 	all, chat := s.events("topics", "?type=message", ""), s.events("topics", "?topic=chat/*&topic=news&key=k", "")
@@ -255,6 +268,10 @@ func TestEvents_ByTopic(t *testing.T) {
 // Only the last page of a snapshot has an id: a browser that loses the stream in the
 // middle gets the whole snapshot again, and not the rest of one it never had.
 func TestG8_EventsOfACutSnapshotStartAgain(t *testing.T) {
+	memnet.Bubble(t, testG8_EventsOfACutSnapshotStartAgain)
+}
+
+func testG8_EventsOfACutSnapshotStartAgain(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	value := `"` + strings.Repeat("v", 60<<10) + `"`
 	for i := range 10 {
@@ -283,6 +300,10 @@ func TestG8_EventsOfACutSnapshotStartAgain(t *testing.T) {
 
 // A stream may be tied to a session.
 func TestG10_EventsOfAnotherSessionAreRefused(t *testing.T) {
+	memnet.Bubble(t, testG10_EventsOfAnotherSessionAreRefused)
+}
+
+func testG10_EventsOfAnotherSessionAreRefused(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.put("tied", "k", "1")
 	for _, tc := range []struct {
@@ -294,7 +315,7 @@ func TestG10_EventsOfAnotherSessionAreRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		req.Header.Set("Conclave-Session", tc.session)
-		resp, err := http.DefaultClient.Do(req)
+		resp, err := s.http.Client().Do(req)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -304,7 +325,9 @@ func TestG10_EventsOfAnotherSessionAreRefused(t *testing.T) {
 	}
 }
 
-func TestG12_StuckEventStreamIsCut(t *testing.T) {
+func TestG12_StuckEventStreamIsCut(t *testing.T) { memnet.Bubble(t, testG12_StuckEventStreamIsCut) }
+
+func testG12_StuckEventStreamIsCut(t *testing.T) {
 	s := newSocketServer(t, Config{Pace: protocol.Pace{Stall: 200 * time.Millisecond}})
 	s.put("stuck", "k", "0")
 	s.events("stuck", "", "").want("a snapshot", isSnapshot)

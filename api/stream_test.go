@@ -18,9 +18,14 @@ import (
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 func TestG7_ResumeOnAnotherConnectionMissesNothing(t *testing.T) {
+	memnet.Bubble(t, testG7_ResumeOnAnotherConnectionMissesNothing)
+}
+
+func testG7_ResumeOnAnotherConnectionMissesNothing(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.put("resume", "k0", "0")
 	var seen atomic.Uint64
@@ -54,6 +59,10 @@ func TestG7_ResumeOnAnotherConnectionMissesNothing(t *testing.T) {
 }
 
 func TestG7_BeyondTheRingIsAResetAndASnapshot(t *testing.T) {
+	memnet.Bubble(t, testG7_BeyondTheRingIsAResetAndASnapshot)
+}
+
+func testG7_BeyondTheRingIsAResetAndASnapshot(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("old", `"watch":[{"keys":["*"]}]`)
 	_, rev := c.snapshot(1)
@@ -73,7 +82,9 @@ func TestG7_BeyondTheRingIsAResetAndASnapshot(t *testing.T) {
 	m.same(s, "old")
 }
 
-func TestG7_TransactionsComeWhole(t *testing.T) {
+func TestG7_TransactionsComeWhole(t *testing.T) { memnet.Bubble(t, testG7_TransactionsComeWhole) }
+
+func testG7_TransactionsComeWhole(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("atomic", `"watch":[{"keys":["a/*"]}]`)
 	c.snapshot(1)
@@ -85,6 +96,10 @@ func TestG7_TransactionsComeWhole(t *testing.T) {
 }
 
 func TestG7_ObserverGoesOnToTheNextSession(t *testing.T) {
+	memnet.Bubble(t, testG7_ObserverGoesOnToTheNextSession)
+}
+
+func testG7_ObserverGoesOnToTheNextSession(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("next", `"observe":true,"watch":[{"keys":["*"]},{"types":["session"]}]`)
 	c.snapshot(1)
@@ -114,7 +129,9 @@ func TestG7_ObserverGoesOnToTheNextSession(t *testing.T) {
 	}
 }
 
-func TestG7_ReplacedStateIsAReset(t *testing.T) {
+func TestG7_ReplacedStateIsAReset(t *testing.T) { memnet.Bubble(t, testG7_ReplacedStateIsAReset) }
+
+func testG7_ReplacedStateIsAReset(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.put("restored", "a", "1")
 	c := s.join("restored", `"observe":true,"watch":[{}]`)
@@ -140,6 +157,10 @@ func TestG7_ReplacedStateIsAReset(t *testing.T) {
 }
 
 func TestG8_SnapshotSitsInTheStream(t *testing.T) {
+	memnet.Bubble(t, testG8_SnapshotSitsInTheStream)
+}
+
+func testG8_SnapshotSitsInTheStream(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.put("seam", "k0", "0")
 	for i := range 40 { // several pages
@@ -179,7 +200,9 @@ func TestG8_SnapshotSitsInTheStream(t *testing.T) {
 	stop()
 }
 
-func TestG8_MirrorsEqualTheStore(t *testing.T) {
+func TestG8_MirrorsEqualTheStore(t *testing.T) { memnet.Bubble(t, testG8_MirrorsEqualTheStore) }
+
+func testG8_MirrorsEqualTheStore(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.put("mirror", "k0", "0")
 	stop := s.writers("mirror", 9, nil)
@@ -204,10 +227,14 @@ func TestG8_MirrorsEqualTheStore(t *testing.T) {
 }
 
 func TestG11_EventsOfAWriteComeBeforeItsAnswer(t *testing.T) {
+	memnet.Bubble(t, testG11_EventsOfAWriteComeBeforeItsAnswer)
+}
+
+func testG11_EventsOfAWriteComeBeforeItsAnswer(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("own", `"watch":[{"keys":["*"]}]`)
 	c.snapshot(1)
-	stop := s.writers("own", 11, nil)
+	stop := s.writers("own", 11, new(atomic.Uint64)) // they rest after 1,000 writes, so that time can pass
 	defer stop()
 	var seen uint64
 	sent := map[uint64]bool{}
@@ -232,6 +259,10 @@ func TestG11_EventsOfAWriteComeBeforeItsAnswer(t *testing.T) {
 }
 
 func TestG11_ReadsSeeTheWritesSentBefore(t *testing.T) {
+	memnet.Bubble(t, testG11_ReadsSeeTheWritesSentBefore)
+}
+
+func testG11_ReadsSeeTheWritesSentBefore(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("reads", "")
 	for i := range 100 {
@@ -251,7 +282,9 @@ func TestG11_ReadsSeeTheWritesSentBefore(t *testing.T) {
 	}
 }
 
-func TestG11_MinRevWaits(t *testing.T) {
+func TestG11_MinRevWaits(t *testing.T) { memnet.Bubble(t, testG11_MinRevWaits) }
+
+func testG11_MinRevWaits(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("min", "")
 	rev := s.store.View().Rev()
@@ -269,8 +302,11 @@ func TestG11_MinRevWaits(t *testing.T) {
 }
 
 func TestG12_FloodWithoutReadingIsBounded(t *testing.T) {
+	memnet.Bubble(t, testG12_FloodWithoutReadingIsBounded)
+}
+
+func testG12_FloodWithoutReadingIsBounded(t *testing.T) {
 	cfg := unhurried()
-	cfg.Pace = protocol.Pace{Stall: 500 * time.Millisecond}
 	s := newSocketServer(t, cfg)
 	other := s.join("flood", "")
 	c := s.dialWith("flood", nil, small)
@@ -300,12 +336,16 @@ func TestG12_FloodWithoutReadingIsBounded(t *testing.T) {
 		select {
 		case <-written:
 			done = true
-		default:
+		case <-time.After(time.Millisecond):
 		}
 	}
 }
 
 func TestG12_TenThousandRequestsAreAnswered(t *testing.T) {
+	memnet.Bubble(t, testG12_TenThousandRequestsAreAnswered)
+}
+
+func testG12_TenThousandRequestsAreAnswered(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	c := s.join("many", "")
 	go func() {
@@ -326,7 +366,9 @@ func TestG12_TenThousandRequestsAreAnswered(t *testing.T) {
 	}
 }
 
-func TestStream_FiltersAddUp(t *testing.T) {
+func TestStream_FiltersAddUp(t *testing.T) { memnet.Bubble(t, testStream_FiltersAddUp) }
+
+func testStream_FiltersAddUp(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("filters", `"watch":[{"keys":["a/*"]}]`)
 	c.snapshot(1)
@@ -355,7 +397,9 @@ func TestStream_FiltersAddUp(t *testing.T) {
 	}
 }
 
-func TestStream_SnapshotPages(t *testing.T) {
+func TestStream_SnapshotPages(t *testing.T) { memnet.Bubble(t, testStream_SnapshotPages) }
+
+func testStream_SnapshotPages(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "large"})
 	c := s.join("pages", "")
 	for i := range 60 {
@@ -404,6 +448,10 @@ func (s *testStore) become(other *testStore) {
 }
 
 func TestStream_ResumesWithASnapshotWhereAsked(t *testing.T) {
+	memnet.Bubble(t, testStream_ResumesWithASnapshotWhereAsked)
+}
+
+func testStream_ResumesWithASnapshotWhereAsked(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.put("mixed", "old", "1")
 	s.put("mixed", "new", "2")

@@ -9,6 +9,7 @@ import (
 
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // nextTally is the next frame of a tally.
@@ -29,6 +30,10 @@ func (c *wsClient) tally(prefix string) wsFrame {
 }
 
 func TestTally_isExactAtItsRevision(t *testing.T) {
+	memnet.Bubble(t, testTally_isExactAtItsRevision)
+}
+
+func testTally_isExactAtItsRevision(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	writer, c := s.join("r", ""), s.join("r", "")
 	if f := c.tally("vote/"); f.Tally.Counts == nil || *f.Tally.Total != 0 {
@@ -60,6 +65,10 @@ func TestTally_isExactAtItsRevision(t *testing.T) {
 }
 
 func TestTally_followsAnObservedRoomThroughItsSessions(t *testing.T) {
+	memnet.Bubble(t, testTally_followsAnObservedRoomThroughItsSessions)
+}
+
+func testTally_followsAnObservedRoomThroughItsSessions(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	c := s.join("r", `"observe":true`)
 	c.tally("")
@@ -74,7 +83,9 @@ func TestTally_followsAnObservedRoomThroughItsSessions(t *testing.T) {
 	}
 }
 
-func TestTally_hasLimits(t *testing.T) {
+func TestTally_hasLimits(t *testing.T) { memnet.Bubble(t, testTally_hasLimits) }
+
+func testTally_hasLimits(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	clients := []*wsClient{s.join("r", ""), s.join("r", ""), s.join("r", "")}
 	clients[0].fails(wire.BadRequest, "tally", `"prefix":"vote/*"`)
@@ -105,6 +116,10 @@ func guardedPoll(t *testing.T, right string) (s *socketServer, host *wsClient, g
 }
 
 func TestG13_ATallyIsOnlyOfTheExactPrefix(t *testing.T) {
+	memnet.Bubble(t, testG13_ATallyIsOnlyOfTheExactPrefix)
+}
+
+func testG13_ATallyIsOnlyOfTheExactPrefix(t *testing.T) {
 	_, host, guest := guardedPoll(t, `"vote/*"`)
 	host.must(nil, "put", `"key":"vote/bob","value":"soup"`)
 	c := guest()
@@ -122,6 +137,10 @@ func TestG13_ATallyIsOnlyOfTheExactPrefix(t *testing.T) {
 }
 
 func TestG13_AHiddenTallyTellsNothing(t *testing.T) {
+	memnet.Bubble(t, testG13_AHiddenTallyTellsNothing)
+}
+
+func testG13_AHiddenTallyTellsNothing(t *testing.T) {
 	_, host, guest := guardedPoll(t, `{"key":"vote/*","while":{"phase":"closed"}}`)
 	c := guest()
 	const hidden = `{"tally":{"counts":null,"withheld":"while"},"for":2}`
@@ -144,6 +163,10 @@ func TestG13_AHiddenTallyTellsNothing(t *testing.T) {
 }
 
 func TestG13_ReconnectingDoesNotShortenTheMinimumOfChanges(t *testing.T) {
+	memnet.Bubble(t, testG13_ReconnectingDoesNotShortenTheMinimumOfChanges)
+}
+
+func testG13_ReconnectingDoesNotShortenTheMinimumOfChanges(t *testing.T) {
 	_, host, guest := guardedPoll(t, `[{"key":"vote/*","min_changes":5},{"key":"vote/*","while":{"phase":"closed"}}]`)
 	stays := guest()
 	stays.tally("vote/")
@@ -164,6 +187,10 @@ func TestG13_ReconnectingDoesNotShortenTheMinimumOfChanges(t *testing.T) {
 }
 
 func TestG13_ATallyEndsWithItsRight(t *testing.T) {
+	memnet.Bubble(t, testG13_ATallyEndsWithItsRight)
+}
+
+func testG13_ATallyEndsWithItsRight(t *testing.T) {
 	h, keys := newGuarded(t)
 	h.setPolicy(keys, `{"roles":{"guest":{"join":true,"tally":"vote/*"}}}`)
 	s := h.sockets()

@@ -11,6 +11,7 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // These tests check on the wire what users of other vendors' stores rely on, and what they ask for. docs/migrating.md
@@ -21,6 +22,10 @@ import (
 // is not set is not in the snapshot. One's own change has come when its set is
 // acknowledged, so an answer never overwrites what is newer.
 func Test100ms_ListenersGetInitialValuesAndAllChanges(t *testing.T) {
+	memnet.Bubble(t, test100ms_ListenersGetInitialValuesAndAllChanges)
+}
+
+func test100ms_ListenersGetInitialValuesAndAllChanges(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "100ms"})
 	s.put("r", "spotlight", `"track-1"`)
 	c := s.join("r", `"watch":[{"keys":["spotlight","pinnedMessages"]}]`)
@@ -45,6 +50,10 @@ func Test100ms_ListenersGetInitialValuesAndAllChanges(t *testing.T) {
 
 // Test100ms_WatchesGoOnAfterAReconnect: theirs observe nothing any more after one.
 func Test100ms_WatchesGoOnAfterAReconnect(t *testing.T) {
+	memnet.Bubble(t, test100ms_WatchesGoOnAfterAReconnect)
+}
+
+func test100ms_WatchesGoOnAfterAReconnect(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "100ms"})
 	s.put("r", "spotlight", `1`)
 	c := s.join("r", `"watch":[{"keys":["spotlight"]}]`)
@@ -73,6 +82,10 @@ func Test100ms_WatchesGoOnAfterAReconnect(t *testing.T) {
 // Test100ms_SessionMetadataIsPushed: the older API keeps one string under the key
 // default of the same store, and its apps send each other a message to re-read it.
 func Test100ms_SessionMetadataIsPushed(t *testing.T) {
+	memnet.Bubble(t, test100ms_SessionMetadataIsPushed)
+}
+
+func test100ms_SessionMetadataIsPushed(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "100ms"})
 	reader := s.join("r", `"watch":[{"keys":["default"]}]`)
 	reader.snapshot(1)
@@ -85,6 +98,10 @@ func Test100ms_SessionMetadataIsPushed(t *testing.T) {
 
 // Test100ms_MessagesToAllToRolesAndToPeers, with a type, which is the topic here.
 func Test100ms_MessagesToAllToRolesAndToPeers(t *testing.T) {
+	memnet.Bubble(t, test100ms_MessagesToAllToRolesAndToPeers)
+}
+
+func test100ms_MessagesToAllToRolesAndToPeers(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "100ms"})
 	const watch = `"watch":[{"types":["message"]}]`
 	sender, host, guest := s.join("r", ""), s.join("r", watch), s.join("r", watch)
@@ -105,6 +122,10 @@ func Test100ms_MessagesToAllToRolesAndToPeers(t *testing.T) {
 
 // Test100ms_ProfileHasTheirGrace: 60 s, until a room says something else.
 func Test100ms_ProfileHasTheirGrace(t *testing.T) {
+	memnet.Bubble(t, test100ms_ProfileHasTheirGrace)
+}
+
+func test100ms_ProfileHasTheirGrace(t *testing.T) {
 	s := newTestServer(t, Config{})
 	if got := s.do("PUT", "/v1/rooms/theirs", `{"profile":"100ms"}`).want(201).number("grace_ms"); got != 60_000 {
 		t.Errorf("grace %d", got)
@@ -121,6 +142,10 @@ func Test100ms_ProfileHasTheirGrace(t *testing.T) {
 // first, subscribe('*') tells of each changed key from then on, a delete ends no
 // subscription, and other stores keep to themselves.
 func TestRealtimeKit_AStoreComesWithItsContent(t *testing.T) {
+	memnet.Bubble(t, testRealtimeKit_AStoreComesWithItsContent)
+}
+
+func testRealtimeKit_AStoreComesWithItsContent(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "realtimekit"})
 	writer := s.join("r", "")
 	writer.must(nil, "merge", `"store":"board","set":{"a":0,"b":null,"c":""}`)
@@ -153,6 +178,10 @@ func TestRealtimeKit_AStoreComesWithItsContent(t *testing.T) {
 // TestRealtimeKit_AnAnsweredSetIsThere: theirs resolves before the server has the
 // value, and reports no error if it never gets it.
 func TestRealtimeKit_AnAnsweredSetIsThere(t *testing.T) {
+	memnet.Bubble(t, testRealtimeKit_AnAnsweredSetIsThere)
+}
+
+func testRealtimeKit_AnAnsweredSetIsThere(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "realtimekit"})
 	writer, reader := s.join("r", ""), s.join("r", "")
 	for n := range 20 {
@@ -173,7 +202,9 @@ func TestRealtimeKit_AnAnsweredSetIsThere(t *testing.T) {
 // TestRealtimeKit_Profile: the rate is the room's, 20 writes a second; their 5 calls
 // per method are counted by the adapter. The session lives a minute longer than its
 // last participant.
-func TestRealtimeKit_Profile(t *testing.T) {
+func TestRealtimeKit_Profile(t *testing.T) { memnet.Bubble(t, testRealtimeKit_Profile) }
+
+func testRealtimeKit_Profile(t *testing.T) {
 	s := newTestServer(t, Config{})
 	r := s.do("PUT", "/v1/rooms/r", `{"profile":"realtimekit"}`).want(201)
 	limits := r.members()["limits"].(map[string]any)
@@ -192,6 +223,10 @@ func TestRealtimeKit_Profile(t *testing.T) {
 // TestDaily_WhatTheirLimitsAllowFits: 102,400 UTF-16 units of session data, 4,096 of
 // user data and of a message, each of three bytes in UTF-8. More is refused, whole.
 func TestDaily_WhatTheirLimitsAllowFits(t *testing.T) {
+	memnet.Bubble(t, testDaily_WhatTheirLimitsAllowFits)
+}
+
+func testDaily_WhatTheirLimitsAllowFits(t *testing.T) {
 	s := newTestServer(t, Config{Profile: "daily"})
 	s.open("r")
 	const store = "/v1/rooms/r/stores/daily"
@@ -222,6 +257,10 @@ func TestDaily_WhatTheirLimitsAllowFits(t *testing.T) {
 // keysToDelete} is a PUT or a PATCH of the store here, get-session-data a GET; the
 // writer gets the event of its change like all watchers.
 func TestDaily_ServersSetSessionData(t *testing.T) {
+	memnet.Bubble(t, testDaily_ServersSetSessionData)
+}
+
+func testDaily_ServersSetSessionData(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "daily"})
 	c := s.join("r", `"watch":[{"store":"daily"}]`)
 	c.snapshot(1)
@@ -253,6 +292,10 @@ func TestDaily_ServersSetSessionData(t *testing.T) {
 // TestDaily_UserDataReachesPresentAndNewPeers, and is one's own: another peer cannot
 // set it.
 func TestDaily_UserDataReachesPresentAndNewPeers(t *testing.T) {
+	memnet.Bubble(t, testDaily_UserDataReachesPresentAndNewPeers)
+}
+
+func testDaily_UserDataReachesPresentAndNewPeers(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "daily"})
 	const watch = `"watch":[{"types":["peer"]}]`
 	ada, bob := s.join("r", ""), s.join("r", watch)
@@ -280,6 +323,10 @@ func TestDaily_UserDataReachesPresentAndNewPeers(t *testing.T) {
 // TestDaily_AppMessagesReachThosePresent: to everybody ('*'), one or several, never
 // to the sender, never to peers that join later.
 func TestDaily_AppMessagesReachThosePresent(t *testing.T) {
+	memnet.Bubble(t, testDaily_AppMessagesReachThosePresent)
+}
+
+func testDaily_AppMessagesReachThosePresent(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "daily"})
 	const watch = `"watch":[{"types":["message"]}]`
 	ada, bob, eve := s.join("r", watch), s.join("r", watch), s.join("r", watch)
@@ -307,7 +354,9 @@ func TestDaily_AppMessagesReachThosePresent(t *testing.T) {
 
 // TestUsersAsk_AServerAPI: a back end without a peer reads, writes, locks, sends and
 // sees who is there, over plain HTTP.
-func TestUsersAsk_AServerAPI(t *testing.T) {
+func TestUsersAsk_AServerAPI(t *testing.T) { memnet.Bubble(t, testUsersAsk_AServerAPI) }
+
+func testUsersAsk_AServerAPI(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.do("PUT", "/v1/rooms/r", `{"stores":{"default":{"stage":null}}}`).want(201)
 	s.do("PUT", keys+"pinned", `"hello"`).want(201)
@@ -328,6 +377,10 @@ func TestUsersAsk_AServerAPI(t *testing.T) {
 // TestUsersAsk_ToResumeOrBeToldOfAGap: a watch goes on where it was, or says that it
 // cannot and why, and begins anew with a snapshot. It is never silently behind.
 func TestUsersAsk_ToResumeOrBeToldOfAGap(t *testing.T) {
+	memnet.Bubble(t, testUsersAsk_ToResumeOrBeToldOfAGap)
+}
+
+func testUsersAsk_ToResumeOrBeToldOfAGap(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.join("r", `"watch":[{"keys":["k"]}]`)
 	_, rev := c.snapshot(1)
@@ -350,7 +403,9 @@ func TestUsersAsk_ToResumeOrBeToldOfAGap(t *testing.T) {
 }
 
 // TestUsersAsk_AGraceThatFits: of the room, from none at all to ten minutes.
-func TestUsersAsk_AGraceThatFits(t *testing.T) {
+func TestUsersAsk_AGraceThatFits(t *testing.T) { memnet.Bubble(t, testUsersAsk_AGraceThatFits) }
+
+func testUsersAsk_AGraceThatFits(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	h := s.overHTTP()
 	for _, grace := range []int{0, 5_000, 600_000} {

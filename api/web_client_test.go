@@ -6,9 +6,12 @@ import (
 	"testing"
 
 	"conclave/api/internal/web"
+	"conclave/internal/memnet"
 )
 
-func TestClientJS(t *testing.T) {
+func TestClientJS(t *testing.T) { memnet.Bubble(t, testClientJS) }
+
+func testClientJS(t *testing.T) {
 	s := newTestServer(t, Config{Auth: tokens{}})
 	foreign := []string{"Origin", "https://other.example", "Authorization", "Bearer bad"}
 	got := s.do("GET", web.RouteClientJS, "", foreign...).want(200)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // AwaitLeadership implements webhook.Node: the store always leads.
@@ -34,7 +34,7 @@ func (s *testServer) deliver() {
 
 // receiver starts a server with a handler, and returns settings whose URL has a token.
 func receiver(t testing.TB, more string, handle http.HandlerFunc) string {
-	h := httptest.NewServer(handle)
+	h := serve(t, &http.Server{Handler: handle}, nil)
 	t.Cleanup(h.Close)
 	return fmt.Sprintf(`{"url":"%s/in?token=hush","key":"results"%s}`, h.URL, more)
 }
@@ -73,6 +73,10 @@ func (s *testServer) webhook(name string, headers ...string) (w wire.Webhook) {
 }
 
 func TestWebhooks_TellWhoWasThereAndWhatTheyWrote(t *testing.T) {
+	memnet.Bubble(t, testWebhooks_TellWhoWasThereAndWhatTheyWrote)
+}
+
+func testWebhooks_TellWhoWasThereAndWhatTheyWrote(t *testing.T) {
 	s, keys := newGuarded(t)
 	settings, bodies := taking(t, `,"events":["session.ended","session.started","session.empty"],"stores":["a","b\"c"]`)
 	s.do("PUT", "/v1/webhooks/results", settings, keys.operator()...).refused(wire.BadRequest)
@@ -108,6 +112,10 @@ func TestWebhooks_TellWhoWasThereAndWhatTheyWrote(t *testing.T) {
 }
 
 func TestWebhooks_ALargeStateIsFetchedByABackend(t *testing.T) {
+	memnet.Bubble(t, testWebhooks_ALargeStateIsFetchedByABackend)
+}
+
+func testWebhooks_ALargeStateIsFetchedByABackend(t *testing.T) {
 	s, keys := newGuarded(t)
 	settings, bodies := taking(t, "")
 	s.do("PUT", "/v1/webhooks/results", settings, keys.operator()...).want(200)
@@ -137,6 +145,10 @@ func TestWebhooks_ALargeStateIsFetchedByABackend(t *testing.T) {
 }
 
 func TestWebhooks_SettingsThatAreRefused(t *testing.T) {
+	memnet.Bubble(t, testWebhooks_SettingsThatAreRefused)
+}
+
+func testWebhooks_SettingsThatAreRefused(t *testing.T) {
 	s, keys := newGuarded(t)
 	for body, want := range map[string]string{
 		`{"url":"http://app.example/?hush","key":"results"}`:                "must be https",
@@ -164,6 +176,10 @@ func TestWebhooks_SettingsThatAreRefused(t *testing.T) {
 }
 
 func TestWebhooks_TheStatusNamesAKeyThatIsGone(t *testing.T) {
+	memnet.Bubble(t, testWebhooks_TheStatusNamesAKeyThatIsGone)
+}
+
+func testWebhooks_TheStatusNamesAKeyThatIsGone(t *testing.T) {
 	var gone atomic.Bool
 	s := newTestServer(t, Config{WebhookSecret: func(key string) ([]byte, error) {
 		if gone.Load() {
@@ -179,6 +195,10 @@ func TestWebhooks_TheStatusNamesAKeyThatIsGone(t *testing.T) {
 }
 
 func TestWebhooks_TenThousandEndsForAReceiverThatHangs(t *testing.T) {
+	memnet.Bubble(t, testWebhooks_TenThousandEndsForAReceiverThatHangs)
+}
+
+func testWebhooks_TenThousandEndsForAReceiverThatHangs(t *testing.T) {
 	const sessions, limit = 10_000, 1 << 20
 	log := &lockedBuffer{}
 	s := newTestServer(t, Config{
@@ -227,6 +247,10 @@ func TestWebhooks_TenThousandEndsForAReceiverThatHangs(t *testing.T) {
 }
 
 func TestHTTP_SpeaksTheSamplesOfWebhooks(t *testing.T) {
+	memnet.Bubble(t, testHTTP_SpeaksTheSamplesOfWebhooks)
+}
+
+func testHTTP_SpeaksTheSamplesOfWebhooks(t *testing.T) {
 	x := newExchanges(t)
 	const one = "/v1/webhooks/results"
 	settings, _ := taking(t, `,"rooms":"stud*","stores":["votes"]`)
@@ -250,6 +274,10 @@ func TestHTTP_SpeaksTheSamplesOfWebhooks(t *testing.T) {
 
 // Express refuses bodies above 100 kB.
 func TestWebhooks_MaxBodyIsNamedAfter413AndCuresIt(t *testing.T) {
+	memnet.Bubble(t, testWebhooks_MaxBodyIsNamedAfter413AndCuresIt)
+}
+
+func testWebhooks_MaxBodyIsNamedAfter413AndCuresIt(t *testing.T) {
 	s, keys := newGuarded(t)
 	bodies := make(chan string, 10)
 	settings := receiver(t, "", func(w http.ResponseWriter, r *http.Request) {

@@ -13,11 +13,15 @@ import (
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // Each route of a room gives a caller without the right the same answer, whether the room is in use or not.
 func TestG13_Regression_NobodyWithoutRightsLearnsOfASession(t *testing.T) {
-	t.Parallel()
+	memnet.Bubble(t, testG13_Regression_NobodyWithoutRightsLearnsOfASession)
+}
+
+func testG13_Regression_NobodyWithoutRightsLearnsOfASession(t *testing.T) {
 	s, keys := newGuarded(t)
 	peer := s.furnish()
 	type ask struct {
@@ -74,7 +78,10 @@ func TestG13_Regression_NobodyWithoutRightsLearnsOfASession(t *testing.T) {
 
 // Writes that a policy refuses must not use up the rate for the caller's allowed writes.
 func TestG12_Regression_ForbiddenWritesDoNotCount(t *testing.T) {
-	t.Parallel()
+	memnet.Bubble(t, testG12_Regression_ForbiddenWritesDoNotCount)
+}
+
+func testG12_Regression_ForbiddenWritesDoNotCount(t *testing.T) {
 	keys := newKeyFile(t)
 	cfg := new(testClock).of(unhurried())
 	cfg.Auth, cfg.TokenWritesBurst = keys.Verifier, 2
@@ -99,6 +106,10 @@ func TestG12_Regression_ForbiddenWritesDoNotCount(t *testing.T) {
 
 // Programs written for the release 41fff5e close rooms with a policy that has no rights.
 func TestRegression_AnEmptyPolicyClosesItsRooms(t *testing.T) {
+	memnet.Bubble(t, testRegression_AnEmptyPolicyClosesItsRooms)
+}
+
+func testRegression_AnEmptyPolicyClosesItsRooms(t *testing.T) {
 	s, keys := newGuarded(t)
 	for _, policy := range []string{
 		`{"roles":{}}`, `{"roles":{"host":{},"guest":{}}}`, `{"roles":{},"limits":{"rooms":1}}`,
@@ -118,7 +129,9 @@ func TestRegression_AnEmptyPolicyClosesItsRooms(t *testing.T) {
 }
 
 // An empty value must not count as a missing one, which would mean: always, all, or anybody.
-func TestEmptyValuesAreRefused(t *testing.T) {
+func TestEmptyValuesAreRefused(t *testing.T) { memnet.Bubble(t, testEmptyValuesAreRefused) }
+
+func testEmptyValuesAreRefused(t *testing.T) {
 	s := newTestServer(t, Config{})
 	s.furnish()
 	for _, ask := range [][]string{
@@ -153,7 +166,10 @@ func TestEmptyValuesAreRefused(t *testing.T) {
 
 // A token that was signed right after the answer had the same second as those that were revoked.
 func TestRegression_RevokeAnswersInALaterSecond(t *testing.T) {
-	t.Parallel()
+	memnet.Bubble(t, testRegression_RevokeAnswersInALaterSecond)
+}
+
+func testRegression_RevokeAnswersInALaterSecond(t *testing.T) {
 	s, keys := newGuarded(t)
 	operator := keys.operator()
 	before := time.Now().Unix()
@@ -165,6 +181,10 @@ func TestRegression_RevokeAnswersInALaterSecond(t *testing.T) {
 
 // With an address share of 100, one backend can use a whole limit. A share that is full shows in the metrics.
 func TestRegression_TheShareOfABackend(t *testing.T) {
+	memnet.Bubble(t, testRegression_TheShareOfABackend)
+}
+
+func testRegression_TheShareOfABackend(t *testing.T) {
 	for share, status := range map[int]int{25: wire.Codes[wire.LimitExceeded].Status, 100: 201} {
 		s := newTestServer(t, Config{AddressShare: share})
 		s.do("PUT", "/v1/cluster/limits", `{"peers":4}`).want(200)

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http/httptest"
 	"sync"
 	"testing"
 	"time"
 
+	"conclave/api"
 	"conclave/client"
+	"conclave/cluster/sim"
 )
 
 // A peer pins a message for everybody, unless somebody else has pinned one.
@@ -204,7 +207,12 @@ func ExampleHTTP_Lock() {
 
 // demoServers are the addresses of a cluster that runs for the examples.
 var demoServers = sync.OnceValue(func() []string {
-	return startServers(demoT{}).config().Servers
+	var urls []string
+	nodes := sim.NewCluster(demoT{}, 3)
+	for i := range 3 {
+		urls = append(urls, httptest.NewServer(api.New(api.Config{}, api.NodeOf(nodes.Node(i))).Handler()).URL)
+	}
+	return urls
 })
 
 // demo joins a room of that cluster with two peers.

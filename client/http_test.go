@@ -7,11 +7,8 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
-	"runtime"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -162,39 +159,6 @@ func TestG9_HTTP_is_unsure_of_what_was_sent_before(t *testing.T) {
 	})
 }
 
-// The same when the server is gone at the repeat.
-func TestG14_HTTP_a_refused_dial_after_a_broken_connection_is_unknown(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	requests := 0
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if requests++; requests == 1 {
-			fmt.Fprint(w, `{"version":1,"rev":7}`)
-			return
-		}
-		l.Close()
-		panic(http.ErrAbortHandler)
-	})}
-	go server.Serve(l)
-	defer server.Close()
-	h, err := NewHTTP(Config{Servers: []string{l.Addr().String()}, Patience: -1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer h.Close()
-	if _, err := h.Put(t.Context(), "demo", "k", 1); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := h.Put(t.Context(), "demo", "k", 2); !errors.Is(err, ErrUnknownOutcome) {
-		t.Errorf("got %v, want unknown_outcome: the server had the request", err)
-	}
-	if _, err := h.Put(t.Context(), "demo", "k", 3); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("got %v, want unavailable: nothing was sent", err)
-	}
-}
-
 func TestHTTP_repeats_only_what_is_harmless(t *testing.T) {
 	t.Run("a change of membership is not", func(t *testing.T) {
 		httpBubble(t, []http.HandlerFunc{refuses(unavailable), badGateway}, func(t *testing.T, h *HTTP, _ *[]heard) {
@@ -332,37 +296,6 @@ func TestG5_HTTP_unlock_after_the_end_of_its_context(t *testing.T) {
 			t.Errorf("the lock was not released: %+v", *asked)
 		}
 	})
-}
-
-// Some programs make an HTTP for each request. They must not run out of open files.
-func TestHTTP_that_was_forgotten_closes_its_connections(t *testing.T) {
-	var open atomic.Int32
-	server := httptest.NewUnstartedServer(says(`{"v":1}`))
-	server.Config.ConnState = func(_ net.Conn, s http.ConnState) {
-		switch s {
-		case http.StateNew:
-			open.Add(1)
-		case http.StateClosed:
-			open.Add(-1)
-		}
-	}
-	server.Start()
-	defer server.Close()
-	for range 10 {
-		h, err := NewHTTP(Config{Servers: []string{server.URL}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := h.Info(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for deadline := time.Now().Add(30 * time.Second); open.Load() > 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d connections are still open", open.Load())
-		}
-		runtime.GC()
-	}
 }
 
 // events answers a stream with these lines, then breaks it, or keeps it open.

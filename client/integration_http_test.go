@@ -7,9 +7,14 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/internal/memnet"
 )
 
 func TestHTTP_does_its_work_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testHTTP_does_its_work_on_a_real_cluster)
+}
+
+func testHTTP_does_its_work_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	h := s.http()
@@ -132,6 +137,10 @@ func TestHTTP_does_its_work_on_a_real_cluster(t *testing.T) {
 }
 
 func TestHTTP_locks_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testHTTP_locks_on_a_real_cluster)
+}
+
+func testHTTP_locks_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	h := s.http()
@@ -159,9 +168,9 @@ func TestHTTP_locks_on_a_real_cluster(t *testing.T) {
 		return err == nil && len(state.Queue) == 1
 	})
 	// The leader goes away, perhaps with the connection of the one who waits.
-	leader := s.leader()
-	s.stop(leader)
-	s.leader()
+	leader := s.Leader()
+	s.Stop(leader)
+	s.Leader()
 	if _, err := l.Put(ctx, "mine"); err != nil {
 		t.Fatalf("a write under the lock: %v", err)
 	}
@@ -186,12 +195,16 @@ func TestHTTP_locks_on_a_real_cluster(t *testing.T) {
 	if err := next.lock.Unlock(ctx); err == nil {
 		t.Error("the broken lock could be unlocked")
 	}
-	s.start(leader)
+	s.Restart(leader)
 }
 
 // A stream over HTTP goes on behind its position on another server, without a gap
 // or a double.
 func TestG7_an_event_stream_moves_between_servers(t *testing.T) {
+	memnet.Bubble(t, testG7_an_event_stream_moves_between_servers)
+}
+
+func testG7_an_event_stream_moves_between_servers(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	h := s.http()
@@ -209,8 +222,8 @@ func TestG7_an_event_stream_moves_between_servers(t *testing.T) {
 			t.Fatal(err)
 		}
 		if n%5 == 0 {
-			for _, node := range s.nodes {
-				node.proxy.cut()
+			for i := range 3 {
+				s.Port(i).Reset()
 			}
 		}
 		u, err := events.Next(ctx)
@@ -231,6 +244,10 @@ func TestG7_an_event_stream_moves_between_servers(t *testing.T) {
 }
 
 func TestHTTP_computes_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testHTTP_computes_on_a_real_cluster)
+}
+
+func testHTTP_computes_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	h := s.http()

@@ -11,11 +11,16 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // Sharers on three nodes hold a lock together, each with a fence of its own. Who
 // wants it alone waits for all of them, and nobody overtakes.
 func TestLock_shared_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testLock_shared_on_a_real_cluster)
+}
+
+func testLock_shared_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	rooms := []*client.Room{s.join("room", 0), s.join("room", 1), s.join("room", 2)}
@@ -101,6 +106,10 @@ func (s *servers) queued(r *client.Room, key string, n int) {
 // Readers share a lock and writers have it alone while connections break and the
 // leader is taken away: never does a writer believe to hold it beside anybody else.
 func TestG4_readers_and_a_writer_exclude_each_other(t *testing.T) {
+	memnet.Bubble(t, testG4_readers_and_a_writer_exclude_each_other)
+}
+
+func testG4_readers_and_a_writer_exclude_each_other(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	const each = 8
@@ -142,7 +151,7 @@ func TestG4_readers_and_a_writer_exclude_each_other(t *testing.T) {
 					t.Errorf("put under the lock: %v", err)
 				}
 				if rand.IntN(4) == 0 {
-					s.nodes[rand.IntN(3)].proxy.cut()
+					s.Port(rand.IntN(3)).Reset()
 				}
 				mu.Lock()
 				delete(holding, l)
@@ -153,10 +162,10 @@ func TestG4_readers_and_a_writer_exclude_each_other(t *testing.T) {
 			}
 		})
 	}
-	leader := s.leader()
-	s.stop(leader)
-	s.leader()
-	s.start(leader)
+	leader := s.Leader()
+	s.Stop(leader)
+	s.Leader()
+	s.Restart(leader)
 	work.Wait()
 	e, err := s.join("room").Get(ctx, "doc")
 	if err != nil || e.Version != written || written != 2*each {
@@ -168,6 +177,10 @@ func TestG4_readers_and_a_writer_exclude_each_other(t *testing.T) {
 // A semaphore has as many holders as permits, never more, and lets in the next in
 // line for each that goes.
 func TestLock_permits_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testLock_permits_on_a_real_cluster)
+}
+
+func testLock_permits_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	const permits, peers, each = 2, 5, 4
@@ -237,6 +250,10 @@ func TestLock_permits_on_a_real_cluster(t *testing.T) {
 // A lease that lapses keeps everybody out for the delay that its holder asked for,
 // unless somebody with the right ends that too.
 func TestLock_delay_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testLock_delay_on_a_real_cluster)
+}
+
+func testLock_delay_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	h, b := s.http(), s.join("room", 1)
@@ -260,13 +277,12 @@ func TestLock_delay_on_a_real_cluster(t *testing.T) {
 		s.queued(b, "stage", 1)
 		over = time.Now()
 		over = over.Add(l.Status().Left)
-		target := s.nodes[0].proxy.target
-		s.nodes[0].proxy.to("") // nobody reaches a's node: it cannot renew
+		s.Port(0).Refuse(true) // nobody reaches a's node: it cannot renew
 		<-l.Done()
 		if !errors.Is(l.Err(), client.ErrExpired) {
 			t.Errorf("lost with %v", l.Err())
 		}
-		s.nodes[0].proxy.to(target)
+		s.Port(0).Refuse(false)
 		return l, over, next
 	}
 
@@ -304,6 +320,10 @@ func TestLock_delay_on_a_real_cluster(t *testing.T) {
 // A holder hears of a break at once, long before its next renewal: while it is
 // connected, and as soon as it is again.
 func TestG5_a_break_is_told_to_the_holder(t *testing.T) {
+	memnet.Bubble(t, testG5_a_break_is_told_to_the_holder)
+}
+
+func testG5_a_break_is_told_to_the_holder(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	h, a := s.http(), s.join("room", 0)
@@ -313,9 +333,8 @@ func TestG5_a_break_is_told_to_the_holder(t *testing.T) {
 			broken := make(chan struct{})
 			var breaking sync.WaitGroup
 			err := a.WithLock(ctx, "stage", func(ctx context.Context, l *client.Lock) error {
-				target := s.nodes[0].proxy.target
 				if away {
-					s.nodes[0].proxy.to("")
+					s.Port(0).Refuse(true)
 				}
 				breaking.Go(func() {
 					if err := h.Break(ctx, "room", "stage"); err != nil {
@@ -328,7 +347,7 @@ func TestG5_a_break_is_told_to_the_holder(t *testing.T) {
 					if l.Err() != nil {
 						t.Errorf("%s: lost while nobody could tell: %v", name, l.Err())
 					}
-					s.nodes[0].proxy.to(target)
+					s.Port(0).Refuse(false)
 				}
 				<-ctx.Done()
 				if st := l.Status(); st.State != client.LockLost || st.Reason != client.LostBroken {

@@ -12,6 +12,7 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // inbox watches the messages of a room and collects them up to one whose data is
@@ -44,6 +45,10 @@ func inbox(ctx context.Context, t *testing.T, r *client.Room, filters ...client.
 }
 
 func TestRoom_Send_reaches_whom_it_is_for(t *testing.T) {
+	memnet.Bubble(t, testRoom_Send_reaches_whom_it_is_for)
+}
+
+func testRoom_Send_reaches_whom_it_is_for(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	a, b, c := s.join("room", 0), s.join("room", 1), s.join("room", 2)
@@ -88,6 +93,10 @@ func TestRoom_Send_reaches_whom_it_is_for(t *testing.T) {
 // Messages and changes of the state come in one order, those of a transaction
 // together, and a broken connection misses none.
 func TestG7_messages_come_in_order_with_the_state_across_broken_connections(t *testing.T) {
+	memnet.Bubble(t, testG7_messages_come_in_order_with_the_state_across_broken_connections)
+}
+
+func testG7_messages_come_in_order_with_the_state_across_broken_connections(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	a, b := s.join("room", 0), s.join("room", 1)
@@ -95,7 +104,7 @@ func TestG7_messages_come_in_order_with_the_state_across_broken_connections(t *t
 	var want []string
 	for i := range 30 {
 		if i%10 == 5 {
-			s.nodes[1].proxy.cut()
+			s.Port(1).Reset()
 		}
 		if _, err := a.Put(ctx, "k", i); err != nil {
 			t.Fatal(err)
@@ -114,6 +123,10 @@ func TestG7_messages_come_in_order_with_the_state_across_broken_connections(t *t
 }
 
 func TestHTTP_Send_reaches_whom_it_is_for(t *testing.T) {
+	memnet.Bubble(t, testHTTP_Send_reaches_whom_it_is_for)
+}
+
+func testHTTP_Send_reaches_whom_it_is_for(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	h := s.http()
@@ -144,6 +157,10 @@ func TestHTTP_Send_reaches_whom_it_is_for(t *testing.T) {
 // A peer that is removed is told by the close code; its lock and what was bound to
 // it go.
 func TestRoom_RemovePeer_ends_the_other_room(t *testing.T) {
+	memnet.Bubble(t, testRoom_RemovePeer_ends_the_other_room)
+}
+
+func testRoom_RemovePeer_ends_the_other_room(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	a, b := s.join("room", 0), s.join("room", 1)
@@ -181,6 +198,10 @@ func TestRoom_RemovePeer_ends_the_other_room(t *testing.T) {
 // Ephemeral messages reach watchers on other nodes, over sockets and streams, and take
 // no revision.
 func TestRoom_Send_ephemeral_reaches_other_nodes(t *testing.T) {
+	memnet.Bubble(t, testRoom_Send_ephemeral_reaches_other_nodes)
+}
+
+func testRoom_Send_ephemeral_reaches_other_nodes(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	a, b := s.join("room", 0), s.join("room", 1)

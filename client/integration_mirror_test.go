@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"conclave/client"
+	"conclave/internal/memnet"
 )
 
 // mirrored is what a Mirror has of the room: entries, peers and locks.
@@ -71,6 +72,10 @@ func becomes(t *testing.T, m *client.Mirror, want map[string]string) {
 }
 
 func TestMirror_has_entries_peers_and_locks(t *testing.T) {
+	memnet.Bubble(t, testMirror_has_entries_peers_and_locks)
+}
+
+func testMirror_has_entries_peers_and_locks(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	h := s.http()
@@ -152,6 +157,10 @@ func TestMirror_has_entries_peers_and_locks(t *testing.T) {
 // Two keys always change together. While connections break, snapshots have many pages and a slow
 // function makes the mirror start anew, it never shows one without the other.
 func TestG8_Mirror_shows_only_whole_revisions(t *testing.T) {
+	memnet.Bubble(t, testG8_Mirror_shows_only_whole_revisions)
+}
+
+func testG8_Mirror_shows_only_whole_revisions(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	h := s.http()
@@ -216,8 +225,8 @@ func TestG8_Mirror_shows_only_whole_revisions(t *testing.T) {
 	for n := range 20 {
 		last = write(fmt.Sprint(n))
 		if n%5 == 0 {
-			s.nodes[1].proxy.cut()
-			s.nodes[2].proxy.cut()
+			s.Port(1).Reset()
+			s.Port(2).Reset()
 		}
 	}
 	catchUp(last)
@@ -227,10 +236,14 @@ func TestG8_Mirror_shows_only_whole_revisions(t *testing.T) {
 // A mirror of an observer goes on with the next session of the room, and keeps nothing of the one
 // before (G10).
 func TestG10_Mirror_goes_on_with_the_next_session(t *testing.T) {
+	memnet.Bubble(t, testG10_Mirror_goes_on_with_the_next_session)
+}
+
+func testG10_Mirror_goes_on_with_the_next_session(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	h := s.http()
-	observer, err := s.dial(1).Observe(ctx, "room", nil)
+	observer, err := s.Dial(1).Observe(ctx, "room", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

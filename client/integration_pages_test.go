@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"math/rand/v2"
 	"net"
@@ -18,33 +17,29 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/internal/memnet"
 )
 
 // cutter is a client's way to all servers, which breaks connections in the middle
 // of what the servers send.
 type cutter struct {
-	proxies []*proxy
+	servers *servers
 
 	mu    sync.Mutex
 	cuts  []int // bytes to pass until each; when none are left nothing breaks
 	pages []int // for each cut, how many pages that were not the last had come over the connection
 }
 
-func (s *servers) cutter() *cutter {
-	c := new(cutter)
-	for _, n := range s.nodes {
-		p := newProxyThrough(s.t, func(to net.Conn) io.Writer { return &cutLink{c: c, to: to} })
-		p.to(n.proxy.target)
-		c.proxies = append(c.proxies, p)
-		s.t.Cleanup(p.close)
-	}
-	return c
-}
+func (s *servers) cutter() *cutter { return &cutter{servers: s} }
 
 func (c *cutter) config() client.Config {
-	var cfg client.Config
-	for _, p := range c.proxies {
-		cfg.Servers = append(cfg.Servers, p.addr())
+	cfg := c.servers.Config()
+	cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := c.servers.Clients.DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return &cutLink{Conn: conn, c: c}, nil
 	}
 	return cfg
 }
@@ -69,24 +64,24 @@ func (c *cutter) done() (pages []int, done bool) {
 
 // cutLink is one connection of it.
 type cutLink struct {
+	net.Conn
 	c     *cutter
-	to    net.Conn
 	pages int
 	tail  []byte // the end of what was passed: a mark may come in two parts
 }
 
-var (
-	errCut   = errors.New("cut")
-	pageMark = []byte(`"more":true`)
-)
+var pageMark = []byte(`"more":true`)
 
-func (l *cutLink) Write(b []byte) (int, error) {
-	pass, cut := l.pass(b)
-	n, err := l.to.Write(b[:pass])
-	if cut && err == nil {
-		err = errCut
+func (l *cutLink) Read(b []byte) (int, error) {
+	n, err := l.Conn.Read(b)
+	if err != nil {
+		return n, err
 	}
-	return n, err
+	n, cut := l.pass(b[:n])
+	if cut {
+		l.Conn.(*memnet.Conn).Reset()
+	}
+	return n, nil
 }
 
 func (l *cutLink) pass(b []byte) (pass int, cut bool) {
@@ -174,6 +169,10 @@ func (m *mirror) apply(e *client.Event) error {
 // writers go on and the client moves from node to node, and resumes: what a
 // watcher knows in the end is the state, and no change was missing or came twice.
 func TestG7_G8_pages_cut_and_resumed_NoRace(t *testing.T) {
+	memnet.Bubble(t, testG7_G8_pages_cut_and_resumed_NoRace)
+}
+
+func testG7_G8_pages_cut_and_resumed_NoRace(t *testing.T) {
 	seed := rand.Uint64()
 	if n, err := strconv.ParseUint(os.Getenv("SEED"), 10, 64); err == nil {
 		seed = n

@@ -12,9 +12,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"conclave/client"
+	"conclave/internal/memnet"
 )
 
 func TestRoom_computes_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testRoom_computes_on_a_real_cluster)
+}
+
+func testRoom_computes_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	r := s.join("room", 0)
@@ -61,6 +66,10 @@ func TestRoom_computes_on_a_real_cluster(t *testing.T) {
 }
 
 func TestRoom_writes_whole_stores_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testRoom_writes_whole_stores_on_a_real_cluster)
+}
+
+func testRoom_writes_whole_stores_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	a, b := s.join("room", 0), s.join("room", 1)
@@ -111,6 +120,10 @@ func TestRoom_writes_whole_stores_on_a_real_cluster(t *testing.T) {
 
 // Every operation of a transaction has its result.
 func TestRoom_Txn_takes_every_operation(t *testing.T) {
+	memnet.Bubble(t, testRoom_Txn_takes_every_operation)
+}
+
+func testRoom_Txn_takes_every_operation(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	r := s.join("room", 0)
@@ -149,6 +162,10 @@ func TestRoom_Txn_takes_every_operation(t *testing.T) {
 // Counters, lists and polls lose nothing though their connections break again and
 // again: a request that is repeated is applied once.
 func TestG9_writes_that_compute_are_applied_once_across_broken_connections(t *testing.T) {
+	memnet.Bubble(t, testG9_writes_that_compute_are_applied_once_across_broken_connections)
+}
+
+func testG9_writes_that_compute_are_applied_once_across_broken_connections(t *testing.T) {
 	const peers, each = 3, 40
 	s := startServers(t)
 	ctx := patience(t)
@@ -160,7 +177,7 @@ func TestG9_writes_that_compute_are_applied_once_across_broken_connections(t *te
 		for i := range mostCuts {
 			select {
 			case <-ticker.C:
-				s.nodes[i%3].proxy.cut()
+				s.Port(i % 3).Reset()
 			case <-stop:
 				return
 			}
@@ -200,6 +217,10 @@ func TestG9_writes_that_compute_are_applied_once_across_broken_connections(t *te
 }
 
 func TestRoom_SetSelf_is_seen_by_others(t *testing.T) {
+	memnet.Bubble(t, testRoom_SetSelf_is_seen_by_others)
+}
+
+func testRoom_SetSelf_is_seen_by_others(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	a, b := s.join("room", 0), s.join("room", 1)
@@ -245,12 +266,16 @@ func peerOf(ctx context.Context, t *testing.T, r *client.Room, peer string) *cli
 
 // Members that are to outlive their session meet again in the next one, with their mirrors.
 func TestRoom_NextSession_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testRoom_NextSession_on_a_real_cluster)
+}
+
+func testRoom_NextSession_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	var members []*client.Room
 	var mirrors []*client.Mirror
 	for i := range 3 {
-		r, err := s.dial(i).Join(ctx, "room", client.JoinOptions{NextSession: true})
+		r, err := s.Dial(i).Join(ctx, "room", client.JoinOptions{NextSession: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,9 +14,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"conclave/client"
+	"conclave/internal/memnet"
 )
 
 func TestRoom_does_its_work_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testRoom_does_its_work_on_a_real_cluster)
+}
+
+func testRoom_does_its_work_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	a, b := s.join("room", 0), s.join("room", 1)
@@ -145,6 +150,10 @@ func follow(ctx context.Context, w *client.Watch, key string, last uint64) (rese
 // connections break all the time and the leader is taken away. Every increment
 // counts once, and every watcher sees every version once and in order.
 func TestG3_G7_G9_increments_survive_broken_connections(t *testing.T) {
+	memnet.Bubble(t, testG3_G7_G9_increments_survive_broken_connections)
+}
+
+func testG3_G7_G9_increments_survive_broken_connections(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	const writers, each = 3, 60
@@ -172,7 +181,7 @@ func TestG3_G7_G9_increments_survive_broken_connections(t *testing.T) {
 			case <-stop:
 				return
 			case <-time.After(rand.N(300 * time.Millisecond)):
-				s.nodes[rand.IntN(3)].proxy.cut()
+				s.Port(rand.IntN(3)).Reset()
 			}
 		}
 	})
@@ -188,10 +197,10 @@ func TestG3_G7_G9_increments_survive_broken_connections(t *testing.T) {
 			}
 		})
 	}
-	leader := s.leader()
-	s.stop(leader)
-	s.leader()
-	s.start(leader)
+	leader := s.Leader()
+	s.Stop(leader)
+	s.Leader()
+	s.Restart(leader)
 	work.Wait()
 	close(stop)
 	chaos.Wait()
@@ -206,6 +215,10 @@ func TestG3_G7_G9_increments_survive_broken_connections(t *testing.T) {
 // One lock, many holders one after the other, connections that break: fences grow,
 // and never do two believe at the same time that they hold it.
 func TestG4_a_lock_has_one_holder_at_a_time(t *testing.T) {
+	memnet.Bubble(t, testG4_a_lock_has_one_holder_at_a_time)
+}
+
+func testG4_a_lock_has_one_holder_at_a_time(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	const holders, each = 4, 8
@@ -247,7 +260,7 @@ func TestG4_a_lock_has_one_holder_at_a_time(t *testing.T) {
 					t.Errorf("unlock: %v", err)
 				}
 				if rand.IntN(4) == 0 {
-					s.nodes[rand.IntN(3)].proxy.cut()
+					s.Port(rand.IntN(3)).Reset()
 				}
 			}
 		})
@@ -272,6 +285,10 @@ func believers(holding map[*client.Lock]bool) (n int) {
 // A holder that nobody can reach learns of its loss by itself, the next one gets
 // the lock, and a late write of the first is refused.
 func TestG4_G5_a_holder_cut_off_loses_its_lock(t *testing.T) {
+	memnet.Bubble(t, testG4_G5_a_holder_cut_off_loses_its_lock)
+}
+
+func testG4_G5_a_holder_cut_off_loses_its_lock(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	a, b := s.join("room", 0), s.join("room", 1)
@@ -287,8 +304,7 @@ func TestG4_G5_a_holder_cut_off_loses_its_lock(t *testing.T) {
 		}
 		waiting <- err
 	}()
-	target := s.nodes[0].proxy.target
-	s.nodes[0].proxy.to("")
+	s.Port(0).Refuse(true)
 	<-l.Done()
 	if !errors.Is(l.Err(), client.ErrExpired) {
 		t.Errorf("lost with %v", l.Err())
@@ -296,7 +312,7 @@ func TestG4_G5_a_holder_cut_off_loses_its_lock(t *testing.T) {
 	if err := <-waiting; err != nil {
 		t.Errorf("the next holder: %v", err)
 	}
-	s.nodes[0].proxy.to(target)
+	s.Port(0).Refuse(false)
 	if _, err := l.Put(ctx, "late"); !errors.Is(err, client.ErrStaleFence) {
 		t.Errorf("a late write: %v", err)
 	}
@@ -307,9 +323,13 @@ func TestG4_G5_a_holder_cut_off_loses_its_lock(t *testing.T) {
 
 // Nothing that a client starts outlives its Close.
 func TestClient_Close_leaves_no_goroutine(t *testing.T) {
+	memnet.Bubble(t, testClient_Close_leaves_no_goroutine)
+}
+
+func testClient_Close_leaves_no_goroutine(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
-	c, err := client.Dial(ctx, s.config())
+	c, err := client.Dial(ctx, s.Config())
 	if err != nil {
 		t.Fatal(err)
 	}

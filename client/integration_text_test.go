@@ -8,10 +8,15 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/internal/memnet"
 )
 
 // encoding/json turns "k\xff" and "k\xfe" into the same string, so both used to name one key.
 func TestRegression_names_with_invalid_UTF8_are_refused(t *testing.T) {
+	memnet.Bubble(t, testRegression_names_with_invalid_UTF8_are_refused)
+}
+
+func testRegression_names_with_invalid_UTF8_are_refused(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	room, h := s.join("room", 0), s.http()
@@ -43,8 +48,8 @@ func TestRegression_names_with_invalid_UTF8_are_refused(t *testing.T) {
 		"SetSelf":      room.SetSelf(ctx, client.Self{Name: new(bad)}),
 		"Auth":         errorOf(room.Auth(ctx, "secret\xff")),
 		"raw value":    errorOf(room.Put(ctx, "k", json.RawMessage(`"`+bad+`"`))),
-		"Join":         errorOf(s.dial(0).Join(ctx, "room", client.JoinOptions{Ref: bad})),
-		"Join room":    errorOf(s.dial(0).Join(ctx, bad, client.JoinOptions{})),
+		"Join":         errorOf(s.Dial(0).Join(ctx, "room", client.JoinOptions{Ref: bad})),
+		"Join room":    errorOf(s.Dial(0).Join(ctx, bad, client.JoinOptions{})),
 		"HTTP.Put":     errorOf(h.Put(ctx, "room", bad, 1)),
 		"HTTP.Merge":   errorOf(h.Merge(ctx, "room", entries, nil)),
 		"HTTP.Replace": errorOf(h.Replace(ctx, "room", entries)),
@@ -66,6 +71,10 @@ func TestRegression_names_with_invalid_UTF8_are_refused(t *testing.T) {
 }
 
 func TestRoom_refuses_a_request_that_would_end_it(t *testing.T) {
+	memnet.Bubble(t, testRoom_refuses_a_request_that_would_end_it)
+}
+
+func testRoom_refuses_a_request_that_would_end_it(t *testing.T) {
 	room, ctx := startServers(t).join("room", 0), patience(t)
 	// The sizes cross the limit of a frame. Below it, the server refuses the value.
 	for size := 2<<20 - 44; size <= 2<<20-36; size++ {

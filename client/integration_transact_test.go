@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/internal/memnet"
 )
 
 // increment adds 1 to a number by reading and writing it.
@@ -24,6 +25,10 @@ func increment(ctx context.Context, key string) func(*client.Tx) error {
 
 // 20 clients on three nodes add to one number, 20 times each: no increment is lost.
 func TestG3_Transact_loses_no_increment_NoRace(t *testing.T) {
+	memnet.Bubble(t, testG3_Transact_loses_no_increment_NoRace)
+}
+
+func testG3_Transact_loses_no_increment_NoRace(t *testing.T) {
 	s := startServers(t)
 	const clients, each = 20, 20
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute) // for a loaded machine
@@ -64,6 +69,10 @@ func TestG3_Transact_loses_no_increment_NoRace(t *testing.T) {
 }
 
 func TestTransact_on_a_real_cluster(t *testing.T) {
+	memnet.Bubble(t, testTransact_on_a_real_cluster)
+}
+
+func testTransact_on_a_real_cluster(t *testing.T) {
 	s := startServers(t)
 	ctx := patience(t)
 	a, b := s.join("room", 0), s.join("room", 1)
@@ -74,7 +83,7 @@ func TestTransact_on_a_real_cluster(t *testing.T) {
 		}
 	}
 
-	t.Run("reads its own writes, and writes all at one revision", func(t *testing.T) {
+	memnet.Step(t, "reads its own writes, and writes all at one revision", func(t *testing.T) {
 		put(a, "old", 1)
 		rev, err := client.Transact(ctx, a, func(tx *client.Tx) error {
 			tx.Put("new", "x")
@@ -112,7 +121,7 @@ func TestTransact_on_a_real_cluster(t *testing.T) {
 		"is deleted and written anew": func(key string) { b.Delete(ctx, key); put(b, key, "a's") },
 	} {
 		for _, exists := range []bool{true, false} {
-			t.Run(fmt.Sprintf("runs again when a key that it has read %s, which existed: %t", name, exists), func(t *testing.T) {
+			memnet.Step(t, fmt.Sprintf("runs again when a key that it has read %s, which existed: %t", name, exists), func(t *testing.T) {
 				key := fmt.Sprint(name, exists)
 				if exists {
 					put(a, key, "a's")
@@ -137,7 +146,7 @@ func TestTransact_on_a_real_cluster(t *testing.T) {
 		}
 	}
 
-	t.Run("writes nothing when the function fails", func(t *testing.T) {
+	memnet.Step(t, "writes nothing when the function fails", func(t *testing.T) {
 		failed := errors.New("no")
 		_, err := client.Transact(ctx, a, func(tx *client.Tx) error {
 			tx.Get(ctx, "copy")
@@ -163,7 +172,7 @@ func TestTransact_on_a_real_cluster(t *testing.T) {
 
 	// Two keys always have the same value. A function that reads one before a change and the other
 	// after it must not end the transaction by what it makes of that.
-	t.Run("runs again when an error comes from values of two revisions", func(t *testing.T) {
+	memnet.Step(t, "runs again when an error comes from values of two revisions", func(t *testing.T) {
 		if _, err := a.Merge(ctx, map[string]any{"left": 1, "right": 1}, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -185,7 +194,7 @@ func TestTransact_on_a_real_cluster(t *testing.T) {
 		}
 	})
 
-	t.Run("returns what is refused", func(t *testing.T) {
+	memnet.Step(t, "returns what is refused", func(t *testing.T) {
 		l, err := b.Lock(ctx, "stage")
 		if err != nil {
 			t.Fatal(err)
@@ -208,7 +217,7 @@ func TestTransact_on_a_real_cluster(t *testing.T) {
 		}
 	})
 
-	t.Run("ends with its context, though it never succeeds", func(t *testing.T) {
+	memnet.Step(t, "ends with its context, though it never succeeds", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		runs := 0

@@ -5,9 +5,12 @@ import (
 	"testing"
 
 	"conclave/client"
+	"conclave/internal/memnet"
 )
 
-func TestKeptMessages(t *testing.T) {
+func TestKeptMessages(t *testing.T) { memnet.Bubble(t, testKeptMessages) }
+
+func testKeptMessages(t *testing.T) {
 	s, ctx := startServers(t), patience(t)
 	check := func(_ any, err error) {
 		t.Helper()
@@ -15,7 +18,7 @@ func TestKeptMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ada, err := s.dial().Join(ctx, "r", client.JoinOptions{Name: "Ada", Keep: map[string]int{"chat": 3}})
+	ada, err := s.Dial().Join(ctx, "r", client.JoinOptions{Name: "Ada", Keep: map[string]int{"chat": 3}})
 	check(nil, err)
 	defer ada.Close()
 	check(ada.Send(ctx, "chat", "a"))
@@ -43,8 +46,8 @@ func TestKeptMessages(t *testing.T) {
 		}
 	}
 	allShow("ab")
-	for _, n := range s.nodes {
-		n.proxy.cut()
+	for i := range 3 {
+		s.Port(i).Reset()
 	}
 	check(ada.Send(ctx, "chat", "c"))
 	check(ada.Send(ctx, "chat", "d"))

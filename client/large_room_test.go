@@ -9,9 +9,14 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/internal/memnet"
 )
 
 func TestRoom_follows_a_poll_with_stream_options_across_broken_connections(t *testing.T) {
+	memnet.Bubble(t, testRoom_follows_a_poll_with_stream_options_across_broken_connections)
+}
+
+func testRoom_follows_a_poll_with_stream_options_across_broken_connections(t *testing.T) {
 	s, ctx := startServers(t), patience(t)
 	check := func(_ any, err error) {
 		t.Helper()
@@ -19,11 +24,7 @@ func TestRoom_follows_a_poll_with_stream_options_across_broken_connections(t *te
 			t.Fatal(err)
 		}
 	}
-	p := newProxy(t)
-	p.to(strings.TrimPrefix(s.config(0).Servers[0], "http://"))
-	c, err := client.Dial(ctx, client.Config{Servers: []string{p.addr()}})
-	check(nil, err)
-	defer c.Close()
+	c := s.Dial(0)
 	options := client.StreamOptions{Deltas: true, Interval: 10 * time.Millisecond, PeerCount: true, OwnLocks: true}
 	ada, err := c.Join(ctx, "r", client.JoinOptions{Stream: options})
 	if check(nil, err); ada.StreamOptions() != options {
@@ -40,7 +41,7 @@ func TestRoom_follows_a_poll_with_stream_options_across_broken_connections(t *te
 	check(bob.Put(ctx, "poll", map[string]any{"question": strings.Repeat("?", 300)}))
 	for n := 1; n <= 12; n++ {
 		if n%5 == 0 {
-			p.cut()
+			s.Port(0).Reset()
 		}
 		check(bob.Put(ctx, fmt.Sprint("vote/", n), "soup"))
 		written, err := bob.Update(ctx, "poll", map[string]int{fmt.Sprint(100 - n): n})

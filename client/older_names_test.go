@@ -9,10 +9,15 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // A program in the words of version 3b41128.
 func TestOlderNames_do_what_they_did(t *testing.T) {
+	memnet.Bubble(t, testOlderNames_do_what_they_did)
+}
+
+func testOlderNames_do_what_they_did(t *testing.T) {
 	s, ctx := startServers(t), patience(t)
 	must := func(_ any, err error) {
 		t.Helper()
@@ -21,7 +26,7 @@ func TestOlderNames_do_what_they_did(t *testing.T) {
 		}
 	}
 	var log bytes.Buffer
-	cfg := s.config()
+	cfg := s.Config()
 	cfg.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	h, err := client.NewHTTP(client.HTTPConfig{Config: cfg, Patience: time.Minute})
 	must(h, err)
@@ -34,7 +39,7 @@ func TestOlderNames_do_what_they_did(t *testing.T) {
 	}
 	room := s.join("r")
 
-	t.Run("reads", func(t *testing.T) {
+	memnet.Step(t, "reads", func(t *testing.T) {
 		var keys string
 		in := client.ReadParams{Store: "s"}
 		for e, err := range room.AllEntries(ctx, client.ListParams{ReadParams: in, Prefix: "a", Limit: 1}) {
@@ -53,7 +58,7 @@ func TestOlderNames_do_what_they_did(t *testing.T) {
 			t.Errorf("got %+v, %v", u, err)
 		}
 	})
-	t.Run("writes", func(t *testing.T) {
+	memnet.Step(t, "writes", func(t *testing.T) {
 		for _, p := range []client.WriteParams{{IfAbsent: true}, {IfRev: new(uint64)}, {IfVersion: new(uint64(7))}} {
 			p.Store = "s"
 			_, err := h.Put(ctx, "r", "b", 4, p)
@@ -73,7 +78,7 @@ func TestOlderNames_do_what_they_did(t *testing.T) {
 			t.Errorf("in another session: %v", err)
 		}
 	})
-	t.Run("Modify begins again, but not for a condition of the caller", func(t *testing.T) {
+	memnet.Step(t, "Modify begins again, but not for a condition of the caller", func(t *testing.T) {
 		double := func(n int) (_ int, err error) {
 			if n == 1 {
 				_, err = room.Put(ctx, "a1", 10, client.InStore("s"))
@@ -87,7 +92,7 @@ func TestOlderNames_do_what_they_did(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
-	t.Run("locks", func(t *testing.T) {
+	memnet.Step(t, "locks", func(t *testing.T) {
 		g, err := h.Acquire(ctx, "r", "pen", client.LockParams{Store: "s", Owner: "me", TTL: time.Hour, Data: 7})
 		must(g, err)
 		if _, err := h.Lock(ctx, "r", "pen", client.LockParams{Store: "s"}); !client.IsLocked(err) {
@@ -102,7 +107,7 @@ func TestOlderNames_do_what_they_did(t *testing.T) {
 			t.Errorf("got %+v, %v", l, err)
 		}
 	})
-	t.Run("plain arguments of lists", func(t *testing.T) {
+	memnet.Step(t, "plain arguments of lists", func(t *testing.T) {
 		for _, name := range []string{"a", "x1", "x2", "x3"} {
 			must(h.OpenRoom(ctx, name))
 			must(h.Acquire(ctx, "r", name, client.TTL(time.Hour)))
@@ -120,7 +125,7 @@ func TestOlderNames_do_what_they_did(t *testing.T) {
 			t.Errorf("an option of a write: %v", err)
 		}
 	})
-	t.Run("a TTL below a second works, with one warning", func(t *testing.T) {
+	memnet.Step(t, "a TTL below a second works, with one warning", func(t *testing.T) {
 		for i, ttl := range []time.Duration{time.Second, 60 * time.Millisecond, time.Millisecond} {
 			must(h.Put(ctx, "r", "soon", i, client.WriteParams{TTL: ttl}))
 			if strings.Count(log.String(), "did you mean seconds") != min(i, 1) {

@@ -9,13 +9,18 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
+	"conclave/internal/memnet"
 )
 
 // A server refuses the upgrade to a WebSocket when the room's name is bad. Join and
 // Observe return that refusal instead of trying again until their context ends.
 func TestClient_Join_returns_the_refusal_of_a_bad_name(t *testing.T) {
+	memnet.Bubble(t, testClient_Join_returns_the_refusal_of_a_bad_name)
+}
+
+func testClient_Join_returns_the_refusal_of_a_bad_name(t *testing.T) {
 	s := startServers(t)
-	c := s.dial()
+	c := s.Dial()
 	for _, name := range []string{"", ".", "..", "a*", "a\nb", strings.Repeat("x", 257), strings.Repeat("é*", 2000)} {
 		for how, open := range map[string]func(context.Context) (*client.Room, error){
 			"join":    func(ctx context.Context) (*client.Room, error) { return c.Join(ctx, name, client.JoinOptions{}) },

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"conclave/client"
+	"conclave/internal/memnet"
 )
 
 func keysOf(entries []client.Entry) (keys []string) {
@@ -16,7 +17,9 @@ func keysOf(entries []client.Entry) (keys []string) {
 	return keys
 }
 
-func TestTransact_over_a_list(t *testing.T) {
+func TestTransact_over_a_list(t *testing.T) { memnet.Bubble(t, testTransact_over_a_list) }
+
+func testTransact_over_a_list(t *testing.T) {
 	s, ctx := startServers(t), patience(t)
 	if _, err := s.http().OpenRoom(ctx, "r", client.Profile("large")); err != nil {
 		t.Fatal(err)
@@ -29,7 +32,7 @@ func TestTransact_over_a_list(t *testing.T) {
 		}
 	}
 
-	t.Run("counts a vote that comes after it has read, on any page", func(t *testing.T) {
+	memnet.Step(t, "counts a vote that comes after it has read, on any page", func(t *testing.T) {
 		votes := map[string]any{}
 		for i := range 1500 {
 			votes[fmt.Sprint("vote/", i)] = 1
@@ -50,7 +53,7 @@ func TestTransact_over_a_list(t *testing.T) {
 		}
 	})
 
-	t.Run("sees its own writes", func(t *testing.T) {
+	memnet.Step(t, "sees its own writes", func(t *testing.T) {
 		put("seat/a/1")
 		put("seat/b")
 		put("seat/c")
@@ -70,7 +73,7 @@ func TestTransact_over_a_list(t *testing.T) {
 		}
 	})
 
-	t.Run("ends with a conflict under a steady stream of writes", func(t *testing.T) {
+	memnet.Step(t, "ends with a conflict under a steady stream of writes", func(t *testing.T) {
 		_, err := client.Transact(ctx, host, func(tx *client.Tx) error {
 			_, err := tx.Entries(ctx, "busy/")
 			put("busy/a")

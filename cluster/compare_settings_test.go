@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/memnet"
 )
 
 func TestSettings_Conclusions(t *testing.T) {
@@ -40,8 +42,11 @@ func TestSettings_Conclusions(t *testing.T) {
 }
 
 func TestSettings_ANodeWithoutTokens(t *testing.T) {
+	memnet.Bubble(t, testSettings_ANodeWithoutTokens)
+}
+
+func testSettings_ANodeWithoutTokens(t *testing.T) {
 	start := func(t *testing.T, others func() Settings) *group {
-		t.Parallel()
 		g := startGroup(t, 0)
 		for _, id := range []string{"n1", "n2", "n3"} {
 			g.addrs = append(g.addrs, g.newcomer(id, "127.0.0.1:0").addr)
@@ -54,8 +59,8 @@ func TestSettings_ANodeWithoutTokens(t *testing.T) {
 		}
 		return g
 	}
-	t.Run("serves beside nodes that tell nothing", func(t *testing.T) { start(t, nil).ready() })
-	t.Run("passes nothing on from its first moment, if the others check them", func(t *testing.T) {
+	memnet.Step(t, "serves beside nodes that tell nothing", func(t *testing.T) { start(t, nil).ready() })
+	memnet.Step(t, "passes nothing on from its first moment, if the others check them", func(t *testing.T) {
 		n := start(t, func() Settings { return Settings{Tokens: true} }).nodes["n3"]
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()

@@ -10,11 +10,16 @@ import (
 	"github.com/hashicorp/raft"
 
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // TestRegression_TimersOfDeletedKeysAreDropped: a client that puts keys with a TTL of a year and deletes them could
 // fill the leader's memory, because the check of each key stayed in the heap for that year.
 func TestRegression_TimersOfDeletedKeysAreDropped(t *testing.T) {
+	memnet.Bubble(t, testRegression_TimersOfDeletedKeysAreDropped)
+}
+
+func testRegression_TimersOfDeletedKeysAreDropped(t *testing.T) {
 	g := startGroup(t, 1)
 	leader := g.leader()
 	do(t, leader, &fsm.Command{

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"conclave/cluster/consensus"
+	"conclave/internal/memnet"
 )
 
 // newcomer is an empty node that has not been opened. They all are told of the same addresses.
@@ -52,6 +53,10 @@ func newEmptyNode(g *group, self Identity, addr string) *emptyNode {
 // The third node dies when it is asked for its promise, and comes back without its folder.
 // The other two had promised to found the cluster with the first one, for ever.
 func TestRegression_AnInterruptedFirstStartIsFinished(t *testing.T) {
+	memnet.Bubble(t, testRegression_AnInterruptedFirstStartIsFinished)
+}
+
+func testRegression_AnInterruptedFirstStartIsFinished(t *testing.T) {
 	g := startGroup(t, 0)
 	third := newEmptyNode(g, Identity{"n3", "0000"}, "127.0.0.1:0")
 	g.addrs = []string{third.at}
@@ -78,6 +83,10 @@ func TestRegression_AnInterruptedFirstStartIsFinished(t *testing.T) {
 
 // A request by somebody who is no founder used to keep a node from ever founding.
 func TestRegression_AStrangersFoundingPreventsNoOther(t *testing.T) {
+	memnet.Bubble(t, testRegression_AStrangersFoundingPreventsNoOther)
+}
+
+func testRegression_AStrangersFoundingPreventsNoOther(t *testing.T) {
 	g := startGroup(t, 0)
 	for _, id := range []string{"n1", "n2", "n3"} {
 		g.addrs = append(g.addrs, g.newcomer(id, "127.0.0.1:0").addr)
@@ -103,6 +112,10 @@ func TestRegression_AStrangersFoundingPreventsNoOther(t *testing.T) {
 
 // A promise is kept while its founder may have founded, and it alone knows.
 func TestPromise_IsReplacedOnlyOnceItsFounderHasLeftIt(t *testing.T) {
+	memnet.Bubble(t, testPromise_IsReplacedOnlyOnceItsFounderHasLeftIt)
+}
+
+func testPromise_IsReplacedOnlyOnceItsFounderHasLeftIt(t *testing.T) {
 	g := startGroup(t, 0)
 	n := g.newcomer("n5", "127.0.0.1:0")
 	g.open("n5")
@@ -150,6 +163,10 @@ func TestPromise_IsReplacedOnlyOnceItsFounderHasLeftIt(t *testing.T) {
 // TestRegression_TheFounderIsGone: the founder has lost its disk after the others had promised to found with it. It may
 // have founded, so the others wait; they say for whom, and what to do.
 func TestRegression_TheFounderIsGone(t *testing.T) {
+	memnet.Bubble(t, testRegression_TheFounderIsGone)
+}
+
+func testRegression_TheFounderIsGone(t *testing.T) {
 	g := startGroup(t, 0)
 	founder := newEmptyNode(g, Identity{"n1", "11"}, "127.0.0.1:0")
 	g.addrs = []string{founder.at}
@@ -180,6 +197,10 @@ func TestRegression_TheFounderIsGone(t *testing.T) {
 
 // Raft has written the founder's term, and not its first log entry.
 func TestRegression_AFoundingIsInterruptedBetweenRaftsTwoWrites(t *testing.T) {
+	memnet.Bubble(t, testRegression_AFoundingIsInterruptedBetweenRaftsTwoWrites)
+}
+
+func testRegression_AFoundingIsInterruptedBetweenRaftsTwoWrites(t *testing.T) {
 	g := startGroup(t, 0)
 	folder := openFolder(t, t.TempDir())
 	if err := folder.Stable.SetUint64([]byte(consensus.KeyTerm), 1); err != nil {

@@ -8,11 +8,16 @@ import (
 	"time"
 
 	"conclave/cluster/disk"
+	"conclave/internal/memnet"
 )
 
 // A follower that was away while the others deleted what it lacks is given a snapshot,
 // which leaves a gap in its log; it starts again from what is on its disk, and again.
 func TestRegression_ANodeThatWasGivenASnapshotStartsAgain(t *testing.T) {
+	memnet.Bubble(t, testRegression_ANodeThatWasGivenASnapshotStartsAgain)
+}
+
+func testRegression_ANodeThatWasGivenASnapshotStartsAgain(t *testing.T) {
 	g := startGroup(t, 0)
 	dirs := map[string]*disk.Folder{}
 	root := t.TempDir()

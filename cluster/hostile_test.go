@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // What a peer may send that speaks the protocol but is up to no good. It has taken the
@@ -44,6 +45,10 @@ func (g *group) works(key string) {
 // TestHostile_ABatchNamesAnotherNode: a member says that another node has started anew.
 // That one would end: it takes the word of the log that another runs under its name.
 func TestHostile_ABatchNamesAnotherNode(t *testing.T) {
+	memnet.Bubble(t, testHostile_ABatchNamesAnotherNode)
+}
+
+func testHostile_ABatchNamesAnotherNode(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	g.works("before")
@@ -85,6 +90,10 @@ func TestHostile_ABatchNamesAnotherNode(t *testing.T) {
 // TestHostile_RequestsInAnothersName: a member speaks only for itself, in each request of the node channel. A new kind
 // of request needs a line here: what it can say in the name of another node, and why that has no effect.
 func TestHostile_RequestsInAnothersName(t *testing.T) {
+	memnet.Bubble(t, testHostile_RequestsInAnothersName)
+}
+
+func testHostile_RequestsInAnothersName(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	g.works("before")
@@ -170,6 +179,10 @@ func TestHostile_RequestsInAnothersName(t *testing.T) {
 // TestHostile_TermsThatNoElectionReaches: raft takes over any higher term. One request
 // with a term near 2^64 would leave no room for another election, for ever.
 func TestHostile_TermsThatNoElectionReaches(t *testing.T) {
+	memnet.Bubble(t, testHostile_TermsThatNoElectionReaches)
+}
+
+func testHostile_TermsThatNoElectionReaches(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	g.works("before")
@@ -213,6 +226,10 @@ func TestHostile_TermsThatNoElectionReaches(t *testing.T) {
 // TestHostile_AnswersWithSuchATerm: a member that answers with such a term takes no
 // majority with it.
 func TestHostile_AnswersWithSuchATerm(t *testing.T) {
+	memnet.Bubble(t, testHostile_AnswersWithSuchATerm)
+}
+
+func testHostile_AnswersWithSuchATerm(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	g.works("before")
@@ -252,6 +269,10 @@ func TestHostile_AnswersWithSuchATerm(t *testing.T) {
 // TestHostile_RaftRequestsInAnothersName: raft votes for and follows whom a request names. All requests that raft knows
 // are tried.
 func TestHostile_RaftRequestsInAnothersName(t *testing.T) {
+	memnet.Bubble(t, testHostile_RaftRequestsInAnothersName)
+}
+
+func testHostile_RaftRequestsInAnothersName(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	g.works("before")
@@ -318,6 +339,10 @@ func TestHostile_RaftRequestsInAnothersName(t *testing.T) {
 
 // TestHostile_RequestsThatRaftPanicsOn: a node goes on after a request that is not whole.
 func TestHostile_RequestsThatRaftPanicsOn(t *testing.T) {
+	memnet.Bubble(t, testHostile_RequestsThatRaftPanicsOn)
+}
+
+func testHostile_RequestsThatRaftPanicsOn(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	g.works("before")
@@ -349,6 +374,10 @@ func TestHostile_RequestsThatRaftPanicsOn(t *testing.T) {
 // TestRegression_ALeaderThatStopsWhileItSendsASnapshot: half of a snapshot has come from
 // the leader, and then nothing. Its receiver votes all the same, so that another leads.
 func TestRegression_ALeaderThatStopsWhileItSendsASnapshot(t *testing.T) {
+	memnet.Bubble(t, testRegression_ALeaderThatStopsWhileItSendsASnapshot)
+}
+
+func testRegression_ALeaderThatStopsWhileItSendsASnapshot(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	g.works("before")

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // A follower sends a batch again that it has not heard of for a while. On a slow disk
@@ -14,6 +15,10 @@ import (
 // would fill the log: writes of 290 KB from 32 clients came into it four times, and
 // then most of them failed.
 func TestLeadership_aBatchOnItsWayIsLoggedOnce(t *testing.T) {
+	memnet.Bubble(t, testLeadership_aBatchOnItsWayIsLoggedOnce)
+}
+
+func testLeadership_aBatchOnItsWayIsLoggedOnce(t *testing.T) {
 	g := startGroup(t, 1)
 	g.ready()
 	node := g.leader()
@@ -60,6 +65,10 @@ func TestLeadership_aBatchOnItsWayIsLoggedOnce(t *testing.T) {
 
 // What the leader has applied, but the sender not yet, needs its number only.
 func TestLeadership_anAppliedBatchIsNotLoggedWithItsCommandsAgain(t *testing.T) {
+	memnet.Bubble(t, testLeadership_anAppliedBatchIsNotLoggedWithItsCommandsAgain)
+}
+
+func testLeadership_anAppliedBatchIsNotLoggedWithItsCommandsAgain(t *testing.T) {
 	g := startGroup(t, 1)
 	g.ready()
 	node := g.leader()
@@ -99,6 +108,10 @@ func TestLeadership_anAppliedBatchIsNotLoggedWithItsCommandsAgain(t *testing.T) 
 // Keys that ended together were ended by one entry, and whatever came meanwhile waited
 // until all of it was applied.
 func TestLeadership_whatEndsTogetherLeavesRoomForWrites(t *testing.T) {
+	memnet.Bubble(t, testLeadership_whatEndsTogetherLeavesRoomForWrites)
+}
+
+func testLeadership_whatEndsTogetherLeavesRoomForWrites(t *testing.T) {
 	g := startGroup(t, 1)
 	g.ready()
 	l := g.leader().leads()

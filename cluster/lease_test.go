@@ -5,11 +5,16 @@ import (
 	"time"
 
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // Of a delay the leader knows the time left, to whichever node asks, and nobody can
 // renew it.
 func TestNode_aDelayHasATimeLeftAndIsNobodysToRenew(t *testing.T) {
+	memnet.Bubble(t, testNode_aDelayHasATimeLeftAndIsNobodysToRenew)
+}
+
+func testNode_aDelayHasATimeLeftAndIsNobodysToRenew(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	do(t, g.follower(), &fsm.Command{

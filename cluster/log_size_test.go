@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/memnet"
 )
 
 // logBytes is what is in a node's log.
@@ -31,6 +33,10 @@ func (n *groupNode) logBytes(t testing.TB) (bytes int64) {
 // Snapshots were taken after 65,536 entries, however large: requests that changed nothing
 // let the log of every node grow to more than 100 GB.
 func TestRegression_LargeEntriesDoNotFillTheDisk(t *testing.T) {
+	memnet.Bubble(t, testRegression_LargeEntriesDoNotFillTheDisk)
+}
+
+func testRegression_LargeEntriesDoNotFillTheDisk(t *testing.T) {
 	const bound = 1 << 20
 	g := startGroup(t, 0)
 	for _, id := range []string{"n1", "n2", "n3"} {

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // join starts an empty node that nobody told about the cluster.
@@ -61,6 +62,10 @@ func change(t *testing.T, f func(context.Context) error) error {
 }
 
 func TestG15_aNodeJoinsAsNonVoterAndIsPromotedOnceCaughtUp(t *testing.T) {
+	memnet.Bubble(t, testG15_aNodeJoinsAsNonVoterAndIsPromotedOnceCaughtUp)
+}
+
+func testG15_aNodeJoinsAsNonVoterAndIsPromotedOnceCaughtUp(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	do(t, g.follower(), put("room", "key", `"before"`))
@@ -90,6 +95,10 @@ func TestG15_aNodeJoinsAsNonVoterAndIsPromotedOnceCaughtUp(t *testing.T) {
 
 // If a leader dies after it has added a replica, the next leader must not make that replica a voter.
 func TestG15_aReplicaStaysANonVoter(t *testing.T) {
+	memnet.Bubble(t, testG15_aReplicaStaysANonVoter)
+}
+
+func testG15_aReplicaStaysANonVoter(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	n4 := g.join("n4")
@@ -131,6 +140,10 @@ func TestG15_aReplicaStaysANonVoter(t *testing.T) {
 
 // A leader may die after it has removed a node, and before it has logged that the node is to be forgotten.
 func TestNode_aRemovedOneIsForgotten(t *testing.T) {
+	memnet.Bubble(t, testNode_aRemovedOneIsForgotten)
+}
+
+func testNode_aRemovedOneIsForgotten(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	leader, gone := g.leader(), g.follower()
@@ -144,6 +157,10 @@ func TestNode_aRemovedOneIsForgotten(t *testing.T) {
 }
 
 func TestG15_whatIsWrongIsRefusedAndChangesNothing(t *testing.T) {
+	memnet.Bubble(t, testG15_whatIsWrongIsRefusedAndChangesNothing)
+}
+
+func testG15_whatIsWrongIsRefusedAndChangesNothing(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	asked := g.follower()
@@ -178,6 +195,10 @@ func TestG15_whatIsWrongIsRefusedAndChangesNothing(t *testing.T) {
 }
 
 func TestG15_aRemovalThatWouldLoseQuorumIsRefused(t *testing.T) {
+	memnet.Bubble(t, testG15_aRemovalThatWouldLoseQuorumIsRefused)
+}
+
+func testG15_aRemovalThatWouldLoseQuorumIsRefused(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	leader, dead := g.leader(), g.follower().ID()
@@ -203,6 +224,10 @@ func TestG15_aRemovalThatWouldLoseQuorumIsRefused(t *testing.T) {
 }
 
 func TestG15_theLeaderIsRemovedAndAnotherGoesOn(t *testing.T) {
+	memnet.Bubble(t, testG15_theLeaderIsRemovedAndAnotherGoesOn)
+}
+
+func testG15_theLeaderIsRemovedAndAnotherGoesOn(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	old := g.leader()
@@ -224,6 +249,10 @@ func TestG15_theLeaderIsRemovedAndAnotherGoesOn(t *testing.T) {
 }
 
 func TestG15_aWipedNodeComesBackAsANewMember(t *testing.T) {
+	memnet.Bubble(t, testG15_aWipedNodeComesBackAsANewMember)
+}
+
+func testG15_aWipedNodeComesBackAsANewMember(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	do(t, g.follower(), put("room", "key", `"kept"`))
@@ -250,6 +279,10 @@ func TestG15_aWipedNodeComesBackAsANewMember(t *testing.T) {
 }
 
 func TestG15_aMemberThatMovesKeepsItsPlace_NoRace(t *testing.T) {
+	memnet.Bubble(t, testG15_aMemberThatMovesKeepsItsPlace_NoRace)
+}
+
+func testG15_aMemberThatMovesKeepsItsPlace_NoRace(t *testing.T) {
 	if raceDetector {
 		t.Skip("moves a member: run without the race detector, see race_on_test.go")
 	}
@@ -270,6 +303,10 @@ func TestG15_aMemberThatMovesKeepsItsPlace_NoRace(t *testing.T) {
 }
 
 func TestG1_allNodesStoppedKeepWhatWasAcknowledged(t *testing.T) {
+	memnet.Bubble(t, testG1_allNodesStoppedKeepWhatWasAcknowledged)
+}
+
+func testG1_allNodesStoppedKeepWhatWasAcknowledged(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	r := do(t, g.follower(), put("room", "key", `"kept"`))
@@ -290,6 +327,10 @@ func TestG1_allNodesStoppedKeepWhatWasAcknowledged(t *testing.T) {
 }
 
 func TestG14_aNodeWithoutAMajorityAnswersInTime(t *testing.T) {
+	memnet.Bubble(t, testG14_aNodeWithoutAMajorityAnswersInTime)
+}
+
+func testG14_aNodeWithoutAMajorityAnswersInTime(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	do(t, g.follower(), put("room", "key", `1`))
@@ -314,6 +355,10 @@ func TestG14_aNodeWithoutAMajorityAnswersInTime(t *testing.T) {
 }
 
 func TestG5_aRenewedLeaseOutlivesItsTTLAndALapsedOneEnds(t *testing.T) {
+	memnet.Bubble(t, testG5_aRenewedLeaseOutlivesItsTTLAndALapsedOneEnds)
+}
+
+func testG5_aRenewedLeaseOutlivesItsTTLAndALapsedOneEnds(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	const ttl = 1000
@@ -325,7 +370,7 @@ func TestG5_aRenewedLeaseOutlivesItsTTLAndALapsedOneEnds(t *testing.T) {
 	r := do(t, g.follower(), acquire)
 	ref := fsm.LeaseRef{Room: "room", Store: "default", Key: "stage", Fence: r.Fence, Owner: acquire.Caller.LockOwner()}
 	start := time.Now()
-	for time.Since(start) < 3*ttl*time.Millisecond {
+	for ; time.Since(start) < 3*ttl*time.Millisecond; time.Sleep(10 * time.Millisecond) {
 		if _, err := g.follower().Renew(t.Context(), ref); err != nil {
 			t.Fatalf("renew after %v: %v", time.Since(start), err)
 		}
@@ -346,6 +391,10 @@ func TestG5_aRenewedLeaseOutlivesItsTTLAndALapsedOneEnds(t *testing.T) {
 // What a leader had nothing to put off for, it looked up again and again: the
 // renewal was never answered, and a core of the leader was busy for good.
 func TestNode_aLockWithoutATTLHasNothingToRenew(t *testing.T) {
+	memnet.Bubble(t, testNode_aLockWithoutATTLHasNothingToRenew)
+}
+
+func testNode_aLockWithoutATTLHasNothingToRenew(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	node := g.follower()

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/memnet"
 )
 
 // Many tests here run over TCP. They cannot import package tcp, which imports this
@@ -19,8 +21,11 @@ type TestNetwork interface {
 	Close() error
 }
 
-// NewTCP makes a network over TCP.
+// NewTCP makes a network of package tcp that dials where its listener is.
 var NewTCP func(l net.Listener, timeout time.Duration) TestNetwork
+
+// TestMemory has the listeners of all tests here. It assigns each port once, so no test reaches those of another.
+var TestMemory = new(memnet.Network)
 
 // tcpNode speaks for a node over TCP: a test does what a node would do, or a hostile
 // one.
@@ -88,7 +93,7 @@ func (b *addressBook) resolve(id raft.ServerID) (string, bool) {
 
 func listen(t testing.TB) net.Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := TestMemory.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

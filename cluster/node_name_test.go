@@ -5,12 +5,17 @@ import (
 	"fmt"
 	"testing"
 
-	"conclave/cluster/consensus"
-
 	"github.com/hashicorp/raft"
+
+	"conclave/cluster/consensus"
+	"conclave/internal/memnet"
 )
 
 func TestOpen_RefusesABadNameForEmptyStores(t *testing.T) {
+	memnet.Bubble(t, testOpen_RefusesABadNameForEmptyStores)
+}
+
+func testOpen_RefusesABadNameForEmptyStores(t *testing.T) {
 	cfg := startGroup(t, 0).config("n1.example.com")
 	if _, err := Open(cfg); !errors.As(err, new(*FolderError)) {
 		t.Errorf("got %v, want a FolderError", err)
@@ -25,8 +30,7 @@ func TestOpen_StoresThatWereMadeForNamesWithDots(t *testing.T) {
 		given, want string
 		founded     bool
 	}{{"n%d.example.com", "n%d", true}, {"10.0.0.%d", "10-0-0-%d", false}} {
-		t.Run(tc.given, func(t *testing.T) {
-			t.Parallel()
+		memnet.Run(t, tc.given, func(t *testing.T) {
 			g := startGroup(t, 0)
 			var members raft.Configuration
 			for i := range 3 {

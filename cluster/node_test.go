@@ -14,10 +14,11 @@ import (
 
 	"conclave/cluster/disk"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
-// group is a cluster of nodes in this process, over loopback TCP, with stores in
-// memory that outlive a node.
+// group is a cluster of nodes in this process, over package tcp, with connections in
+// memory, and with stores in memory that outlive a node.
 type group struct {
 	t     testing.TB
 	nodes map[string]*groupNode
@@ -59,7 +60,13 @@ func startGroup(t testing.TB, n int) *group {
 
 func (g *group) listen(addr string) net.Listener {
 	g.t.Helper()
-	listener, err := net.Listen("tcp", addr)
+	var listener net.Listener
+	var err error
+	if _, benchmark := g.t.(*testing.B); benchmark {
+		listener, err = new(net.ListenConfig).Listen(g.t.Context(), "tcp", addr)
+	} else {
+		listener, err = TestMemory.Listen(addr)
+	}
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -176,6 +183,10 @@ func do(t testing.TB, n *groupNode, c *fsm.Command) *fsm.Result {
 }
 
 func TestNode_writesOnAnyNodeAreReadOnAnyNode(t *testing.T) {
+	memnet.Bubble(t, testNode_writesOnAnyNodeAreReadOnAnyNode)
+}
+
+func testNode_writesOnAnyNodeAreReadOnAnyNode(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	last := uint64(0)
@@ -201,6 +212,10 @@ func TestNode_writesOnAnyNodeAreReadOnAnyNode(t *testing.T) {
 }
 
 func TestNode_aLaneKeepsItsOrderWhileLeadersChange(t *testing.T) {
+	memnet.Bubble(t, testNode_aLaneKeepsItsOrderWhileLeadersChange)
+}
+
+func testNode_aLaneKeepsItsOrderWhileLeadersChange(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	const writes = 400

@@ -7,11 +7,17 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"conclave/internal/memnet"
 )
 
 // A backup was restored as a new cluster, and one node still has its old folder. Its state knows nothing after a start,
 // only its log does.
 func TestNode_with_the_folder_of_another_cluster(t *testing.T) {
+	memnet.Bubble(t, testNode_with_the_folder_of_another_cluster)
+}
+
+func testNode_with_the_folder_of_another_cluster(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	old := g.follower()
@@ -30,7 +36,7 @@ func TestNode_with_the_folder_of_another_cluster(t *testing.T) {
 		t.Cleanup(func() { g.stop(name) })
 	}
 
-	t.Run("meets a cluster of no relation", func(t *testing.T) {
+	memnet.Step(t, "meets a cluster of no relation", func(t *testing.T) {
 		next := startGroup(t, 1)
 		next.ready()
 		restart(t, next)
@@ -45,7 +51,8 @@ func TestNode_with_the_folder_of_another_cluster(t *testing.T) {
 			t.Errorf("the other cluster takes the node: %v", err)
 		}
 	})
-	t.Run("meets the cluster that has taken the place of its own", func(t *testing.T) {
+	g.stop(name)
+	memnet.Step(t, "meets the cluster that has taken the place of its own", func(t *testing.T) {
 		next := &group{t: t, nodes: map[string]*groupNode{}}
 		cfg := next.config("n9")
 		to := Stores{Log: cfg.Log, Stable: cfg.Stable, Snapshots: cfg.Snapshots}

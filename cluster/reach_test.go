@@ -9,10 +9,15 @@ import (
 	"testing"
 
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // What an operator is told while nodes fail, one after the other.
 func TestStatus_tells_who_is_down_and_who_can_be_stopped(t *testing.T) {
+	memnet.Bubble(t, testStatus_tells_who_is_down_and_who_can_be_stopped)
+}
+
+func testStatus_tells_who_is_down_and_who_can_be_stopped(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	leader := g.leader()
@@ -118,6 +123,10 @@ func TestStatus_tells_who_is_down_and_who_can_be_stopped(t *testing.T) {
 // A removed node ends. If it is started again with its data, it says that it was removed, and waits until an operator
 // adds it again: so it is with the volumes of a StatefulSet that is scaled down and up.
 func TestMembership_a_removed_node_joins_again(t *testing.T) {
+	memnet.Bubble(t, testMembership_a_removed_node_joins_again)
+}
+
+func testMembership_a_removed_node_joins_again(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	leader, gone := g.leader(), g.follower()
@@ -149,6 +158,10 @@ func TestMembership_a_removed_node_joins_again(t *testing.T) {
 // advertise. Then one of them advertises an address at which it does not answer: it keeps the old one, and is not
 // healthy.
 func TestMembership_a_node_must_answer_where_it_says(t *testing.T) {
+	memnet.Bubble(t, testMembership_a_node_must_answer_where_it_says)
+}
+
+func testMembership_a_node_must_answer_where_it_says(t *testing.T) {
 	g := &group{t: t, nodes: map[string]*groupNode{}}
 	for i := range 3 {
 		id := fmt.Sprint("n", i+1)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 // Faults of what we build on, and of others in our place.
@@ -12,6 +13,10 @@ import (
 // nothing that it remembers from before counts, and nothing that it had ready is
 // proposed.
 func TestRegression_LeadershipRegainedBetweenTwoLooks(t *testing.T) {
+	memnet.Bubble(t, testRegression_LeadershipRegainedBetweenTwoLooks)
+}
+
+func testRegression_LeadershipRegainedBetweenTwoLooks(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
 	id := g.leader().ID()

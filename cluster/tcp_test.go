@@ -6,10 +6,15 @@ import (
 
 	"conclave/cluster"
 	"conclave/cluster/tcp"
+	"conclave/internal/memnet"
 )
 
 func init() {
 	cluster.NewTCP = func(l net.Listener, timeout time.Duration) cluster.TestNetwork {
-		return tcp.New(l, tcp.Options{Timeout: timeout})
+		opts := tcp.Options{Timeout: timeout}
+		if _, inMemory := l.(*memnet.Listener); inMemory {
+			opts.Dialer = cluster.TestMemory
+		}
+		return tcp.New(l, opts)
 	}
 }

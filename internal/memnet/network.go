@@ -7,6 +7,7 @@ package memnet
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"net/netip"
@@ -103,4 +104,14 @@ func parse(addr string) (netip.AddrPort, error) {
 
 func addrError(op string, at netip.AddrPort, err error) error {
 	return &net.OpError{Op: op, Net: "tcp", Addr: net.TCPAddrFromAddrPort(at), Err: err}
+}
+
+// RefuseDefaultTransport makes http.DefaultTransport fail, so that a test which forgets its network reaches no real
+// port. It returns the dial function that does so, for other default dialers. Call it in TestMain.
+func RefuseDefaultTransport() func(ctx context.Context, network, addr string) (net.Conn, error) {
+	refuse := func(_ context.Context, _, addr string) (net.Conn, error) {
+		return nil, errors.New("a test has dialled " + addr + " with a default dialer: use that of its server")
+	}
+	http.DefaultTransport.(*http.Transport).DialContext = refuse
+	return refuse
 }

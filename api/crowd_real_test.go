@@ -38,7 +38,7 @@ func (s *socketServer) fillRoom(room string, n int) []*wsClient {
 				if s.t.Failed() {
 					return
 				}
-				ws, _, err := websocket.DefaultDialer.Dial("ws"+strings.TrimPrefix(s.http.URL, "http")+"/v1/rooms/"+room+"/socket", nil)
+				ws, _, err := s.dialerLike(nil).Dial("ws"+strings.TrimPrefix(s.http.URL, "http")+"/v1/rooms/"+room+"/socket", nil)
 				if err != nil {
 					s.t.Errorf("dial peer %d: %v", i, err)
 					return
@@ -76,6 +76,7 @@ func heapAfterGC() uint64 {
 // In a room of 2,500 peers each join is one frame, shared by all watchers. The last peer gets all others in pages, one
 // more peer is refused, and after all have left nothing of them stays in memory.
 func TestRoom_full_NoRace(t *testing.T) {
+	useRealSockets(t)
 	const most = 2500
 	cfg := unhurried()
 	cfg.AddressShare = 100

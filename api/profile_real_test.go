@@ -10,6 +10,7 @@ import (
 
 // One profile is recorded at a time, for a limited time. It ends when its client goes.
 func TestProfile_IsBounded(t *testing.T) {
+	useRealSockets(t)
 	s := newTestServer(t, Config{})
 	for _, name := range admin.ProfileNames {
 		query := ""
@@ -37,4 +38,10 @@ func TestProfile_IsBounded(t *testing.T) {
 	cancel()
 	waitFor(t, "the recording ends with its client", func() bool { return len(s.admin.Recorder) == 0 })
 	s.do("GET", "/debug/pprof/heap", "").want(200)
+}
+
+// The CPU profiler waits in a system call, which stops the clock of a bubble.
+func TestOpenAPI_theDebugReportIsAsDescribed(t *testing.T) {
+	useRealSockets(t)
+	askOperations(t, func(id string) bool { return id == "getDebugReport" })
 }
