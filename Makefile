@@ -42,7 +42,7 @@ MAKEFLAGS += --no-print-directory
 .PHONY: version release dev clean
 
 build: ## bin/conclave, a static binary
-	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o bin/conclave ./cmd/conclave
+	CGO_ENABLED=0 go build -trimpath -tags nomsgpack -ldflags '$(LDFLAGS)' -o bin/conclave ./cmd/conclave
 
 # PARTS are the targets that `make test` runs, the longest first. They wait much of the time, so three run side by side;
 # with more, tests starve on two cores. ALSO names more of them. .ci/parts leaves out what this machine has no toolchain
@@ -127,9 +127,9 @@ test-console: bin/conclave $(CONSOLE_CI) ## the console as it is built, in a bro
 	cd console && { npm run check & CONCLAVE=$(CURDIR)/bin/conclave npm test && wait $$!; }
 
 # Go's test cache does not know the files that drivers read. The TypeScript driver uses the committed sdk/built.
-DRIVERS_NEED = $(if $(findstring typescript,$(or $(DRIVERS),typescript)),$(NPM_CI))
+DRIVERS_NEED = $(if $(findstring typescript,$(subst all,typescript,$(or $(DRIVERS),all))),$(NPM_CI))
 scenarios: bin/conclave $(DRIVERS_NEED) ## every client against real nodes: make scenarios DRIVERS=go RUN=go/W3
-	DRIVERS='$(DRIVERS)' CONCLAVE=$(CURDIR)/bin/conclave \
+	DRIVERS='$(or $(DRIVERS),all)' CONCLAVE=$(CURDIR)/bin/conclave \
 	  $(GO_TEST) -count=1 $(if $(RUN),-run 'Scenarios/$(RUN)') ./sdk/scenarios
 
 scenarios-distant: ## the same at a round trip of 150 ms: make scenarios-distant DRIVERS=go
@@ -164,7 +164,7 @@ bench: ## every benchmark of the packages
 	go test -run '^$$' -bench . -benchmem $(TESTFLAGS) ./...
 
 bench-clients: bin/conclave $(NPM_CI) ## each client's join, write and memory, beside the Go client's
-	BENCH_CLIENTS=1 DRIVERS='$(DRIVERS)' CONCLAVE=$(CURDIR)/bin/conclave \
+	BENCH_CLIENTS=1 DRIVERS='$(or $(DRIVERS),all)' CONCLAVE=$(CURDIR)/bin/conclave \
 	  $(GO_TEST) -count=1 -v -run BenchClients ./sdk/scenarios
 
 bench-peers: ## side by side with etcd and NATS, into docs/benchmarks.md

@@ -23,7 +23,7 @@ for platform in "${platforms[@]}"; do
   if [[ $platform = windows/* ]]; then program=$program.exe; fi
   echo "$program"
   CGO_ENABLED=0 GOOS=${platform%/*} GOARCH=${platform#*/} \
-    go build -trimpath -ldflags "-s -w -X main.version=$version" -o "$program" ./cmd/conclave
+    go build -trimpath -tags nomsgpack -ldflags "-s -w -X main.version=$version" -o "$program" ./cmd/conclave
   deploy/package.sh "$version" "$platform" "$program" dist
 done
 if helm=$(PATH=$PATH:$HOME/.cache/conclave/kubernetes/bin command -v helm); then

@@ -8,7 +8,8 @@ RUN go mod download
 COPY . .
 # By default the binary has the number in the file VERSION.
 ARG VERSION=
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=${VERSION}" -o /out/conclave ./cmd/conclave \
+RUN CGO_ENABLED=0 go build -trimpath -tags nomsgpack \
+    -ldflags "-s -w -X main.version=${VERSION}" -o /out/conclave ./cmd/conclave \
  && mkdir -p /out/data
 
 # The image has only the binary, a data folder that belongs to its user, and the root certificates by which a node knows

@@ -52,7 +52,11 @@ func selectedDrivers(t *testing.T) []*driverSpec {
 	specs, err := loadDrivers()
 	must(t, err)
 	names := strings.FieldsFunc(os.Getenv("DRIVERS"), func(r rune) bool { return r == ',' || r == ' ' })
-	if len(names) == 0 {
+	if len(names) == 0 { // so that go test needs no other toolchain
+		t.Log("only the Go driver runs: make scenarios, or DRIVERS=all, runs the others too")
+		names = []string{"go"}
+	}
+	if slices.Equal(names, []string{"all"}) {
 		return specs
 	}
 	var selected []*driverSpec
