@@ -1,6 +1,7 @@
 package example
 
 import conclave.joinRoom
+import conclave.set
 import kotlinx.coroutines.flow.first
 import kotlinx.coroutines.joinAll
 import kotlinx.coroutines.launch
@@ -17,7 +18,7 @@ fun main(args: Array<String>) = runBlocking {
     try {
         ada.set("votes", 0)
         listOf(ada, bob).map { room -> launch { room.change<Int>("votes") { (it ?: 0) + 1 } } }.joinAll()
-        ada.lock("stage") { ada.set("stage", "Ada", bind = true) }
+        ada.withLock("stage") { held -> held.set("stage", "Ada", bind = true) }
         val speaker = bob.value<String>("stage").first { it != null }
         println("votes: ${bob.get<Int>("votes")}, on stage: $speaker")
     } finally {

@@ -1,16 +1,22 @@
 package driver
 
 import conclave.ConclaveRoom
+import conclave.HeldLock
 import conclave.LockLost
 import conclave.Status
 import conclave.Watch
+import conclave.append
+import conclave.change
 import conclave.fields
 import conclave.flag
 import conclave.joinRoom
 import conclave.long
+import conclave.remove
+import conclave.set
 import conclave.string
 import conclave.toJson
 import conclave.toText
+import conclave.update
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.CoroutineStart
@@ -33,7 +39,7 @@ import kotlin.time.measureTime
 
 /** One client of the runner. It uses the room's public API, and the package's internal helpers only for JSON. */
 internal class Handle(private val client: String, private val scope: CoroutineScope) {
-    private class Held(val unlock: Job, val call: Job)
+    private class Held(val unlock: Job, val call: Job, val handle: HeldLock?)
 
     private var joined: ConclaveRoom? = null
     private val room get() = checkNotNull(joined) { "the client has not joined" }
@@ -96,7 +102,14 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
                 return fields("value" to room.presence.value[peer?.id]?.toText())
             }
 
-            "lock" -> return fields("fence" to lock(key, call.long("wait_ms")?.milliseconds ?: Duration.INFINITE))
+            "clock" -> return fields("offset_ms" to room.time - System.currentTimeMillis())
+
+            "read_float" -> return fields("value" to room.get<Double>(key).toString())
+
+            "lock" -> {
+                val wait = call.long("wait_ms")?.milliseconds ?: Duration.INFINITE
+                return fields("fence" to lock(key, wait, call.flag("fenced")))
+            }
 
             "unlock" -> held.remove(key)?.apply { unlock.cancel() }?.call?.join()
 
@@ -124,7 +137,8 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
     }
 
     private suspend fun access(call: JsonObject, key: String): JsonObject {
-        val store = room.store(call.string("store") ?: "default", call.long("deadline_ms")?.milliseconds ?: 120.seconds)
+        val store = call.string("under")?.let { checkNotNull(held[it]?.handle) }
+            ?: room.store(call.string("store") ?: "default", call.long("deadline_ms")?.milliseconds ?: 120.seconds)
         when (val verb = call.text("do")) {
             "read" -> Unit
             "set" -> store.set(key, call.value)
@@ -134,6 +148,7 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
             "remove" -> store.remove(key, *call.value.jsonArray.toTypedArray())
             "add" -> store.add(key, call.text("value").toBigDecimal())
             "change" -> store.change<JsonElement>(key) { increased(it, call.string("field"), call.long("plus")!!) }
+            "scale" -> store.change<Double>(key) { it!! * call.getValue("factor").jsonPrimitive.content.toDouble() }
             else -> error("unknown call $verb")
         }
         return fields("value" to store.entry(key)?.value?.toText())
@@ -185,16 +200,23 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
         }
     }
 
-    private suspend fun lock(key: String, wait: Duration): Long {
+    private suspend fun lock(key: String, wait: Duration, isFenced: Boolean): Long {
         val entered = CompletableDeferred<Long>()
         val call = Job()
+        suspend fun hold(fence: Long, handle: HeldLock?) {
+            val unlock = Job()
+            held[key] = Held(unlock, call, handle)
+            entered.complete(fence)
+            unlock.join()
+        }
         newestLocks[key] = background {
             try {
-                room.lock(key, wait) { fence ->
-                    val unlock = Job()
-                    held[key] = Held(unlock, call)
-                    entered.complete(fence)
-                    unlock.join()
+                if (isFenced) {
+                    room.withLock(key, wait) {
+                        hold(it.fence, it)
+                    }
+                } else {
+                    room.lock(key, wait) { hold(it, null) }
                 }
             } catch (e: Exception) {
                 if (!entered.completeExceptionally(e) && e is LockLost) tell("lost", "key" to key)

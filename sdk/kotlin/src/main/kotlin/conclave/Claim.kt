@@ -3,7 +3,6 @@ package conclave
 import kotlinx.coroutines.flow.StateFlow
 import kotlinx.coroutines.launch
 import kotlinx.serialization.json.JsonElement
-import kotlin.time.Duration
 
 /** Who has a claim. [holder] is the id of a peer, or `null` if the key is free or was written by a backend. */
 public data class ClaimState(val isMine: Boolean, val isFree: Boolean, val holder: String?)
@@ -12,23 +11,12 @@ public data class ClaimState(val isMine: Boolean, val isFree: Boolean, val holde
  * A key that one person has at a time, such as a seat or a turn. It is an entry that is bound to its holder, so it
  * becomes free when the holder leaves the room. Get one from [ConclaveStore.claim].
  */
-public class Claim internal constructor(
-    private val core: Core,
-    private val place: Place,
-    private val timeout: Duration,
-) {
+public interface Claim {
     /** Who has the claim. It stops being this client's before the servers can give it to somebody else. */
-    public val state: StateFlow<ClaimState> = View(core.state, listOf("claim", place), { it }) {
-        val entry = it[place]
-        ClaimState(entry != null && entry.boundTo == it.self && it.trusted, entry == null, entry?.boundTo)
-    }
+    public val state: StateFlow<ClaimState>
 
     /** Whether this client has the claim now. Unlike [state], this is exact right after the device has slept. */
-    public val isMine: Boolean get() = state.value.isMine && !core.lease.isOver
-
-    init {
-        core.scope.launch { if (core.lease.claims.add(place)) core.lease.check() }
-    }
+    public val isMine: Boolean
 
     /**
      * Takes the claim if it is free, or if the same user holds it as another peer, for example before the app was
@@ -36,7 +24,27 @@ public class Claim internal constructor(
      *
      * @param value what to store under the key. The default is the token's user, or `true`.
      */
-    public suspend fun take(value: JsonElement? = null): Boolean {
+    public suspend fun take(value: JsonElement? = null): Boolean
+
+    /** Gives the claim back. It does nothing if this client does not have it. */
+    public suspend fun release()
+}
+
+internal class RoomClaim(private val store: ConclaveStore, private val place: Place) : Claim {
+    private val core = store.core
+
+    override val state: StateFlow<ClaimState> = View(core.state, listOf("claim", place), { it }) {
+        val entry = it[place]
+        ClaimState(it.self != null && entry?.boundTo == it.self && it.trusted, entry == null, entry?.boundTo)
+    }
+
+    override val isMine: Boolean get() = state.value.isMine && !core.lease.isOver
+
+    init {
+        core.scope.launch { if (core.state.value.self != null && core.lease.claims.add(place)) core.lease.check() }
+    }
+
+    override suspend fun take(value: JsonElement?): Boolean {
         write { entry, state ->
             val self = state.peers[state.self]
             val holder = state.peers[entry?.boundTo]
@@ -49,14 +57,14 @@ public class Claim internal constructor(
         return isMine
     }
 
-    /** Gives the claim back. It does nothing if this client does not have it. */
-    public suspend fun release(): Unit = write { entry, state ->
+    override suspend fun release(): Unit = write { entry, state ->
         if (entry?.boundTo == state.self) "delete" to emptyArray() else null
     }
 
     private suspend fun write(decide: (Entry?, State) -> Pair<String, Array<Pair<String, Any?>>>?) {
-        val fence = core.locks.fences[place]
-        val write = Write(timeout, isConditional = true) {
+        if (core.state.value.self == null) throw badRequest("an observer cannot have a claim")
+        val fence = store.fences()[place]
+        val write = Write(store.writeTimeout, store.guards, isConditional = true) {
             val state = core.state.value
             decide(state[place], state)?.let { (verb, more) ->
                 place.request(verb, "if" to unchanged(state[place]), "fence" to fence, *more)

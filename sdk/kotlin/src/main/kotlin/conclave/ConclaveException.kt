@@ -35,8 +35,8 @@ public open class ConclaveException(
     override fun toString(): String = "ConclaveException($code): $message"
 }
 
-/** Thrown by [ConclaveStore.lock] if the lock is lost before its block has ended. Its code is `stale_fence`. */
-public class LockLost internal constructor(key: String, reason: String) :
+/** Thrown by [ConclaveStore.withLock] if the lock is lost before its block has ended. Its code is `stale_fence`. */
+public class LockLost(key: String, reason: String) :
     ConclaveException("stale_fence", "the lock \"$key\" was lost: $reason")
 
 internal fun serverError(error: JsonObject): ConclaveException {

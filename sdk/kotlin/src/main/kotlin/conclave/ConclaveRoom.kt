@@ -39,6 +39,8 @@ public suspend fun joinRoom(room: String, configure: RoomOptions.() -> Unit): Co
     } catch (e: CancellationException) {
         core.scope.launch { core.close(null) }
         throw e
+    } finally {
+        leaveRoomThread()
     }
     timer.cancel()
     return ConclaveRoom(core, options.writeTimeout)
@@ -46,32 +48,39 @@ public suspend fun joinRoom(room: String, configure: RoomOptions.() -> Unit): Co
 
 /** One client in a room. It is also the room's store `default`. Get one from [joinRoom]; any thread may use it. */
 public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duration) :
-    ConclaveStore(core, "default", writeTimeout) {
-    /** The id of this client's peer. It changes when [status] reports a new peer. */
-    public val peerId: String get() = checkNotNull(core.state.value.self)
+    ConclaveStore(core, "default", writeTimeout),
+    SharedRoom {
+    /** The id of this client's peer. It changes when [status] reports a new peer, and is empty for an observer. */
+    override val peerId: String get() = core.state.value.self.orEmpty()
+
+    /** The servers' time in milliseconds since 1970, which is the same for all clients whatever their clocks show. */
+    override val time: Long get() = core.clock.now
 
     /** Everybody in the room, including this client, in the order in which they joined. */
-    public val peers: StateFlow<List<Peer>> = View(core.state, "peers", { it.peers }) {
+    override val peers: StateFlow<List<Peer>> = View(core.state, "peers", { it.peers }) {
         it.values.sortedWith(compareBy(Peer::joinedRev, Peer::id))
     }
 
     /** The number of peers, including this client. It is also available with `Watch(peerCount = true)`. */
-    public val peerCount: StateFlow<Int> = View(core.state, "peerCount", { it.peerCount ?: it.peers.size }) { it }
+    override val peerCount: StateFlow<Int> = View(core.state, "peerCount", { it.peerCount ?: it.peers.size }) { it }
 
     /** The current state of the connection. */
-    public val status: StateFlow<Status> = core.status.asStateFlow()
+    override val status: StateFlow<Status> = core.status.asStateFlow()
 
     /** Each later change of [status]. Unlike a `StateFlow`, it skips none, so no new peer or session goes unnoticed. */
-    public val statusChanges: Flow<Status> = core.statusChanges.flow()
+    override val statusChanges: Flow<Status> = core.statusChanges.flow()
 
     /** Errors that no caller waits for, such as a value of the wrong type. Without a collector, they are logged. */
-    public val errors: Flow<ConclaveException> = core.errors.flow()
+    override val errors: Flow<ConclaveException> = core.errors.flow()
 
     /** The presence values of the other peers, by peer id. */
-    public val presence: StateFlow<Map<String, JsonElement>> = core.presence.others.asStateFlow()
+    override val presence: StateFlow<Map<String, JsonElement>> = core.presence.others.asStateFlow()
         get() = field.also { core.watch.checkPresence() }
 
-    /** Returns a handle for a store, optionally with its own timeout for writes. Stores need not be created. */
+    /** Returns a handle for a store. Stores need not be created. */
+    override fun store(name: String): ConclaveStore = store(name, writeTimeout)
+
+    /** Returns a handle for a store, with its own timeout for writes. */
     public fun store(name: String, writeTimeout: Duration = this.writeTimeout): ConclaveStore =
         ConclaveStore(core, name, writeTimeout)
 
@@ -79,7 +88,7 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
     public inline fun <reified T> setPresence(value: T): Unit = setPresence(serializer<T>(), value)
 
     /** Like the other `setPresence`, with an explicit serializer. */
-    public fun <T> setPresence(serializer: KSerializer<T>, value: T): Unit =
+    override fun <T> setPresence(serializer: KSerializer<T>, value: T): Unit =
         core.presence.set(core.values.encode("presence", serializer, value))
 
     /** Sends a message once, in order with the writes. The sender receives it only with [echo]. */
@@ -91,15 +100,9 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
     ): Unit = send(topic, serializer<T>(), data, to, echo)
 
     /** Like the other `send`, with an explicit serializer. */
-    public suspend fun <T> send(
-        topic: String,
-        serializer: KSerializer<T>,
-        data: T,
-        to: Recipients? = null,
-        echo: Boolean = false,
-    ) {
+    override suspend fun <T> send(topic: String, serializer: KSerializer<T>, data: T, to: Recipients?, echo: Boolean) {
         val body = message(topic, core.values.encode(topic, serializer, data), to, "echo" to echo)
-        core.perform(Write(writeTimeout) { body })
+        core.perform(Write(writeTimeout, mayShare = true) { body })
     }
 
     /** Sends a message that may be lost, such as a reaction. It is dropped if there is no connection. */
@@ -107,7 +110,7 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
         sendEphemeral(topic, serializer<T>(), data, to)
 
     /** Like the other `sendEphemeral`, with an explicit serializer. */
-    public fun <T> sendEphemeral(topic: String, serializer: KSerializer<T>, data: T, to: Recipients? = null) {
+    override fun <T> sendEphemeral(topic: String, serializer: KSerializer<T>, data: T, to: Recipients?) {
         val body = message(topic, core.values.encode(topic, serializer, data), to, "ephemeral" to true)
         core.scope.launch {
             try {
@@ -125,7 +128,7 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
     public inline fun <reified T> messages(topic: String): Flow<Message<T>> = messages(topic, serializer<T>())
 
     /** Like the other `messages`, with an explicit serializer. */
-    public fun <T> messages(topic: String, serializer: KSerializer<T>): Flow<Message<T>> {
+    override fun <T> messages(topic: String, serializer: KSerializer<T>): Flow<Message<T>> {
         core.watch.checkTopic(topic)
         return core.messages.flow { it.topic == topic }.mapNotNull {
             orReport { Message(topic, core.values.decodeValue(topic, serializer, it.data), it.from) }
@@ -139,7 +142,7 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
     public inline fun <reified T> kept(topic: String): StateFlow<List<KeptMessage<T>>> = kept(topic, serializer<T>())
 
     /** Like the other `kept`, with an explicit serializer. */
-    public fun <T> kept(topic: String, serializer: KSerializer<T>): StateFlow<List<KeptMessage<T>>> {
+    override fun <T> kept(topic: String, serializer: KSerializer<T>): StateFlow<List<KeptMessage<T>>> {
         core.watch.checkTopic(topic)
         if (!core.keepsMessages) throw badRequest("the servers are too old for kept messages")
         return View(core.state, listOf("kept", topic, serializer.descriptor), { it.kept[topic] }) { messages ->
@@ -157,27 +160,27 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
     }
 
     /** Deletes a kept message for everybody. An absent message is not an error. */
-    public suspend fun deleteMessage(topic: String, id: String) {
+    override suspend fun deleteMessage(topic: String, id: String) {
         call(fields("do" to "delete_message", "topic" to topic, "message" to id))
     }
 
     /** Removes a peer from the room. Its user is also banned, unless [bar] is false. */
-    public suspend fun removePeer(id: String, bar: Boolean = true) {
+    override suspend fun removePeer(id: String, bar: Boolean) {
         call(fields("do" to "remove_peer", "peer" to id, "bar" to bar))
     }
 
     /** Gives a peer another role. */
-    public suspend fun setRole(id: String, role: String) {
+    override suspend fun setRole(id: String, role: String) {
         call(fields("do" to "set_role", "peer" to id, "role" to role))
     }
 
     /** Ends the session, which deletes its data and closes the room for everybody. */
-    public suspend fun end() {
+    override suspend fun end() {
         call(fields("do" to "end"))
     }
 
     /** Checks the connection now. Call it when the app comes to the foreground, and when the network changes. */
-    public fun wake() {
+    override fun wake() {
         core.scope.launch { core.connection.wake() }
     }
 
@@ -185,5 +188,5 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
      * Waits for earlier writes, refuses later ones, and leaves the room, which frees this peer's locks and claims.
      * The client leaves even if the caller is cancelled. Calling this again does nothing.
      */
-    public suspend fun leave(): Unit = core.leave()
+    override suspend fun leave(): Unit = core.leave()
 }

@@ -4,10 +4,13 @@ import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.StateFlow
 import kotlinx.serialization.KSerializer
+import kotlinx.serialization.json.JsonArray
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.serializer
 import kotlin.time.Duration
+
+private const val MAX_CONFLICTS = 30
 
 /**
  * The keys of one store. Values are [JsonElement]s, or of any type that kotlinx.serialization can convert.
@@ -21,38 +24,40 @@ public open class ConclaveStore internal constructor(
     internal val core: Core,
     private val store: String,
     internal val writeTimeout: Duration,
-) {
+    /** The locks that must be held for this handle's writes to be applied. */
+    internal val guards: List<Guard> = emptyList(),
+) : SharedStore {
     private val entryList: StateFlow<List<Entry>> = View(core.state, listOf("entries", store), { it.stores[store] }) {
-        it.orEmpty().values.sortedWith(compareBy(Entry::createdRev, Entry::key))
+        it.orEmpty().values.sortedWith(oldestFirst)
     }
 
     /** All watched entries, in the order of their creation. */
-    public val entries: StateFlow<List<Entry>> get() = entryList.also { core.watch.checkStore(store) }
+    override val entries: StateFlow<List<Entry>> get() = entryList.also { core.watch.checkStore(store) }
 
     /** Returns a key's entry with its exact JSON, or `null` if the key is absent. */
-    public fun entry(key: String): Entry? = core.state.value[watched(key)]
+    override fun entry(key: String): Entry? = core.state.value[watched(key)]
 
     /** Reads a key's entry from the servers. The read is linearizable, and also works for an unwatched key. */
-    public suspend fun fetch(key: String): Entry? = call(Place(store, key).request("get"))?.obj("entry")?.toEntry()
+    override suspend fun fetch(key: String): Entry? = call(Place(store, key).request("get"))?.obj("entry")?.toEntry()
 
     /**
      * Emits the counts by value of the keys under a prefix, and then each change. The keys need not be watched. It
      * emits `null` while the policy hides the counts, fails if the servers refuse, and completes when the room ends.
      */
-    public fun tally(prefix: String): Flow<Tally?> = core.tallies.follow(store, prefix)
+    override fun tally(prefix: String): Flow<Tally?> = core.tallies.follow(store, prefix)
 
     /** Returns a key's value, or `null` if the key is absent. Throws `wrong_type` if the value is not a [T]. */
     public inline fun <reified T> get(key: String): T? = get(key, serializer<T>())
 
     /** Like the other `get`, with an explicit serializer. */
-    public fun <T> get(key: String, serializer: KSerializer<T>): T? =
+    override fun <T> get(key: String, serializer: KSerializer<T>): T? =
         core.values.decode(key, serializer, entry(key)?.value)
 
     /** Follows a key. A value that is not a [T] shows as `null`, and is reported to [ConclaveRoom.errors]. */
     public inline fun <reified T> value(key: String): StateFlow<T?> = value(key, serializer<T>())
 
     /** Like the other `value`, with an explicit serializer. */
-    public fun <T> value(key: String, serializer: KSerializer<T>): StateFlow<T?> {
+    override fun <T> value(key: String, serializer: KSerializer<T>): StateFlow<T?> {
         val place = watched(key)
         return View(core.state, listOf(place, serializer.descriptor), { it[place]?.value }) {
             try {
@@ -68,7 +73,7 @@ public open class ConclaveStore internal constructor(
      * Emits each later change of the keys with this prefix, and completes when the room ends. After a long outage, it
      * emits only the net changes. A collector that falls 10,000 changes behind fails with `limit_exceeded`.
      */
-    public fun changes(prefix: String = ""): Flow<Change> {
+    override fun changes(prefix: String): Flow<Change> {
         watched("$prefix*")
         return core.changes.flow { it.store == store && it.key.startsWith(prefix) }
     }
@@ -82,86 +87,146 @@ public open class ConclaveStore internal constructor(
     ): Unit = set(key, serializer<T>(), value, ttl, bind)
 
     /** Like the other `set`, with an explicit serializer. */
-    public suspend fun <T> set(
-        key: String,
-        serializer: KSerializer<T>,
-        value: T,
-        ttl: Duration? = null,
-        bind: Boolean = false,
-    ) {
-        val options = arrayOf("ttl_ms" to ttl?.inWholeMilliseconds, "bind" to true.takeIf { bind })
-        core.perform(write("put", key, "value" to core.values.encode(key, serializer, value), *options))
+    override suspend fun <T> set(key: String, serializer: KSerializer<T>, value: T, ttl: Duration?, bind: Boolean) {
+        core.perform(write("put", key, "value" to core.values.encode(key, serializer, value), *lifetime(ttl, bind)))
     }
 
     /** Deletes a key. An absent key is not an error. */
-    public suspend fun delete(key: String): Unit = core.perform(write("delete", key))
+    override suspend fun delete(key: String): Unit = core.perform(write("delete", key))
 
-    /** Merges the fields of an object into an object, or appends an array to an array. Anything else is replaced. */
-    public suspend inline fun <reified T> update(key: String, value: T): Unit =
-        compute("update", key, serializer<T>(), value)
+    /**
+     * Merges the fields of an object into an object, or appends an array to an array. Anything else is replaced. An
+     * instance of a class has all its fields, including those with defaults: use [updateFields] to set only some.
+     */
+    public suspend inline fun <reified T> update(key: String, value: T): Unit = update(key, serializer<T>(), value)
+
+    /** Like the other `update`, with an explicit serializer. */
+    override suspend fun <T> update(key: String, serializer: KSerializer<T>, value: T): Unit =
+        core.perform(write("update", key, "value" to core.values.encode(key, serializer, value)))
 
     /** Appends items to an array. Concurrent calls lose nothing, because the servers compute the result. */
     public suspend inline fun <reified T> append(key: String, vararg items: T): Unit =
-        computeItems("append", key, serializer<T>(), items)
+        append(key, serializer<T>(), items.asList())
 
-    /** Removes all items of an array that equal one of these. */
+    /** Like the other `append`, with an explicit serializer. */
+    override suspend fun <T> append(key: String, serializer: KSerializer<T>, items: List<T>): Unit =
+        core.perform(write("append", key, "values" to items.map { core.values.encode(key, serializer, it) }))
+
+    /**
+     * Removes all items of an array that equal one of these, as far as the type [T] can see. If the key is not watched,
+     * they must be equal as JSON.
+     */
     public suspend inline fun <reified T> remove(key: String, vararg items: T): Unit =
-        computeItems("remove", key, serializer<T>(), items)
+        remove(key, serializer<T>(), items.asList())
+
+    /** Like the other `remove`, with an explicit serializer. */
+    override suspend fun <T> remove(key: String, serializer: KSerializer<T>, items: List<T>) {
+        val place = Place(store, key)
+        val fence = fences()[place]
+        val given = items.mapTo(LinkedHashSet()) { core.values.encode(key, serializer, it) }
+        val write = Write(writeTimeout, guards, mayShare = true) { batch ->
+            val stored = (batch.value(place) as? JsonArray).orEmpty()
+            val values = given + stored.filter { core.values.asSeen(serializer, it) in given }
+            place.request("remove", "values" to values, "fence" to fence)
+        }
+        core.perform(write)
+    }
 
     /** Adds to a number. An absent key counts as 0. */
-    public suspend fun add(key: String, amount: Number): Unit = core.perform(write("add", key, "by" to amount))
+    override suspend fun add(key: String, amount: Number): Unit = core.perform(write("add", key, "by" to amount))
 
     /**
      * Replaces a value with what [transform] makes of it, and returns the new value. This is a compare-and-set: if
      * somebody else was faster, [transform] runs again. It runs on the room's dispatcher, so it must be quick, and
-     * should have no side effects. Throws `wrong_type` if the value is not a [T], or if [T] would round a number in it.
+     * should have no side effects.
+     *
+     * What [T] cannot see, such as the fields of a newer version, is kept. Throws `wrong_type` if the value is not a
+     * [T], or if the change would lose such data.
      */
     public suspend inline fun <reified T> change(key: String, noinline transform: (T?) -> T): T =
         change(key, serializer<T>(), transform)
 
     /** Like the other `change`, with an explicit serializer. */
-    public suspend fun <T> change(key: String, serializer: KSerializer<T>, transform: (T?) -> T): T {
+    @Suppress("UNCHECKED_CAST")
+    override suspend fun <T> change(key: String, serializer: KSerializer<T>, transform: (T?) -> T): T =
+        edit(key, serializer) { Edit.Set(transform(it)) } as T
+
+    /** Like `change`, but [decide] can also delete the key or write nothing. Returns the key's value afterwards. */
+    public suspend inline fun <reified T> edit(key: String, noinline decide: (T?) -> Edit<T>): T? =
+        edit(key, serializer<T>(), decide)
+
+    /** Like the other `edit`, with an explicit serializer. */
+    override suspend fun <T> edit(key: String, serializer: KSerializer<T>, decide: (T?) -> Edit<T>): T? {
         val place = watched(key)
-        val fence = core.locks.fences[place]
-        lateinit var result: Pair<T, JsonElement>
-        val write = Write(writeTimeout, isConditional = true) {
-            val entry = entry(key)
-            result = core.values.change(key, serializer, entry?.value, transform)
-            place.request("put", "value" to result.second, "if" to unchanged(entry), "fence" to fence)
+        val fence = fences()[place]
+        var result: T? = null
+        val write = Write(writeTimeout, guards, mayShare = true, reads = place, isConditional = true) { batch ->
+            val stored = batch.value(place)
+            val condition = batch.condition(place)
+            val old = core.values.decode(key, serializer, stored)
+            when (val edit = decide(old)) {
+                is Edit.Set -> {
+                    result = edit.value
+                    val value = core.values.replace(key, serializer, stored, edit.value)
+                    place.request("put", "value" to value, "if" to condition, "fence" to fence)
+                }
+
+                Edit.Delete -> place.request("delete", "if" to condition, "fence" to fence).also { result = null }
+
+                // The servers confirm that the decision was made on the current value.
+                Edit.Keep -> condition?.let { transaction(listOf(place.condition(it)), listOf()) }.also { result = old }
+            }
         }
         core.perform(write)
-        return result.first
+        return result
     }
 
     /**
-     * Runs [block] while this client holds the key's lock, and releases the lock afterwards. Meanwhile, this client's
-     * writes of the key carry the lock's fencing token, which the block also gets, and other clients cannot write it.
-     * If the lock is lost, the block is cancelled and this function throws [LockLost]. Locks are not reentrant.
+     * Runs a block that reads and writes several keys, and returns its result. Its writes are applied together, and
+     * only if nothing that it has read has changed. Otherwise it runs again, like the function of `change`. If it
+     * throws, nothing is written. If the conflicts do not end, this throws `conflict`.
+     */
+    override suspend fun <T> transact(block: (Transaction) -> T): T {
+        val fences = fences()
+        lateinit var result: List<T>
+        val write = Write(writeTimeout, guards, isConditional = true, maxConflicts = MAX_CONFLICTS) {
+            Draft(core, store, fences).apply { result = listOf(runOnce(block)) }.request()
+        }
+        core.perform(write)
+        return result.single()
+    }
+
+    /**
+     * Runs [block] while it holds the key's lock, and releases the lock afterwards. The block gets a handle whose
+     * writes to any key are applied only while the lock is held. Nothing else can write the locked key, not even this
+     * room. If the lock is lost, the block is cancelled and this function throws [LockLost].
+     *
+     * Locks are not reentrant: asking for one inside its own block throws.
      *
      * @param wait how long to wait before this throws `lock_timeout`. With zero, a lock that is held throws `locked`.
+     */
+    override suspend fun <T> withLock(key: String, wait: Duration, block: suspend CoroutineScope.(HeldLock) -> T): T =
+        core.locks.use(watched(key), wait, lends = false) { guard ->
+            block(FencedStore(core, store, writeTimeout, guards + guard))
+        }
+
+    /**
+     * Like [withLock], but without a handle: all writes of the locked key through this room carry the fence, even those
+     * of unrelated coroutines, and writes of other keys do not. Prefer [withLock].
      */
     public suspend fun <T> lock(
         key: String,
         wait: Duration = Duration.INFINITE,
         block: suspend CoroutineScope.(fence: Long) -> T,
-    ): T = core.locks.use(watched(key), wait, block)
+    ): T = core.locks.use(watched(key), wait, lends = true) { block(it.fence) }
 
     /** Returns the claim on a key. */
-    public fun claim(key: String): Claim = Claim(core, watched(key), writeTimeout)
-
-    @PublishedApi
-    internal suspend fun <T> compute(verb: String, key: String, serializer: KSerializer<T>, value: T): Unit =
-        core.perform(write(verb, key, "value" to core.values.encode(key, serializer, value)))
-
-    @PublishedApi
-    internal suspend fun <T> computeItems(
-        verb: String,
-        key: String,
-        serializer: KSerializer<T>,
-        items: Array<out T>,
-    ): Unit = core.perform(write(verb, key, "values" to items.map { core.values.encode(key, serializer, it) }))
+    override fun claim(key: String): Claim = RoomClaim(this, watched(key))
 
     private fun watched(key: String) = core.watch.checkKey(Place(store, key))
+
+    /** The fences that a write of each key carries if it is called now. */
+    internal fun fences(): Map<Place, Long> = core.locks.fences + guards.map { it.place to it.fence }
 
     /** Sends a request in order with the writes, and returns its response. */
     internal suspend fun call(body: JsonObject) = Write(writeTimeout) { body }.also { core.perform(it) }.response
@@ -169,7 +234,16 @@ public open class ConclaveStore internal constructor(
     /** Makes an unconditional write, with the fence that the key has now. */
     internal fun write(verb: String, key: String, vararg more: Pair<String, Any?>): Write {
         val place = Place(store, key)
-        val body = place.request(verb, "fence" to core.locks.fences[place], *more)
-        return Write(writeTimeout, collapses = if (verb == "put") body - "value" else null) { body }
+        val body = place.request(verb, "fence" to fences()[place], *more)
+        val collapses = if (verb == "put") body - "value" else null
+        return Write(writeTimeout, guards, mayShare = true, collapses = collapses) { body }
     }
+}
+
+private class FencedStore(core: Core, store: String, writeTimeout: Duration, guards: List<Guard>) :
+    ConclaveStore(core, store, writeTimeout, guards),
+    HeldLock {
+    override val fence = guards.last().fence
+
+    override fun store(name: String) = ConclaveStore(core, name, writeTimeout, guards)
 }

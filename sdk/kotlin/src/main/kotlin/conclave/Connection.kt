@@ -72,7 +72,7 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
     }
 
     private suspend fun attempt(): Nothing {
-        val token = tokens.get(resumes = resume != null)
+        val token = tokens.get(resumes = resume?.string("peer") != null)
         val url = urls[nextUrl]
         nextUrl = (nextUrl + 1) % urls.size
         val socket = Socket(sockets, url, isFirstJoin = !core.joined.isCompleted).also { socket = it }
@@ -80,7 +80,12 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
         val welcome = withTimeoutOrNull(ATTEMPT_TIMEOUT) { greet(socket, token) }
             ?: throw unavailable("${url.host}:${url.port} has not responded within 10 s")
         val key = welcome.string("resume_key") ?: resume?.string("key")
-        resume = fields("session" to welcome.string("session"), "peer" to welcome.string("peer"), "key" to key)
+        resume =
+            welcome.string("session")?.let { fields("session" to it, "peer" to welcome.string("peer"), "key" to key) }
+        if (welcome.lists("ignored", "lasting")) {
+            socket.leave()
+            throw badRequest("the servers are too old for lasting")
+        }
         helloId = null
         failures = 0
         isWelcomed = true
@@ -146,8 +151,13 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
             wakeups.trySend(Unit)
         } else if (isWelcomed && socket.pingedAt == null) {
             socket.pingedAt = Clock.now()
-            core.requests.start(fields("do" to "ping"), Lifetime.SOCKET)
+            core.scope.launch { core.clock.ping() }
         }
+    }
+
+    /** An observer stays connected from one session to the next, and resumes in the current one. */
+    fun observes(session: String?) {
+        resume = session?.let { fields("session" to it) }
     }
 
     /** Says why the client has not joined yet. */

@@ -2,7 +2,6 @@ package conclave
 
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineScope
-import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.SupervisorJob
 import kotlinx.coroutines.cancel
@@ -24,8 +23,7 @@ import java.util.logging.Logger
  * the order of the calls. Other threads only read flows and launch into that scope.
  */
 internal class Core(room: String, options: RoomOptions) {
-    private val dispatcher = Dispatchers.IO.limitedParallelism(1)
-    val scope = CoroutineScope(SupervisorJob() + dispatcher)
+    val scope = CoroutineScope(SupervisorJob() + RoomDispatcher())
     val state = MutableStateFlow(State())
     val status = MutableStateFlow<Status>(Status.Reconnecting(unavailable("the client has not joined yet")))
     val joined = CompletableDeferred<Unit>()
@@ -41,6 +39,7 @@ internal class Core(room: String, options: RoomOptions) {
     val writer = Writer(this)
     val locks = Locks(this)
     val lease = Lease(this)
+    val clock: RoomClock = RoomClock(this)
     val presence = Presence(this)
     val connection = Connection(this, options.socketUrls(room), options)
 
@@ -89,6 +88,7 @@ internal class Core(room: String, options: RoomOptions) {
             write.done.await()
         } finally {
             write.done.cancel()
+            leaveRoomThread()
         }
     }
 
@@ -116,6 +116,7 @@ internal class Core(room: String, options: RoomOptions) {
         keepsMessages = welcome.lists("features", "kept_messages")
         requests.connected(socket)
         lease.connected(helloSentAt, welcome.long("grace_ms"))
+        clock.connected(welcome, helloSentAt)
         presence.nodesRemember = welcome.lists("features", "presence")
         presence.resend()
         setStatus(Status.Connected(isNewPeer, isNewSession))
@@ -162,6 +163,7 @@ internal class Core(room: String, options: RoomOptions) {
             close(null)
         }
         scope.coroutineContext.job.join()
+        leaveRoomThread()
     }
 
     fun close(error: ConclaveException?) {

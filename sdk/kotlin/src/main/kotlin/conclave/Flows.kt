@@ -9,6 +9,7 @@ import kotlinx.coroutines.flow.StateFlow
 import kotlinx.coroutines.flow.distinctUntilChanged
 import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.flow.map
+import kotlinx.coroutines.flow.onEach
 import java.util.concurrent.CopyOnWriteArrayList
 
 private const val MAX_BACKLOG = 10_000
@@ -30,9 +31,13 @@ internal class Broadcast<T> {
         collectors += collector
         try {
             if (closed) collector.items.close()
-            for (item in collector.items) emit(item)
+            for (item in collector.items) {
+                leaveRoomThread()
+                emit(item)
+            }
         } finally {
             collectors -= collector
+            leaveRoomThread()
         }
     }
 
@@ -72,7 +77,7 @@ internal class View<P, T>(
     override val replayCache: List<T> get() = listOf(value)
 
     override suspend fun collect(collector: FlowCollector<T>): Nothing {
-        source.map { value }.distinctUntilChanged().collect(collector)
+        source.onEach { leaveRoomThread() }.map { value }.distinctUntilChanged().collect(collector)
         awaitCancellation()
     }
 

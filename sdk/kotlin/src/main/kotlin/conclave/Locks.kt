@@ -1,16 +1,23 @@
 package conclave
 
+import kotlinx.coroutines.CancellationException
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.NonCancellable
+import kotlinx.coroutines.cancel
 import kotlinx.coroutines.coroutineScope
+import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.delay
+import kotlinx.coroutines.ensureActive
 import kotlinx.coroutines.flow.first
+import kotlinx.coroutines.job
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.selects.select
 import kotlinx.coroutines.withContext
 import java.util.concurrent.ConcurrentHashMap
+import kotlin.coroutines.AbstractCoroutineContextElement
+import kotlin.coroutines.CoroutineContext
 import kotlin.time.Duration
 
 internal const val GONE = "the servers no longer have this grant"
@@ -18,6 +25,9 @@ private const val LONGEST_WAIT = 24 * 60 * 60 * 1000L
 
 /** How long after the end of a wait the servers' response may arrive. */
 private const val RESPONSE_MARGIN = 5_000L
+
+/** How long a coroutine that a lock's block has started may wait for the same lock without a warning. */
+private const val NESTING_PATIENCE = 2_000L
 
 /** One caller's use of a lock, from its wait to its release. */
 internal class Grant(val place: Place, val wait: Duration) {
@@ -32,6 +42,8 @@ internal class Grant(val place: Place, val wait: Duration) {
 
     /** The lock is released, so the next caller of this handle can ask for it. */
     val turnOver = Job()
+
+    @Volatile var block: Job? = null
     var fence: Long? = null
     var isHeld = false
 
@@ -50,6 +62,22 @@ internal class Grant(val place: Place, val wait: Duration) {
     )
 }
 
+/** A lock that a write depends on. */
+internal class Guard(private val grant: Grant, val fence: Long) {
+    val place get() = grant.place
+
+    fun lost() = LockLost(place.key, "it is no longer held")
+
+    val isLost get() = grant.lost.isCompleted || grant.turnOver.isCompleted
+}
+
+/** Marks the coroutines that were started inside a lock's block. */
+private class Inside(val locks: Locks, val grant: Grant, val outer: Inside?) : AbstractCoroutineContextElement(Inside) {
+    companion object Key : CoroutineContext.Key<Inside>
+}
+
+private fun Job.includes(other: Job): Boolean = this === other || children.any { it.includes(other) }
+
 /** The locks of a room handle. The servers see one owner, so the callers of one handle take turns here first. */
 internal class Locks(private val core: Core) {
     private val grants = mutableListOf<Grant>()
@@ -58,21 +86,22 @@ internal class Locks(private val core: Core) {
     val fences: MutableMap<Place, Long> = ConcurrentHashMap()
 
     /** Runs in the caller's context. Everything else in this class runs on the room's dispatcher. */
-    suspend fun <T> use(place: Place, wait: Duration, block: suspend CoroutineScope.(Long) -> T): T {
+    suspend fun <T> use(place: Place, wait: Duration, lends: Boolean, block: suspend CoroutineScope.(Guard) -> T): T {
+        if (core.state.value.self == null) throw badRequest("an observer cannot hold a lock")
+        val warning = checkNesting(place, wait)
         val grant = Grant(place, wait)
         core.scope.launch { serve(grant) }.invokeOnCompletion {
             grant.granted.completeExceptionally(core.endError())
             grant.lose("the room has ended")
             grant.turnOver.complete()
         }
+        grant.granted.invokeOnCompletion { warning?.cancel() }
         try {
-            val fence = grant.granted.await()
-            fences[place] = fence
+            val guard = Guard(grant, grant.granted.await())
+            leaveRoomThread()
+            if (lends) fences[place] = guard.fence
             try {
-                return coroutineScope {
-                    val watcher = launch { throw grant.lost.await() }
-                    block(fence).also { watcher.cancel() }
-                }.also { if (grant.lost.isCompleted) throw grant.lost.await() }
+                return runUntilLost(grant) { block(guard) }
             } finally {
                 fences.remove(place)
                 grant.finished.complete()
@@ -81,7 +110,38 @@ internal class Locks(private val core: Core) {
         } finally {
             grant.granted.cancel()
             grant.finished.complete()
+            leaveRoomThread()
         }
+    }
+
+    private suspend fun <T> runUntilLost(grant: Grant, block: suspend CoroutineScope.() -> T): T {
+        val result = try {
+            withContext(Inside(this, grant, currentCoroutineContext()[Inside])) {
+                val job = coroutineContext.job.also { grant.block = it }
+                // The room cancels the block, because the block may never give its own dispatcher a turn.
+                grant.lost.invokeOnCompletion { job.cancel("the lock \"${grant.place.key}\" was lost") }
+                ensureActive()
+                block()
+            }
+        } catch (e: CancellationException) {
+            currentCoroutineContext().ensureActive()
+            throw if (grant.lost.isCompleted) grant.lost.await() else e
+        }
+        if (grant.lost.isCompleted) throw grant.lost.await()
+        return result
+    }
+
+    /** Refuses a wait for a lock whose block waits for the caller. If it only may do so, returns a warning's timer. */
+    private suspend fun checkNesting(place: Place, wait: Duration): Job? {
+        val context = currentCoroutineContext()
+        val outer = generateSequence(context[Inside]) { it.outer }
+            .find { it.locks === this && it.grant.place == place && it.grant.finished.isActive }?.grant
+        if (outer == null || !wait.isPositive()) return null
+        val message = "the lock \"${place.key}\" was requested inside its own block, and locks are not reentrant"
+        if (outer.block?.includes(context.job) == true) {
+            throw ConclaveException(if (wait.isInfinite()) "bad_request" else "lock_timeout", message)
+        }
+        return core.later(NESTING_PATIENCE) { if (outer.finished.isActive) core.report(badRequest(message)) }
     }
 
     /** Without a connection, the release is sent later, and nobody waits for it. */

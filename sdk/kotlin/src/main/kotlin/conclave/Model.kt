@@ -69,7 +69,12 @@ internal fun Recipients.encode() =
 internal data class Place(val store: String, val key: String) {
     fun request(verb: String, vararg more: Pair<String, Any?>) =
         fields("do" to verb, "store" to store, "key" to key, *more)
+
+    /** Returns a condition of a transaction on this key. */
+    fun condition(test: JsonObject) = JsonObject(fields("store" to store, "key" to key) + test)
 }
+
+internal val oldestFirst = compareBy(Entry::createdRev, Entry::key)
 
 internal fun JsonObject.toPlace() = Place(requireNotNull(string("store")), requireNotNull(string("key")))
 

@@ -73,6 +73,7 @@ internal class Replica(private val core: Core) {
             val own = lock.objects("holders").find { it.string("owner") == old.self }
             own?.long("fence")?.let { grants[lock.toPlace()] = it }
         }
+        if (old.self == null) core.connection.observes(pages.firstOrNull()?.string("session"))
         pages.clear()
         this.rev = rev
         val changes = (old.stores.keys + stores.keys).flatMap { name ->
@@ -127,6 +128,12 @@ internal class Replica(private val core: Core) {
                 // The sender gets a kept message for its list, even if it has not asked for an echo.
                 val isOwn = "id" in event && message.from.peer == core.state.value.self
                 if (!isOwn || event.flag("echo")) core.deliver(message)
+            }
+
+            "session" -> if (core.state.value.self == null) {
+                // The data of a session ends with it, without an event for each key.
+                if (state == "ended") rev?.let(::replace)
+                core.connection.observes(event.string("session").takeIf { state != "ended" })
             }
 
             "peer" -> core.presence.peerChanged(event.obj("peer")?.string("peer"), state)

@@ -29,6 +29,12 @@ public class RoomOptions internal constructor() {
     /** How long a disconnected peer stays. It applies only if this client starts the session and may `open` rooms. */
     public var grace: Duration? = null
 
+    /** Makes the room persistent: its data stays when everybody has left. It needs the `open` permission. */
+    public var lasting: Boolean = false
+
+    /** Watches the room without becoming a peer. An observer can write and send, but has no locks or claims. */
+    public var observe: Boolean = false
+
     /** How many messages each topic keeps for late joiners. It applies only if this client may `open` rooms. */
     public var keep: Map<String, Int>? = null
 
@@ -90,5 +96,7 @@ public class RoomOptions internal constructor() {
         "profile" to profile,
         "grace_ms" to grace?.inWholeMilliseconds,
         "keep" to keep,
+        "lasting" to true.takeIf { lasting },
+        "observe" to true.takeIf { observe },
     ) + watch.hello()
 }

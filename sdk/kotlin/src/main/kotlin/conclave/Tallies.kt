@@ -38,7 +38,10 @@ internal class Tallies(private val core: Core) {
         }
         begun.invokeOnCompletion { if (it != null) tally.results.close() }
         try {
-            for (result in tally.results) emit(result)
+            for (result in tally.results) {
+                leaveRoomThread()
+                emit(result)
+            }
         } finally {
             core.scope.launch { stop(tally) }
         }
@@ -80,8 +83,6 @@ internal class Tallies(private val core: Core) {
     }
 
     fun receive(id: Long?, result: JsonObject) {
-        // A node that waits for more changes has nothing newer than the last result.
-        if (result.string("withheld") == "min_changes") return
         val tally = result.obj("counts")?.let { counts ->
             val (other, total) = listOf("other", "total").map { result.getValue(it).jsonPrimitive.int }
             Tally(counts.mapValues { it.value.jsonPrimitive.int }, other, total, result.long("rev") ?: 0)

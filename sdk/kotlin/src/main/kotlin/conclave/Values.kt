@@ -9,6 +9,7 @@ import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonNull
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.json.JsonPrimitive
+import kotlin.math.abs
 
 /** Converts between the application's types and JSON. */
 internal class Values(private val json: Json) {
@@ -31,54 +32,41 @@ internal class Values(private val json: Json) {
         val kind = serializer.descriptor.kind
         val wantsUnquoted = kind is PrimitiveKind && kind != PrimitiveKind.STRING && kind != PrimitiveKind.CHAR
         require(!(wantsUnquoted && value is JsonPrimitive && value.isString)) { "it is a string" }
-        json.decodeFromJsonElement(serializer, value)
+        json.decodeFromJsonElement(serializer, value).also {
+            val seen = if (isHuge(value)) runCatching { encode(name, serializer, it) }.getOrNull() else null
+            require(seen == null || !isWrapped(value, seen)) { "it has a number that is too large" }
+        }
     } catch (e: RuntimeException) {
         throw ConclaveException("wrong_type", "the value of \"$name\" has another type: ${e.message}", cause = e)
     }
 
-    /** Runs [transform] on a stored value, without damaging the parts that the type [T] cannot hold. */
-    fun <T> change(
-        key: String,
-        serializer: KSerializer<T>,
-        old: JsonElement?,
-        transform: (T?) -> T,
-    ): Pair<T, JsonElement> {
-        val decoded = decode(key, serializer, old)
-        val seen = decoded?.let { encode(key, serializer, it) }
-        if (isRounded(old, seen)) {
-            throw ConclaveException("wrong_type", "\"$key\" has a number that this type would round: use JsonElement")
-        }
-        val result = transform(decoded)
-        return result to restore(old, seen, encode(key, serializer, result))
+    /** Encodes a value that replaces [stored], with the parts of that which the type [T] cannot see. */
+    fun <T> replace(key: String, serializer: KSerializer<T>, stored: JsonElement?, value: T): JsonElement {
+        val new = encode(key, serializer, value)
+        val seen = stored?.takeIf { value !is JsonElement }?.let { asSeen(serializer, it) } ?: return new
+        return Hidden(key).restore(stored, seen, new)
     }
 
-    private fun isRounded(old: JsonElement?, seen: JsonElement?): Boolean = when {
-        old is JsonObject && seen is JsonObject -> old.any { isRounded(it.value, seen[it.key]) }
-
-        old is JsonArray && seen is JsonArray ->
-            old.size == seen.size &&
-                old.indices.any { isRounded(old[it], seen[it]) }
-
-        old is JsonPrimitive && seen is JsonPrimitive && old != seen && !old.isString -> {
-            val (a, b) = listOf(old, seen).map { it.content.toBigDecimalOrNull() }
-            a != null && b != null && a.compareTo(b) != 0
-        }
-
-        else -> false
+    /** Returns what remains of a value after a round trip through the type [T], or `null` if it is not a [T]. */
+    fun <T> asSeen(serializer: KSerializer<T>, value: JsonElement): JsonElement? = try {
+        decode("", serializer, value)?.let { encode("", serializer, it) }
+    } catch (_: ConclaveException) {
+        null
     }
+}
 
-    /** Keeps the stored form of everything that is the same in [seen] and [new], and the fields that neither has. */
-    private fun restore(old: JsonElement?, seen: JsonElement?, new: JsonElement): JsonElement = when {
-        old != null && new == seen -> old
+/** Reports whether a value has a number of 2^63 or more, which the library may wrap around when it reads an integer. */
+private fun isHuge(value: JsonElement): Boolean = when (value) {
+    is JsonObject -> value.values.any(::isHuge)
+    is JsonArray -> value.any(::isHuge)
+    is JsonPrimitive -> !value.isString && abs(value.content.toDoubleOrNull() ?: 0.0) >= Long.MAX_VALUE.toDouble()
+}
 
-        old is JsonObject && seen is JsonObject && new is JsonObject ->
-            JsonObject(new.mapValues { restore(old[it.key], seen[it.key], it.value) } + (old - seen.keys - new.keys))
+private fun isWrapped(stored: JsonElement, seen: JsonElement?): Boolean = when (stored) {
+    is JsonObject -> stored.any { isWrapped(it.value, (seen as? JsonObject)?.get(it.key)) }
 
-        old is JsonArray && seen is JsonArray && new is JsonArray && old.size == seen.size -> {
-            val originals = seen.indices.groupByTo(HashMap(), { seen[it] }, { old[it] })
-            JsonArray(new.map { originals[it]?.removeFirstOrNull() ?: it })
-        }
+    is JsonArray -> seen is JsonArray && seen.isNotEmpty() && stored.any { item -> seen.all { isWrapped(item, it) } }
 
-        else -> new
-    }
+    is JsonPrimitive -> isHuge(stored) &&
+        seen?.number?.let { abs(it.toDouble() / stored.content.toDouble() - 1) > 1e-6 } == true
 }

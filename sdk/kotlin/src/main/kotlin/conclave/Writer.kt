@@ -2,44 +2,75 @@ package conclave
 
 import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.channels.Channel
+import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.delay
+import kotlinx.coroutines.ensureActive
 import kotlinx.coroutines.launch
 import kotlinx.serialization.json.JsonObject
 import kotlin.random.Random
 import kotlin.time.Duration
 
+/** For how long a write may be held back so that keys are listed in the order of their creation. See [Batch]. */
+private const val ORDER_PATIENCE = 250L
+
 /**
  * A call in the queue of writes.
  *
+ * @property guards the locks that must be held when the write is applied.
+ * @property mayShare whether it may go in one transaction with its neighbours.
  * @property collapses equal for neighbouring plain `set`s of which only the last has to be sent.
- * @property isConditional after a conflict, the request is built and sent again.
- * @property build makes the request from the current local copy, or returns `null` if there is nothing to send.
+ * @property reads the key whose value [build] must know.
+ * @property isConditional after a conflict, the request is built and sent again, up to [maxConflicts] times.
+ * @property build makes the request from the local copy and the batch so far, or returns `null` if there is none.
  */
 internal class Write(
     val timeout: Duration,
+    val guards: List<Guard> = emptyList(),
+    var mayShare: Boolean = false,
     val collapses: Any? = null,
+    val reads: Place? = null,
     val isConditional: Boolean = false,
+    val maxConflicts: Int? = null,
     val isForLock: Boolean = false,
-    val build: () -> JsonObject?,
+    val build: (Batch) -> JsonObject?,
 ) {
+    private val begun = Clock.now()
+    val age get() = Clock.now() - begun
+
     /** Cancelling it withdraws a write that was not sent yet. */
     val done = CompletableDeferred<Unit>()
+
+    /** The response to the request that the write was part of. */
     var response: JsonObject? = null
     var isSent = false
     var refusal: ConclaveException? = null
+    var conflicts = 0
+
+    /** It has had a conflict, and begins a batch so that earlier writes do not wait for its next one. */
+    val leads get() = conflicts > 0
+
+    /** It gives up before its deadline, at which a request would be in flight and its outcome unknown. */
+    val isOutOfAttempts
+        get() = maxConflicts != null && (conflicts >= maxConflicts || age > timeout.inWholeMilliseconds * 0.75)
 }
 
-/** The queue of a room's writes. One is in flight at a time, so a refused write is never overtaken. */
+/**
+ * The queue of a room's writes. One request is in flight at a time, so a refused write is never overtaken. The writes
+ * that wait meanwhile go together as the next request.
+ */
 internal class Writer(private val core: Core) {
     private val queue = ArrayDeque<Write>()
     private val arrivals = Channel<Unit>(Channel.CONFLATED)
     private var attempts = 0
 
+    /** The last write was refused. The next goes alone, because it is likely to be refused too. */
+    private var isWary = false
+
     /** Why no more writes are accepted. */
     var ended: ConclaveException? = null
 
     fun add(write: Write) {
-        ended?.let {
+        (ended ?: write.guards.find { it.isLost }?.lost())?.let {
             write.done.completeExceptionally(it)
             return
         }
@@ -83,51 +114,77 @@ internal class Writer(private val core: Core) {
                 arrivals.receive()
                 continue
             }
-            val alone = first.collapses == null
-            send(if (alone) listOf(first) else queue.takeWhile { it.collapses == first.collapses && it.done.isActive })
-        }
-    }
-
-    /** Sends the last of these writes, which stands for all of them. */
-    private suspend fun send(writes: List<Write>) {
-        val write = writes.lastOrNull() ?: return
-        val sentAt = Clock.now()
-        val request = try {
-            write.build()?.let { core.requests.start(it, Lifetime.SESSION) }
-        } catch (e: Throwable) {
-            write.done.completeExceptionally(e) // The application's function may throw anything.
-            return
-        }
-        try {
-            if (request != null) {
-                writes.forEach { it.isSent = true }
-                write.response = request.response.await()
-                core.lease.confirm(sentAt)
-                // The event precedes the response, except after a reset: then the snapshot has the write.
-                if (core.replica.rev == null) core.awaitReady()
+            try {
+                gather(first)?.let { send(it) } ?: first.done.complete(Unit)
+            } catch (e: Throwable) {
+                currentCoroutineContext().ensureActive()
+                first.done.completeExceptionally(e) // The application's function may throw anything.
             }
-            attempts = 0
-            writes.forEach { it.done.complete(Unit) }
-        } catch (e: ConclaveException) {
-            refused(writes, e)
         }
     }
 
-    private suspend fun refused(writes: List<Write>, error: ConclaveException) {
+    private fun gather(first: Write): Batch? {
+        first.guards.find { it.isLost }?.let { throw it.lost() }
+        val batch = Batch(core.state.value, keepsOrder = first.age < ORDER_PATIENCE)
+        batch.begin(first, first.build(batch) ?: return null)
+        if (!isWary) queue.asSequence().drop(1).filter { it.done.isActive }.all(batch::offer)
+        return batch
+    }
+
+    private suspend fun send(batch: Batch) {
+        val writes = batch.writes
+        val sentAt = Clock.now()
+        try {
+            val request = core.requests.start(batch.request(), Lifetime.SESSION)
+            writes.forEach { it.isSent = true }
+            val response = request.response.await()
+            core.lease.confirm(sentAt)
+            if ("applied" in response && !response.flag("applied")) throw conditionFailed(batch)
+            // The event precedes the response, except after a reset: then the snapshot has the write.
+            if (core.replica.rev == null) core.awaitReady()
+            attempts = 0
+            isWary = false
+            for (write in writes) {
+                write.response = response
+                write.done.complete(Unit)
+            }
+        } catch (e: ConclaveException) {
+            refused(batch, e)
+        }
+    }
+
+    private fun conditionFailed(batch: Batch): ConclaveException {
+        val step = batch.steps[0]
+        if (step.body.string("do") != "txn") return step.writes[0].guards.run { find { it.isLost } ?: last() }.lost()
+        return ConclaveException("conflict", "others have changed what this transaction has read")
+    }
+
+    private suspend fun refused(batch: Batch, error: ConclaveException) {
+        val writes = batch.writes
         if (error.retry == Retry.UNKNOWN || error.code == "unknown_outcome") {
             return writes.forEach { it.done.completeExceptionally(error) }
         }
-        for (write in writes) {
-            write.isSent = false
-            write.refusal = error
-        }
+        writes.forEach { it.isSent = false }
+        val step = batch.steps.singleOrNull() ?: error.details.long("index")?.let { batch.steps.getOrNull(it.toInt()) }
+        val cause = step?.writes?.last()
         if (error.retry == Retry.SAFE) {
+            writes.forEach { it.refusal = error }
             delay(error.retryAfter + 1 + backoff(minOf(attempts++, 4)))
-        } else if (error.code == "conflict" && writes.last().isConditional) {
-            if (++attempts > 2) delay(Random.nextLong(5L shl minOf(attempts, 7)))
+        } else if (error.code == "conflict" && cause?.isConditional == true) {
+            cause.refusal = error
+            cause.conflicts++
+            if (cause.isOutOfAttempts) {
+                cause.done.completeExceptionally(ConclaveException(error.code, error.message, Retry.SAFE))
+            } else if (cause.conflicts > 2) {
+                delay(Random.nextLong(5L shl minOf(cause.conflicts, 7)))
+            }
+        } else if (batch.steps.size > 1) {
+            // Nothing was applied. Only a request of its own tells how a write would have ended alone.
+            (cause?.let(::listOf) ?: writes).forEach { it.mayShare = false }
         } else {
             // The writes that it stood for stay in the queue, and get their own chance.
             attempts = 0
+            isWary = writes.size == 1
             writes.last().done.completeExceptionally(error)
         }
     }

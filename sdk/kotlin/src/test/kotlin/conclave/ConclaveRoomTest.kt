@@ -37,7 +37,7 @@ class ConclaveRoomTest {
         assertEquals(Poll(2, 1.5), room.change<Poll>("poll") { it!!.copy(votes = 2) })
         assertEquals("""{"votes":2,"price":1.50,"id":12345678901234567890123}""", room.entry("poll")?.value?.toText())
         room.set("ids", listOf(9007199254740993))
-        assertRefused("wrong_type", "round") { room.change<List<Double>>("ids") { it.orEmpty() + 1.0 } }
+        assertRefused("wrong_type", "round") { room.change<List<Double>>("ids") { ids -> ids!!.map { it + 2 } } }
     }
 
     @Test

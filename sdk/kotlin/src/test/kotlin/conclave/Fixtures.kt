@@ -11,6 +11,8 @@ import kotlinx.coroutines.withTimeout
 import org.junit.jupiter.api.Assertions.assertEquals
 import org.junit.jupiter.api.Assertions.assertTrue
 import org.junit.jupiter.api.fail
+import java.net.HttpURLConnection
+import java.net.URL
 import java.util.UUID
 import kotlin.time.Duration.Companion.seconds
 
@@ -30,6 +32,13 @@ class RoomTest(scope: CoroutineScope) : CoroutineScope by scope {
         writeTimeout = 60.seconds
         configure()
     }.also { rooms += it }
+
+    /** Takes a lock away from its holder, as an operator would. It blocks the thread. */
+    fun breakLock(key: String) {
+        val request = URL("$server/v1/rooms/$roomName/locks/default/$key?break=true").openConnection()
+        (request as HttpURLConnection).requestMethod = "DELETE"
+        request.inputStream.close()
+    }
 
     /** Starts collecting before it returns. */
     fun <T> Flow<T>.record() = Channel<T>(Channel.UNLIMITED).also { items ->

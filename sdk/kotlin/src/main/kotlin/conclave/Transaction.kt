@@ -1,0 +1,127 @@
+package conclave
+
+import kotlinx.serialization.KSerializer
+import kotlinx.serialization.json.JsonElement
+import kotlinx.serialization.json.JsonObject
+import kotlinx.serialization.serializer
+import kotlin.time.Duration
+
+/** What the block of [ConclaveStore.transact] reads and writes. Reads include the block's own earlier writes. */
+public interface Transaction {
+    /** Returns a key's value, or `null` if the key is absent. */
+    public fun <T> get(key: String, serializer: KSerializer<T>): T?
+
+    /** Returns the values under a prefix, oldest first. The block runs again if any key under the prefix changes. */
+    public fun <T> entries(prefix: String, serializer: KSerializer<T>): Map<String, T>
+
+    /** Replaces a value. If the block has read the key, what [T] cannot see is kept, as in `change`. */
+    public fun <T> set(key: String, serializer: KSerializer<T>, value: T, ttl: Duration? = null, bind: Boolean = false)
+
+    /** Deletes a key. An absent key is not an error. */
+    public fun delete(key: String)
+
+    /** Deletes all keys under a prefix. Keys that the block sets afterwards are kept. */
+    public fun deletePrefix(prefix: String)
+}
+
+/** See [Transaction.get]. */
+public inline fun <reified T> Transaction.get(key: String): T? = get(key, serializer<T>())
+
+/** See [Transaction.entries]. */
+public inline fun <reified T> Transaction.entries(prefix: String): Map<String, T> = entries(prefix, serializer<T>())
+
+/** See [Transaction.set]. */
+public inline fun <reified T> Transaction.set(
+    key: String,
+    value: T,
+    ttl: Duration? = null,
+    bind: Boolean = false,
+): Unit = set(key, serializer<T>(), value, ttl, bind)
+
+/** One run of a transaction's block, on the local copy at one revision. */
+internal class Draft(private val core: Core, private val store: String, private val fences: Map<Place, Long>) :
+    Transaction {
+    private val stored = core.state.value.stores[store].orEmpty()
+    private val read = LinkedHashSet<String>()
+    private val listed = LinkedHashSet<String>()
+    private val cleared = LinkedHashSet<String>()
+
+    /** The last operation on each key. */
+    private val written = LinkedHashMap<String, JsonObject>()
+
+    @Volatile private var isOver = false
+
+    override fun <T> get(key: String, serializer: KSerializer<T>): T? {
+        checkOpen()
+        if (!isOverwritten(key)) read += core.watch.checkKey(Place(store, key)).key
+        return core.values.decode(key, serializer, current(key))
+    }
+
+    override fun <T> entries(prefix: String, serializer: KSerializer<T>): Map<String, T> {
+        checkOpen()
+        core.watch.checkKey(Place(store, "$prefix*"))
+        listed += prefix
+        val keys = under(prefix).sortedWith(oldestFirst).map { it.key } + written.keys.filter { it.startsWith(prefix) }
+        return keys.mapNotNull { key -> current(key)?.let { key to core.values.decodeValue(key, serializer, it) } }
+            .toMap()
+    }
+
+    override fun <T> set(key: String, serializer: KSerializer<T>, value: T, ttl: Duration?, bind: Boolean) {
+        val old = current(key).takeIf { key in read || listed.any(key::startsWith) }
+        write("put", key, "value" to core.values.replace(key, serializer, old, value), *lifetime(ttl, bind))
+    }
+
+    override fun delete(key: String) = write("delete", key)
+
+    override fun deletePrefix(prefix: String) {
+        checkOpen()
+        written.keys.removeAll { it.startsWith(prefix) }
+        cleared += prefix
+    }
+
+    /** Runs the block. Whoever keeps the draft beyond that gets an error. */
+    fun <T> runOnce(block: (Transaction) -> T): T = try {
+        block(this)
+    } finally {
+        isOver = true
+    }
+
+    /** Returns the request, or `null` if the block has neither read nor written. */
+    fun request(): JsonObject? {
+        val lists = listed.map { prefix ->
+            val entries = under(prefix)
+            val newest = entries.maxOfOrNull { it.rev } ?: 0
+            fields("store" to store, "prefix" to prefix, "count" to entries.size, "max_rev" to newest)
+        }
+        val keys = read.filter { listed.none(it::startsWith) }.map { Place(store, it).condition(unchanged(stored[it])) }
+        val deletions = cleared.map { prefix ->
+            val held = fences.filterKeys { it.store == store && it.key.startsWith(prefix) }.mapKeys { it.key.key }
+            fields("do" to "delete", "store" to store, "prefix" to prefix, "fences" to held.ifEmpty { null })
+        }
+        val (conditions, operations) = lists + keys to deletions + written.values
+        return if (conditions.isEmpty() && operations.isEmpty()) null else transaction(conditions, operations)
+    }
+
+    private fun write(verb: String, key: String, vararg more: Pair<String, Any?>) {
+        checkOpen()
+        val place = Place(store, key)
+        written[key] = place.request(verb, "fence" to fences[place], *more)
+    }
+
+    private fun under(prefix: String) = stored.values.filter { it.key.startsWith(prefix) }
+
+    private fun isOverwritten(key: String) = key in written || cleared.any(key::startsWith)
+
+    private fun current(key: String): JsonElement? =
+        if (isOverwritten(key)) written[key]?.get("value") else stored[key]?.value
+
+    private fun checkOpen() {
+        if (isOver) throw badRequest("the transaction is over: use it only inside its block")
+    }
+}
+
+internal fun transaction(conditions: List<JsonObject>, operations: List<JsonObject>) =
+    fields("do" to "txn", "if" to conditions.ifEmpty { null }, "then" to operations)
+
+internal fun lifetime(ttl: Duration?, bind: Boolean): Array<Pair<String, Any?>> =
+    arrayOf("ttl_ms" to ttl?.inWholeMilliseconds, "bind" to true.takeIf { bind })

@@ -1,0 +1,63 @@
+package conclave
+
+import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.Dispatchers
+import kotlinx.coroutines.Job
+import kotlinx.coroutines.async
+import kotlinx.coroutines.ensureActive
+import kotlinx.coroutines.withContext
+import org.junit.jupiter.api.Assertions.assertEquals
+import org.junit.jupiter.api.Assertions.assertNull
+import org.junit.jupiter.api.Assertions.assertTrue
+import org.junit.jupiter.api.Test
+import org.junit.jupiter.api.fail
+
+class LockTest {
+    @Test
+    fun `a block that never suspends is cancelled when its lock is lost`() = roomTest {
+        val room = join()
+        for (context in listOf(coroutineContext, Dispatchers.Unconfined)) {
+            assertRefused("stale_fence", "stage") {
+                withContext(context) {
+                    room.lock("stage") {
+                        breakLock("stage")
+                        repeat(6_000) {
+                            ensureActive()
+                            Thread.sleep(10)
+                        }
+                        fail("the block was not cancelled")
+                    }
+                }
+            }
+        }
+    }
+
+    @Test
+    fun `only the handle carries the fence, and only until the block ends`() = roomTest {
+        val room = join()
+        val leaked = room.withLock("order") { held ->
+            held.set("order", 1)
+            held.store("shop").add("sold", 1)
+            held.withLock("stock") { both -> both.transact { it.set("stock", it.get<Int>("order")) } }
+            assertRefused("locked", "is locked") { room.set("order", 2) }
+            held
+        }
+        assertRefused("stale_fence", "order") { leaked.set("other", 1) }
+        assertEquals(listOf(1, 1), listOf(room.get<Int>("stock"), room.store("shop").get<Int>("sold")))
+        assertNull(room.entry("other"))
+    }
+
+    @Test
+    fun `a nested lock fails if the block waits for it, and warns if it may`() = roomTest {
+        val room = join()
+        val errors = room.errors.record()
+        val queued = CompletableDeferred<Job>()
+        room.withLock("k") {
+            assertRefused("bad_request", "not reentrant") { room.withLock("other") { room.lock("k") {} } }
+            queued.complete(async(Job()) { room.withLock("k") { it.set("k", 1) } })
+            assertTrue("not reentrant" in errors.receive().message)
+        }
+        queued.await().join()
+        assertEquals(1, room.get<Int>("k"))
+    }
+}
