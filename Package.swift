@@ -13,16 +13,12 @@ let package = Package(
     .target(name: "Conclave", path: "sdk/swift/Sources/Conclave"),
     .target(name: "ConclaveRealtimeKit", dependencies: ["Conclave"], path: "sdk/swift/Sources/ConclaveRealtimeKit"),
     .executableTarget(name: "Example", dependencies: ["Conclave"], path: "sdk/swift/Example"),
+    .testTarget(name: "ConclaveTests", dependencies: ["ConclaveRealtimeKit"], path: "sdk/swift/Tests/ConclaveTests"),
   ]
 )
 
-// The tests and the conformance driver use Linux's sockets.
+// The conformance suite runs on Linux.
 #if os(Linux)
-  package.targets += [
-    .target(name: "TCPWebSocket", dependencies: ["Conclave"], path: "sdk/swift/Tests/TCPWebSocket"),
-    .executableTarget(name: "Driver", dependencies: ["TCPWebSocket"], path: "sdk/scenarios/drivers/swift"),
-    .testTarget(
-      name: "ConclaveTests", dependencies: ["ConclaveRealtimeKit", "TCPWebSocket"],
-      path: "sdk/swift/Tests/ConclaveTests"),
-  ]
+  package.targets.append(
+    .executableTarget(name: "Driver", dependencies: ["Conclave"], path: "sdk/scenarios/drivers/swift"))
 #endif

@@ -12,7 +12,7 @@ async let first = ada.change("votes") { (votes: Int?) in (votes ?? 0) + 1 }
 async let second = bob.change("votes") { (votes: Int?) in (votes ?? 0) + 1 }
 print("votes:", try await max(first, second))
 
-try await ada.withLock("stage") { _ in try await ada.set("stage", "Ada") }
+try await ada.withFencedLock("stage") { lock in try await lock.store.set("stage", "Ada") }
 for await case let speaker? in bob.values("stage", as: String.self) {
   print("on stage:", speaker)
   break

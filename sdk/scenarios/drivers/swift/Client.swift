@@ -1,6 +1,5 @@
 import Conclave
 import Foundation
-import TCPWebSocket
 
 /// One client of a scenario. Tasks on the main actor start in order, so its calls reach the room in order.
 @MainActor
@@ -10,6 +9,7 @@ final class Client {
   private final class Scope {
     var task: Task<Void, Never>?
     var isHeld = false
+    var handle: HeldLock?
     let (unlocked, unlock) = AsyncStream.makeStream(of: Void.self)
   }
 
@@ -65,6 +65,12 @@ final class Client {
     switch verb {
     case "wake": room.wake()
     case "read": return result(try store.value(key, as: JSONValue.self))
+    case "read_float": return result(try JSONValue(encoding: store.value(key, as: Double.self)))
+    case "clock": return ["offset_ms": JSONValue(Int(room.time.timeIntervalSinceNow * 1000))]
+    case "add":
+      let timeout = call["deadline_ms"]?.double.map { $0 / 1000 }
+      let sum = try await store.add(key, value(of: call).double ?? 0, timeout: timeout)
+      return JSONValue(fields: [("value", text(store[key])), ("sum", sum)])
     case "peer_count": return ["count": JSONValue(room.peerCount)]
     case "tally": follow(room.tally(call["prefix"]?.string ?? ""), prefix: call["prefix"])
     case "kept": return result(JSONValue(try room.kept(topic).map(\.data)))
@@ -92,13 +98,14 @@ final class Client {
     case "mine": return ["mine": JSONValue(room.claimState(key) == .mine)]
     case "time_writes": return ["p50_us": JSONValue(try await timeWrites(room, key, count: call["count"]?.int ?? 1))]
     default:
-      try await write(verb, call, to: key, in: store)
+      let handle = call["under"]?.string.flatMap { scopes[$0]?.first(where: \.isHeld)?.handle }
+      try await write(verb, call, to: key, in: handle?.store ?? store)
       return result(store[key])
     }
     return [:]
   }
 
-  private func write(_ verb: String, _ call: JSONValue, to key: String, in store: ConclaveStore) async throws {
+  private func write(_ verb: String, _ call: JSONValue, to key: String, in store: any SharedStore) async throws {
     let timeout = call["deadline_ms"]?.double.map { $0 / 1000 }
     switch verb {
     case "set" where call["value"] == "NaN": try await store.set(key, Double.nan)
@@ -107,7 +114,9 @@ final class Client {
     case "update": try await store.update(key, value(of: call), timeout: timeout)
     case "append": try await store.append(key, value(of: call).array ?? [], timeout: timeout)
     case "remove": try await store.remove(key, value(of: call).array ?? [], timeout: timeout)
-    case "add": try await store.add(key, value(of: call).double ?? 0, timeout: timeout)
+    case "scale":
+      let factor = call["factor"]?.double ?? 1
+      try await store.change(key, timeout: timeout) { (old: Double?) in (old ?? 0) * factor }
     case "change":
       let plus = call["plus"]?.int ?? 0
       if let field = call["field"]?.string {
@@ -129,7 +138,7 @@ final class Client {
       keys: call["keys"]?.array?.compactMap(\.string), peerCount: call["peer_count"] == true,
       interval: call["interval_ms"]?.double.map { $0 / 1000 })
     let options = ConclaveRoom.Options(
-      name: call["name"]?.string, joinTimeout: 120, writeTimeout: 120, transport: TCPTransport(), watch: watch)
+      name: call["name"]?.string, joinTimeout: 120, writeTimeout: 120, watch: watch)
     let servers = call["servers"]?.array?.compactMap(\.string) ?? []
     let start = now()
     let room = try await ConclaveRoom.join(call["room"]?.string ?? "", servers: servers, options: options) {
@@ -185,16 +194,26 @@ final class Client {
     let key = call["key"]?.string ?? ""
     defer { scopes[key]?.removeAll { $0 === scope } }
     guard let room else { throw ConclaveError(.badRequest, "the client has not joined") }
+    let wait = (call["wait_ms"]?.double ?? .infinity) / 1000
     do {
-      try await room.withLock(key, wait: (call["wait_ms"]?.double ?? .infinity) / 1000) { @MainActor lock in
-        scope.isHeld = true
-        self.respond(to: call, ["fence": JSONValue(lock.fence)])
-        for await _ in scope.unlocked {}
-        if Task.isCancelled { self.notify("lost", [("key", JSONValue(key))]) }
+      if call["fenced"] == true {
+        try await room.withFencedLock(key, wait: wait) { lock in
+          scope.handle = lock
+          await self.hold(call, scope, fence: lock.fence)
+        }
+      } else {
+        try await room.withLock(key, wait: wait) { await self.hold(call, scope, fence: $0.fence) }
       }
     } catch {
       if !scope.isHeld { throw error }
     }
+  }
+
+  private func hold(_ call: JSONValue, _ scope: Scope, fence: Int) async {
+    scope.isHeld = true
+    respond(to: call, ["fence": JSONValue(fence)])
+    for await _ in scope.unlocked {}
+    if Task.isCancelled { notify("lost", [("key", call["key"])]) }
   }
 
   private func report(_ status: String, _ error: ConclaveError?, _ newPeer: Bool = false, _ newSession: Bool = false) {

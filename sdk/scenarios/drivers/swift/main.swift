@@ -1,7 +1,6 @@
 // The conformance driver of the Swift client. See sdk/scenarios/README.md for its protocol.
 import Conclave
 import Foundation
-import TCPWebSocket
 
 let (calls, input) = AsyncStream.makeStream(of: JSONValue.self)
 Thread.detachNewThread { [input] in
@@ -22,5 +21,5 @@ for client in clients.values { await client.finish() }
 
 // The process would end regardless of sockets that stay open, so wait for them.
 await withCheckedContinuation { continuation in
-  TCPTransport.sockets.notify(queue: .main) { continuation.resume() }
+  LinuxSocket.threads.notify(queue: .main) { continuation.resume() }
 }

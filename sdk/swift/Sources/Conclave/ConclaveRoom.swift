@@ -49,8 +49,11 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
   /// Returns another store of this room. A store exists as soon as it has a key.
   public func store(_ name: String) -> ConclaveStore { ConclaveStore(core: core, storeName: name) }
 
-  /// This client's peer id. It changes if the room comes back as a new peer.
+  /// This client's peer id. It changes if the room comes back as a new peer, and is empty for an observer.
   public var peerID: String { core.sync { core.peerID } }
+
+  /// The servers' time, which is the same for all clients whatever their own clocks show.
+  public var time: Date { core.sync { core.clock.time } }
 
   /// Everybody in the room, including this client, in the order in which they joined.
   public var peers: [Peer] {
@@ -59,7 +62,7 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
 
   /// Returns the current ``peers``, and then each change.
   public func peerUpdates() -> AsyncStream<[Peer]> {
-    core.states(of: [.peers], read: { _ in self.peers }, convert: { $0 })
+    core.states(of: [.peers], read: { _ in self.peers })
   }
 
   /// The number of peers, including this client. It is also available with ``Watch/peerCount``.
@@ -67,24 +70,24 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
 
   /// Returns the current ``peerCount``, and then each change.
   public func peerCountUpdates() -> AsyncStream<Int> {
-    core.states(of: [.peers], read: { _ in self.peerCount }, convert: { $0 })
+    core.states(of: [.peers], read: { _ in self.peerCount })
   }
 
   /// Removes a peer from the room. Its user is also banned, unless `bar` is false.
   public func removePeer(_ id: String, bar: Bool = true, isolation: isolated (any Actor)? = #isolation) async throws {
     let request: JSONValue = ["do": "remove_peer", "peer": JSONValue(id), "bar": JSONValue(bar)]
-    try await write(timeout: nil, isolation: isolation) { request }
+    try await write(timeout: nil, isolation: isolation) { _ in request }
   }
 
   /// Gives a peer another role.
   public func setRole(_ id: String, _ role: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let request: JSONValue = ["do": "set_role", "peer": JSONValue(id), "role": JSONValue(role)]
-    try await write(timeout: nil, isolation: isolation) { request }
+    try await write(timeout: nil, isolation: isolation) { _ in request }
   }
 
   /// Ends the session, which deletes its data and closes the room for everybody.
   public func end(isolation: isolated (any Actor)? = #isolation) async throws {
-    try await write(timeout: nil, isolation: isolation) { ["do": "end"] }
+    try await write(timeout: nil, isolation: isolation) { _ in ["do": "end"] }
   }
 
   /// The state of the connection.
@@ -108,14 +111,14 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
     _ topic: String, _ data: some Encodable, to recipients: Recipients? = nil, timeout: TimeInterval? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    let request = try Self.message(topic, data, recipients)
-    try await write(timeout: timeout, isolation: isolation) { request }
+    let request = try message(topic, data, recipients)
+    try await write(Writer.Traits(mayShare: true), timeout: timeout, isolation: isolation) { _ in request }
   }
 
   /// Sends a message that may be lost, such as a reaction. It is dropped if there is no connection.
   /// If the servers refuse it, the error goes to ``errors()``.
   public func sendEphemeral(_ topic: String, _ data: some Encodable, to recipients: Recipients? = nil) throws {
-    var request = try Self.message(topic, data, recipients)
+    var request = try message(topic, data, recipients)
     request["ephemeral"] = true
     core.sync {
       core.requests.send(request, .once) { [core] result in
@@ -124,9 +127,9 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
     }
   }
 
-  private static func message(_ topic: String, _ data: some Encodable, _ recipients: Recipients?) throws -> JSONValue {
+  private func message(_ topic: String, _ data: some Encodable, _ recipients: Recipients?) throws -> JSONValue {
     JSONValue(fields: [
-      ("do", "send"), ("topic", JSONValue(topic)), ("data", try JSONValue(encoding: data)), ("to", recipients?.wire),
+      ("do", "send"), ("topic", JSONValue(topic)), ("data", try coders.encode(data)), ("to", recipients?.wire),
     ])
   }
 
@@ -142,7 +145,7 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
 
   /// Shows the others a value that changes often, such as a cursor. It is not stored, and ends with this peer.
   public func setPresence(_ value: some Encodable) throws {
-    let value = try JSONValue(encoding: value)
+    let value = try coders.encode(value)
     core.sync { core.presence.set(value) }
   }
 
@@ -154,7 +157,7 @@ public final class ConclaveRoom: ConclaveStore, @unchecked Sendable {
   /// Returns the current ``presence``, and then each change.
   public func presenceUpdates() -> AsyncStream<[String: JSONValue]> {
     guard core.passes({ try $0.checkPresence() }) else { return .ended }
-    return core.states(of: [.presence], read: { $0.presence.others }, convert: { $0 })
+    return core.states(of: [.presence], read: { $0.presence.others })
   }
 
   /// Checks the connection now. Call it when the app comes to the foreground, and when the network changes.

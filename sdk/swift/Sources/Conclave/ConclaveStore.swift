@@ -11,10 +11,20 @@ public class ConclaveStore: @unchecked Sendable {
   // The class is unchecked only because ConclaveRoom inherits from it. It has no mutable state of its own.
   let core: Core
   let storeName: String
+  /// The locks that must be held for this handle's writes to be applied.
+  let guards: [Locks.Guard]
 
-  init(core: Core, storeName: String) {
+  init(core: Core, storeName: String, guards: [Locks.Guard] = []) {
     self.core = core
     self.storeName = storeName
+    self.guards = guards
+  }
+
+  var coders: ConclaveRoom.Coders { core.options.coders }
+
+  /// The fences that a write of each key carries if it is called now.
+  var fences: [Place: Int] {
+    core.sync { core.locks.fences }.merging(guards.map { ($0.turn.place, $0.fence) }) { _, own in own }
   }
 
   func place(_ key: String) -> Place { Place(store: storeName, key: Name(key)) }
@@ -38,11 +48,17 @@ public class ConclaveStore: @unchecked Sendable {
   /// - Precondition: The key is watched. ``value(_:as:)`` throws instead.
   public subscript(key: String) -> JSONValue? { core.sync { core.replica[requireWatched(key)]?.value } }
 
-  /// Returns the key's value as your own type, or `nil` if the key is absent. Throws `wrongType` if it does not fit,
-  /// and `badRequest` if the key is not watched.
+  /// Returns the key's value as your own type, or `nil` if the key is absent or `null`. Throws `wrongType` if it does
+  /// not fit, and `badRequest` if the key is not watched.
   public func value<Value: Decodable>(_ key: String, as type: Value.Type = Value.self) throws -> Value? {
     let place = try watched(key)
-    return try Self.decode(core.sync { core.replica[place]?.value }, key: key)
+    return try coders.decode(core.sync { core.replica[place]?.value }, key: key)
+  }
+
+  /// Returns the key's value with its author, or `nil` if the key is absent. Throws `badRequest` if it is not watched.
+  public func entry(_ key: String) throws -> Entry? {
+    let place = try watched(key)
+    return core.sync { core.replica[place] }
   }
 
   /// Reads a key's value from the servers. The read is linearizable, and also works for a key that is not watched.
@@ -51,8 +67,8 @@ public class ConclaveStore: @unchecked Sendable {
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Value? {
     let request = place(key).request("get")
-    let response = try await write(timeout: timeout, isolation: isolation) { request }
-    return try Self.decode(response["entry"]?["value"], key: key)
+    let response = try await write(timeout: timeout, isolation: isolation) { _ in request }
+    return try coders.decode(response["entry"]?["value"], key: key)
   }
 
   /// All watched keys with their values, as an object that is sorted by key.
@@ -63,7 +79,7 @@ public class ConclaveStore: @unchecked Sendable {
     return JSONValue(fields: sorted.map { ($0.key.text, $0.value.value) })
   }
 
-  /// Returns the key's current value, and then each change. The value is `nil` while the key is absent.
+  /// Returns the key's current value, and then each change. The value is `nil` while the key is absent or `null`.
   ///
   /// A consumer that falls behind skips to the newest value. A value of another type is skipped, and reported to
   /// ``ConclaveRoom/errors()``. So is a key that is not watched, and its stream ends at once.
@@ -72,22 +88,29 @@ public class ConclaveStore: @unchecked Sendable {
   ) -> AsyncStream<Value?> {
     let place = place(key)
     guard core.passes({ try $0.check(place) }) else { return .ended }
-    return core.states(
-      of: [.key(place)], read: { $0.replica[place]?.value }, convert: { try Self.decode($0, key: key) })
+    let stored = core.states(of: [.key(place)], read: { $0.replica[place]?.value })
+    // The consumer's task decodes, because that runs the app's code.
+    return AsyncStream { @Sendable [self] () async -> Value?? in
+      for await value in stored {
+        do { return .some(try coders.decode(value, key: key)) } catch { report(error) }
+      }
+      return nil
+    }
   }
 
   /// Returns the current ``contents``, and then each change.
   public func contentUpdates() -> AsyncStream<JSONValue> {
     guard core.passes({ try $0.check(store: storeName) }) else { return .ended }
-    return core.states(of: [.store(storeName)], read: { _ in self.contents }, convert: { $0 })
+    return core.states(of: [.store(storeName)], read: { _ in self.contents })
   }
 
-  /// Sets a key, whatever its value is. Of several `set`s of one key that wait in a row, only the last is sent.
+  /// Sets a key, whatever its value is. The entry is deleted after `ttl` seconds. Of several `set`s of one key that
+  /// wait in a row, only the last is sent.
   public func set(
-    _ key: String, _ value: some Encodable, timeout: TimeInterval? = nil,
+    _ key: String, _ value: some Encodable, ttl: TimeInterval? = nil, timeout: TimeInterval? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    try await write("put", key, [("value", JSONValue(encoding: value))], timeout, isolation)
+    try await write("put", key, [("value", coders.encode(value)), ("ttl_ms", JSONValue(ttl: ttl))], timeout, isolation)
   }
 
   /// Deletes a key. It is no error if the key is absent.
@@ -103,78 +126,39 @@ public class ConclaveStore: @unchecked Sendable {
     _ key: String, _ value: some Encodable, timeout: TimeInterval? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    try await write("update", key, [("value", JSONValue(encoding: value))], timeout, isolation)
+    try await write("update", key, [("value", coders.encode(value))], timeout, isolation)
   }
 
-  /// Appends items to an array. With `unique`, it appends only those that the array does not have.
+  /// Appends items to an array. With `unique`, it appends only those that the array does not have, as `remove` sees it.
   public func append(
     _ key: String, _ items: [some Encodable], unique: Bool = false, timeout: TimeInterval? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    let values = JSONValue(try items.map { try JSONValue(encoding: $0) })
-    try await write("append", key, [("values", values), ("unique", unique ? true : nil)], timeout, isolation)
+    if unique { return try await write("append", matching: items, in: key, timeout: timeout, isolation: isolation) }
+    try await write("append", key, [("values", JSONValue(items.map(coders.encode)))], timeout, isolation)
   }
 
-  /// Removes all items that equal one of these from an array.
+  /// Removes all items that equal one of these from an array, as far as their type can see. If the key is not watched,
+  /// they must be equal as JSON.
   public func remove(
     _ key: String, _ items: [some Encodable], timeout: TimeInterval? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    let values = JSONValue(try items.map { try JSONValue(encoding: $0) })
-    try await write("remove", key, [("values", values)], timeout, isolation)
+    try await write("remove", matching: items, in: key, timeout: timeout, isolation: isolation)
   }
 
-  /// Adds to a number, and returns the sum. An absent key counts as 0.
+  /// Adds to a number, and returns the sum, or `null` if this client may not read the key. An absent key counts as 0.
+  ///
+  /// Servers before 0.5.0 may not know the sum after a lost response. Then the call throws `unknownResult`, although
+  /// the amount was added.
   @discardableResult
   public func add<Number: Numeric & Codable>(
     _ key: String, _ amount: Number, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation
   ) async throws -> JSONValue {
-    try await write("add", key, [("by", JSONValue(encoding: amount))], timeout, isolation)["value"] ?? .null
-  }
-
-  /// Computes a key's new value from its current one, and returns the value that was written.
-  ///
-  /// This is a compare-and-set: if somebody else writes the key first, `transform` runs again with their value. So it
-  /// must be quick and have no side effects. If it throws, nothing is written.
-  ///
-  /// Fields that `Value` does not have are dropped; use ``JSONValue`` to keep them. If `Value` would round a stored
-  /// number, the call throws `wrongType`.
-  @discardableResult
-  public func change<Value: Codable & Sendable>(
-    _ key: String, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation,
-    _ transform: @escaping @Sendable (Value?) throws -> Value
-  ) async throws -> Value {
-    let place = try watched(key)
-    return try await core.perform(isolation: isolation) { [core] (call: Call<Value>) in
-      let fence = core.locks.fences[place].map { JSONValue($0) }
-      var written: Value?
-      let inner = Call<JSONValue> { result in
-        if case .failure(let error) = result { call.fail(error) } else if let written { call.succeed(written) }
-      }
-      call.onCancel = { inner.onCancel?() }
-      let write = Writer.Write(inner, timeout: timeout ?? core.options.writeTimeout) {
-        let entry = core.replica[place]
-        let old: Value? = try Self.decode(entry?.value, key: key)
-        if let entry, let old, Value.self != JSONValue.self, entry.value.isAltered(in: try JSONValue(encoding: old)) {
-          throw ConclaveError(.wrongType, "key \(key): \(Value.self) cannot hold the value exactly; use JSONValue")
-        }
-        let new = try transform(old)
-        written = .some(new)
-        let condition: JSONValue = entry.map { ["rev": JSONValue($0.rev)] } ?? ["absent": true]
-        return place.request("put", [("value", try JSONValue(encoding: new)), ("if", condition), ("fence", fence)])
-      }
-      write.retriesConflicts = true
-      core.writer.add(write)
-    }
-  }
-
-  private static func decode<Value: Decodable>(_ value: JSONValue?, key: String) throws -> Value? {
-    guard let value else { return nil }
-    do {
-      return .some(try value.decode(as: Value.self))
-    } catch let error as ConclaveError {
-      throw ConclaveError(error.code, "key \(key): \(error.message)", details: ["key": JSONValue(key)])
-    }
+    let result = try await write("add", key, [("by", JSONValue(encoding: amount))], timeout, isolation)
+    guard result["value"] == nil && result["repeated"] == true else { return result["value"] ?? .null }
+    let message = "key \(key): the amount was added, but the sum is unknown because the response was lost"
+    throw ConclaveError(.unknownResult, message, details: ["key": JSONValue(key)])
   }
 
   @discardableResult
@@ -189,24 +173,19 @@ public class ConclaveStore: @unchecked Sendable {
   func enqueue(
     _ verb: String, _ key: String, _ fields: [(String, JSONValue?)], timeout: TimeInterval?, call: Call<JSONValue>
   ) {
-    let place = place(key)
-    let fence = core.locks.fences[place]
-    let request = place.request(verb, fields + [("fence", fence.map { JSONValue($0) })])
-    let write = Writer.Write(call, timeout: timeout ?? core.options.writeTimeout) { request }
-    if verb == "put" { write.overwrites = (place, fence) }
-    core.writer.add(write)
+    let request = place(key).request(verb, fields + [("fence", fences[place(key)].map { JSONValue($0) })])
+    let traits = Writer.Traits(guards: guards, mayShare: true, overwrites: verb == "put")
+    core.writer.add(Writer.Write(call, traits, timeout: timeout ?? core.options.writeTimeout) { _ in request })
   }
 
   /// Queues a request that is built when it is its turn.
   @discardableResult
   func write(
-    timeout: TimeInterval?, retriesConflicts: Bool = false, isolation: isolated (any Actor)?,
-    request: @escaping @Sendable () -> JSONValue?
+    _ traits: Writer.Traits = Writer.Traits(), timeout: TimeInterval?, isolation: isolated (any Actor)?,
+    request: @escaping @Sendable (Batch) throws -> JSONValue?
   ) async throws -> JSONValue {
     try await core.perform(isolation: isolation) { (call: Call<JSONValue>) in
-      let write = Writer.Write(call, timeout: timeout ?? core.options.writeTimeout, request: request)
-      write.retriesConflicts = retriesConflicts
-      core.writer.add(write)
+      core.writer.add(Writer.Write(call, traits, timeout: timeout ?? core.options.writeTimeout, request: request))
     }
   }
 }

@@ -64,7 +64,7 @@ final class Connection {
     if isPausing { return connect() }
     guard core.isConnected, pingTimer == nil else { return }
     pingTimer = core.after(Self.pingTimeout) { [self] in retry(after: failure("no response to a ping")) }
-    core.requests.send(["do": "ping"], .once) { _ in }
+    core.clock.ping()
   }
 
   /// Gives up the socket, and opens another after a pause.
@@ -79,6 +79,9 @@ final class Connection {
     step = core.after(max(minimum, pause * .random(in: 0.5...1.5))) { [self] in connect() }
     core.disconnected(error)
   }
+
+  /// An observer stays connected from one session to the next, and resumes in the current one.
+  func observe(session: JSONValue?) { resume = session?.string.map { ["session": JSONValue($0)] } }
 
   func stop() {
     drop(code: 1000)
@@ -99,7 +102,7 @@ final class Connection {
   private func connect() {
     drop()
     server = (server + 1) % urls.count
-    guard let tokenProvider, needsToken || resume == nil else { return open(token: nil) }
+    guard let tokenProvider, needsToken || resume?["peer"] == nil else { return open(token: nil) }
     step = core.after(Self.attemptTimeout) { [self] in tokenFailed("did not return in time") }
     tokenTask = Self.fetchToken(from: tokenProvider, for: core, attempt: attempt)
   }
@@ -167,6 +170,10 @@ final class Connection {
     resume = JSONValue(fields: [
       ("session", welcome["session"]), ("peer", welcome["peer"]), ("key", welcome["resume_key"] ?? resume?["key"]),
     ])
+    if core.options.observe { observe(session: welcome["session"]) }
+    if welcome["ignored"]?.array?.contains("lasting") == true {
+      return core.close(ConclaveError(.badRequest, "the servers are too old for lasting"))
+    }
     pingInterval = (welcome["ping_ms"]?.double ?? 20_000) / 1000
     core.connected(welcome, helloSentAt: helloSentAt)
   }
@@ -181,7 +188,7 @@ final class Connection {
       return connect()
     }
     if error.code == .unauthenticated && tokenProvider != nil && !tokenWasRefused {
-      tokenWasRefused = needsToken || resume == nil
+      tokenWasRefused = needsToken || resume?["peer"] == nil
       needsToken = true
       lastError = error
       return connect()

@@ -14,6 +14,7 @@ final class Core: Monitor, @unchecked Sendable {
   private(set) lazy var lease = Lease(self)
   private(set) lazy var locks = Locks(self)
   private(set) lazy var presence = Presence(self)
+  private(set) lazy var clock = RoomClock(self)
   var observers = Observers()
 
   private(set) var status = ConclaveRoom.Status.reconnecting(.unavailable("the room has not connected yet"))
@@ -103,6 +104,7 @@ final class Core: Monitor, @unchecked Sendable {
     isNewSession = false
     requests.resend()
     lease.connected(helloSentAt: helloSentAt, grace: welcome["grace_ms"]?.double.map { $0 / 1000 })
+    clock.connected(welcome, helloSentAt: helloSentAt)
     presence.send()
     notify(.status)
     writer.advance()
@@ -139,6 +141,7 @@ final class Core: Monitor, @unchecked Sendable {
     }
     if let page = frame["snapshot"] {
       partialSnapshot.add(page: page)
+      if options.observe { connection.observe(session: page["session"]) }
       if frame["more"] != true, let rev = frame["rev"]?.int { showSnapshot(rev: rev) }
       return
     }
@@ -156,7 +159,7 @@ final class Core: Monitor, @unchecked Sendable {
     let places = Set(replica.places + partialSnapshot.places)
     (replica, partialSnapshot, self.rev) = (partialSnapshot, Replica(), rev)
     locks.snapshotArrived(rev: rev)
-    publish(places, peersChanged: true)
+    publish(Array(places), peersChanged: true)
     notify(.kept)
     presence.rightsChanged()
     joining?.call.succeed(())
@@ -169,7 +172,7 @@ final class Core: Monitor, @unchecked Sendable {
     // Observers read the room, so they are only told once the whole frame is applied.
     for (event, type, place) in typed { replica.apply(event: event, type: type, at: place) }
     let places = typed.compactMap { $0.type == "put" || $0.type == "delete" ? $0.place : nil }
-    publish(Set(places), peersChanged: typed.contains { $0.type == "peer" })
+    publish(places, peersChanged: typed.contains { $0.type == "peer" })
     if events.contains(where: { $0["id"] != nil }) { notify(.kept) }
     for (event, type, place) in typed {
       switch type {
@@ -180,6 +183,10 @@ final class Core: Monitor, @unchecked Sendable {
       case "lock":
         guard let place, let fence = event["fence"]?.int, let state = event["state"]?.string else { continue }
         if state != "acquired" { locks.lose(place, fence: fence, "it was \(state)") }
+      case "session" where options.observe:
+        connection.observe(session: event["state"] == "ended" ? nil : event["session"])
+        // The data of a session ends with it, without an event for each key.
+        if event["state"] == "ended", let rev { showSnapshot(rev: rev) }
       case "session" where event["state"] == "ended":
         connection.announcedEnd = ConclaveError(.sessionEnded, "the room's session has ended")
       default: break
@@ -196,8 +203,9 @@ final class Core: Monitor, @unchecked Sendable {
     }
   }
 
-  private func publish(_ places: Set<Place>, peersChanged: Bool) {
-    lease.update(places)
+  /// Adapters hear of the keys in the order of `places`, which is that of the writes within one revision.
+  private func publish(_ places: [Place], peersChanged: Bool) {
+    lease.update(Set(places))
     for place in places { notify(.key(place)) }
     for (store, changed) in Dictionary(grouping: places, by: \.store) {
       notify(.store(store), .keys(changed.map(\.key)))

@@ -2,13 +2,16 @@ import Foundation
 
 extension JSONValue {
   /// Converts any `Encodable` value. Throws `badRequest` if JSON cannot represent it, as with NaN.
-  public init(encoding value: some Encodable) throws {
+  public init(encoding value: some Encodable) throws { try self.init(encoding: value, using: JSONEncoder()) }
+
+  /// Converts any `Encodable` value with your own encoder.
+  public init(encoding value: some Encodable, using encoder: JSONEncoder) throws {
     if let value = value as? JSONValue {
       self = value
       return
     }
     do {
-      try self.init(parsing: String(decoding: JSONEncoder().encode(value), as: UTF8.self))
+      try self.init(parsing: String(decoding: encoder.encode(value), as: UTF8.self))
     } catch EncodingError.invalidValue(let invalid, let context) {
       throw ConclaveError(.badRequest, "JSON cannot represent \(invalid)\(Self.path(context.codingPath))")
     } catch {
@@ -18,30 +21,20 @@ extension JSONValue {
 
   /// Converts to any `Decodable` type. Throws `wrongType` if the value does not have that shape.
   public func decode<Value: Decodable>(as type: Value.Type = Value.self) throws -> Value {
+    try decode(as: type, using: JSONDecoder())
+  }
+
+  /// Converts to any `Decodable` type with your own decoder.
+  public func decode<Value: Decodable>(as type: Value.Type = Value.self, using decoder: JSONDecoder) throws -> Value {
     if type == JSONValue.self, let value = self as? Value { return value }
     do {
-      return try JSONDecoder().decode(type, from: Data(text(replacingSurrogates: true).utf8))
+      return try decoder.decode(type, from: Data(text(replacingSurrogates: true).utf8))
     } catch {
       throw ConclaveError(.wrongType, "the value cannot be read as \(type): \(error)")
     }
   }
 
-  /// Reports whether `copy`, which went through another type, has a rounded number or a replaced surrogate.
-  func isAltered(in copy: JSONValue) -> Bool {
-    switch (storage, copy.storage) {
-    case (.number, .number): return self != copy
-    case (.string(let bytes), .string): return Self.hasSurrogate(bytes) && self != copy
-    case (.array(let items), .array(let copies)):
-      // A Set changes the order of the items.
-      return zip(items, copies).contains { $0.isAltered(in: $1) && !copies.contains($0) }
-    case (.object(let fields), .object(let copied)):
-      let copies = Self.byName(copied)
-      return fields.contains { field in copies[field.name].map(field.value.isAltered) ?? Self.hasSurrogate(field.name) }
-    default: return false
-    }
-  }
-
-  private static func hasSurrogate(_ bytes: Bytes) -> Bool { !string(from: bytes).utf8.elementsEqual(bytes) }
+  static func hasSurrogate(_ bytes: Bytes) -> Bool { !string(from: bytes).utf8.elementsEqual(bytes) }
 
   private static func path(_ keys: [any CodingKey]) -> String {
     keys.isEmpty ? "" : " at " + keys.map(\.stringValue).joined(separator: ".")

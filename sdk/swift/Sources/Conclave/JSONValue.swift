@@ -123,7 +123,7 @@ extension JSONValue: Equatable {
   }
 
   /// Spells a number with only its significant digits and an exponent.
-  private static func normalized(_ number: String) -> String {
+  static func normalized(_ number: String) -> String {
     let parts = number.lowercased().split(separator: "e")
     guard let written = parts.count > 1 ? Int32(parts[1]) : 0 else { return number }
     let decimals = parts[0].drop { $0 != "." }.dropFirst().count

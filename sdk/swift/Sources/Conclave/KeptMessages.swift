@@ -40,12 +40,12 @@ extension ConclaveRoom {
   /// Returns the current result of ``kept(_:)``, and then each change.
   public func keptUpdates(_ topic: String) throws -> AsyncStream<[KeptMessage]> {
     _ = try kept(topic)
-    return core.states(of: [.kept], read: { $0.replica.kept[Name(topic)] ?? [] }, convert: { $0 })
+    return core.states(of: [.kept], read: { $0.replica.kept[Name(topic)] ?? [] })
   }
 
   /// Deletes a kept message for everybody. It is no error if the message is absent.
   public func deleteMessage(_ topic: String, id: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let request: JSONValue = ["do": "delete_message", "topic": JSONValue(topic), "message": JSONValue(id)]
-    try await write(timeout: nil, isolation: isolation) { request }
+    try await write(timeout: nil, isolation: isolation) { _ in request }
   }
 }

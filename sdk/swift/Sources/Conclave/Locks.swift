@@ -6,6 +6,8 @@ final class Locks {
   /// The room's monitor guards it.
   final class Turn: @unchecked Sendable {
     let place: Place
+    /// Whether all writes of the key through the room carry the fence.
+    let lendsFence: Bool
     /// Why the lock was lost while it was held.
     fileprivate(set) var loss: ConclaveError?
     var onLoss: (() -> Void)?
@@ -15,11 +17,22 @@ final class Locks {
     fileprivate var acquire: Requests.Request?
     /// False if this peer may not read the key. Then neither events nor snapshots have its lock.
     fileprivate var isVisible = true
-    fileprivate var isInScope = false
+    fileprivate(set) var isInScope = false
     fileprivate var isReleasing = false
     fileprivate var exit: Call<Void>?
 
-    init(_ place: Place) { self.place = place }
+    init(_ place: Place, lendsFence: Bool) { (self.place, self.lendsFence) = (place, lendsFence) }
+  }
+
+  /// A lock that a write depends on.
+  struct Guard: Sendable {
+    let turn: Turn
+    let fence: Int
+
+    var isLost: Bool { turn.loss != nil || !turn.isInScope }
+    var error: ConclaveError {
+      turn.loss ?? ConclaveError(.staleFence, "the lock \(turn.place.key.text) is no longer held")
+    }
   }
 
   /// The longest wait that the servers accept. A longer one is made of several.
@@ -37,7 +50,7 @@ final class Locks {
 
   func enter(_ turn: Turn, wait: TimeInterval, grant: Call<Int>) {
     guard wait >= 0 else { return grant.fail(ConclaveError(.badRequest, "wait must not be negative or NaN")) }
-    if wait == 0 && fences[turn.place] != nil {
+    if wait == 0 && queues[turn.place]?.first?.isInScope == true {
       return grant.fail(ConclaveError(.locked, "another task of this client holds the lock"))
     }
     turn.grant = grant
@@ -133,7 +146,7 @@ final class Locks {
     turn.timer = nil
     turn.isInScope = true
     held[turn.place] = fence
-    fences[turn.place] = fence
+    if turn.lendsFence { fences[turn.place] = fence }
     core.lease.check()
     turn.grant.succeed(fence)
   }

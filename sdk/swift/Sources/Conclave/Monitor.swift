@@ -14,7 +14,8 @@ package func now() -> TimeInterval {
 /// The lock that guards all state of one room, and the ways to run code under it.
 ///
 /// It is a lock and not an actor because reads are synchronous, and because a write must enter the queue before its
-/// caller is suspended. It is recursive, so that the closure of `change` can read the room.
+/// caller is suspended. It is recursive, so that the room's parts can use its public reads. No closure or coder of
+/// the app may run under it.
 class Monitor: @unchecked Sendable {
   /// A closure that only ever runs under the lock, so it may capture guarded state.
   private struct Guarded: @unchecked Sendable { let run: () -> Void }

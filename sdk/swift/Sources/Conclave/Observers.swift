@@ -75,19 +75,15 @@ extension Core {
   }
 
   /// Returns a stream of the current state and its changes. A consumer that falls behind skips to the newest.
-  func states<State: Equatable, Element: Sendable>(
-    of topics: [Observers.Topic], read: @escaping (Core) -> State, convert: @escaping (State) throws -> Element
-  ) -> AsyncStream<Element> {
+  func states<State: Equatable & Sendable>(
+    of topics: [Observers.Topic], read: @escaping (Core) -> State
+  ) -> AsyncStream<State> {
     var last: State?
     return stream(of: topics, keeping: 1) { [unowned self] _, continuation in
       let state = read(self)
       guard last != .some(state) else { return }
       last = .some(state)
-      do {
-        continuation.yield(try convert(state))
-      } catch {
-        report(error as? ConclaveError ?? ConclaveError(.wrongType, "\(error)"))
-      }
+      continuation.yield(state)
     }
   }
 }

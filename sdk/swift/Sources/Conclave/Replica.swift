@@ -1,10 +1,13 @@
 /// A name that is compared as bytes, as the servers do. `String` treats the two spellings of "é" as equal.
-package struct Name: Hashable, Sendable {
+package struct Name: Hashable, Comparable, Sendable {
   package let text: String
 
   package init(_ text: String) { self.text = text }
 
   package static func == (left: Name, right: Name) -> Bool { left.text.utf8.elementsEqual(right.text.utf8) }
+  package static func < (left: Name, right: Name) -> Bool { left.text.utf8.lexicographicallyPrecedes(right.text.utf8) }
+
+  func starts(with prefix: Name) -> Bool { text.utf8.starts(with: prefix.text.utf8) }
 }
 
 /// A key in a store.
@@ -15,6 +18,14 @@ struct Place: Hashable, Sendable {
   /// Builds a request that concerns this key.
   func request(_ verb: String, _ fields: [(String, JSONValue?)] = []) -> JSONValue {
     JSONValue(fields: [("do", JSONValue(verb)), ("store", JSONValue(store)), ("key", JSONValue(key.text))] + fields)
+  }
+
+  /// Builds a condition of a transaction on this key.
+  func condition(_ test: JSONValue) -> JSONValue {
+    var condition = test
+    condition["store"] = JSONValue(store)
+    condition["key"] = JSONValue(key.text)
+    return condition
   }
 }
 
@@ -27,17 +38,7 @@ extension Place {
 
 /// The room as the servers have it at one revision.
 struct Replica {
-  struct Entry {
-    let value: JSONValue
-    let rev: Int
-    let boundTo: String?
-
-    init(wire: JSONValue) {
-      value = wire["value"] ?? .null
-      rev = wire["rev"]?.int ?? 0
-      boundTo = wire["bound_to"]?.string
-    }
-  }
+  typealias Entry = ConclaveStore.Entry
 
   private(set) var stores: [String: [Name: Entry]] = [:]
   private(set) var peers: [String: ConclaveRoom.Peer] = [:]
@@ -47,6 +48,9 @@ struct Replica {
   private(set) var kept: [Name: [ConclaveRoom.KeptMessage]] = [:]
 
   subscript(place: Place) -> Entry? { stores[place.store]?[place.key] }
+
+  /// The condition that a key is still as it is here.
+  func unchanged(_ place: Place) -> JSONValue { self[place].map { ["rev": JSONValue($0.rev)] } ?? ["absent": true] }
 
   var places: [Place] { stores.flatMap { store, entries in entries.keys.map { Place(store: store, key: $0) } } }
 

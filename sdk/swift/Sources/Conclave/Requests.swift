@@ -19,7 +19,7 @@ final class Requests {
     var onWaiting: (() -> Void)?
     /// Assigned when the request is first sent, so that ids grow on the wire. A repeat has the same text.
     fileprivate var sent: (id: Int, text: String)?
-    fileprivate var repeats = 0
+    fileprivate(set) var repeats = 0
     /// Since when a response is due.
     fileprivate var dueSince = TimeInterval.infinity
     fileprivate var retry: Monitor.Timer?

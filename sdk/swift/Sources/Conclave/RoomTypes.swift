@@ -27,12 +27,19 @@ extension ConclaveRoom {
     public var watch: Watch
     /// What opens the WebSockets.
     public var transport: any WebSocketTransport
+    /// Makes the room persistent: its data stays when everybody has left. It needs the right `open`.
+    public var lasting: Bool
+    /// Watches the room without becoming a peer. An observer can write and send, but has no locks or claims.
+    public var observe: Bool
+    /// Converts between your types and JSON.
+    public var coders: Coders
 
     /// Creates options. See the properties for their meaning.
     public init(
       name: String? = nil, ref: String? = nil, data: JSONValue? = nil, profile: String? = nil,
       grace: TimeInterval? = nil, joinTimeout: TimeInterval = 10, writeTimeout: TimeInterval = 10,
-      transport: any WebSocketTransport = URLSessionTransport(), keep: [String: Int]? = nil, watch: Watch = Watch()
+      transport: any WebSocketTransport = URLSessionTransport(), keep: [String: Int]? = nil, watch: Watch = Watch(),
+      lasting: Bool = false, observe: Bool = false, coders: Coders = Coders()
     ) {
       self.name = name
       self.ref = ref
@@ -44,13 +51,17 @@ extension ConclaveRoom {
       self.transport = transport
       self.keep = keep
       self.watch = watch
+      self.lasting = lasting
+      self.observe = observe
+      self.coders = coders
     }
 
     var helloFields: [(String, JSONValue?)] {
       let labels = [("name", name), ("ref", ref), ("profile", profile)]
       let rules = keep.map { JSONValue(fields: $0.map { ($0.key, JSONValue($0.value)) }) }
       let others = [("data", data), ("grace_ms", grace.map { JSONValue(Int($0 * 1000)) }), ("keep", rules)]
-      return labels.map { ($0, $1.map { JSONValue($0) }) } + others + watch.helloFields
+      let flags: [(String, JSONValue?)] = [("lasting", lasting ? true : nil), ("observe", observe ? true : nil)]
+      return labels.map { ($0, $1.map { JSONValue($0) }) } + others + flags + watch.helloFields
     }
 
     func validate() throws {
@@ -93,6 +104,15 @@ extension ConclaveRoom {
     public let isConnected: Bool
     let joinedRev: Int
 
+    /// Creates a peer, for a fake room in tests.
+    public init(
+      id: String, user: String? = nil, ref: String? = nil, role: String = "", name: String? = nil,
+      data: JSONValue? = nil, isConnected: Bool = true
+    ) {
+      (self.id, self.user, self.ref, self.role, self.name) = (id, user, ref, role, name)
+      (self.data, self.isConnected, joinedRev) = (data, isConnected, 0)
+    }
+
     init?(wire: JSONValue) {
       guard let id = wire["peer"]?.string else { return nil }
       self.id = id
@@ -118,6 +138,11 @@ extension ConclaveRoom {
     public let user: String?
     /// The sender's role when it sent the message.
     public let role: String?
+
+    /// Creates a message, for a fake room in tests.
+    public init(topic: String, data: JSONValue, sender: Peer? = nil) {
+      (self.topic, self.data, self.sender, user, role) = (topic, data, sender, sender?.user, sender?.role)
+    }
 
     init?(wire: JSONValue, peers: [String: Peer]) {
       guard let topic = wire["topic"]?.string else { return nil }

@@ -33,7 +33,7 @@ extension ConclaveStore {
         "delete": JSONValue(changes.filter { $0.1 == nil }.map { JSONValue($0.0) }),
         "fences": JSONValue(fields: fences),
       ]
-      core.writer.add(Writer.Write(reporting(completion), timeout: core.options.writeTimeout) { request })
+      core.writer.add(Writer.Write(reporting(completion), timeout: core.options.writeTimeout) { _ in request })
     }
   }
 

@@ -1,5 +1,22 @@
 import Foundation
 
+/// A lock, for the time that the closure of ``ConclaveStore/withFencedLock(_:wait:isolation:_:)`` runs.
+public struct HeldLock: Sendable {
+  /// The fencing token. It grows with each grant, so other systems can refuse a smaller one than they have seen.
+  public let fence: Int
+  /// The store as the lock's holder. Once the lock is lost, its writes to any key throw `staleFence`.
+  public let store: any SharedStore
+  private let otherStores: @Sendable (String) -> any SharedStore
+
+  /// Creates a lock, for a fake store in tests.
+  public init(fence: Int, store: any SharedStore, otherStores: @escaping @Sendable (String) -> any SharedStore) {
+    (self.fence, self.store, self.otherStores) = (fence, store, otherStores)
+  }
+
+  /// Returns another store of the room, whose writes also carry the fence.
+  public func store(named name: String) -> any SharedStore { otherStores(name) }
+}
+
 extension ConclaveStore {
   /// A lock that is held.
   public struct Lock: Sendable {
@@ -17,23 +34,48 @@ extension ConclaveStore {
     case taken(by: String?)
   }
 
-  /// Runs `body` while this client holds the key's lock, and then releases the lock.
+  /// Runs `body` while it holds the key's lock, and then releases the lock.
   ///
-  /// Meanwhile, nobody else can write the key, and this client's writes of it carry the lock's fence. If the lock is
-  /// lost, `body` is cancelled, its late writes of the key are refused, and the call throws `staleFence`. Tasks that
-  /// share a room take turns, so the lock is not reentrant.
+  /// `body` runs on the caller's actor. It gets a store whose writes to any key succeed only while the lock is held.
+  /// Nothing else can write the locked key, not even this room. If the lock is lost, `body` is cancelled and the call
+  /// throws `staleFence`. Locks are not reentrant: awaiting one inside its own `body` throws.
   ///
   /// `wait` limits the wait for the lock, in seconds. The call then throws `lockTimeout`, or `locked` if `wait` is 0.
   /// Cancelling the task also ends the wait.
+  public func withFencedLock<Value: Sendable>(
+    _ key: String, wait: TimeInterval = .infinity, isolation: isolated (any Actor)? = #isolation,
+    @_inheritActorContext _ body: @escaping @Sendable (HeldLock) async throws -> Value
+  ) async throws -> Value {
+    let turn = Locks.Turn(try watched(key), lendsFence: false)
+    return try await hold(turn, wait: wait, isolation: isolation) { [self] fence in
+      let guards = guards + [Locks.Guard(turn: turn, fence: fence)]
+      let stores = { @Sendable [core] name in ConclaveStore(core: core, storeName: name, guards: guards) }
+      return try await body(HeldLock(fence: fence, store: stores(storeName), otherStores: { stores($0) }))
+    }
+  }
+
+  /// Like ``withFencedLock(_:wait:isolation:_:)``, which you should prefer. Here, all writes of the locked key through
+  /// this room carry the fence, even those of unrelated tasks, and writes of other keys do not.
   public func withLock<Value: Sendable>(
     _ key: String, wait: TimeInterval = .infinity, isolation: isolated (any Actor)? = #isolation,
-    _ body: @escaping @Sendable (Lock) async throws -> Value
+    @_inheritActorContext _ body: @escaping @Sendable (Lock) async throws -> Value
   ) async throws -> Value {
-    let turn = Locks.Turn(try watched(key))
+    let turn = Locks.Turn(try watched(key), lendsFence: true)
+    return try await hold(turn, wait: wait, isolation: isolation) { try await body(Lock(fence: $0)) }
+  }
+
+  private func hold<Value: Sendable>(
+    _ turn: Locks.Turn, wait: TimeInterval, isolation: isolated (any Actor)?,
+    _ body: @escaping @Sendable (Int) async throws -> Value
+  ) async throws -> Value {
+    guard !core.options.observe else { throw ConclaveError(.badRequest, "an observer cannot hold a lock") }
+    let nesting = Nesting(turn, in: core)
+    let warning = try nesting.check(wait: wait)
     let fence = try await core.perform(isolation: isolation) { core.locks.enter(turn, wait: wait, grant: $0) }
+    withExtendedLifetime(warning) {}
     let work = Task { [core] in
       if let loss = core.sync({ turn.loss }) { throw loss }
-      return try await body(Lock(fence: fence))
+      return try await nesting.enter { try await body(fence) }
     }
     core.sync {
       // The app's cancellation handlers must not run under the monitor's lock.
@@ -49,15 +91,28 @@ extension ConclaveStore {
   /// Takes a claim, such as a seat, if it is free. Returns whether this client has it: a lost race is not an error.
   ///
   /// A claim is a key that is bound to its holder, so it becomes free when that peer leaves. `value` is stored in it.
+  /// With `takeOver`, the call also takes it from another peer of the same user, such as this app before a restart.
+  /// Without tokens, `ref` identifies the user.
   @discardableResult
   public func claim(
-    _ key: String, value: JSONValue = true, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation
+    _ key: String, value: JSONValue = true, takeOver: Bool = false, timeout: TimeInterval? = nil,
+    isolation: isolated (any Actor)? = #isolation
   ) async throws -> Bool {
+    guard !core.options.observe else { throw ConclaveError(.badRequest, "an observer cannot take a claim") }
     let place = try watched(key)
-    let fence = core.sync { core.locks.fences[place] }.map { JSONValue($0) }
-    try await write(timeout: timeout, retriesConflicts: true, isolation: isolation) { [core] in
-      guard core.replica[place] == nil else { return nil }
-      return place.request("put", [("value", value), ("bind", true), ("if", ["absent": true]), ("fence", fence)])
+    let fence = fences[place].map { JSONValue($0) }
+    let traits = Writer.Traits(guards: guards, retriesConflicts: true)
+    try await write(traits, timeout: timeout, isolation: isolation) { [core] _ in
+      if let entry = core.replica[place] {
+        let (own, author) = (core.replica.peers[core.peerID], entry.author)
+        let holder = entry.boundTo.flatMap { core.replica.peers[$0] }
+        // Without the list of peers, only the author tells who the holder is.
+        let known = holder.map { Author(user: $0.user, ref: $0.ref) } ?? (author.peerID == entry.boundTo ? author : nil)
+        let isSameUser = own?.user.map { $0 == known?.user } ?? (own?.ref != nil && own?.ref == known?.ref)
+        guard takeOver, isSameUser, entry.boundTo != nil, entry.boundTo != core.peerID else { return nil }
+      }
+      let condition = core.replica.unchanged(place)
+      return place.request("put", [("value", value), ("bind", true), ("if", condition), ("fence", fence)])
     }
     return claimState(key) == .mine
   }
@@ -67,8 +122,9 @@ extension ConclaveStore {
     _ key: String, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation
   ) async throws {
     let place = try watched(key)
-    let fence = core.sync { core.locks.fences[place] }.map { JSONValue($0) }
-    try await write(timeout: timeout, retriesConflicts: true, isolation: isolation) { [core] in
+    let fence = fences[place].map { JSONValue($0) }
+    let traits = Writer.Traits(guards: guards, retriesConflicts: true)
+    try await write(traits, timeout: timeout, isolation: isolation) { [core] _ in
       guard let entry = core.replica[place], entry.boundTo == core.peerID else { return nil }
       return place.request("delete", [("if", ["rev": JSONValue(entry.rev)]), ("fence", fence)])
     }
@@ -88,6 +144,6 @@ extension ConclaveStore {
   /// Returns the current ``claimState(_:)``, and then each change.
   public func claimUpdates(_ key: String) -> AsyncStream<Claim> {
     guard core.passes({ try $0.check(place(key)) }) else { return .ended }
-    return core.states(of: [.key(place(key)), .lease], read: { _ in self.claimState(key) }, convert: { $0 })
+    return core.states(of: [.key(place(key)), .lease], read: { _ in self.claimState(key) })
   }
 }

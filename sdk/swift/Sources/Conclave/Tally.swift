@@ -62,10 +62,7 @@ private final class TallyFeed: @unchecked Sendable {
       if case .connected(_, newSession: true) = core.status { output.yield(nil) }
       return ask()
     }
-    // A node that waits for more changes has nothing newer than the last result.
-    guard frame["for"]?.int == request?.id, let tally = frame["tally"], tally["withheld"] != "min_changes" else {
-      return
-    }
+    guard frame["for"]?.int == request?.id, let tally = frame["tally"] else { return }
     output.yield(ConclaveStore.Tally(wire: tally))
   }
 

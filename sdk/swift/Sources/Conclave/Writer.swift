@@ -1,37 +1,70 @@
 import Foundation
 
-/// The queue of a room's writes. One request is in flight at a time, so no write overtakes another.
+/// The queue of a room's writes. One request is in flight at a time, so no write overtakes another. The writes that
+/// wait meanwhile go together as the next request.
 final class Writer {
-  final class Write {
-    /// Receives the server's result.
-    let call: Call<JSONValue>
-    let deadline: TimeInterval
-    /// Builds the request from the current local copy. With `nil`, the write succeeds without a request.
-    let request: () throws -> JSONValue?
+  struct Traits: Sendable {
+    /// The locks that must be held when the write is applied.
+    var guards: [Locks.Guard] = []
+    /// It may go in one transaction with its neighbours.
+    var mayShare = false
+    /// It is a plain `set`. Of such neighbours with the same key, only the last is sent.
+    var overwrites = false
+    /// The key whose value the request must know.
+    var reads: Place?
     /// The request is a compare-and-set, which is built again after a conflict.
     var retriesConflicts = false
-    /// Set for a plain `set`. Of neighbours for which it is equal, only the last is sent.
-    var overwrites: (place: Place, fence: Int?)?
+    var maxConflicts: Int?
+    /// Building the request runs the app's code, so it must happen without the monitor's lock.
+    var runsAppCode = false
     /// The write is the client's own, so `leave` does not wait for it.
     var isInternal = false
-    fileprivate let hasValidTimeout: Bool
+  }
+
+  /// The monitor's lock guards its variables. A batch reads only its constants.
+  final class Write: @unchecked Sendable {
+    /// Receives the server's result.
+    let call: Call<JSONValue>
+    let traits: Traits
+    /// Builds the request from the local copy and the batch so far. With `nil`, the write succeeds without a request.
+    let request: (Batch) throws -> JSONValue?
+    fileprivate let begun = now()
+    fileprivate let timeout: TimeInterval
     fileprivate var attempts = 0
+    fileprivate var conflicts = 0
+    fileprivate var goesAlone: Bool
     fileprivate var lastRefusal: ConclaveError?
 
-    init(_ call: Call<JSONValue>, timeout: TimeInterval, request: @escaping () throws -> JSONValue?) {
-      self.call = call
-      self.request = request
-      hasValidTimeout = timeout >= 0
-      deadline = now() + (timeout > 0 ? timeout : 0)
+    init(
+      _ call: Call<JSONValue>, _ traits: Traits = Traits(), timeout: TimeInterval,
+      request: @escaping (Batch) throws -> JSONValue?
+    ) {
+      (self.call, self.traits, self.timeout, self.request) = (call, traits, timeout, request)
+      goesAlone = !traits.mayShare
+    }
+
+    fileprivate var deadline: TimeInterval { begun + timeout }
+
+    /// It gives up before its deadline, at which a request would be in flight and its outcome unknown.
+    fileprivate var isOutOfAttempts: Bool {
+      traits.maxConflicts.map { conflicts >= $0 || now() - begun > 0.75 * timeout } ?? false
     }
   }
+
+  /// For how long a write may be held back so that keys are listed in the order of their creation. See `Batch`.
+  private static let orderPatience: TimeInterval = 0.25
+  private static let maxCandidates = 1000
 
   private unowned let core: Core
   private var waiting: ArraySlice<Write> = []
   /// The writes that the request in flight stands for. It stays in flight even if their callers have given up.
   private var inFlight: [Write] = []
-  /// The result of the request in flight, while it waits for the snapshot that includes it.
-  private var heldResult: JSONValue?
+  /// The results of the request in flight, while they wait for the snapshot that includes it.
+  private var heldResults: [(Write, JSONValue)]?
+  /// Another thread is building the next batch. Its writes are still waiting, and can be withdrawn.
+  private var isBuilding = false
+  /// The last write was refused. The next goes alone, because it is likely to be refused too.
+  private var isWary = false
   private var pause: Monitor.Timer?
   private var expiry: (at: TimeInterval, timer: Monitor.Timer)?
   private var isSending = false
@@ -42,7 +75,8 @@ final class Writer {
 
   func add(_ write: Write) {
     if let refusal { return write.call.fail(refusal) }
-    guard write.hasValidTimeout else {
+    if let lost = write.traits.guards.first(where: \.isLost) { return write.call.fail(lost.error) }
+    guard write.timeout >= 0 else {
       return write.call.fail(ConclaveError(.badRequest, "timeout must not be negative or NaN"))
     }
     write.call.onCancel = { [self] in
@@ -56,9 +90,7 @@ final class Writer {
 
   /// Queues a request of the client's own, or with `nil` only waits for the earlier writes.
   func addInternal(_ request: JSONValue?, completion: @escaping (Result<JSONValue, any Error>) -> Void) {
-    let write = Write(Call(onFinish: completion), timeout: .infinity) { request }
-    write.isInternal = true
-    add(write)
+    add(Write(Call(onFinish: completion), Traits(isInternal: true), timeout: .infinity) { _ in request })
   }
 
   /// Refuses further writes, and calls back when those of the app have ended.
@@ -73,60 +105,96 @@ final class Writer {
     if forGood { (refusal, expiry) = (error, nil) }
     let failed = waiting
     (waiting, pause) = ([], nil)
-    releaseHeldResult()
+    releaseHeldResults()
     for write in failed { write.call.fail(error) }
   }
 
-  /// Sends the next write, if it can be sent.
+  /// Sends the next writes, if they can be sent.
   func advance() {
     guard !isSending else { return }
     isSending = true
-    if core.rev != nil { releaseHeldResult() }
-    while inFlight.isEmpty, pause == nil, core.isConnected, core.rev != nil, let first = waiting.popFirst() {
-      if !first.call.isFinished { send(first) }
+    if core.rev != nil { releaseHeldResults() }
+    while canSend, let first = waiting.first {
+      if first.call.isFinished { waiting.removeFirst() } else { build(from: first) }
     }
     isSending = false
     if waiting.isEmpty { waiting = [] }  // A slice keeps its dropped elements alive.
-    if let completion = onDrained, (inFlight + waiting).allSatisfy({ $0.isInternal || $0.call.isFinished }) {
+    if let completion = onDrained, (inFlight + waiting).allSatisfy({ $0.traits.isInternal || $0.call.isFinished }) {
       onDrained = nil
       completion()
     }
   }
 
-  private func send(_ first: Write) {
-    var (writes, last) = ([first], first)
-    while let target = first.overwrites, let next = waiting.first, !next.call.isFinished,
-      let nextTarget = next.overwrites, target == nextTarget
-    {
-      last = waiting.removeFirst()
-      writes.append(last)
+  private var canSend: Bool { inFlight.isEmpty && !isBuilding && pause == nil && core.isConnected && core.rev != nil }
+
+  private func build(from first: Write) {
+    if let lost = first.traits.guards.first(where: \.isLost) { return first.call.fail(lost.error) }
+    // After a conflict, a write begins a batch, so that earlier writes do not wait for its next one.
+    let others = waiting.dropFirst().prefix(first.goesAlone || isWary ? 0 : Self.maxCandidates)
+      .filter { !$0.call.isFinished }
+      .prefix { !$0.goesAlone && $0.conflicts == 0 && $0.traits.guards.last?.turn === first.traits.guards.last?.turn }
+    let (writes, keepsOrder) = ([first] + others, now() - first.begun < Self.orderPatience)
+    guard writes.contains(where: \.traits.runsAppCode) else {
+      return send(Result { try Batch(writes, on: core.replica, keepsOrder: keepsOrder) }, first: first)
     }
-    do {
-      guard let request = try last.request() else { return last.call.succeed([:]) }
-      inFlight = writes
-      let sentAt = now()
-      core.requests.send(request, .write) { [self] result in
-        switch result {
-        case .success(let result):
-          core.lease.confirm(sentAt: sentAt)
-          heldResult = result
-        case .failure(let error): refused(error)
-        }
-        advance()
+    isBuilding = true
+    DispatchQueue.global().async { [core, replica = core.replica] in
+      let batch = Result { try Batch(writes, on: replica, keepsOrder: keepsOrder) }
+      core.sync { core.writer.built(batch, first: first) }
+    }
+  }
+
+  private func built(_ batch: Result<Batch, any Error>, first: Write) {
+    isBuilding = false
+    // Otherwise it is built again, without the writes whose callers were told that they are not applied.
+    if canSend && (try? batch.get())?.writes.contains(where: \.call.isFinished) != true { send(batch, first: first) }
+    advance()
+  }
+
+  private func send(_ built: Result<Batch, any Error>, first: Write) {
+    let batch: Batch
+    do { batch = try built.get() } catch { return first.call.fail(error) }
+    let writes = batch.writes
+    guard let end = waiting.firstIndex(where: { $0 === writes.last }) else { return first.call.succeed([:]) }
+    inFlight = writes
+    waiting = waiting[(end + 1)...]
+    let sentAt = now()
+    weak var sent: Requests.Request?
+    let request = Requests.Request(batch.request, .write) { [self] result in
+      switch result {
+      case .success(let response):
+        core.lease.confirm(sentAt: sentAt)
+        answered(batch, response, wasRepeated: sent?.repeats != 0)
+      case .failure(let error): refused(batch, error)
       }
-    } catch {
-      last.call.fail(error)
+      advance()
+    }
+    sent = request
+    core.requests.send(request)
+  }
+
+  private func answered(_ batch: Batch, _ response: JSONValue, wasRepeated: Bool) {
+    if response["applied"] == false {
+      let guards = batch.isOwnTransaction ? [] : inFlight[0].traits.guards
+      let lost = (guards.first(where: \.isLost) ?? guards.last)?.error
+      return refused(batch, lost ?? ConclaveError(.conflict, "others have changed what this transaction has read"))
+    }
+    isWary = false
+    let results = response["results"]?.array ?? [response]
+    heldResults = batch.steps.enumerated().flatMap { index, step in
+      var result = index < results.count ? results[index] : [:]
+      result["repeated"] = JSONValue(wasRepeated)
+      return step.writes.map { ($0, result) }
     }
   }
 
-  private func releaseHeldResult() {
-    guard let result = heldResult else { return }
-    let writes = inFlight
-    (inFlight, heldResult) = ([], nil)
-    for write in writes { write.call.succeed(result) }
+  private func releaseHeldResults() {
+    guard let results = heldResults else { return }
+    (inFlight, heldResults) = ([], nil)
+    for (write, result) in results { write.call.succeed(result) }
   }
 
-  private func refused(_ error: ConclaveError) {
+  private func refused(_ batch: Batch, _ error: ConclaveError) {
     let writes = inFlight
     inFlight = []
     guard let last = writes.last else { return }
@@ -134,20 +202,36 @@ final class Writer {
       for write in writes { write.call.fail(error) }
       return
     }
-    if error.retry == .safe || error.code == .conflict && last.retriesConflicts {
-      last.attempts += 1
-      last.lastRefusal = error
-      let minimum = error.retry == .safe ? max(0.05, error.retryAfter) : 0
-      if minimum > 0 || last.attempts > 3 {
-        pause = core.after(minimum + .random(in: 0...min(1, 0.005 * pow(2, Double(last.attempts))))) { [self] in
-          pause = nil
-          advance()
-        }
+    let index = batch.steps.count == 1 ? 0 : error.details["index"]?.int ?? -1
+    let cause = batch.steps.indices.contains(index) ? batch.steps[index].writes.last : nil
+    if error.retry == .safe {
+      for write in writes { write.lastRefusal = error }
+      backOff(writes[0], atLeast: max(0.05, error.retryAfter))
+    } else if error.code == .conflict, let cause, cause.traits.retriesConflicts {
+      cause.lastRefusal = error
+      cause.conflicts += 1
+      if cause.isOutOfAttempts {
+        cause.call.fail(ConclaveError(.conflict, error.message, retry: .safe))
+      } else {
+        backOff(cause, atLeast: 0)
       }
+    } else if batch.steps.count > 1 {
+      // Nothing was applied. Only a request of its own tells how a write would have ended alone.
+      for write in cause.map({ [$0] }) ?? writes { write.goesAlone = true }
     } else {
+      isWary = writes.count == 1
       last.call.fail(error)  // The values that it would have overwritten are sent after all.
     }
     waiting.insert(contentsOf: writes.filter { !$0.call.isFinished }, at: waiting.startIndex)
+  }
+
+  private func backOff(_ write: Write, atLeast minimum: TimeInterval) {
+    write.attempts += 1
+    guard minimum > 0 || write.attempts > 3 else { return }
+    pause = core.after(minimum + .random(in: 0...min(1, 0.005 * pow(2, Double(write.attempts))))) { [self] in
+      pause = nil
+      advance()
+    }
   }
 
   private func giveUp(_ write: Write, because reason: String, unsent: any Error) {

@@ -36,6 +36,14 @@ public final class RtkStore: @unchecked Sendable {
     public func cancel() { end() }
   }
 
+  /// A listener that is only called on the main actor, although its type does not say so.
+  private struct PlainListener: @unchecked Sendable {
+    let call: (String, Any?) -> Void
+
+    /// The addresses of the closure's code and context. If they are equal, it is the same closure.
+    var identity: [UInt8] { withUnsafeBytes(of: self, Array.init) }
+  }
+
   /// The name with which the store was created.
   public let name: String
   private let shared: ConclaveStore
@@ -44,10 +52,12 @@ public final class RtkStore: @unchecked Sendable {
   private var shown: [Name: JSONValue] = [:]
   /// The number of unanswered writes of each key. While there are any, the key shows the last one's value.
   private var pending: [Name: Int] = [:]
-  private var listeners: [(id: Int, key: Name, call: Listener)] = []
+  private var listeners: [(id: Int, key: Name, identity: [UInt8]?, call: Listener)] = []
   private var lastListenerID = 0
-  private var limit = RateLimit(maxInvocations: 5, period: 1)
-  private var bulkLimit = RateLimit(maxInvocations: 5, period: 1)
+  private static let usualLimit = RateLimit(maxInvocations: 5, period: 1)
+  /// Only limits that the app has set are enforced, as in RealtimeKit's SDKs for phones.
+  private var limit: RateLimit?
+  private var bulkLimit: RateLimit?
   private var calls: [String: (count: Int, since: TimeInterval)] = [:]
 
   init(name: String, shared: ConclaveStore) {
@@ -69,8 +79,8 @@ public final class RtkStore: @unchecked Sendable {
 
   /// Sets a key. Without `sync`, only the local copy changes. With `emit`, this store's own subscribers are called.
   public func set(_ key: String, _ value: Any?, sync: Bool = true, emit: Bool = false) {
+    guard let value = convert({ try JSONValue(any: value) }) else { return }
     reportingErrors {
-      let value = try JSONValue(any: value)
       try write("set", [(key, value)], sync: sync, emit: emit) { shared.submit("put", key, value, completion: $0) }
     }
   }
@@ -78,8 +88,8 @@ public final class RtkStore: @unchecked Sendable {
   /// Appends an array to an array, or merges fields into an object. Any other value is replaced.
   /// The servers compute the result, so concurrent updates lose nothing.
   public func update(_ key: String, _ value: Any?, sync: Bool = true) {
+    guard let value = convert({ try JSONValue(any: value) }) else { return }
     reportingErrors {
-      let value = try JSONValue(any: value)
       let expected = shown[Name(key)]?.updated(with: value) ?? value
       try write("update", [(key, expected)], sync: sync) { shared.submit("update", key, value, completion: $0) }
     }
@@ -94,8 +104,8 @@ public final class RtkStore: @unchecked Sendable {
 
   /// Sets several keys in one revision.
   public func bulkSet(_ values: [String: Any?]) {
+    guard let changes = convert({ try values.map { ($0.key, Optional(try JSONValue(any: $0.value))) } }) else { return }
     reportingErrors {
-      let changes: [(String, JSONValue?)] = try values.map { ($0.key, try JSONValue(any: $0.value)) }
       if !changes.isEmpty { try write("bulkSet", changes) { shared.submit(changes, completion: $0) } }
     }
   }
@@ -113,37 +123,42 @@ public final class RtkStore: @unchecked Sendable {
 
   /// Replaces the local copy, without changing what the others have.
   public func populate(_ values: [String: Any?]) {
-    reportingErrors {
-      shown = Dictionary(uniqueKeysWithValues: try values.map { (Name($0.key), try JSONValue(any: $0.value)) })
-    }
+    guard let pairs = convert({ try values.map { (Name($0.key), try JSONValue(any: $0.value)) } }) else { return }
+    shared.locked { shown = Dictionary(uniqueKeysWithValues: pairs) }
   }
 
   /// Calls `onChange` when somebody else changes the key, or any key with the wildcard. There is no initial call.
   @discardableResult
   public func subscribe(key: String, onChange: @escaping Listener) -> Subscription {
-    shared.locked {
-      lastListenerID += 1
-      let id = lastListenerID
-      listeners.append((id, Name(key), onChange))
-      return Subscription { [self] in shared.locked { listeners.removeAll { $0.id == id } } }
-    }
+    add(key, identity: nil, onChange)
   }
 
-  /// Removes the key's newest listener, because closures cannot be compared. ``Subscription/cancel()`` is exact.
-  public func unsubscribe(key: String, onChange: Listener) {
-    shared.locked {
-      if let index = listeners.lastIndex(where: { $0.key == Name(key) }) { listeners.remove(at: index) }
-    }
+  /// Like the other `subscribe`, for a closure that is not isolated to the main actor. It is still called there.
+  @discardableResult @_disfavoredOverload
+  public func subscribe(key: String, onChange: @escaping (String, Any?) -> Void) -> Subscription {
+    let plain = PlainListener(call: onChange)
+    return add(key, identity: plain.identity) { plain.call($0, $1) }
+  }
+
+  /// Removes the key's only listener. If there are several, it removes none and reports `badRequest`, because closures
+  /// on the main actor cannot be compared. ``Subscription/cancel()`` always works.
+  public func unsubscribe(key: String, onChange: Listener) { remove(key, identity: nil) }
+
+  /// Removes the listener that was subscribed from the same variable, and otherwise acts like the other `unsubscribe`.
+  @_disfavoredOverload
+  public func unsubscribe(key: String, onChange: @escaping (String, Any?) -> Void) {
+    remove(key, identity: PlainListener(call: onChange).identity)
   }
 
   /// Removes all listeners of the key.
   public func unsubscribe(key: String) { shared.locked { listeners.removeAll { $0.key == Name(key) } } }
 
-  /// How often each of `set`, `update` and `delete` may be called. Further calls fail with the `rtk_code` 0013.
-  public var rateLimits: RateLimit { shared.locked { limit } }
+  /// How often each of `set`, `update` and `delete` may be called. It is enforced only after
+  /// ``updateRateLimits(_:_:)``. Further calls then fail with the `rtk_code` 0013.
+  public var rateLimits: RateLimit { shared.locked { limit } ?? Self.usualLimit }
 
   /// How often each of `bulkSet` and `bulkDelete` may be called.
-  public var bulkRateLimits: RateLimit { shared.locked { bulkLimit } }
+  public var bulkRateLimits: RateLimit { shared.locked { bulkLimit } ?? Self.usualLimit }
 
   /// Changes ``rateLimits``.
   public func updateRateLimits(_ count: Int, _ period: TimeInterval) {
@@ -160,6 +175,37 @@ public final class RtkStore: @unchecked Sendable {
       try shared.checkWatched()
       shown = shown.filter { pending[$0.key] != nil }
       for (key, value) in shared.contents.fields ?? [] where pending[Name(key)] == nil { shown[Name(key)] = value }
+    }
+  }
+
+  private func add(_ key: String, identity: [UInt8]?, _ call: @escaping Listener) -> Subscription {
+    shared.locked {
+      lastListenerID += 1
+      let id = lastListenerID
+      listeners.append((id, Name(key), identity, call))
+      return Subscription { [self] in shared.locked { listeners.removeAll { $0.id == id } } }
+    }
+  }
+
+  private func remove(_ key: String, identity: [UInt8]?) {
+    reportingErrors {
+      let candidates = listeners.filter { $0.key == Name(key) }
+      let same = candidates.last { identity != nil && $0.identity == identity }
+      guard same != nil || candidates.count < 2 else {
+        throw ConclaveError(
+          .badRequest, "unsubscribe cannot tell the listeners of \(key) apart: cancel the subscription")
+      }
+      listeners.removeAll { $0.id == (same ?? candidates.first)?.id }
+    }
+  }
+
+  /// Converts values without the room's lock, because an `Encodable` runs the app's code.
+  private func convert<Value>(_ body: () throws -> Value) -> Value? {
+    do {
+      return try body()
+    } catch {
+      shared.report(error)
+      return nil
     }
   }
 
@@ -189,7 +235,7 @@ public final class RtkStore: @unchecked Sendable {
     if name == "__rtk_plugins__" {
       throw ConclaveError(.badRequest, "'\(name)' is a reserved store name.", details: ["rtk_code": "0601"])
     }
-    let limit = method.hasPrefix("bulk") ? bulkLimit : self.limit
+    guard let limit = method.hasPrefix("bulk") ? bulkLimit : self.limit else { return }
     let window = calls[method].flatMap { now() - $0.since > limit.period ? nil : $0 } ?? (count: 0, since: now())
     guard window.count < limit.maxInvocations else {
       let period = String(format: "%g", limit.period)
@@ -208,7 +254,7 @@ public final class RtkStore: @unchecked Sendable {
   private func show(_ key: Name, _ value: JSONValue?, emit: Bool) {
     shown[key] = value
     guard emit else { return }
-    for (id, subscribed, call) in listeners where subscribed == key || subscribed.text == Companion().WILDCARD_KEY {
+    for (id, subscribed, _, call) in listeners where subscribed == key || subscribed.text == Companion().WILDCARD_KEY {
       // Unlike tasks, the main queue keeps the order of the changes.
       DispatchQueue.main.async { [self] in
         if shared.locked({ listeners.contains { $0.id == id } }) { call(key.text, value?.foundationValue) }

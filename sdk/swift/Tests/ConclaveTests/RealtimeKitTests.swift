@@ -64,14 +64,40 @@ final class RealtimeKitTests: XCTestCase, @unchecked Sendable {
     let subscription = store.subscribe(key: "k", onChange: cancelled.record)
     store.subscribe(key: "other", onChange: other.record)
     store.subscribe(key: "k", onChange: kept.record)
-    store.subscribe(key: "k", onChange: newest.record)
+    store.subscribe(key: "only", onChange: newest.record)
     subscription.cancel()
-    store.unsubscribe(key: "k", onChange: newest.record)
+    store.unsubscribe(key: "only", onChange: newest.record)
     store.unsubscribe(key: "other")
-    for key in ["other", "k", "k"] { try await room.store("s").add(key, 1) }
+    for key in ["other", "only", "k", "k"] { try await room.store("s").add(key, 1) }
     try await eventually { kept.lines == ["k=1", "k=2"] }
     XCTAssertEqual(cancelled.lines + newest.lines + other.lines, [])
     await room.leave()
+  }
+
+  @MainActor
+  func testUnsubscribeRemovesItsOwnListenerOrSaysThatItCannot() async throws {
+    let room = try await join()
+    let (errors, store) = (room.errors(), RtkStores(room).create(name: "s"))
+    let (first, second) = (Changes(), Changes())
+    let callback: ((String, (Any?)) -> Void) = { key, value in first.record(key, value) }  // as in Cloudflare's sample
+    store.subscribe(key: "k", onChange: callback)
+    store.subscribe(key: "k", onChange: second.record)
+    store.unsubscribe(key: "k", onChange: second.record)
+    let error = try await errors.next()
+    XCTAssert(error.message.contains("cannot tell"), error.message)
+    store.unsubscribe(key: "k", onChange: callback)
+    try await room.store("s").set("k", 1)
+    try await eventually { second.lines == ["k=1"] }
+    XCTAssertEqual(first.lines, [])
+    await room.leave()
+  }
+
+  func testThereIsNoRateLimitByDefault() async throws {
+    let room = try await join()
+    let store = RtkStores(room).create(name: "s")
+    for number in 1...30 { store.set("k\(number)", number) }
+    await room.leave()
+    XCTAssertEqual(room.store("s").contents.fields?.count, 30)
   }
 
   func testLocalChangesStayLocal() async throws {

@@ -1,7 +1,10 @@
-import TCPWebSocket
 import XCTest
 
 @testable import Conclave
+
+#if canImport(FoundationNetworking)
+  import FoundationNetworking
+#endif
 
 final class RoomTests: XCTestCase {
   func testBadAddressesAreRefused() async throws {
@@ -37,10 +40,12 @@ final class RoomTests: XCTestCase {
 
   func testTypedChangeDoesNotAlterWhatItCannotHold() async throws {
     let room = try await join()
-    try await room.set("number", JSONValue(parsing: "[3.14159265358979323846]"))
+    try await room.set("number", JSONValue(parsing: "[9007199254740993]"))
     try await room.set("text", JSONValue(parsing: #""\ud83d""#))
-    await assertThrows(.wrongType, "exactly") { try await room.change("number") { (old: [Double]?) in old ?? [] } }
-    await assertThrows(.wrongType, "exactly") { try await room.change("text") { (old: String?) in old ?? "" } }
+    await assertThrows(.wrongType, "exactly") {
+      try await room.change("number") { (old: [Double]?) in old?.map { $0 + 2 } ?? [] }
+    }
+    await assertThrows(.wrongType, "exactly") { try await room.change("text") { (old: String?) in (old ?? "") + "!" } }
     try await room.set("price", JSONValue(parsing: "1.50"))
     let price = try await room.change("price") { (old: Double?) in (old ?? 0) * 2 }
     XCTAssertEqual(price, 3)
@@ -52,8 +57,10 @@ final class RoomTests: XCTestCase {
     let (errors, values) = (room.errors(), room.values("k", as: Int.self))
     let initial = try await values.next()
     try await room.set("k", "text")
+    async let next = values.next()
+    let error = try await errors.next()
     try await room.set("k", 7)
-    let (error, value) = try await (errors.next(), values.next())
+    let value = try await next
     XCTAssertEqual([initial, value], [nil, 7])
     XCTAssertEqual(error.code, .wrongType)
     await room.leave()
@@ -116,23 +123,37 @@ final class RoomTests: XCTestCase {
     try await eventually { core == nil }
   }
 
-  func testTheDefaultTransportReassemblesASplitMessage() async throws {
-    let (name, text) = (UUID().uuidString, String(repeating: "{}", count: 10_000))
+  func testTheDefaultTransportCarriesLongTextInAnyScript() async throws {
+    let (name, text) = ("a/b \(UUID())", String(repeating: "会議の議題{}", count: 3_000))
     let writer = try await join(name)
     try await writer.set("k", text)
-    let reader = try await join(name, transport: URLSessionTransport())
+    let reader = try await join(name)
     XCTAssertEqual(reader["k"]?.string, text)
-    for room in [writer, reader] { await room.leave() }
+    try await writer.end()
+    try await eventually { if case .closed(let error) = reader.status { error?.code == .sessionEnded } else { false } }
+    await writer.leave()
   }
 
-  func testTheDefaultTransportCarriesSmallFrames() async throws {
-    let name = "a/b \(UUID())"
-    let (ada, bob) = try await (join(name, transport: URLSessionTransport()), join(name))
+  func testFoundationsSocketCarriesSmallFramesAndReportsTheDelegatesCloseCode() async throws {
+    struct Transport: WebSocketTransport {
+      func open(_ url: URL, onEvent: @escaping @Sendable (WebSocketEvent) -> Void) -> any WebSocketConnection {
+        FoundationSocket(url, in: nil, onEvent: onEvent)
+      }
+    }
+    let name = UUID().uuidString
+    let (ada, bob) = try await (join(name, transport: Transport()), join(name))
     try await ada.set("k", "from Ada")
     try await bob.set("other", "from Bob")
     try await eventually { bob["k"] == "from Ada" && ada["other"] == "from Bob" }
     await ada.leave()
     try await eventually { bob.peers.count == 1 }
     await bob.leave()
+
+    let (codes, output) = AsyncStream.makeStream(of: Int?.self)
+    let delegate = FoundationSocket.Delegate { if case .closed(let code, _) = $0 { output.yield(code) } }
+    let unopened = URLSession.shared.webSocketTask(with: try XCTUnwrap(URL(string: "ws://127.0.0.1")))
+    delegate.urlSession(.shared, webSocketTask: unopened, didCloseWith: .policyViolation, reason: nil)
+    let code = try await codes.next()
+    XCTAssertEqual(code, 1008)
   }
 }

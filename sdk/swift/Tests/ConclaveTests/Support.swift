@@ -1,6 +1,9 @@
 import Conclave
-import TCPWebSocket
 import XCTest
+
+#if canImport(FoundationNetworking)
+  import FoundationNetworking
+#endif
 
 /// Returns a variable that sdk/swift/check sets.
 func setting(_ name: String) throws -> String {
@@ -9,11 +12,27 @@ func setting(_ name: String) throws -> String {
 
 /// Joins a room on the node that sdk/swift/check has started.
 func join(
-  _ room: String = UUID().uuidString, as name: String? = nil, transport: any WebSocketTransport = TCPTransport(),
+  _ room: String = UUID().uuidString, as name: String? = nil, transport: any WebSocketTransport = URLSessionTransport(),
   watch: ConclaveRoom.Watch = .init()
 ) async throws -> ConclaveRoom {
   let options = ConclaveRoom.Options(name: name, joinTimeout: 60, writeTimeout: 60, transport: transport, watch: watch)
   return try await ConclaveRoom.join(room, servers: [setting("CONCLAVE_SERVER")], options: options)
+}
+
+/// Joins a room with further options.
+func join(_ room: String, with configure: (inout ConclaveRoom.Options) -> Void) async throws -> ConclaveRoom {
+  var options = ConclaveRoom.Options(joinTimeout: 60, writeTimeout: 60)
+  configure(&options)
+  return try await ConclaveRoom.join(room, servers: [setting("CONCLAVE_SERVER")], options: options)
+}
+
+/// Takes a lock away from its holder, as an operator would.
+func breakLock(_ key: String, in room: String) async throws {
+  let address = try "\(setting("CONCLAVE_SERVER"))/v1/rooms/\(room)/locks/default/\(key)?break=true"
+  var request = URLRequest(url: try XCTUnwrap(URL(string: address)))
+  request.httpMethod = "DELETE"
+  // On Linux, Foundation can deadlock if the request is cancelled, so it gets a task of its own.
+  _ = try await Task { [request] in try await URLSession.shared.data(for: request) }.value
 }
 
 /// Joins a new room twice.

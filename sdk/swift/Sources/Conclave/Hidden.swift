@@ -1,0 +1,201 @@
+/// Writes back what an app's type cannot see: the fields of a newer version, and the digits that it rounds.
+///
+/// A value has three forms: `stored` as the servers have it, `seen` after a round trip through the type, and `new` as
+/// the app wants it. An object is recognized by its place, by being unchanged, or by its field `id`. If hidden data may
+/// belong to an object that is not recognized, the change is refused.
+final class Hidden {
+  private typealias Part = (stored: JSONValue, seen: JSONValue)
+
+  private let key: String
+  /// The parts with hidden data that are no longer in their place. The first pass collects them.
+  private var moved: [Part] = []
+  private var unknown: [JSONValue] = []
+  private var isFirstPass = true
+
+  init(key: String) { self.key = key }
+
+  func restore(stored: JSONValue, seen: JSONValue, new: JSONValue) throws -> JSONValue {
+    let first = try merge((stored, seen), new)
+    if moved.isEmpty { return first }
+    (isFirstPass, unknown) = (false, [])
+    let second = try merge((stored, seen), new)
+    if moved.contains(where: { part in unknown.contains { $0.mayBeEdit(of: part.seen) } }) {
+      throw refusal("an item with fields that this type lacks was edited or replaced: give items an id")
+    }
+    return second
+  }
+
+  private func merge(_ part: Part, _ new: JSONValue) throws -> JSONValue {
+    if new == part.seen { return part.stored }
+    switch (part.stored.storage, part.seen.storage, new.storage) {
+    case (.object(let stored), .object(let seen), .object(let new)): return try merge(fields: stored, seen, new)
+    case (.array(let stored), .array(let seen), .array(let new)): return try merge(items: stored, seen, new)
+    case (.number, .number, .number) where hides(part) && part.stored.isInteger,
+      (.string, .string, .string) where hides(part):
+      throw refusal("this type cannot hold the value exactly: use JSONValue")
+    case (.object, _, _), (.array, _, _): drop(part)
+    default: break
+    }
+    return try place(new)
+  }
+
+  private func merge(fields: [JSONValue.Field], _ seen: [JSONValue.Field], _ new: [JSONValue.Field]) throws -> JSONValue
+  {
+    let (stored, seen, wanted) = (JSONValue.byName(fields), JSONValue.byName(seen), JSONValue.byName(new))
+    if fields.contains(where: {
+      JSONValue.hasSurrogate($0.name) && seen[Array(JSONValue.string(from: $0.name).utf8)] != nil
+    }) {
+      throw refusal("this type cannot hold a field's name exactly: use JSONValue")
+    }
+    var result: [JSONValue.Field] = []
+    for (name, value) in fields {
+      switch (seen[name], wanted[name]) {
+      case (nil, nil): result.append((name, value))
+      case (nil, let new?): result.append((name, try place(new)))
+      case (let seen?, nil): drop((value, seen))
+      case (let seen?, let new?):
+        // The value may have come from another place, as when the head of a queue becomes the current item.
+        let source = new.isObject && new != seen ? take(new) : nil
+        result.append((name, try merge(source ?? (value, seen), new)))
+      }
+    }
+    for (name, value) in new where stored[name] == nil { result.append((name, try place(value))) }
+    return JSONValue(storage: .object(result))
+  }
+
+  private func merge(items: [JSONValue], _ seen: [JSONValue], _ new: [JSONValue]) throws -> JSONValue {
+    guard let parts = pair(items, seen) else { throw refusal("this type leaves out items of a list: use JSONValue") }
+    let (before, after) = (seen.map(\.canonical), new.map(\.canonical))
+    let wanted = Dictionary(after.map { ($0, 1) }, uniquingKeysWith: +)
+    let twins = Dictionary(grouping: parts.indices) { before[$0] }
+    for (item, places) in twins where (1..<places.count).contains(wanted[item] ?? 0) {
+      if Set(places.map { parts[$0].stored.canonical }).count > 1 && places.contains(where: { hides(parts[$0]) }) {
+        throw refusal("two items differ only in what this type cannot see, and one of them was changed or removed")
+      }
+    }
+    // The index in `parts` from which each new item comes.
+    var sources: [Int?] = new.indices.map { $0 < seen.count && after[$0] == before[$0] ? $0 : nil }
+    var free = Set(parts.indices).subtracting(sources.compactMap { $0 })
+    func assign(_ find: (Int) -> Int?) {
+      for index in new.indices where sources[index] == nil { sources[index] = find(index).flatMap { free.remove($0) } }
+    }
+    assign { twins[after[$0]]?.first(where: free.contains) }
+    let byID = Dictionary(grouping: free) { seen[$0].id?.canonical }
+    assign { index in new[index].id.flatMap { byID[$0.canonical] }.flatMap { $0.count == 1 ? $0[0] : nil } }
+    if new.count == seen.count && sources.indices.allSatisfy({ sources[$0] ?? $0 == $0 }) {
+      let edited = free
+      assign { index in
+        let own = seen[index].distance(to: new[index])
+        let isNearest = own <= 1 || !edited.contains { seen[$0].distance(to: new[index]) < own }
+        return seen[index].id == new[index].id && isNearest ? index : nil
+      }
+    }
+    for index in free.sorted() { drop(parts[index]) }
+    return JSONValue(
+      try zip(sources, new).map { source, item in try source.map { try merge(parts[$0], item) } ?? place(item) })
+  }
+
+  /// Returns a value that has no counterpart in its place, with the hidden data of what was moved there.
+  private func place(_ new: JSONValue) throws -> JSONValue {
+    if let part = take(new) { return try merge(part, new) }
+    switch new.storage {
+    case .object(let fields):
+      unknown.append(new)
+      return JSONValue(storage: .object(try fields.map { ($0.name, try place($0.value)) }))
+    case .array(let items): return JSONValue(try items.map(place))
+    default: return new
+    }
+  }
+
+  private func take(_ new: JSONValue) -> Part? {
+    guard !isFirstPass else { return nil }
+    if let index = moved.firstIndex(where: { $0.seen == new }) { return moved.remove(at: index) }
+    guard let id = new.id else { return nil }
+    let matches = moved.indices.filter { moved[$0].seen.id == id && new.mayBeEdit(of: moved[$0].seen) }
+    return matches.count == 1 ? moved.remove(at: matches[0]) : nil
+  }
+
+  private func drop(_ part: Part) {
+    guard isFirstPass, hides(part) else { return }
+    guard let stored = part.stored.array, let seen = part.seen.array, let items = pair(stored, seen) else {
+      return moved.append(part)
+    }
+    items.forEach(drop)
+  }
+
+  private func hides(_ part: Part) -> Bool {
+    switch (part.stored.storage, part.seen.storage) {
+    case (.object(let stored), .object(let fields)):
+      let seen = JSONValue.byName(fields)
+      return stored.contains { name, value in seen[name].map { hides((value, $0)) } ?? (value != .null) }
+    case (.array(let stored), .array(let seen)): return pair(stored, seen)?.contains(where: hides) ?? true
+    case (.number, .number): return part.stored != part.seen
+    case (.string(let bytes), .string): return JSONValue.hasSurrogate(bytes) && part.stored != part.seen
+    default: return false
+    }
+  }
+
+  /// Finds the stored form of each seen item. A `Set` may have changed their order, and merged equal ones.
+  private func pair(_ stored: [JSONValue], _ seen: [JSONValue]) -> [Part]? {
+    var distinct: Set<String> = []
+    let items = stored.count == seen.count ? stored : stored.filter { distinct.insert($0.canonical).inserted }
+    guard items.count == seen.count else { return nil }
+    let displaced = items.indices.filter { items[$0].distance(to: seen[$0]) > 0 }
+    var parts: [Part] = zip(items, seen).map { ($0, $1) }
+    var free = Set(displaced)
+    let equals = Dictionary(grouping: displaced) { items[$0].canonical }
+    for index in displaced {
+      func rank(_ source: Int) -> Int { 2 * items[source].distance(to: seen[index]) + (source == index ? 0 : 1) }
+      let equal = equals[seen[index].canonical]?.first(where: free.contains)
+      guard let source = equal ?? free.map({ (rank($0), $0) }).min(by: <)?.1 else { return nil }
+      free.remove(source)
+      parts[index].stored = items[source]
+    }
+    return parts
+  }
+
+  private func refusal(_ reason: String) -> ConclaveError {
+    ConclaveError(
+      .wrongType, "key \(key): the change would lose data, because \(reason)", details: ["key": JSONValue(key)])
+  }
+}
+
+extension JSONValue {
+  /// A text that is the same for equal values.
+  var canonical: String {
+    switch storage {
+    case .number(let text): Self.normalized(text)
+    case .array(let items): "[\(items.map(\.canonical).joined(separator: ","))]"
+    case .object(let fields): "{\(fields.map { "\($0.name):\($0.value.canonical)" }.sorted().joined(separator: ","))}"
+    // `String` would treat the two spellings of "é" as equal.
+    case .string(let bytes): "s\(bytes.count):" + String(String.UnicodeScalarView(bytes.map { Unicode.Scalar($0) }))
+    default: description
+    }
+  }
+
+  fileprivate var id: JSONValue? { self["id"].flatMap { $0 == .null ? nil : $0 } }
+  fileprivate var isObject: Bool { if case .object = storage { true } else { false } }
+  fileprivate var isInteger: Bool { !canonical.contains("e-") }
+
+  fileprivate func mayBeEdit(of seen: JSONValue) -> Bool {
+    guard case .object(let own) = storage, case .object(let other) = seen.storage else { return false }
+    let (names, otherNames) = (Set(own.map(\.name)), Set(other.map(\.name)))
+    return (id == nil || seen.id == nil || id == seen.id)
+      && (names.isSubset(of: otherNames) || otherNames.isSubset(of: names))
+  }
+
+  /// Counts the values that two forms both have, and in which they differ by more than rounding. It also ignores case,
+  /// because `UUID` writes capitals.
+  fileprivate func distance(to other: JSONValue) -> Int {
+    switch (storage, other.storage) {
+    case (.object(let own), .object(let fields)):
+      let others = Self.byName(fields)
+      return own.reduce(0) { $0 + (others[$1.name].map($1.value.distance) ?? 0) }
+    case (.array(let own), .array(let others)):
+      return zip(own, others).reduce(own.count == others.count ? 0 : 1) { $0 + $1.0.distance(to: $1.1) }
+    case (.number, .number): return double == other.double ? 0 : 1
+    case (.string, .string): return self == other || string?.lowercased() == other.string?.lowercased() ? 0 : 1
+    default: return self == other ? 0 : 1
+    }
+  }
+}

@@ -1,0 +1,104 @@
+import Foundation
+
+/// The writes that run a closure of the app. It runs on a background thread, without any lock of the room.
+extension ConclaveStore {
+  /// What the closure of ``edit(_:timeout:isolation:_:)`` has decided.
+  public enum Edit<Value: Sendable>: Sendable {
+    /// Stores this value.
+    case set(Value)
+    /// Deletes the key.
+    case delete
+    /// Writes nothing.
+    case keep
+  }
+
+  /// The result of a closure's last run. The caller reads it only after the write has succeeded.
+  private final class Outcome<Value: Sendable>: @unchecked Sendable { var value: Value? }
+
+  /// Computes a key's new value from its current one, and returns the value that was written.
+  ///
+  /// This is a compare-and-set: if somebody else writes the key first, `transform` runs again with their value. So it
+  /// must be quick and have no side effects. If it throws, nothing is written.
+  ///
+  /// What `Value` cannot see, such as the fields of a newer version, is kept. The call throws `wrongType` if the change
+  /// would lose such data.
+  @discardableResult
+  public func change<Value: Codable & Sendable>(
+    _ key: String, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation,
+    _ transform: @escaping @Sendable (Value?) throws -> Value
+  ) async throws -> Value {
+    let value: Value? = try await edit(key, timeout: timeout, isolation: isolation) { .set(try transform($0)) }
+    guard let value else { preconditionFailure("an edit that sets a value returns it") }
+    return value
+  }
+
+  /// Like ``change(_:timeout:isolation:_:)``, but `decide` can also delete the key or write nothing. Returns the key's
+  /// value afterwards.
+  @discardableResult
+  public func edit<Value: Codable & Sendable>(
+    _ key: String, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation,
+    _ decide: @escaping @Sendable (Value?) throws -> Edit<Value>
+  ) async throws -> Value? {
+    let (place, coders, outcome) = (try watched(key), coders, Outcome<Value>())
+    let fence = ("fence", fences[place].map { JSONValue($0) })
+    let traits = Writer.Traits(guards: guards, mayShare: true, reads: place, retriesConflicts: true, runsAppCode: true)
+    try await write(traits, timeout: timeout, isolation: isolation) { batch in
+      let (stored, condition) = (batch.value(at: place), batch.condition(at: place))
+      let old: Value? = try coders.decode(stored, key: key)
+      switch try decide(old) {
+      case .set(let new):
+        outcome.value = .some(new)
+        let value = try coders.encode(new, replacing: stored, key: key)
+        return place.request("put", [("value", value), ("if", condition), fence])
+      case .delete:
+        outcome.value = nil
+        return place.request("delete", [("if", condition), fence])
+      case .keep:
+        outcome.value = old
+        // The servers confirm that the decision was made on the current value.
+        return condition.map { .transaction(if: [place.condition($0)], then: []) }
+      }
+    }
+    return outcome.value
+  }
+
+  /// Runs a closure that reads and writes several keys, and returns its result.
+  ///
+  /// Its writes are applied together, and only if nothing that it has read has changed. Otherwise it runs again, like
+  /// the closure of `change`. If it throws, nothing is written. Endless conflicts make the call throw `conflict`.
+  @discardableResult
+  public func transact<Value: Sendable>(
+    timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation,
+    _ body: @escaping @Sendable (inout StoreTransaction) throws -> Value
+  ) async throws -> Value {
+    let (fences, options, outcome) = (fences, core.options, Outcome<Value>())
+    let traits = Writer.Traits(guards: guards, retriesConflicts: true, maxConflicts: 30, runsAppCode: true)
+    try await write(traits, timeout: timeout, isolation: isolation) { [storeName] batch in
+      var transaction = StoreTransaction(store: storeName, replica: batch.replica, fences: fences, options: options)
+      outcome.value = .some(try body(&transaction))
+      return transaction.request
+    }
+    guard let value = outcome.value else { preconditionFailure("a transaction that succeeds has run") }
+    return value
+  }
+
+  /// Appends or removes items, and compares them with the stored ones as far as their type can see.
+  func write<Item: Encodable>(
+    _ verb: String, matching items: [Item], in key: String, timeout: TimeInterval?, isolation: isolated (any Actor)?
+  ) async throws {
+    let (place, coders, given) = (place(key), coders, try items.map(coders.encode))
+    let fence = fences[place].map { JSONValue($0) }
+    let type: any Encodable.Type = Item.self
+    let traits = Writer.Traits(guards: guards, mayShare: true, runsAppCode: true)
+    try await write(traits, timeout: timeout, isolation: isolation) { batch in
+      let stored = batch.value(at: place)?.array ?? []
+      let forms = Dictionary(grouping: stored) { coders.view(of: $0, as: type)?.canonical }
+      let isRemoval = verb == "remove"
+      let values = given.flatMap { item in
+        guard let forms = forms[item.canonical] else { return [item] }
+        return isRemoval ? [item] + forms : [forms[0]]
+      }
+      return place.request(verb, [("values", JSONValue(values)), ("unique", isRemoval ? nil : true), ("fence", fence)])
+    }
+  }
+}

@@ -1,0 +1,117 @@
+import Foundation
+
+/// What the closure of ``ConclaveStore/transact(timeout:isolation:_:)`` reads and writes. Reads include the closure's
+/// own earlier writes.
+public struct StoreTransaction {
+  private let store: String
+  private let replica: Replica
+  private let fences: [Place: Int]
+  private let options: ConclaveRoom.Options
+  private var read: Set<Name> = []
+  private var listed: Set<Name> = []
+  private var cleared: Set<Name> = []
+  /// The last operation on each key, and the keys in the order of their first write.
+  private var written: [Name: JSONValue] = [:]
+  private var order: [Name] = []
+
+  init(store: String, replica: Replica, fences: [Place: Int], options: ConclaveRoom.Options) {
+    (self.store, self.replica, self.fences, self.options) = (store, replica, fences, options)
+  }
+
+  /// Creates a transaction on these keys and values, for a fake store in tests. Read its outcome with `entries("")`.
+  public init(contents: [String: JSONValue]) {
+    var replica = Replica()
+    for (key, value) in contents {
+      replica.apply(event: ["value": value], type: "put", at: Place(store: "", key: Name(key)))
+    }
+    self.init(store: "", replica: replica, fences: [:], options: ConclaveRoom.Options())
+  }
+
+  /// Returns a key's value, or `nil` if the key is absent.
+  public mutating func value<Value: Decodable>(_ key: String, as type: Value.Type = Value.self) throws -> Value? {
+    if !isOverwritten(Name(key)) {
+      try options.watch.check(place(Name(key)))
+      read.insert(Name(key))
+    }
+    return try options.coders.decode(current(Name(key)), key: key)
+  }
+
+  /// Returns the values under a prefix, oldest first. The closure runs again if any key under the prefix changes.
+  public mutating func entries<Value: Decodable>(
+    _ prefix: String, as type: Value.Type = JSONValue.self
+  ) throws -> [(key: String, value: Value)] {
+    try options.watch.check(place(Name(prefix + "*")))
+    listed.insert(Name(prefix))
+    let stored = entries(under: Name(prefix)).sorted { ($0.value.createdRev, $0.key) < ($1.value.createdRev, $1.key) }
+    let created = order.filter { $0.starts(with: Name(prefix)) && replica[place($0)] == nil }
+    return try (stored.map(\.key) + created).compactMap { key in
+      try current(key).map { (key.text, try options.coders.require($0, key: key.text)) }
+    }
+  }
+
+  /// Sets a key, which is deleted after `ttl` seconds. If the closure has read the key, what the value's type cannot
+  /// see is kept, as in `change`.
+  public mutating func set(_ key: String, _ value: some Encodable, ttl: TimeInterval? = nil) throws {
+    let name = Name(key)
+    let stored = read.contains(name) || listed.contains(where: name.starts) ? current(name) : nil
+    let new = try options.coders.encode(value, replacing: stored, key: key)
+    write("put", name, [("value", new), ("ttl_ms", try JSONValue(ttl: ttl))])
+  }
+
+  /// Deletes a key. It is no error if the key is absent.
+  public mutating func delete(_ key: String) { write("delete", Name(key), []) }
+
+  /// Deletes all keys under a prefix. Keys that the closure sets afterwards are kept.
+  public mutating func deletePrefix(_ prefix: String) {
+    order.removeAll { $0.starts(with: Name(prefix)) }
+    written = written.filter { !$0.key.starts(with: Name(prefix)) }
+    cleared.insert(Name(prefix))
+  }
+
+  /// The request, or `nil` if the closure has neither read nor written.
+  var request: JSONValue? {
+    let lists: [JSONValue] = listed.map { prefix in
+      let revs = entries(under: prefix).map(\.value.rev)
+      return [
+        "store": JSONValue(store), "prefix": JSONValue(prefix.text), "count": JSONValue(revs.count),
+        "max_rev": JSONValue(revs.max() ?? 0),
+      ]
+    }
+    let keys = read.filter { !listed.contains(where: $0.starts) }.map(place).map { $0.condition(replica.unchanged($0)) }
+    let deletions = cleared.map { prefix in
+      let held = fences.filter { $0.key.store == store && $0.key.key.starts(with: prefix) }
+      let list = held.isEmpty ? nil : JSONValue(fields: held.map { ($0.key.key.text, JSONValue($0.value)) })
+      return JSONValue(fields: [
+        ("do", "delete"), ("store", JSONValue(store)), ("prefix", JSONValue(prefix.text)), ("fences", list),
+      ])
+    }
+    let (conditions, operations) = (lists + keys, deletions + order.compactMap { written[$0] })
+    return conditions.isEmpty && operations.isEmpty ? nil : .transaction(if: conditions, then: operations)
+  }
+
+  private mutating func write(_ verb: String, _ key: Name, _ fields: [(String, JSONValue?)]) {
+    let request = place(key).request(verb, fields + [("fence", fences[place(key)].map { JSONValue($0) })])
+    if written.updateValue(request, forKey: key) == nil { order.append(key) }
+  }
+
+  private func place(_ key: Name) -> Place { Place(store: store, key: key) }
+
+  private func entries(under prefix: Name) -> [Name: ConclaveStore.Entry] {
+    (replica.stores[store] ?? [:]).filter { $0.key.starts(with: prefix) }
+  }
+
+  private func isOverwritten(_ key: Name) -> Bool { written[key] != nil || cleared.contains(where: key.starts) }
+
+  private func current(_ key: Name) -> JSONValue? {
+    isOverwritten(key) ? written[key]?["value"] : replica[place(key)]?.value
+  }
+}
+
+extension JSONValue {
+  /// Converts a time to live from seconds to the protocol's milliseconds.
+  init?(ttl: TimeInterval?) throws {
+    guard let ttl else { return nil }
+    guard (0.001...1e9).contains(ttl) else { throw ConclaveError(.badRequest, "ttl is out of range: \(ttl) seconds") }
+    self.init(Int((ttl * 1000).rounded()))
+  }
+}

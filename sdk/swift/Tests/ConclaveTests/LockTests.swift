@@ -1,0 +1,54 @@
+import Conclave
+import XCTest
+
+// XCTest on Linux can only run the main-actor tests of a Sendable class.
+final class LockTests: XCTestCase, @unchecked Sendable {
+  @MainActor
+  private final class Model { var fences: [Int] = [] }
+
+  @MainActor
+  func testOnlyTheHandleCarriesTheFenceAndOnlyInItsClosure() async throws {
+    let (room, model) = (try await join(), Model())
+    let leaked = try await room.withFencedLock("order") { lock in
+      model.fences.append(lock.fence)
+      try await lock.store.set("order", 1)
+      let sum = try await lock.store(named: "shop").add("sold", 1)
+      try await lock.store.withFencedLock("stock") { try await $0.store.transact { try $0.set("stock", sum) } }
+      await assertThrows(.locked, "order") { @Sendable in try await room.set("order", 2) }
+      return lock.store
+    }
+    await assertThrows(.staleFence, "order") { @Sendable in try await leaked.set("other", 1) }
+    try await room.withLock("order") { model.fences.append($0.fence) }
+    XCTAssertEqual(room.contents, ["order": 1, "stock": 1])
+    XCTAssertLessThan(model.fences[0], model.fences[1])
+    await room.leave()
+  }
+
+  func testANestedLockFailsIfItIsAwaitedAndWarnsIfItMayBe() async throws {
+    let room = try await join()
+    let errors = room.errors()
+    let queued = try await room.withFencedLock("k") { _ in
+      await assertThrows(.badRequest, "not reentrant") {
+        try await room.withLock("other") { _ in try await room.withLock("k") { _ in } }
+      }
+      let queued = Task { try await room.withFencedLock("k") { try await $0.store.set("k", 1) } }
+      let warning = try await errors.next()
+      XCTAssert(warning.message.contains("not reentrant"), warning.message)
+      return queued
+    }
+    try await queued.value
+    XCTAssertEqual(room["k"], 1)
+    await room.leave()
+  }
+
+  func testTheSameUserCanTakeAClaimBack() async throws {
+    let name = UUID().uuidString
+    let old = try await join(name) { $0.ref = "ada" }
+    try await old.claim("seat")
+    let (new, other) = try await (join(name) { $0.ref = "ada" }, join(name) { $0.ref = "bob" })
+    let taken = try await [other.claim("seat", takeOver: true), new.claim("seat"), new.claim("seat", takeOver: true)]
+    XCTAssertEqual(taken, [false, false, true])
+    try await eventually { old.claimState("seat") == .taken(by: new.peerID) }
+    for room in [old, new, other] { await room.leave() }
+  }
+}

@@ -1,0 +1,97 @@
+import Conclave
+import XCTest
+
+final class TransactionTests: XCTestCase {
+  func testATransactionOverAPrefixFillsNoMoreSeatsThanThereAre() async throws {
+    let name = UUID().uuidString
+    var rooms: [any SharedRoom] = []
+    for _ in 0..<6 { rooms.append(try await join(name)) }
+    let tasks = rooms.enumerated().map { number, room in
+      Task {
+        try await room.transact { transaction in
+          guard try transaction.entries("seat/").count < 2 else { return 0 }
+          try transaction.set("seat/\(number)", true)
+          return 1
+        }
+      }
+    }
+    var seated = 0
+    for task in tasks { seated += try await task.value }
+    XCTAssertEqual(seated, 2)
+    let keys = try await rooms[0].transact { transaction in
+      try transaction.set("seat/early", 0)
+      transaction.deletePrefix("seat/")
+      try transaction.set("seat/late", 1)
+      return try transaction.entries("seat/").map(\.key)
+    }
+    XCTAssertEqual(keys, ["seat/late"])
+    XCTAssertEqual(rooms[0].contents, ["seat/late": 1])
+    for room in rooms { await room.leave() }
+  }
+
+  func testATransactionThatAlwaysLosesGivesUp() async throws {
+    let (room, rival) = try await joinTwice()
+    await assertThrows(.conflict, "others") {
+      try await room.transact(timeout: 8) { transaction in
+        try transaction.set("k", transaction.value("n", as: Int.self))
+        let done = DispatchSemaphore(value: 0)
+        Task {
+          _ = try? await rival.add("n", 1)
+          done.signal()
+        }
+        done.wait()
+      }
+    }
+    XCTAssertNil(room["k"])
+    for room in [room, rival] { await room.leave() }
+  }
+
+  func testEditCanSetDeclineAndDelete() async throws {
+    let room = try await join()
+    var results: [Int?] = []
+    for edit: ConclaveStore.Edit<Int> in [.set(1), .keep, .delete, .keep] {
+      results.append(try await room.edit("k") { _ in edit })
+    }
+    XCTAssertEqual(results, [1, 1, nil, nil])
+    XCTAssertEqual(room.contents, [:])
+    await room.leave()
+  }
+
+  func testTwoRoomsCanReadEachOtherInTheirChanges() async throws {
+    let (ada, bob) = try await joinTwice()
+    let bothInside = DispatchGroup()
+    for _ in 0..<2 { bothInside.enter() }
+    let tasks = [(ada, bob), (bob, ada)].map { room, other in
+      Task {
+        try await room.change(room.peerID) { (_: Bool?) in
+          bothInside.leave()
+          bothInside.wait()
+          return other.status == room.status
+        }
+      }
+    }
+    for task in tasks { _ = try await task.value }
+    for room in [ada, bob] { await room.leave() }
+  }
+
+  func testAnObserverFollowsAPersistentRoomAndTheSessionsAfterIt() async throws {
+    let name = UUID().uuidString
+    let observer = try await join(name) { $0.observe = true }
+    let writer = try await join(name) { ($0.lasting, $0.ref) = (true, "ada") }
+    try await writer.set("k", 1, ttl: 3600)
+    await writer.leave()
+    try await eventually { observer["k"] == 1 && observer.peers.isEmpty }
+    let entry = try XCTUnwrap(observer.entry("k"))
+    XCTAssertEqual([entry.author.peerID, entry.author.ref], [writer.peerID, "ada"])
+    XCTAssertEqual(try XCTUnwrap(entry.expiresAt).timeIntervalSince(observer.time), 3600, accuracy: 60)
+    await assertThrows(.badRequest, "observer") { try await observer.claim("seat") }
+    let last = try await join(name)
+    XCTAssertEqual(last["k"], 1)
+    try await last.end()
+    try await eventually { observer["k"] == nil }
+    let next = try await join(name)
+    try await next.set("k", 2)
+    try await eventually { observer["k"] == 2 }
+    for room in [observer, last, next] { await room.leave() }
+  }
+}
