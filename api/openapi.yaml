@@ -2293,7 +2293,9 @@ components:
       required: [version, rev]
     Computed:
       type: object
-      description: The response to a retry has no `value` if the entry has changed since the first response.
+      description: >-
+        The response to a retry has no `value` if the entry has changed since the first response, except for an `add`
+        from rules 5 on.
       properties:
         value: {$ref: "#/components/schemas/Value"}
         version: {$ref: "#/components/schemas/Rev"}
@@ -2508,7 +2510,7 @@ components:
           items:
             description: >-
               The operation's result, at the transaction's revision. If the entry has changed since the first response,
-              a retry gets `version`, but no `value` or `entry`.
+              a retry gets `version`, but no `value` or `entry`. From rules 5 on, an `add` always has its sum.
             type: object
             properties:
               version: {$ref: "#/components/schemas/Rev"}

@@ -67,6 +67,8 @@ export class Connection {
   helloSentAt = 0
   /** How far the servers' clock is ahead of `now`. */
   ahead = Date.now() - now()
+  /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
+  private roundTrip = Infinity
   private socket?: WebSocketLike
   /** The `hello` without an answer. It is sent again under its id, so that it joins only once. */
   private hello?: Obj & { id: number }
@@ -197,7 +199,6 @@ export class Connection {
       this.ping = undefined
       try {
         const frame = parse(String(e.data)) as Frame & Reply
-        if (frame.ok?.now) this.ahead = Date.parse(String(frame.ok.now)) - now()
         if (frame.id === undefined) this.handler.frame(frame)
         else if (frame.id === this.hello?.id) this.greeted(frame)
         else this.requests.answer(frame)
@@ -232,8 +233,30 @@ export class Connection {
     this.lastError = undefined
     this.status = 'connected'
     this.requests.resend() // before the room can add requests, which would be sent twice
+    this.sample(ok.now, this.helloSentAt, 5)
     this.handler.welcome(ok, anew)
     this.handler.status('connected')
+  }
+
+  /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
+  private sample(time: string, sentAt: number, more: number) {
+    if (!time) return
+    const took = now() - sentAt
+    const most = Date.parse(time) - sentAt
+    // A slower response still counts if it proves the clock wrong, as after a sleep.
+    if (most - took > this.ahead || most < this.ahead || took < this.roundTrip) {
+      this.roundTrip = took
+      this.ahead = most - took / 2
+    }
+    if (more && this.roundTrip > 250) this.askTime(more - 1)
+  }
+
+  private askTime(more: number) {
+    const sentAt = now()
+    this.request({ do: 'ping' }, { once: true }).then(
+      ok => this.sample(ok.now, sentAt, more),
+      () => undefined,
+    )
   }
 
   private turnedAway(e: ConclaveError) {
@@ -312,7 +335,7 @@ export class Connection {
   wake = () => {
     if (this.status === 'connected' && !this.ping) {
       this.ping = { until: now() + pingTimeout }
-      this.cast({ do: 'ping' })
+      this.askTime(0)
       this.later(() => this.check(), pingTimeout + 50)
     } else if (this.status === 'reconnecting' ? !this.socket : this.status === 'connecting' && this.isPausing) {
       this.reconnect()

@@ -49,9 +49,8 @@ export function watchTally(core: Core, store: string, prefix: string, listener: 
     }),
     core.on('snapshot', start), // new rights come with a snapshot
     core.on('tally', (frame: Frame) => {
-      const { counts, withheld, ...rest } = frame.tally!
-      // A node that waits for more changes has nothing newer than what the listener has.
-      if (frame.for !== id || withheld === 'min_changes') return
+      const { counts, ...rest } = frame.tally!
+      if (frame.for !== id) return
       show(counts ? freeze({ ...rest, counts: { __proto__: null as never, ...counts } } as Tally) : undefined)
     }),
   ]

@@ -79,7 +79,10 @@ export class Transport {
         throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error
       }
       const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait))
-      const result = await this.exchange(this.servers[node]!, path, { method, headers, body }, patience)
+      const attempt = this.exchange(this.servers[node]!, path, { method, headers, body }, patience)
+      const result = await attempt.catch(error => {
+        throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error
+      })
       if (!(result instanceof ConclaveError)) return result as T
       if (result.retry === 'never') {
         throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result
@@ -96,28 +99,35 @@ export class Transport {
     }
   }
 
-  /** Sends one attempt, and returns the response's body or the error. */
+  /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
   private async exchange(server: string, path: string, init: RequestInit, patience: number): Promise<object> {
     const { fetch } = this.options // Workers reject a call of fetch as a method
     const stop = new AbortController()
     const timer = setTimeout(() => stop.abort(), patience)
+    // Without `cache`, Next.js may serve a read from its own cache.
+    const request: RequestInit = { ...init, cache: 'no-store', redirect: 'manual' }
     try {
-      // Without `cache`, Next.js may serve a read from its own cache.
-      const response = await fetch(server + path, {
-        ...init,
-        cache: 'no-store',
-        redirect: 'manual',
-        signal: stop.signal,
-      })
+      const response = await fetch(server + path, { ...request, signal: stop.signal })
       return interpret(server, response.status, await response.text())
     } catch (error) {
-      const { code, cause = error } = error as { code?: string; cause?: { code?: string } }
+      // Next.js throws errors with a digest to learn that a page is dynamic. They must reach it unchanged.
+      if (Object(error).digest !== undefined || !canBuild(server + path, request)) throw error
+      const { code, cause = error } = Object(error) as { code?: string; cause?: { code?: string } }
       const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`)
       const reason = stop.signal.aborted ? `it took more than ${patience} ms` : cause
       return new ConclaveError('unavailable', `no response from ${server}: ${reason}`, neverSent ? 'safe' : 'unknown')
     } finally {
       clearTimeout(timer)
     }
+  }
+}
+
+/** Reports whether the runtime accepts a request. Workers with an older compatibility date refuse `cache`. */
+function canBuild(url: string, init: RequestInit): boolean {
+  try {
+    return !!new Request(url, init)
+  } catch {
+    return false
   }
 }
 

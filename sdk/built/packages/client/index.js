@@ -231,11 +231,11 @@ async function probe(url, servers, signal) {
 var Requests = class {
   constructor(line) {
     this.D = line;
-    this.gc = 0;
+    this.jc = 0;
     this.o = /* @__PURE__ */ new Set();
   }
   Qa() {
-    return ++this.gc;
+    return ++this.jc;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
@@ -254,11 +254,11 @@ var Requests = class {
     });
   }
   /** Sends something that is lost if there is no connection. */
-  qa(body) {
+  Sa(body) {
     if (this.D.Ra()) this.w(JSON.stringify({ id: this.Qa(), ...body }), (e) => this.D.n(e));
   }
   /** Sends all open requests over a new socket. */
-  hc() {
+  kc() {
     for (const r of [...this.o]) this.X(r);
   }
   X(r) {
@@ -277,7 +277,7 @@ var Requests = class {
     else this.D.send(text);
   }
   /** Takes a frame that has an id. */
-  ic(frame) {
+  lc(frame) {
     const r = [...this.o].find((r2) => r2.m?.id === frame.id);
     if (!r) {
       if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.D.n(fromWire(frame.error));
@@ -295,7 +295,7 @@ var Requests = class {
     const { repeats } = r.m;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.D.jc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.D.mc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
       r.m = void 0;
       r.H = Infinity;
@@ -306,7 +306,7 @@ var Requests = class {
     r.reject(repeats && r.body.do === "txn" && e.code === "forbidden" ? mayBeApplied(e) : e);
   }
   /** Reports whether a request that was sent before this time still waits for its response. */
-  kc(time) {
+  nc(time) {
     return [...this.o].some((r) => r.H < time);
   }
   p(which, e) {
@@ -322,18 +322,18 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.ra = source;
+    this.qa = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
     this._ = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.Sa = false;
+    this.Ta = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.wb = false;
+    this.zb = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { ra: source } = this;
+    const { qa: source } = this;
     let token = source;
     if (typeof source === "function") {
       if (resumes && !this._) return void 0;
@@ -344,23 +344,23 @@ var Tokens = class {
       } finally {
         this.I = void 0;
       }
-      this[_a = "wb"] || (this[_a] = token != null);
+      this[_a = "zb"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  lc() {
-    this._ = this.Sa = false;
+  oc() {
+    this._ = this.Ta = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
   Y(e) {
-    if (typeof this.ra !== "function") return e;
-    if (this._ && this.wb && /^(missing|malformed)$/.test(String(e.details.reason))) {
+    if (typeof this.qa !== "function") return e;
+    if (this._ && this.zb && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.Sa) return e;
-    this.Sa = this._;
+    if (this.Ta) return e;
+    this.Ta = this._;
     this._ = true;
   }
 };
@@ -388,44 +388,46 @@ var Connection = class {
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.xb = 0;
+    this.Ua = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.yb = Date.now() - now();
+    this.ra = Date.now() - now();
+    /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
+    this.Va = Infinity;
     this.sa = 0;
     /** The attempts since a socket has last opened. */
     this.aa = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.Ab = true;
+    this.Bb = true;
     this.ta = 2e4;
     this.ua = 0;
-    this.Bb = now();
-    this.Ta = /* @__PURE__ */ new Set();
-    this.Ua = false;
+    this.Cb = now();
+    this.Wa = /* @__PURE__ */ new Set();
+    this.Xa = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.sc = () => {
+    this.vc = () => {
       if (this.status === "connected") this.wa(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       if (this.status === "connected" && !this.ping) {
         this.ping = { until: now() + pingTimeout };
-        this.qa({ do: "ping" });
+        this.Fb(0);
         this.Z(() => this.s(), pingTimeout + 50);
-      } else if (this.status === "reconnecting" ? !this.J : this.status === "connecting" && this.uc) {
-        this.Xa();
+      } else if (this.status === "reconnecting" ? !this.J : this.status === "connecting" && this.xc) {
+        this._a();
       }
     };
     this.$ = new Tokens(options.token);
     this.r = new Requests({
       Ra: () => this.status === "connected",
       send: (text) => this.send(text),
-      jc: (e, pause) => this.Ua || this.retry(e, pause),
+      mc: (e, pause) => this.Xa || this.retry(e, pause),
       Z: (f, ms) => this.Z(f, ms),
       n: (e) => handler.n(e)
     });
-    this.zb = Math.floor(Math.random() * options.servers.length);
-    this.Cb = setInterval(() => this.s(), 1e3);
-    queueMicrotask(() => void this.Va());
+    this.Ab = Math.floor(Math.random() * options.servers.length);
+    this.Db = setInterval(() => this.s(), 1e3);
+    queueMicrotask(() => void this.Ya());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
@@ -434,11 +436,11 @@ var Connection = class {
     return this.r.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  qa(body) {
-    this.r.qa(body);
+  Sa(body) {
+    this.r.Sa(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get mc() {
+  get pc() {
     return this.status === "connected" && now() - this.ua < 1.25 * this.ta;
   }
   send(text) {
@@ -449,11 +451,11 @@ var Connection = class {
       queueMicrotask(() => this.J === socket && this.wa());
     }
   }
-  async Va() {
+  async Ya() {
     if (this.status === "closed") return;
     const { options } = this;
     const { room, servers } = options;
-    const url = `${servers[this.zb++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
+    const url = `${servers[this.Ab++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
     this.i = new AbortController();
     const { signal } = this.i;
     let found = { answers: true, error: unreachable(servers) };
@@ -466,7 +468,7 @@ var Connection = class {
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
     const tries = ++this.aa;
-    if (!found.answers && this.Ab && tries !== 7 && tries % 16) return this.retry(found.error);
+    if (!found.answers && this.Bb && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
       this.aa--;
@@ -501,20 +503,19 @@ var Connection = class {
       this.aa = 0;
       const { resume } = this;
       this.hello ?? (this.hello = { id: this.r.Qa(), ...resume && { resume: { ...resume, rev: this.E.rev() } } });
-      this.xb = now();
+      this.Ua = now();
       this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
     };
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.E.Wa();
+      this.E.Za();
       this.ua = now();
       this.ping = void 0;
       try {
         const frame = parse(String(e.data));
-        if (frame.ok?.now) this.yb = Date.parse(String(frame.ok.now)) - now();
-        if (frame.id === void 0) this.E.nc(frame);
-        else if (frame.id === this.hello?.id) this.oc(frame);
-        else this.r.ic(frame);
+        if (frame.id === void 0) this.E.qc(frame);
+        else if (frame.id === this.hello?.id) this.rc(frame);
+        else this.r.lc(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
@@ -527,11 +528,11 @@ var Connection = class {
     clearTimeout(this.va);
     this.va = setTimeout(f, ms);
   }
-  oc(frame) {
+  rc(frame) {
     clearTimeout(this.va);
-    if (frame.error) return this.pc(fromWire(frame.error));
+    if (frame.error) return this.sc(fromWire(frame.error));
     this.hello = void 0;
-    this.$.lc();
+    this.$.oc();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
@@ -543,27 +544,46 @@ var Connection = class {
     this.sa = 0;
     this.K = void 0;
     this.status = "connected";
-    this.r.hc();
-    this.E.qc(ok, anew);
+    this.r.kc();
+    this.Eb(ok.now, this.Ua, 5);
+    this.E.tc(ok, anew);
     this.E.status("connected");
   }
-  pc(e) {
+  /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
+  Eb(time, sentAt, more) {
+    if (!time) return;
+    const took = now() - sentAt;
+    const most = Date.parse(time) - sentAt;
+    if (most - took > this.ra || most < this.ra || took < this.Va) {
+      this.Va = took;
+      this.ra = most - took / 2;
+    }
+    if (more && this.Va > 250) this.Fb(more - 1);
+  }
+  Fb(more) {
+    const sentAt = now();
+    this.request({ do: "ping" }, { once: true }).then(
+      (ok) => this.Eb(ok.now, sentAt, more),
+      () => void 0
+    );
+  }
+  sc(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
       this.r.p(() => true, sessionEnded);
-      this.E.rc(sessionEnded);
-      return this.Xa();
+      this.E.uc(sessionEnded);
+      return this._a();
     }
     const error = e.code === "unauthenticated" ? this.$.Y(e) : e;
-    if (!error) return this.Xa();
+    if (!error) return this._a();
     const mayBeBack = e.details.action === "call" && !resume && this.sa < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
   wa(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Ua) return;
+    if (this.status === "closed" || this.Xa) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -579,11 +599,11 @@ var Connection = class {
     this.p();
     if (this.status === "closed") return;
     const pause = this.sa++ ? Math.min(3300, 50 * 2 ** this.sa) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Va());
-    this.tc(e);
+    this.after(Math.max(pause, atLeast), () => void this.Ya());
+    this.wc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  tc(e) {
+  wc(e) {
     const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.K?.message;
     this.K = e;
     if (this.status === "connected") this.status = "reconnecting";
@@ -598,34 +618,34 @@ var Connection = class {
     clearTimeout(this.va);
     socket?.close(code);
   }
-  Xa() {
+  _a() {
     this.p();
-    void this.Va();
+    void this.Ya();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get uc() {
+  get xc() {
     return !!this.i?.signal.aborted;
   }
   s() {
     const time = now();
-    const slept2 = time > this.Bb + answerTimeout;
-    this.Bb = time;
+    const slept2 = time > this.Cb + answerTimeout;
+    this.Cb = time;
     if (this.status !== "connected") return;
     if (this.ping && time > this.ping.until || time - this.ua > 2 * this.ta + 1e3) return this.wa();
     const late = time - answerTimeout;
-    if (slept2 || this.ua < late && this.r.kc(late)) this.wake();
+    if (slept2 || this.ua < late && this.r.nc(late)) this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
   Z(f, ms) {
     const timer = setTimeout(() => {
-      this.Ta.delete(timer);
+      this.Wa.delete(timer);
       f();
     }, ms);
-    this.Ta.add(timer);
+    this.Wa.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Ua = true;
+    this.Xa = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
       await Promise.race([left, new Promise((done) => this.Z(done, 1e3))]);
@@ -636,8 +656,8 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.Cb);
-    this.Ta.forEach(clearTimeout);
+    clearInterval(this.Db);
+    this.Wa.forEach(clearTimeout);
     this.p(1e3);
     this.K = error;
     this.r.p(() => true, error ?? roomLeft);
@@ -684,13 +704,13 @@ var Lease = class {
   constructor(connection, changed, isDetached) {
     this.e = connection;
     this.t = changed;
-    this.xc = isDetached;
+    this.Ac = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
     this.P = false;
     this.grace = 15e3;
     this.until = 0;
     this.xa = -Infinity;
-    this.Ya = -Infinity;
+    this.$a = -Infinity;
     this.ca = Infinity;
     this.Q = /* @__PURE__ */ new Map();
     this.x = false;
@@ -701,17 +721,17 @@ var Lease = class {
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
   get da() {
-    return this.P || now() >= this.until && !this.vc;
+    return this.P || now() >= this.until && !this.yc;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get vc() {
-    return this.Ya <= this.xa && this.e.mc;
+  get yc() {
+    return this.$a <= this.xa && this.e.pc;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  wc(sentAt) {
+  zc(sentAt) {
     return now() - sentAt < this.ya / 2;
   }
   za(name, probe2) {
@@ -723,20 +743,20 @@ var Lease = class {
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
   ea(sentAt) {
-    if (this.x || sentAt <= this.xa || this.xc()) return;
+    if (this.x || sentAt <= this.xa || this.Ac()) return;
     this.xa = sentAt;
     this.until = Math.max(this.until, sentAt + this.ya);
-    this.Za(this.P && now() >= this.until);
+    this.ab(this.P && now() >= this.until);
     this.s();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  yc(helloSentAt, grace = this.grace) {
+  Bc(helloSentAt, grace = this.grace) {
     this.grace = grace;
     if (!this.P || !this.Q.size) this.ea(helloSentAt);
-    this.Db();
+    this.Gb();
     this.s();
   }
-  zc() {
+  Cc() {
     this.until = Math.min(this.until, now() + this.grace);
     this.s();
   }
@@ -745,11 +765,11 @@ var Lease = class {
     var _a;
     this[_a = "x"] || (this[_a] = forGood);
     this.until = 0;
-    this.Za(true);
+    this.ab(true);
     this.s();
   }
   /** Frames arrive on time even where timers do not. */
-  Wa() {
+  Za() {
     if (now() >= this.ca) this.s();
   }
   s() {
@@ -757,17 +777,17 @@ var Lease = class {
     this.ca = Infinity;
     if (this.x || !this.Q.size) return;
     const time = now();
-    if (this.da) this.Za(true);
+    if (this.da) this.ab(true);
     else if (time >= this.until) this.until = time + Math.min(2e3, this.ya);
-    const askAt = () => Math.max(this.Ya, this.xa) + this.ya / 3;
-    if (time >= askAt()) this.Db();
+    const askAt = () => Math.max(this.$a, this.xa) + this.ya / 3;
+    if (time >= askAt()) this.Gb();
     this.ca = Math.min(this.P ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
     clearTimeout(this.z);
     if (this.ca < Infinity && !this.x) this.z = setTimeout(() => this.s(), this.ca - time);
   }
-  Db() {
+  Gb() {
     if (this.e.status !== "connected" || !this.Q.size) return;
-    const sentAt = this.Ya = now();
+    const sentAt = this.$a = now();
     for (const probe2 of this.Q.values()) {
       this.e.request(probe2.body, { once: true }).then(
         (ok) => {
@@ -779,7 +799,7 @@ var Lease = class {
       );
     }
   }
-  Za(lapsed) {
+  ab(lapsed) {
     if (lapsed === this.P) return;
     this.P = lapsed;
     this.t();
@@ -817,7 +837,7 @@ var Replica = class {
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.Eb = (a, b) => {
+    this.Hb = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -838,19 +858,19 @@ var Replica = class {
       });
     }
   }
-  _a(e) {
+  bb(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.Ac(at, e);
+        return this.Dc(at, e);
       case "message":
-        return void (e.id && this.fa.set(e.topic, [...this.$a(e.topic), keptMessage(e)]));
+        return void (e.id && this.fa.set(e.topic, [...this.cb(e.topic), keptMessage(e)]));
       case "message_deleted":
-        return void this.fa.set(e.topic, this.$a(e.topic).filter((m) => m.id !== e.id));
+        return void this.fa.set(e.topic, this.cb(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.Bc(at, e);
+        return this.Ec(at, e);
       case "session":
         this.fa.clear();
         return void (this.session = e.state === "started" ? e.session : null);
@@ -860,17 +880,17 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  Ac(at, e) {
+  Dc(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
     }
     this.entries.set(at, e);
   }
-  $a(topic) {
+  cb(topic) {
     return this.fa.get(topic) ?? none;
   }
-  Bc(at, e) {
+  Ec(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -911,10 +931,10 @@ var Draft = class _Draft {
     this.f = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
     this.ga = /* @__PURE__ */ new Map();
-    this.bb = /* @__PURE__ */ new Map();
+    this.eb = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
     this.ha = false;
-    this.ab = new Proxy(
+    this.db = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -938,11 +958,11 @@ var Draft = class _Draft {
       return void 0;
     }
     const v = this.h[k];
-    if (isObject(v)) return getOrMake(this.ga, k, () => new _Draft(v)).ab;
+    if (isObject(v)) return getOrMake(this.ga, k, () => new _Draft(v)).db;
     refuseInexact(this.h, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.bb, k, () => {
+    return getOrMake(this.eb, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -969,31 +989,31 @@ var Draft = class _Draft {
     return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  cb() {
+  fb() {
     const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.bb) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
+    for (const [k, { value }] of this.eb) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
   B() {
-    for (const part of [this.ga, this.bb, this.f]) part.forEach((v) => v?.B());
+    for (const part of [this.ga, this.eb, this.f]) part.forEach((v) => v?.B());
   }
   get t() {
-    return this.cb().size > 0 || [...this.ga].some(([k, d]) => !this.f.has(k) && d.t);
+    return this.fb().size > 0 || [...this.ga].some(([k, d]) => !this.f.has(k) && d.t);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
     if (!this.t) return this.h;
     const result = { ...this.h };
     for (const [k, d] of this.ga) put(result, k, d.value());
-    for (const [k, v] of this.cb()) {
+    for (const [k, v] of this.fb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  Fb(patch, path, tested = false) {
+  Ib(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
@@ -1009,11 +1029,11 @@ var Draft = class _Draft {
       const { length } = patch.ia;
       const size = () => patch.Ba.length + patch.ia.length + Number(patch.Aa);
       const before2 = size();
-      d.Fb(patch, pointer(path, k), tested);
+      d.Ib(patch, pointer(path, k), tested);
       if (size() === before2) test(pointer(path, k), this.h[k]);
       if (this.f.has(k)) patch.ia.length = length;
     }
-    for (const [k, v] of this.cb()) {
+    for (const [k, v] of this.fb()) {
       const at = pointer(path, k);
       patch.ia.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
@@ -1044,14 +1064,14 @@ var KeyDraft = class {
     this.Ca = false;
   }
   /** The value before the transaction. */
-  get Gb() {
+  get Jb() {
     return this.entry ? this.entry.value : this.absent;
   }
   get() {
     var _a;
-    const { entry, Gb: old } = this;
+    const { entry, Jb: old } = this;
     if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "L"] ?? (this[_a] = new Draft(old))).ab;
+      if (entry && isObject(old)) return (this[_a = "L"] ?? (this[_a] = new Draft(old))).db;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
@@ -1060,7 +1080,7 @@ var KeyDraft = class {
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  Cc() {
+  Fc() {
     if (this.entry && !this.f) this.Ca = true;
     return this.exists;
   }
@@ -1093,29 +1113,29 @@ var KeyDraft = class {
     return this.F() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  db(peer, self = peer) {
+  gb(peer, self = peer) {
     this.read = true;
     const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get Hb() {
+  get Kb() {
     if (this.f) return false;
-    return this.L ? this.L.t : !!this.value && !equal(this.value.value, this.Gb);
+    return this.L ? this.L.t : !!this.value && !equal(this.value.value, this.Jb);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
   F() {
     if (this.L && !this.f) return this.L.value();
-    const value = this.f || this.Hb ? this.value?.value : this.entry?.value;
+    const value = this.f || this.Kb ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  eb(ifs, then, peeks) {
-    const { entry, L: draft, options, fence, f: written, Hb: changedInPlace } = this;
+  hb(ifs, then, peeks) {
+    const { entry, L: draft, options, fence, f: written, Kb: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
     const patch = { Ba: [], ia: [], Aa: this.read || this.ja || !!draft?.ha };
-    draft?.Fb(patch, "", patch.Aa);
+    draft?.Ib(patch, "", patch.Aa);
     if (!written && !changedInPlace) {
       if (this.read || draft) ifs.push({ ...this.l, ...unchanged });
       else if (this.Ca && !this.ja) ifs.push({ ...this.l, exists: true });
@@ -1162,12 +1182,12 @@ var _Transaction = class _Transaction {
     /** The values that the touched keys had before the last function. */
     this.A = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.Dc = /* @__PURE__ */ new Map();
+    this.Gc = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.fb = false;
+    this.ib = false;
   }
   key(at, fence) {
     const id = placeId(at);
@@ -1180,20 +1200,20 @@ var _Transaction = class _Transaction {
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
   Fa(at) {
     const id = placeId(at);
-    return this.M.has(id) ? this.A.get(id) : this.Ib(at);
+    return this.M.has(id) ? this.A.get(id) : this.Lb(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  Ib(at) {
+  Lb(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.F() : this.h.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  Jb(at) {
+  Mb(at) {
     this.key(at).ja = true;
     return freeze(this.Fa(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  Ec(at) {
+  Hc(at) {
     const entries = this.h.entriesUnder(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
     this.Da.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
@@ -1215,18 +1235,18 @@ var _Transaction = class _Transaction {
     try {
       const result = call(this);
       for (const id of this.M) this.keys.get(id).B();
-      this.Fc();
+      this.Ic();
       return result;
     } finally {
       _Transaction.q = false;
     }
   }
-  Fc() {
+  Ic() {
     var _a;
-    const { Dc: created } = this;
+    const { Gc: created } = this;
     const made = [...this.M].filter((id) => this.A.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "fb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
+    this[_a = "ib"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
     for (const { l: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
@@ -1234,7 +1254,7 @@ var _Transaction = class _Transaction {
     this.others.push(op);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  Gc() {
+  Jc() {
     const { h: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
@@ -1251,7 +1271,7 @@ var _Transaction = class _Transaction {
   get size() {
     return this.keys.size + this.others.length + this.Da.size + this.Ea.size;
   }
-  eb() {
+  hb() {
     const ifs = [...this.Da.values()];
     const then = [...this.Ea.values()];
     const peeks = [];
@@ -1259,7 +1279,7 @@ var _Transaction = class _Transaction {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
       const [ownIfs, ownPeeks] = isUnder(this.Da) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.eb(ownIfs, ops, ownPeeks);
+      k.hb(ownIfs, ops, ownPeeks);
       for (const op of ops) {
         if (isUnder(this.Ea)) {
           if (op.if) ownIfs.push({ ...k.l, ...op.if });
@@ -1282,21 +1302,21 @@ var Transaction = _Transaction;
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.Kb = false;
+    this.Nb = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.Kb = true;
+    this.Nb = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.Kb || report(e));
+      setTimeout(() => answer.Nb || report(e));
     });
     return answer;
   }
@@ -1318,12 +1338,12 @@ var Writer = class {
     /** So many calls are sent one by one, because one of them was refused. */
     this.S = 0;
     this.T = 0;
-    this.gb = 0;
-    this.Lb = [];
+    this.jb = 0;
+    this.Ob = [];
     this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get Mb() {
+  get Pb() {
     return this.N;
   }
   /** Reports whether any write has no answer yet. */
@@ -1331,10 +1351,10 @@ var Writer = class {
     return this.N || this.waiting.length > 0;
   }
   get m() {
-    return this.Ga.flatMap((f) => f.hb);
+    return this.Ga.flatMap((f) => f.kb);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  Nb(place) {
+  Qb(place) {
     return this.j.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}, request) {
@@ -1351,10 +1371,10 @@ var Writer = class {
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.z = setTimeout(() => this.Hc(), deadline);
-        if (!this.I) this.gb = 0;
+        if (deadline < 2 ** 31) call.z = setTimeout(() => this.Kc(), deadline);
+        if (!this.I) this.jb = 0;
         this.waiting.push(call);
-        if (optimistic) this.ib(call);
+        if (optimistic) this.lb(call);
         if (!call.ka) this.V();
       },
       (e) => this.O.n(e)
@@ -1369,7 +1389,7 @@ var Writer = class {
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  ib(call) {
+  lb(call) {
     try {
       this.R(this.j, call);
     } catch (e) {
@@ -1381,24 +1401,24 @@ var Writer = class {
   /** Runs the unanswered writes again, because the state below them has changed. */
   W() {
     const before2 = this.j;
-    this.j = this.Ob([...this.m, ...this.waiting].filter((c) => c.optimistic)).tx;
+    this.j = this.Rb([...this.m, ...this.waiting].filter((c) => c.optimistic)).tx;
     this.O.t(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  Ob(calls, enough = Infinity, base = this.h) {
+  Rb(calls, enough = Infinity, base = this.h) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       try {
-        const splits = enough < Infinity && this.gb < maxSplits;
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.fb))
+        const splits = enough < Infinity && this.jb < maxSplits;
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.ib))
           results.push(this.R(tx, calls[results.length]));
         calls.length = results.length;
-        if (!splits || !tx.fb || calls.length < 2) return { tx, results };
-        this.gb++;
+        if (!splits || !tx.ib || calls.length < 2) return { tx, results };
+        this.jb++;
         calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
@@ -1408,33 +1428,33 @@ var Writer = class {
   }
   /** Sends what waits, if nothing is under way. */
   V() {
-    if (!this.O.Pb() || !this.waiting.length) return;
-    if (this.Ha) return queueMicrotask(() => this.jb(this.Ha));
+    if (!this.O.Sb() || !this.waiting.length) return;
+    if (this.Ha) return queueMicrotask(() => this.mb(this.Ha));
     if (this.N || this.U) return;
     this.N = true;
-    queueMicrotask(() => this.Ga.length || this.Qb());
+    queueMicrotask(() => this.Ga.length || this.Tb());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  jb(on) {
+  mb(on) {
     this.Ha = on;
-    while (on && this.O.Pb() && this.waiting.length) void this.Qb();
+    while (on && this.O.Sb() && this.waiting.length) void this.Tb();
     this.Ia();
     this.V();
   }
-  async Qb() {
+  async Tb() {
     const { Ga: flights } = this;
-    const base = flights[flights.length - 1]?.tx.Gc();
+    const base = flights[flights.length - 1]?.tx.Jc();
     let calls = this.waiting.slice(0, this.S > flights.length ? 1 : void 0);
     const requestAt = calls.findIndex((c) => c.request);
     if (requestAt >= 0) calls.length = requestAt || 1;
     let body;
     let flight;
     for (; ; ) {
-      flight = { hb: calls, ...this.Ob(calls, maxOperations, base) };
-      body = flight.tx.eb();
+      flight = { kb: calls, ...this.Rb(calls, maxOperations, base) };
+      body = flight.tx.hb();
       if (calls.length < 2 || flight.tx.size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
       calls = calls.slice(0, calls.length >> 1);
     }
@@ -1455,25 +1475,25 @@ var Writer = class {
     } catch (e) {
       flight.error = e;
     }
-    flight.kb = true;
-    if (flights.every((f) => f.kb)) this.Ic();
+    flight.nb = true;
+    if (flights.every((f) => f.nb)) this.Lc();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  Ic() {
+  Lc() {
     const flights = this.Ga.splice(0);
-    for (const { hb: calls, results } of flights.filter((f) => !f.error)) {
+    for (const { kb: calls, results } of flights.filter((f) => !f.error)) {
       this.T = 0;
       this.S = Math.max(0, this.S - 1);
       for (const [i, c] of calls.entries()) this.B(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
-    for (const { hb: calls, error } of flights.reverse()) {
+    for (const { kb: calls, error } of flights.reverse()) {
       if (error && overtaken) this.C(calls, error);
       else if (error) this.Y(calls, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
     this.N = false;
-    this.O.kb();
+    this.O.nb();
     this.V();
     this.Ia();
   }
@@ -1510,7 +1530,7 @@ var Writer = class {
     this.Ia();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  Hc() {
+  Kc() {
     const due = (c) => performance.now() + 5 >= c.until;
     this.C(
       this.m.filter(due),
@@ -1539,14 +1559,14 @@ var Writer = class {
     this.W();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  Jc() {
+  Mc() {
     return new Promise((done) => {
-      this.Lb.push(done);
+      this.Ob.push(done);
       this.Ia();
     });
   }
   Ia() {
-    if ((this.Ha || !this.N) && !this.waiting.length) this.Lb.splice(0).forEach((done) => done());
+    if ((this.Ha || !this.N) && !this.waiting.length) this.Ob.splice(0).forEach((done) => done());
   }
 };
 
@@ -1570,7 +1590,7 @@ var Core = class extends Emitter {
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
     this.la = /* @__PURE__ */ new Map();
-    this.Rb = 0;
+    this.Ub = 0;
     /** Frames that wait for the answer of the transaction under way. */
     this.ma = [];
     this.La = false;
@@ -1586,7 +1606,7 @@ var Core = class extends Emitter {
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
-          throw lists ? this.Sb(e, "prefix_conditions") : e;
+          throw lists ? this.Vb(e, "prefix_conditions") : e;
         } finally {
           if (!this.G) {
             await new Promise((done) => {
@@ -1595,14 +1615,14 @@ var Core = class extends Emitter {
           }
         }
       },
-      Pb: () => this.e?.status === "connected" && this.G,
+      Sb: () => this.e?.status === "connected" && this.G,
       n: (e) => this.n(e),
       t: (places) => this.update(() => {
-        for (const p of places) this.ib(p);
+        for (const p of places) this.lb(p);
       }),
-      kb: () => this.update(() => {
+      nb: () => this.update(() => {
         this.La = false;
-        this.Tb();
+        this.Wb();
         this.d.W();
       })
     });
@@ -1625,35 +1645,35 @@ var Core = class extends Emitter {
     return this.j.has(place) ? this.j.get(place) : this.c.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  Ub(peer) {
+  Xb(peer) {
     const self = this.c.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  ib(place) {
-    this.mb(place);
-    const written = this.d.Nb(place);
+  lb(place) {
+    this.pb(place);
+    const written = this.d.Qb(place);
     if (written) this.j.set(place, written.F());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  mb(place) {
+  pb(place) {
     if (!this.la.has(place)) this.la.set(place, [this.value(place), this.c.entries.get(place)]);
-    this.Vb(place);
+    this.Yb(place);
   }
-  Vb(place) {
+  Yb(place) {
     const store2 = storeOf(place);
     this.Ja.set(store2, (this.Ja.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.Rb++;
+    this.Ub++;
     try {
       change();
     } finally {
-      if (!--this.Rb) this.Kc();
+      if (!--this.Ub) this.Nc();
     }
   }
-  Kc() {
+  Nc() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
     for (const [place, [old, entry]] of this.la) {
@@ -1666,7 +1686,7 @@ var Core = class extends Emitter {
       freeze(value);
       if (value !== old) changed.push(place);
       else if (entry?.rev !== this.c.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Vb(place);
+      this.Yb(place);
     }
     const touched = [...this.la.keys()];
     this.la.clear();
@@ -1677,14 +1697,14 @@ var Core = class extends Emitter {
     for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Wb(what) {
+  Zb(what) {
     if (this.e.status !== "connected") return Promise.resolve();
     let stop;
     const disconnected = new Promise((done) => stop = this.b("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  Sb(e, feature) {
+  Vb(e, feature) {
     return e.code === "bad_request" && !this.features.includes(feature) ? this.Ma(feature) : e;
   }
   /** The error for a feature that the node lacks. */
@@ -1697,9 +1717,9 @@ var Core = class extends Emitter {
   }
   // What the connection tells
   rev() {
-    return this.G ? this.lb : void 0;
+    return this.G ? this.ob : void 0;
   }
-  qc(ok, anew) {
+  tc(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
@@ -1717,13 +1737,13 @@ var Core = class extends Emitter {
       this.G = false;
       this.ma.push({ reset: "reconnected" });
     }
-    this.La = this.d.Mb;
-    this.k.yc(this.e.xb, ok.grace_ms);
+    this.La = this.d.Pb;
+    this.k.Bc(this.e.Ua, ok.grace_ms);
   }
-  Wa() {
-    this.k.Wa();
+  Za() {
+    this.k.Za();
   }
-  rc(e) {
+  uc(e) {
     this.detail.newSession = true;
     this.k.end();
     this.d.p(e);
@@ -1733,14 +1753,14 @@ var Core = class extends Emitter {
   }
   status(status, error) {
     if (status === "closed" || !this.e.resume?.peer) this.k.end(status === "closed");
-    else if (status === "reconnecting") this.k.zc();
+    else if (status === "reconnecting") this.k.Cc();
     if (status === "closed") this.d.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.g("status", status, { ...detail, ...error && { error } });
     this.d.V();
   }
-  nc(frame) {
+  qc(frame) {
     if (frame.tally) return this.g("tally", frame);
     if (frame.peer_count !== void 0) {
       if (frame.peer_count === null && this.peerCount !== null)
@@ -1752,32 +1772,32 @@ var Core = class extends Emitter {
     this.ma.push(frame);
     if (frame.reset) this.G = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.lb = frame.rev;
+      this.ob = frame.rev;
       if (frame.snapshot) this.G = true;
     }
-    this.update(() => this.Tb());
+    this.update(() => this.Wb());
     if (frame.snapshot && this.G) {
       this.g("complete");
       this.d.V();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  Lc(frame) {
-    if (!this.d.Mb) return false;
-    return this.La || this.watch.Xb || // somebody else's later write may stand for this client's
+  Oc(frame) {
+    if (!this.d.Pb) return false;
+    return this.La || this.watch._b || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  Tb() {
+  Wb() {
     let frame;
     let below = false;
-    while ((frame = this.ma[0]) && !this.Lc(frame)) {
+    while ((frame = this.ma[0]) && !this.Oc(frame)) {
       this.ma.shift();
-      below = this._a(frame) || below;
+      below = this.bb(frame) || below;
     }
     if (below) this.d.W();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  _a(frame) {
+  bb(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -1785,7 +1805,7 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.c.entries.keys(), ...next.entries.keys()]) this.mb(at);
+      for (const at of [...this.c.entries.keys(), ...next.entries.keys()]) this.pb(at);
       this.c = next;
       this.Ka++;
       this.g("replaced", frame.rev);
@@ -1803,11 +1823,11 @@ var Core = class extends Emitter {
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
         before2 = this.c.entries.get(at);
-        this.mb(at);
-        below || (below = !!this.d.Nb(at));
+        this.pb(at);
+        below || (below = !!this.d.Qb(at));
       }
       if (e.type === "peer") this.Ka++;
-      this.c._a(e);
+      this.c.bb(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
@@ -1840,10 +1860,10 @@ var Locks = class {
     this.a = core;
     this.na = /* @__PURE__ */ new Map();
     this.oa = /* @__PURE__ */ new Map();
-    core.b("locks lost", () => this.Yb(notInRoom));
+    core.b("locks lost", () => this.$b(notInRoom));
     core.b("lease", () => {
       const { status } = core.e;
-      if (core.k.da) this.Yb(status === "closed" || core.d.x ? notInRoom : unconfirmed);
+      if (core.k.da) this.$b(status === "closed" || core.d.x ? notInRoom : unconfirmed);
     });
     core.b("lock received", (e) => {
       const held = this.oa.get(placeId(e));
@@ -1851,25 +1871,25 @@ var Locks = class {
     });
     core.b("replaced", (rev) => {
       for (const [place, held] of this.oa) {
-        if (held.visible && held.fence <= rev && !this.Zb(place, held.fence)) held.lose(gone);
+        if (held.visible && held.fence <= rev && !this.ac(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.c.locks.keys()) this.nb(place);
+      for (const place of core.c.locks.keys()) this.qb(place);
     });
-    core.b("locks", (e) => e && this.nb(placeId(e)));
+    core.b("locks", (e) => e && this.qb(placeId(e)));
   }
-  Zb(place, fence) {
+  ac(place, fence) {
     return !!this.a.c.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  Yb(why) {
+  $b(why) {
     for (const h of this.oa.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  nb(place) {
+  qb(place) {
     const { c: replica, self } = this.a;
     const stray = !this.na.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this._b(place, this.release(place, stray.fence));
+    if (stray) void this.bc(place, this.release(place, stray.fence));
   }
-  async _b(place, turn) {
+  async bc(place, turn) {
     this.na.set(place, turn);
     await turn;
     if (this.na.get(place) === turn) this.na.delete(place);
@@ -1878,13 +1898,13 @@ var Locks = class {
     const [store2, key] = place.split("\0");
     return this.a.d.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
   }
-  async Mc(at, work, { wait = longest2, signal }) {
+  async Pc(at, work, { wait = longest2, signal }) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.na.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this._b(
+    const turnOver = this.bc(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -1910,7 +1930,7 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.nb(place));
+      void turnOver.then(() => this.qb(place));
       throw e;
     } finally {
       clearTimeout(timer);
@@ -1927,8 +1947,8 @@ var Locks = class {
     let unsure = false;
     const waiting = () => unsure = true;
     const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
-    unsure || (unsure = !this.Zb(placeId(at), fence));
-    while (unsure || !lease.wc(sentAt)) {
+    unsure || (unsure = !this.ac(placeId(at), fence));
+    while (unsure || !lease.zc(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
       try {
@@ -1969,7 +1989,7 @@ var Locks = class {
       return await work({ fence, signal: stop.signal });
     } finally {
       core.fences.delete(place);
-      await core.Wb(release().then(endTurn));
+      await core.Zb(release().then(endTurn));
     }
   }
 };
@@ -2042,24 +2062,24 @@ function watchPage(room, core, self) {
     if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.x);
   };
   const hide = () => {
-    writer.jb(true);
+    writer.mb(true);
     save();
   };
   const back = () => {
-    writer.jb(false);
+    writer.mb(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.Ab = false;
+    if (e.effectiveDirective === "connect-src") connection.Bb = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.sc, { signal });
+  addEventListener("offline", connection.vc, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2106,7 +2126,7 @@ var Presence = class {
     return this.list ?? (this.list = this.j());
   }
   j() {
-    return new Map([...this.values].filter(([peer]) => this.a.Ub(this.a.c.peers.get(peer))));
+    return new Map([...this.values].filter(([peer]) => this.a.Xb(this.a.c.peers.get(peer))));
   }
   t() {
     this.list = void 0;
@@ -2159,15 +2179,15 @@ var Claim = class {
     this.a = core;
     this.at = at;
     this.i = attempt;
-    this.ob = free;
-    this.$b = false;
+    this.rb = free;
+    this.cc = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.ac(this.a.entry(this.at));
+      const holder = this.dc(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
       const now2 = mine && this.a.k.da ? free : { mine, holder };
-      if (!equal(now2, this.ob)) this.ob = now2;
-      return this.ob;
+      if (!equal(now2, this.rb)) this.rb = now2;
+      return this.rb;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
@@ -2179,8 +2199,8 @@ var Claim = class {
       const taken = await this.w((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.db(self.peer);
-        const holder = this.ac(key.entry);
+        const mine = key.gb(self.peer);
+        const holder = this.dc(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
         else if (!mine) key.set(key.exists ? key.F() : self.user ?? true, { bind: true });
@@ -2191,14 +2211,14 @@ var Claim = class {
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
     this.release = () => this.w((key) => {
-      if (key.db(this.a.self)) key.delete();
+      if (key.gb(this.a.self)) key.delete();
     });
     /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
     this.subscribe = (listener) => {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.Nc();
+        this.Qc();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
@@ -2227,12 +2247,12 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  Nc() {
-    if (this.$b || !this.self) return;
-    this.$b = true;
+  Qc() {
+    if (this.cc || !this.self) return;
+    this.cc = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.w((key) => key.db(holder.peer, this.a.self) && key.set(key.F(), { bind: true }));
+    void this.w((key) => key.gb(holder.peer, this.a.self) && key.set(key.F(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   w(run) {
@@ -2242,7 +2262,7 @@ var Claim = class {
   get self() {
     return this.a.c.peers.get(this.a.self ?? "");
   }
-  ac(entry) {
+  dc(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
@@ -2281,8 +2301,8 @@ function watchTally(core, store2, prefix, listener) {
     core.b("snapshot", start),
     // new rights come with a snapshot
     core.b("tally", (frame) => {
-      const { counts, withheld, ...rest } = frame.tally;
-      if (frame.for !== id || withheld === "min_changes") return;
+      const { counts, ...rest } = frame.tally;
+      if (frame.for !== id) return;
       show(counts ? freeze({ ...rest, counts: { __proto__: null, ...counts } }) : void 0);
     })
   ];
@@ -2302,7 +2322,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.pb(draft.l);
+    core.watch.sb(draft.l);
     return draft;
   };
   const under = (prefix) => {
@@ -2311,7 +2331,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.Ec(under(prefix));
+    tx.Hc(under(prefix));
     return freeze(list(prefix));
   };
   const state = new Proxy(
@@ -2365,17 +2385,17 @@ var Store = class {
     this.locks = locks;
     this.u = storeName;
     this.defaults = defaults;
-    this.qb = /* @__PURE__ */ new Map();
-    this.Oc = /* @__PURE__ */ new Map();
+    this.tb = /* @__PURE__ */ new Map();
+    this.Rc = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.pb(placeOf(this.u, key));
+    return this.a.watch.sb(placeOf(this.u, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
     const { q: running } = this.a.d;
-    const value = running ? running.Jb(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const value = running ? running.Mb(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2402,7 +2422,7 @@ var Store = class {
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.bc(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.ec(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2419,10 +2439,10 @@ var Store = class {
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
     if (this.a.d.q) {
-      return this.list(prefix).map((item2) => this.bc(item2, "value", item2.key));
+      return this.list(prefix).map((item2) => this.ec(item2, "value", item2.key));
     }
     const version = this.a.Ja.get(this.u) ?? 0;
-    const old = this.qb.get(prefix);
+    const old = this.tb.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2430,31 +2450,31 @@ var Store = class {
       return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.qb.set(prefix, { version, items: same ? old.items : items });
+    this.tb.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
     const { a: core, u: store2 } = this;
-    core.watch.pb({ store: store2, key: `${prefix}*` });
-    const { entries, Eb: byAge } = core.c;
+    core.watch.sb({ store: store2, key: `${prefix}*` });
+    const { entries, Hb: byAge } = core.c;
     const { q: running } = core.d;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.Ib({ store: store2, key }) : running?.Fa({ store: store2, key });
+      const pending = withOwnWrites ? running?.Lb({ store: store2, key }) : running?.Fa({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  bc(holder, field, key) {
+  ec(holder, field, key) {
     const { d: writer } = this.a;
     const tx = writer.q;
     const at = { store: this.u, key };
     const value = tx.Fa(at);
     const get = () => {
-      if (writer.q === tx) tx.Jb(at);
+      if (writer.q === tx) tx.Mb(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2462,7 +2482,7 @@ var Store = class {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.cc(`key ${place}`, () => listener(this.get(key)));
+    return this.fc(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2470,8 +2490,8 @@ var Store = class {
    */
   subscribeAll(listener) {
     const stops = [
-      this.cc(`store ${this.u}`, listener),
-      this.a.b(`metadata ${this.u}`, () => this.qb.size && listener())
+      this.fc(`store ${this.u}`, listener),
+      this.a.b(`metadata ${this.u}`, () => this.tb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -2487,7 +2507,7 @@ var Store = class {
   onTally(prefix, listener) {
     return watchTally(this.a, this.u, prefix, listener);
   }
-  cc(topic, listener) {
+  fc(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
@@ -2506,7 +2526,7 @@ var Store = class {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const taken = await this.w(key, (tx) => options.absent && tx.Cc() || tx.set(own, options), options);
+      const taken = await this.w(key, (tx) => options.absent && tx.Fc() || tx.set(own, options), options);
       if (taken) throw keyExists(key);
     });
   }
@@ -2573,7 +2593,7 @@ var Store = class {
   }
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
-    return getOrMake(this.Oc, key, () => new Claim(this.a, this.at(key), (make) => this.i(make)));
+    return getOrMake(this.Rc, key, () => new Claim(this.a, this.at(key), (make) => this.i(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. Nobody else can write the key meanwhile. The
@@ -2581,7 +2601,7 @@ var Store = class {
    * itself.
    */
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Mc(this.at(key), work, options));
+    return this.i(() => this.locks.Pc(this.at(key), work, options));
   }
   /** Who holds the lock of a key, and how many wait. */
   lockOf(key) {
@@ -2611,8 +2631,8 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.rb = patterns;
-    this.Xb = !!interval2;
+    this.ub = patterns;
+    this._b = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
@@ -2623,8 +2643,8 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  pb(at) {
-    if (!this.rb || matches(this.rb[at.store], at.key)) return at;
+  sb(at) {
+    if (!this.ub || matches(this.ub[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
@@ -2632,11 +2652,11 @@ var Watch = class {
     if (!matches(this.Oa.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  dc() {
+  gc() {
     if (this.Oa.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Pc() {
-    this.dc();
+  Sc() {
+    this.gc();
     this.Pa(presenceTopic);
   }
 };
@@ -2676,15 +2696,15 @@ var Room = class extends Store {
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
     this.y = self;
-    this.vb = copy({ name: options.name, ref, data });
-    this.tb = new Presence(core);
+    this.yb = copy({ name: options.name, ref, data });
+    this.wb = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
       core.b("complete", () => resolve(this));
       core.b("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.ub = watchPage(name, core, self);
-    core.b("self differs", () => this.ec({ name: "", data: null, ...this.vb }).catch(() => void 0));
+    this.xb = watchPage(name, core, self);
+    core.b("self differs", () => this.hc({ name: "", data: null, ...this.yb }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
@@ -2700,11 +2720,11 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.lb ?? 0;
+    return this.a.ob ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.e.yb);
+    return Math.round(now() + this.a.e.ra);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
@@ -2724,24 +2744,24 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.fc().peers;
+    return this.ic().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.dc();
-    return this.fc().others;
+    this.a.watch.gc();
+    return this.ic().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
     return this.a.peerCount ?? this.a.c.peers.size;
   }
-  fc() {
+  ic() {
     const { Ka: version, c: replica } = this.a;
-    if (this.sb?.version !== version) {
+    if (this.vb?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.sb = { version, peers, others: peers.filter((p) => this.a.Ub(p)) };
+      this.vb = { version, peers, others: peers.filter((p) => this.a.Xb(p)) };
     }
-    return this.sb;
+    return this.vb;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -2761,7 +2781,7 @@ var Room = class extends Store {
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, Eb: byAge } = this.a.c;
+    const { entries, Hb: byAge } = this.a.c;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
@@ -2774,11 +2794,11 @@ var Room = class extends Store {
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.i(() => this.ec(self));
+    return this.i(() => this.hc(self));
   }
-  async ec(self) {
+  async hc(self) {
     const own = copy(self, "self");
-    Object.assign(this.vb, own);
+    Object.assign(this.yb, own);
     await ask(this.a, { ...own, do: "set_self" });
     Object.assign(this.y, own);
   }
@@ -2791,7 +2811,7 @@ var Room = class extends Store {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
       const { $: tokens2 } = this.a.e;
-      if (typeof tokens2.ra === "string") tokens2.ra = token;
+      if (typeof tokens2.qa === "string") tokens2.qa = token;
       return role;
     });
   }
@@ -2832,7 +2852,7 @@ var Room = class extends Store {
     return this.i(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.e.qa({ ...op, ephemeral });
+      if (ephemeral) this.a.e.Sa({ ...op, ephemeral });
       else await this.a.d.call((tx) => tx.add(op), rest);
     });
   }
@@ -2846,7 +2866,7 @@ var Room = class extends Store {
    */
   messages(topic) {
     this.a.watch.Pa(topic);
-    return this.a.c.$a(topic);
+    return this.a.c.cb(topic);
   }
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
@@ -2865,18 +2885,18 @@ var Room = class extends Store {
     return this.i(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
       await this.a.d.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.Sb(e, "kept_messages");
+        throw this.a.Vb(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.tb.set(value);
+    this.wb.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.Pc();
-    return this.tb.others;
+    this.a.watch.Sc();
+    return this.wb.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
@@ -2886,14 +2906,14 @@ var Room = class extends Store {
   giveUp() {
     const { e: connection } = this.a;
     connection.close(connection.K ?? unreachable(connection.options.servers));
-    this.ub();
+    this.xb();
   }
   /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
   async leave() {
     this.a.d.x = roomLeft;
-    await this.a.Wb(this.a.d.Jc());
+    await this.a.Zb(this.a.d.Mc());
     this.a.k.end(true);
-    this.ub();
+    this.xb();
     await this.a.e.leave();
   }
 };

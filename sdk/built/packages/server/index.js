@@ -223,7 +223,10 @@ var Transport = class {
         throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error;
       }
       const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait));
-      const result = await this.exchange(this.servers[node], path, { method, headers, body }, patience);
+      const attempt = this.exchange(this.servers[node], path, { method, headers, body }, patience);
+      const result = await attempt.catch((error) => {
+        throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
+      });
       if (!(result instanceof ConclaveError3)) return result;
       if (result.retry === "never") {
         throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result;
@@ -239,21 +242,18 @@ var Transport = class {
       await sleep(pause);
     }
   }
-  /** Sends one attempt, and returns the response's body or the error. */
+  /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
   async exchange(server, path, init, patience) {
     const { fetch: fetch2 } = this.options;
     const stop = new AbortController();
     const timer = setTimeout(() => stop.abort(), patience);
+    const request = { ...init, cache: "no-store", redirect: "manual" };
     try {
-      const response = await fetch2(server + path, {
-        ...init,
-        cache: "no-store",
-        redirect: "manual",
-        signal: stop.signal
-      });
+      const response = await fetch2(server + path, { ...request, signal: stop.signal });
       return interpret(server, response.status, await response.text());
     } catch (error) {
-      const { code, cause = error } = error;
+      if (Object(error).digest !== void 0 || !canBuild(server + path, request)) throw error;
+      const { code, cause = error } = Object(error);
       const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`);
       const reason = stop.signal.aborted ? `it took more than ${patience} ms` : cause;
       return new ConclaveError3("unavailable", `no response from ${server}: ${reason}`, neverSent ? "safe" : "unknown");
@@ -262,6 +262,13 @@ var Transport = class {
     }
   }
 };
+function canBuild(url, init) {
+  try {
+    return !!new Request(url, init);
+  } catch {
+    return false;
+  }
+}
 var unknownOutcome = (message) => new ConclaveError3("unknown_outcome", `${message}; the write may have been applied`, "unknown");
 function interpret(server, status, text) {
   let body;

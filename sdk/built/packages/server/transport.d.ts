@@ -32,6 +32,6 @@ export declare class Transport {
     constructor(options: TransportOptions);
     /** Repeats a request until it has a final response or its time is up. */
     request<T>(room: string, roomPath: string, call: Call): Promise<T>;
-    /** Sends one attempt, and returns the response's body or the error. */
+    /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
     private exchange;
 }

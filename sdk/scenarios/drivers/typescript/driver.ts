@@ -136,10 +136,13 @@ class Client {
     leave: async () => void (await this.room?.leave()),
     wake: () => this.room.wake(),
     read: c => ({ value: text(this.store(c).get(c.key)) }),
+    clock: () => ({ offset_ms: this.room.time - Date.now() }),
     peers: () => ({ names: this.room.peers.map(p => p.name).sort() }),
     peer_count: () => ({ count: this.room.peerCount }),
     tally: c =>
-      void this.room.onTally(c.prefix, tally => this.notify('tally', { prefix: c.prefix, value: text(tally?.counts) })),
+      void this.room.onTally(c.prefix, tally =>
+        this.notify('tally', { prefix: c.prefix, value: text(tally?.counts ?? null) }),
+      ),
     subscribe: c =>
       void this.room.subscribe(c.key, value => {
         this.notify('value', { key: c.key, value: text(value), other: c.other && text(this.room.get(c.other)) })
