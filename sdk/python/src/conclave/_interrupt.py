@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import gc
 import inspect
-import sys
 from collections.abc import Iterator
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Any
@@ -22,9 +21,7 @@ class Interrupter:
 
     def __init__(self) -> None:
         self.task = asyncio.current_task()
-        self._cancelling = 0  # the cancellations that the task already has
-        if sys.version_info >= (3, 11) and self.task:
-            self._cancelling = self.task.cancelling()
+        self._cancelling: int = getattr(self.task, "cancelling", int)()  # the cancellations that it already has
         self._cancelled = False
         self._older: list[BaseException] = []  # the block may itself be part of a cleanup
         self._next: asyncio.Handle | None = None
@@ -41,8 +38,7 @@ class Interrupter:
         if not self._cancelled:
             self._older, self._cancelled = handled, task.cancel()
         elif all(error in self._older for error in handled):
-            if sys.version_info >= (3, 11):
-                task.uncancel()
+            _uncancel(task)
             _cancel_work_of_wait_for(task)
             task.cancel()
         self._next = task.get_loop().call_later(_INTERVAL, self._cancel)
@@ -53,14 +49,19 @@ class Interrupter:
         if self._next:
             self._next.cancel()
         ours = self._cancelled
-        if sys.version_info >= (3, 11) and ours and task:
-            ours = task.uncancel() <= self._cancelling  # otherwise somebody else has cancelled the task, too
+        if ours:
+            ours = _uncancel(task) <= self._cancelling  # otherwise somebody else has cancelled the task, too
         return ours and isinstance(error, asyncio.CancelledError)
 
 
-def awaited_tasks(future: object) -> Iterator[asyncio.Task[Any]]:
+def _uncancel(task: Any) -> int:
+    """Return the cancellations that remain. Before Python 3.11, most tasks do not count them."""
+    return int(task.uncancel()) if hasattr(task, "uncancel") else 0
+
+
+def awaited_tasks(future: Any) -> Iterator[asyncio.Task[Any]]:
     """Yield a task, and the tasks that it awaits directly or through `gather`. A cancellation reaches all of them."""
-    if isinstance(future, asyncio.Task):
+    if hasattr(future, "get_coro"):  # some runners have a class of their own for tasks
         yield future
         yield from awaited_tasks(getattr(future, "_fut_waiter", None))
     for child in getattr(future, "_children", ()):
@@ -94,8 +95,8 @@ def _cancel_work_of_wait_for(task: asyncio.Task[Any]) -> None:
     """Cancel work that `wait_for` is about to start. Work that never suspends makes it swallow every cancellation."""
     for step in _steps(task):
         if isinstance(step, CoroutineType) and step.cr_code is getattr(asyncio.wait_for, "__code__", None):
-            work = inspect.getcoroutinelocals(step).get("fut")
-            if isinstance(work, asyncio.Task) and _is_unstarted(work.get_coro()):
+            work: Any = inspect.getcoroutinelocals(step).get("fut")
+            if hasattr(work, "get_coro") and _is_unstarted(work.get_coro()):
                 work.cancel()
 
 
