@@ -25,6 +25,9 @@ type Config struct {
 	Version string
 	// Auth checks tokens; nil gives every caller every right.
 	Auth Authenticator
+	// NeedsPolicy refuses users with unavailable while no policy is set for their room, so that the default policy
+	// never applies to them. Operators and backends are served.
+	NeedsPolicy bool
 	// WebhookSecret returns the secret of a key that signs webhooks; nil if the node has no keys file.
 	WebhookSecret func(key string) ([]byte, error)
 	// WebhookTransport sends the requests of webhooks; nil means webhook.NewTransport.

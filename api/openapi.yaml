@@ -1243,6 +1243,7 @@ paths:
                 user: {type: string}
                 key: {type: string, description: The id of the key.}
                 for_ms: {type: integer, minimum: 1, maximum: 31536000000, default: 86400000}
+                leaked: {type: boolean, description: "With `key`, and in place of `for_ms`: refuse all of the key's tokens, whatever their `iat`, until `unrevoke`. Needs the feature `leaked_keys`."}
               additionalProperties: false
       responses:
         <<: *operators

@@ -62,7 +62,7 @@ func New(cfg Config, node Node) *Server {
 		NodeID: node.ID(),
 		Auth:   cfg.Auth, Profile: cfg.Profile, Profiles: protocol.Profiles(cfg.Profiles), AddressShare: cfg.AddressShare,
 		TokenQuota: limit.Quota{PerS: cfg.TokenWritesPerS, Burst: cfg.TokenWritesBurst}, Log: cfg.Logger,
-		Wall: cfg.wall,
+		Wall: cfg.wall, NeedsPolicy: cfg.NeedsPolicy,
 	}, node, limits)
 	hub := watch.NewHub(watch.Config{
 		MaxSockets: cfg.MaxSockets, AddressShare: cfg.AddressShare, Backlog: cfg.Backlog, Pace: cfg.Pace,
@@ -72,7 +72,7 @@ func New(cfg Config, node Node) *Server {
 		Origins: cfg.Origins, Hosts: cfg.Hosts, Dev: cfg.Dev, MonitorSecrets: cfg.MonitorSecrets, Exposed: cfg.Exposed,
 		Tracer: cfg.Tracer,
 	}, node, svc, limits, m)
-	s := &Server{cfg: cfg, node: node, metrics: m, limits: limits, svc: svc, hub: hub, front: front}
+	s := &Server{cfg: cfg, node: node, metrics: m, limits: limits, svc: svc, hub: hub, front: front, Closing: svc.Closing}
 	s.sockets = socket.New(socket.Config{Tracer: cfg.Tracer, Clock: cfg.clock}, node, front, hub, svc, limits, m)
 	s.rooms = rooms.New(rooms.Config{
 		Admin: cfg.Admin, NoClientJS: cfg.NoClientJS, Clock: cfg.clock, Wall: cfg.wall,
@@ -80,6 +80,7 @@ func New(cfg Config, node Node) *Server {
 	s.admin = admin.New(admin.Config{
 		Version: cfg.Version, URL: cfg.URL, MaxSockets: cfg.MaxSockets, TLS: cfg.TLS, LogLevel: cfg.LogLevel,
 		DebugFiles: cfg.DebugFiles, WebhookSecret: cfg.WebhookSecret, Clock: cfg.clock, Wall: cfg.wall,
+		NeedsPolicy: cfg.NeedsPolicy,
 	}, node, front, hub, svc, m)
 	if cfg.WebhookTransport != nil {
 		s.admin.Sender.Transport = cfg.WebhookTransport

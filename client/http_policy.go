@@ -100,6 +100,14 @@ func (h *HTTP) RevokeKey(ctx context.Context, id string, length time.Duration) e
 	return h.revoke(ctx, "key", id, length)
 }
 
+// RevokeLeakedKey refuses all tokens of a key, also those that are signed later, until UnrevokeKey is called. It needs
+// the feature "leaked_keys".
+func (h *HTTP) RevokeLeakedKey(ctx context.Context, id string) error {
+	c := newCall(http.MethodPost, "/v1/policy/revoke", map[string]any{"key": id, "leaked": true})
+	c.repeat = true // it refuses the same again
+	return h.do(ctx, c, nil)
+}
+
 func (h *HTTP) revoke(ctx context.Context, what, name string, length time.Duration) error {
 	body := map[string]any{what: name}
 	if length != 0 {

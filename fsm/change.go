@@ -184,6 +184,9 @@ func (c *change) commit() {
 	if c.s.outboxes.bytes > 0 && c.has(outboxesAreFair) {
 		c.trimOutboxes()
 	}
+	if c.s.inheritedOutboxes > 0 {
+		c.s.inheritOutboxes(c.s.inheritedOutboxes)
+	}
 }
 
 func (c *change) publish() {

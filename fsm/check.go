@@ -100,7 +100,8 @@ func (cmd *Command) Check() *Refusal {
 			f.text("user", r.User)
 			f.text("key", r.Key)
 			f.duration("for_ms", r.For)
-			f.check("for_ms", r.For > 0 || r.Lift)
+			f.check("for_ms", r.For > 0 || r.Lift || r.Leaked)
+			f.check("leaked", !r.Leaked || r.Key != "" && !r.Lift)
 		}
 	case CommandAuth:
 		f.check("auth", cmd.Caller.Kind == CallerPeer && cmd.Caller.Token != nil)

@@ -221,6 +221,9 @@ type Revoke struct {
 	Key  string `cbor:"2,keyasint,omitempty"`
 	For  int64  `cbor:"3,keyasint"`           // ms
 	Lift bool   `cbor:"4,keyasint,omitempty"` // end the revocation instead; For is not used
+	// Leaked says that others know the secret of Key. All of its tokens are refused, whenever they claim to have been
+	// issued, until the revocation is lifted. For is not used.
+	Leaked bool `cbor:"5,keyasint,omitempty"`
 }
 
 // LockOwner returns the caller as an owner of locks. It returns the zero Owner if the caller cannot own any.

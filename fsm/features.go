@@ -31,6 +31,7 @@ var features = []feature{
 	{"tally", talliesHaveARight, tallyIn},
 	{"large_stores", storesAreLarger, manyKeysIn},
 	{"presence", nodesRememberPresence, func(*Command) string { return "" }},
+	{"leaked_keys", keysCanLeak, leakedKeyIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

@@ -30,7 +30,16 @@ func (s *State) allOutboxesLimit() int {
 	if s.most.Bytes == 0 || !s.has(outboxesAreFair) {
 		return math.MaxInt
 	}
-	return max(MinOutboxBytes, s.most.Bytes/allOutboxesShare)
+	return max(s.outboxesShare(), s.inheritedOutboxes)
+}
+
+func (s *State) outboxesShare() int { return max(MinOutboxBytes, s.most.Bytes/allOutboxesShare) }
+
+// inheritOutboxes lets the outboxes keep what they hold, if that is more than their share.
+func (s *State) inheritOutboxes(most int) {
+	if s.inheritedOutboxes = min(most, s.outboxes.bytes); s.inheritedOutboxes <= s.outboxesShare() {
+		s.inheritedOutboxes = 0
+	}
 }
 
 // givesWay returns how many of the bytes that the cluster holds do not stand in the way of a write.

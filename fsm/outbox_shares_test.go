@@ -181,7 +181,7 @@ func TestOutbox_NewRulesBringFullOutboxesDownToTheirShare(t *testing.T) {
 	for i := range 50 {
 		w.finish(fmt.Sprint("old-", i), 60_000)
 	}
-	w.rules = NewestRules
+	w.rules = FourthRules
 	w.fill("r", Caller{}, 1)
 	if held, most := w.s.Publish().AllOutboxes(); held > most || held < most*9/10 || most != 1<<20 {
 		t.Errorf("the outboxes hold %d of %d bytes", held, most)

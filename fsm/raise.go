@@ -14,6 +14,9 @@ import (
 // replicas would drift apart. With 3, each gives its bookkeeping one form.
 func (s *State) raise(to int) {
 	from := s.rules
+	if from < outboxesAreFair && to >= fullOutboxesStay {
+		s.inheritOutboxes(s.outboxes.bytes)
+	}
 	if s.rules = to; from > SecondRules || to <= SecondRules {
 		return
 	}

@@ -309,6 +309,7 @@ func (r *recordReader) header(data []byte) error {
 		s.rules = max(s.rules, SecondRules)
 	}
 	s.policiesRev, s.revokedRev = h.PoliciesRev, h.RevokedRev
+	s.deletedWebhooks, s.inheritedOutboxes = h.DeletedWebhooks, h.InheritedOutboxes
 	for _, id := range h.Replicas {
 		s.replicas.write(s.gen).Set(id, struct{}{})
 	}

@@ -8,6 +8,9 @@ type revocation struct {
 
 const maxRevocations = 10_000
 
+// forever is later than any time, and leaves room to add one.
+const forever = 1 << 62
+
 // The keys of State.revocations.
 func revokedUser(user string) string { return "user\x00" + user }
 func revokedKey(key string) string   { return "key\x00" + key }
@@ -66,6 +69,9 @@ func (c *change) revoke(r *Revoke) *Refusal {
 	if n := all.Len() + 1; !ok && n > maxRevocations {
 		return overLimit("revocations", maxRevocations, n)
 	}
+	if r.Leaked && c.has(keysCanLeak) {
+		old = revocation{At: forever, Until: forever}
+	}
 	all.Set(name, revocation{At: max(old.At, c.wall), Until: max(old.Until, c.s.now+r.For)})
 	c.s.revokedRev, c.changed = c.rev, true
 	return nil
@@ -75,6 +81,14 @@ func (c *change) revoke(r *Revoke) *Refusal {
 func unrevokeIn(cmd *Command) string {
 	if cmd.Revoke != nil && cmd.Revoke.Lift {
 		return "unrevoke"
+	}
+	return ""
+}
+
+// leakedKeyIn returns the field of a request that needs the feature "leaked_keys".
+func leakedKeyIn(cmd *Command) string {
+	if cmd.Revoke != nil && cmd.Revoke.Leaked {
+		return "leaked"
 	}
 	return ""
 }

@@ -59,6 +59,10 @@ const (
 	talliesHaveARight = 4
 	storesAreLarger   = 4 // an operation may name up to MaxStoreKeys keys
 
+	webhookDeletionsLast = 5 // the state remembers the names of deleted webhooks
+	fullOutboxesStay     = 5 // what outboxes held before outboxesAreFair may stay, and cannot grow
+	keysCanLeak          = 5 // see Revoke.Leaked
+
 	sumsAreRemembered = 5 // the response to a repeated add has its value
 )
 

@@ -59,6 +59,9 @@ type headerRecord struct {
 
 	PoliciesRev uint64 `cbor:"11,keyasint,omitempty"`
 	RevokedRev  uint64 `cbor:"12,keyasint,omitempty"`
+
+	DeletedWebhooks   []string `cbor:"20,keyasint,omitempty"`
+	InheritedOutboxes int      `cbor:"21,keyasint,omitempty"`
 }
 
 type savedPolicy struct {
@@ -266,6 +269,10 @@ func (w *recordWriter) state(v *View, wanted func(room string) bool) {
 	h := headerRecord{
 		V: Format(s.rules), Rev: s.rev, Index: s.index, Now: s.now, Cluster: s.cluster, Limits: s.chosen,
 		Wall: s.wall, Former: s.former, Restored: s.restored, PoliciesRev: s.policiesRev, RevokedRev: s.revokedRev,
+		DeletedWebhooks: s.deletedWebhooks,
+	}
+	if !w.backup { // it has no notices
+		h.InheritedOutboxes = s.inheritedOutboxes
 	}
 	if s.rules == FirstRules {
 		h.Wall = 0 // see recordReader.header

@@ -38,6 +38,12 @@ type State struct {
 	revokedRev  uint64 // of the last revocation
 
 	webhooks tree[*Webhook] // by name
+	// deletedWebhooks are the names of webhooks that were deleted and not set again, the oldest first. Views share the
+	// list, so it is replaced and never changed.
+	deletedWebhooks []string
+	// inheritedOutboxes is how many bytes all outboxes may hold because they did so before they had a share. It only
+	// falls, and is 0 once they are within the share.
+	inheritedOutboxes int
 
 	// These are computed from the fields above, and are not in snapshots.
 	most        Totals       // the limits in force: see updateTotals

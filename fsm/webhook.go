@@ -21,6 +21,8 @@ const (
 
 	statusTooLarge = 413
 
+	maxDeletedWebhooks = 1000 // names that are remembered
+
 	defaultOutboxBytes = 64 << 20
 	outboxShare        = 16 // by default a webhook keeps at most a sixteenth of the cluster's bytes
 )
@@ -130,6 +132,21 @@ func (v *View) Webhook(name string) *Webhook {
 	return w
 }
 
+// WebhookDeleted reports whether an operator has deleted the webhook of a name, and has not set it again.
+func (v *View) WebhookDeleted(name string) bool { return slices.Contains(v.s.deletedWebhooks, name) }
+
+// noteDeleted records whether a name is that of a deleted webhook, so that no node creates it again from a file.
+func (c *change) noteDeleted(name string, deleted bool) {
+	if !c.has(webhookDeletionsLast) {
+		return
+	}
+	names := slices.DeleteFunc(slices.Clone(c.s.deletedWebhooks), func(other string) bool { return other == name })
+	if deleted {
+		names = append(names, name)
+	}
+	c.s.deletedWebhooks = names[max(0, len(names)-maxDeletedWebhooks):]
+}
+
 // SameWebhooks reports whether no webhook or outbox has changed between two views.
 func (v *View) SameWebhooks(other *View) bool { return v.s.webhooks.m == other.s.webhooks.m }
 
@@ -162,12 +179,14 @@ func (c *change) changeWebhook(x *WebhookChange) *Refusal {
 	case WebhookDelete:
 		c.s.countOutbox(w.outbox.outboxSize, outboxSize{})
 		c.s.webhooks.write(c.s.gen).Delete(x.Name)
+		c.noteDeleted(x.Name, true)
 		c.changed = true
 		return nil
 	case WebhookReport:
 		c.applyReport(&w, x.Report)
 	case WebhookSet:
 		w.Settings, w.BodyRefusedAt, w.Rev, c.changed = *x.Settings, 0, c.rev, true
+		c.noteDeleted(x.Name, false)
 	default:
 		w.Paused, w.Rev, c.changed = x.Do == WebhookPause, c.rev, true
 	}

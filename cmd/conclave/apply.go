@@ -27,8 +27,9 @@ and ask before applying it. DIR defaults to the current directory, or to its sub
 node in a directory that conclave init has written.
 
 The policy is that of all rooms (*). Nothing is deleted: policies of other patterns and
-webhooks without a file stay as they are. The changes are applied one at a time, the policy
-first. If the cluster refuses one, the earlier ones remain: fix the file and run apply again.`,
+webhooks without a file stay as they are, and those webhooks are listed. The changes are applied
+one at a time, the policy first. If the cluster refuses one, the earlier ones remain: fix the
+file and run apply again.`,
 		Example: `  conclave apply
   conclave apply config --yes`,
 		Args: cobra.MaximumNArgs(1),
@@ -41,10 +42,17 @@ first. If the cluster refuses one, the earlier ones remain: fix the file and run
 			if err != nil {
 				return err
 			}
+			undeclared, err := files.Undeclared(cmd.Context(), h)
+			if err != nil {
+				return err
+			}
 			out := cmd.OutOrStdout()
-			result := map[string]any{"changes": append([]declared.Change{}, changes...)}
+			result := map[string]any{"changes": append([]declared.Change{}, changes...), "webhooks_without_file": undeclared}
 			err = conn.Print(out, result, func(w io.Writer) {
-				if changes == nil {
+				for _, name := range undeclared {
+					cli.PrintLine(w, "The webhook %s has no file, and stays. To delete it: conclave webhook delete %[1]s", name)
+				}
+				if changes == nil && len(undeclared) == 0 {
 					cli.PrintLine(w, "The cluster already matches the files.")
 				}
 				for _, c := range changes {

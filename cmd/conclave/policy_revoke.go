@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io"
 	"time"
 
@@ -15,12 +16,14 @@ func newPolicyRevoke(conn *cli.Connection) *cobra.Command {
 	var (
 		user, key string
 		length    time.Duration
+		leaked    bool
 	)
 	cmd := &cobra.Command{
 		Use:   "revoke --user USER | --key ID",
 		Short: "Revoke the tokens of a user or of a signing key",
 		Long: `Revoke all tokens issued so far to a user, or signed so far with a key, and close the
-connections that use them. Tokens with a later issue time (iat) are accepted.
+connections that use them. Tokens with a later issue time (iat) are accepted, unless
+you pass --leaked: then the key is refused for good, also on nodes that still have it.
 
 LiveKit's server renews its participants' tokens automatically. For that reason, all
 LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused until
@@ -32,6 +35,11 @@ LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused
 				return cli.Usagef("want either --user or --key")
 			} else if key != "" {
 				revoke, name = h.RevokeKey, key
+			}
+			if leaked && key == "" {
+				return cli.Usagef("--leaked needs --key, the id of the key whose secret has leaked")
+			} else if leaked {
+				revoke = func(ctx context.Context, id string, _ time.Duration) error { return h.RevokeLeakedKey(ctx, id) }
 			}
 			if err := revoke(cmd.Context(), name, length); err != nil {
 				return err
@@ -45,6 +53,8 @@ LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused
 	f.StringVar(&key, "key", "", "the `id` of the key whose tokens to revoke")
 	f.DurationVar(&length, "for", 24*time.Hour,
 		"how long the revocation lasts; only vendors' tokens can be valid for longer than 24 hours")
+	f.BoolVar(&leaked, "leaked", false, "with --key: also refuse the tokens that it signs later, with no time limit")
+	cmd.MarkFlagsMutuallyExclusive("for", "leaked")
 	return cmd
 }
 

@@ -23,6 +23,7 @@ import (
 type Config struct {
 	Version, URL  string
 	MaxSockets    int
+	NeedsPolicy   bool
 	TLS           *tls.Config
 	LogLevel      *slog.LevelVar
 	DebugFiles    func() map[string][]byte

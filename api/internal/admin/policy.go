@@ -160,6 +160,9 @@ func (s *Handlers) Revoke(c *gin.Context, in *web.Input) error {
 	if ms, ok := o.Number("for_ms", 1, protocol.MaxEntryTTL); ok {
 		x.For = ms
 	}
+	if x.Leaked = o.Flag("leaked"); x.Leaked && (x.Key == "" || o.Has("for_ms")) {
+		o.Refuse("leaked", "needs key, and no for_ms")
+	}
 	o.Done()
 	r, err := s.operate(c, in, &fsm.Command{Kind: fsm.CommandRevoke, Revoke: x})
 	if err != nil {

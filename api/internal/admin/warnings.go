@@ -13,7 +13,7 @@ const NoPolicy = "Tokens are required, but no policy is set, so every guest can 
 // LacksPolicy reports whether NoPolicy applies. A node that is behind cannot know, and reports false.
 func (s *Handlers) LacksPolicy() bool {
 	v, err := s.node.Stale()
-	return s.svc.ChecksTokens() && err == nil && len(v.Policies()) == 0
+	return s.svc.ChecksTokens() && !s.cfg.NeedsPolicy && err == nil && len(v.Policies()) == 0
 }
 
 // warnings returns what needs an operator although the cluster works.

@@ -63,6 +63,14 @@ func (s *Service) ChecksTokens() bool { return s.auth != nil }
 // Identify determines the sender of an HTTP request. A valid peer key decides, and a token beside it is ignored.
 // Otherwise the token must be valid.
 func (s *Service) Identify(ctx context.Context, c Credentials) (*Principal, error) {
+	who, err := s.identify(ctx, c)
+	if err == nil {
+		err = s.requirePolicy(ctx, who, c.Room)
+	}
+	return who, err
+}
+
+func (s *Service) identify(ctx context.Context, c Credentials) (*Principal, error) {
 	id, err := s.verify(ctx, c)
 	if c.Peer == "" && c.Key == "" {
 		return &Principal{id: id}, err
@@ -126,10 +134,15 @@ func (s *Service) IdentifyHello(ctx context.Context, c Credentials, from netip.A
 		if no == nil && p.Token != nil {
 			by = CallerAs(p, from)
 			by.Kind, by.Peer = fsm.CallerServer, "" // until it is attached
-			return &Principal{peer: p}, by, nil
+			who := &Principal{peer: p}
+			return who, by, s.requirePolicy(ctx, who, c.Room)
 		}
 	}
-	return &Principal{id: id}, by, err
+	who := &Principal{id: id}
+	if err == nil {
+		err = s.requirePolicy(ctx, who, c.Room)
+	}
+	return who, by, err
 }
 
 // HolderOf returns who a token names, and the caller that it makes in a room. It is for a token that is the subject of a

@@ -18,6 +18,7 @@ import (
 type Config struct {
 	NodeID       string
 	Auth         Authenticator
+	NeedsPolicy  bool
 	Profile      string
 	Profiles     map[string]protocol.Profile // all of them, also the built-in ones
 	TokenQuota   limit.Quota

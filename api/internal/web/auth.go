@@ -22,6 +22,7 @@ func (s *Front) Authenticate(c *gin.Context) {
 	r := c.Request
 	var shown service.Credentials
 	if room := c.Param("room"); room != "" {
+		shown.Room, _ = url.PathUnescape(room) // the handler refuses a malformed name
 		shown.Peer, shown.Key = r.Header.Get(protocol.HeaderPeer), r.Header.Get(protocol.HeaderPeerKey)
 	}
 	asPeer := shown.Peer != "" || shown.Key != ""
@@ -29,7 +30,6 @@ func (s *Front) Authenticate(c *gin.Context) {
 		return
 	}
 	if shown.Token, shown.Local = service.Bearer(r.Header), OnThisMachine(c); asPeer {
-		shown.Room, _ = url.PathUnescape(c.Param("room")) // the handler refuses a malformed name
 		shown.Session = r.Header.Get(protocol.HeaderSession)
 	}
 	who, err := s.svc.Identify(r.Context(), shown)

@@ -8,6 +8,7 @@ package balancer
 
 import (
 	"bufio"
+	"container/list"
 	"context"
 	"log/slog"
 	"net"
@@ -21,8 +22,10 @@ import (
 )
 
 const (
+	// headerTimeout is long, because AWS's balancer sends the header only with the client's first bytes.
 	headerTimeout = 10 * time.Second
-	maxAwaited    = 256 // connections whose header has not arrived; further ones wait in the kernel's queue
+	// maxAwaited bounds the connections whose header has not arrived. For a further one, the oldest is closed.
+	maxAwaited = 1024
 )
 
 type listener struct {
@@ -35,6 +38,9 @@ type listener struct {
 	closed   <-chan struct{}
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
+
+	mu      sync.Mutex
+	awaited list.List // of net.Conn, the oldest first
 }
 
 type accepted struct {
@@ -70,23 +76,40 @@ func (l *listener) Close() error {
 }
 
 func (l *listener) run(ctx context.Context) {
-	awaited := make(chan struct{}, maxAwaited)
 	for ctx.Err() == nil {
 		conn, err := l.Listener.Accept()
 		if err != nil || !l.isBalancer(conn.RemoteAddr()) {
 			l.deliver(accepted{conn, err})
 			continue
 		}
-		awaited <- struct{}{} // Close ends the reads that hold the other slots
+		place := l.await(conn)
 		l.running.Go(func() {
-			defer func() { <-awaited }()
-			if client := l.readHeader(ctx, conn); client != nil {
+			client := l.readHeader(ctx, conn)
+			l.mu.Lock()
+			l.awaited.Remove(place) // does nothing if await has removed it
+			l.mu.Unlock()
+			if client != nil {
 				l.deliver(accepted{conn: client})
 			} else {
 				conn.Close()
 			}
 		})
 	}
+}
+
+// await adds a connection to those that have sent no header yet. It never waits for a place.
+func (l *listener) await(conn net.Conn) *list.Element {
+	var oldest net.Conn
+	l.mu.Lock()
+	if l.awaited.Len() >= maxAwaited {
+		oldest = l.awaited.Remove(l.awaited.Front()).(net.Conn)
+	}
+	place := l.awaited.PushBack(conn)
+	l.mu.Unlock()
+	if oldest != nil {
+		oldest.Close()
+	}
+	return place
 }
 
 func (l *listener) isBalancer(addr net.Addr) bool {

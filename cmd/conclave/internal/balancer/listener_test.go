@@ -79,3 +79,30 @@ func TestListen_connections_without_a_header_are_not_accepted_and_delay_nobody(t
 	}
 	conn.Close()
 }
+
+func TestListen_more_silent_connections_than_it_awaits_delay_nobody(t *testing.T) {
+	l := listen(t, "127.0.0.0/8")
+	oldest := send(t, l, "")
+	var newest *net.TCPConn
+	for range maxAwaited + 50 {
+		newest = send(t, l, "")
+	}
+	accepts := func(client string) {
+		t.Helper()
+		conn, err := l.Accept()
+		if err != nil || conn.RemoteAddr().String() != client {
+			t.Fatalf("got %v, %v; want %s", conn, err, client)
+		}
+		conn.Close()
+	}
+	began := time.Now()
+	send(t, l, "PROXY TCP4 192.0.2.7 192.0.2.1 5000 443\r\n")
+	accepts("192.0.2.7:5000")
+	if _, err := io.ReadAll(oldest); err != nil || time.Since(began) > headerTimeout/2 {
+		t.Errorf("the oldest connection gave way after %v: %v", time.Since(began), err)
+	}
+	if _, err := io.WriteString(newest, "PROXY TCP4 192.0.2.8 192.0.2.1 5000 443\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	accepts("192.0.2.8:5000")
+}

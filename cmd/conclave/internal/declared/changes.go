@@ -8,6 +8,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/goccy/go-yaml"
 	"github.com/rogpeppe/go-internal/diff"
@@ -23,6 +24,8 @@ type Change struct {
 	Path string `json:"file"`
 	New  bool   `json:"new"`  // the cluster has nothing that the change would overwrite
 	Diff string `json:"diff"` // unified, from the cluster to the file
+	// Webhook is the name of the webhook; "" for the policy.
+	Webhook string `json:"-"`
 	// Apply makes the cluster match the file.
 	Apply func(ctx context.Context) error `json:"-"`
 }
@@ -44,9 +47,30 @@ func (f Files) Compare(ctx context.Context, h *client.HTTP) (changes []Change, e
 	return changes, nil
 }
 
+// Undeclared returns the names of the cluster's webhooks that have no file.
+func (f Files) Undeclared(ctx context.Context, h *client.HTTP) ([]string, error) {
+	names := []string{}
+	all, err := h.Webhooks(ctx)
+	if err != nil && !errors.Is(err, client.ErrNotFound) { // release 0.2.0 has no webhooks
+		return nil, err
+	}
+	for _, hook := range all {
+		if !slices.ContainsFunc(f.Webhooks, func(w Webhook) bool { return w.Name == hook.Name }) {
+			names = append(names, hook.Name)
+		}
+	}
+	return names, nil
+}
+
+// isAbsent reports whether the cluster lacks what was asked for. A port without the operator routes responds with the
+// same code, and only its message tells the difference in every release.
+func isAbsent(err error) bool {
+	return errors.Is(err, client.ErrNotFound) && !strings.Contains(err.Error(), "no such route")
+}
+
 func (f Files) comparePolicy(ctx context.Context, h *client.HTTP) ([]Change, error) {
 	current, err := h.Policy(ctx, "*")
-	if errors.Is(err, client.ErrNotFound) {
+	if isAbsent(err) {
 		current = &wire.Policy{}
 	} else if err != nil {
 		return nil, err
@@ -63,9 +87,9 @@ func (f Files) comparePolicy(ctx context.Context, h *client.HTTP) ([]Change, err
 }
 
 func (w Webhook) compare(ctx context.Context, h *client.HTTP) ([]Change, error) {
-	change := Change{What: "the webhook " + w.Name, Path: w.Path}
+	change := Change{What: "the webhook " + w.Name, Path: w.Path, Webhook: w.Name}
 	current, err := h.Webhook(ctx, w.Name)
-	if change.New = errors.Is(err, client.ErrNotFound); change.New {
+	if change.New = isAbsent(err); change.New {
 		current = &wire.Webhook{}
 	} else if err != nil {
 		return nil, err

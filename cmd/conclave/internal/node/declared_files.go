@@ -35,11 +35,12 @@ func (o *fileOptions) flags(cmd *cobra.Command) {
 		"create a webhook for each NAME.yaml in this `directory` if the cluster lacks it; a difference is only reported")
 }
 
-// check refuses files that cannot be read.
-func (o *fileOptions) check(logger *slog.Logger) error {
+// check refuses files that cannot be read. A node that has data starts without its policy file, because release 0.3.0
+// ignored that setting. That opens nothing: users are refused while the cluster has no policy.
+func (o *fileOptions) check(hasData bool, logger *slog.Logger) error {
 	o.starting.Store(o.policy+o.webhooks != "")
 	warnings := slog.NewLogLogger(logger.Handler(), slog.LevelWarn).Writer()
-	if _, err := declared.Read(o.policy, "", warnings); err != nil {
+	if _, err := declared.Read(o.policy, "", warnings); err != nil && (!hasData || cli.Exists(o.policy)) {
 		return cli.Usagef("--policy: %w", err)
 	}
 	if _, err := declared.Read("", o.webhooks, warnings); err != nil {
@@ -71,14 +72,13 @@ func (o *fileOptions) run(ctx context.Context, front *api.Server, node *cluster.
 	var compared []any // the files and revisions of the last comparison
 	for warned := false; ; {
 		if h != nil && len(node.WhyNotReady()) == 0 {
-			files, err := declared.Read(o.policy, o.webhooks, io.Discard)
-			if err != nil {
-				compared = nil
-				w.set(log, "files", fmt.Sprintf("a file of --policy or --webhooks is invalid, and the node will not "+
-					"start again until you fix it: %v", err))
-			} else if now := []any{files, revisions(node)}; !reflect.DeepEqual(now, compared) {
-				if found, err := o.reconcile(ctx, files, h, log); err == nil {
-					compared = now
+			files, found := o.read()
+			if now := []any{files, found, revisions(node)}; !reflect.DeepEqual(now, compared) || o.lacksPolicy(node) {
+				if differing, err := o.reconcile(ctx, files, h, node, log); err == nil {
+					if compared, found = now, append(found, differing...); o.lacksPolicy(node) {
+						found = append(found, "users are refused until the cluster has a policy, and this node keeps "+
+							"trying to set it from "+o.policy)
+					}
 					w.set(log, "files", found...)
 					o.starting.Store(false)
 				}
@@ -100,27 +100,57 @@ func (o *fileOptions) run(ctx context.Context, front *api.Server, node *cluster.
 	}
 }
 
+// read returns the files that can be used, and a warning about each of the others.
+func (o *fileOptions) read() (files declared.Files, found []string) {
+	const invalid = "a file of --policy or --webhooks is invalid, and the node will not start again until you fix it: "
+	switch policy, err := declared.Read(o.policy, "", io.Discard); {
+	case err == nil:
+		files = policy
+	case !cli.Exists(o.policy):
+		found = append(found, "the file "+o.policy+" of --policy is missing: put it back, or remove that setting")
+	default:
+		found = append(found, invalid+err.Error())
+	}
+	hooks, err := declared.Read("", o.webhooks, io.Discard)
+	if err != nil {
+		return files, append(found, invalid+err.Error())
+	}
+	files.Webhooks = hooks.Webhooks
+	return files, found
+}
+
+// lacksPolicy reports whether --policy is set, and the cluster has no policy for all rooms.
+func (o *fileOptions) lacksPolicy(node *cluster.Node) bool {
+	_, ok := node.View().Policy("*")
+	return o.policy != "" && !ok
+}
+
 // revisions change whenever an operator changes a policy or a webhook.
 func revisions(node *cluster.Node) []uint64 {
 	view := node.View()
-	revs := []uint64{view.PoliciesRev()}
+	revs := []uint64{view.PoliciesRev(), uint64(view.Rules())}
 	for _, w := range view.Webhooks() {
 		revs = append(revs, w.Rev)
 	}
 	return revs
 }
 
-// reconcile returns a warning for each file that differs from the cluster. While the node starts, it first sets what
-// the cluster lacks. After an error, it should be called again.
+// reconcile returns a warning for each file that differs from the cluster. It first sets a missing policy, and while
+// the node starts also missing webhooks that nobody has deleted. After an error, it should be called again.
 func (o *fileOptions) reconcile(
-	ctx context.Context, files declared.Files, h *client.HTTP, log *slog.Logger,
+	ctx context.Context, files declared.Files, h *client.HTTP, node *cluster.Node, log *slog.Logger,
 ) (found []string, err error) {
 	changes, err := files.Compare(ctx, h)
 	if err != nil {
 		return nil, err
 	}
 	for _, c := range changes {
-		if !c.New || !o.starting.Load() {
+		if c.New && c.Webhook != "" && node.View().WebhookDeleted(c.Webhook) {
+			found = append(found, fmt.Sprintf("%s was deleted, so this node ignores its %s: remove the file, or run "+
+				"conclave apply on this node to create the webhook again", c.What, c.Path))
+			continue
+		}
+		if !c.New || c.Webhook != "" && !o.starting.Load() {
 			found = append(found, fmt.Sprintf("%s in the cluster differs from this node's %s, and stays in force: "+
 				"update the file, or run conclave apply on this node to see the difference and apply it", c.What, c.Path))
 			continue

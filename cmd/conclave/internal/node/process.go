@@ -47,7 +47,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		defer verifier.Close()
 	}
 
-	if err := o.files.check(logger); err != nil {
+	if err := o.files.check(hasNode(o.data), logger); err != nil {
 		return err
 	}
 
@@ -109,7 +109,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	// Until the node is ready, the HTTP server refuses clients with an error that says to try again.
 	config := api.Config{
 		Version: cli.Version, Origins: o.origins, Dev: o.dev, Hosts: []string{ports.httpAddr},
-		TrustedProxies: o.proxies.trusted, NotReady: o.files.whyNotReady,
+		TrustedProxies: o.proxies.trusted, NotReady: o.files.whyNotReady, NeedsPolicy: o.files.policy != "",
 		Admin: o.admin != "", Logger: logger, LogLevel: &o.level, NoClientJS: o.noSDK,
 		Exposed: node.Exposed, MonitorSecrets: o.monitorSecrets,
 		DebugFiles: func() map[string][]byte {

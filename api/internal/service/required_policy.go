@@ -1,0 +1,27 @@
+package service
+
+import (
+	"context"
+
+	"conclave/access"
+	"conclave/client/wire"
+)
+
+// requirePolicy refuses a user while Config.NeedsPolicy is set and no policy covers the room. The default policy would
+// let the user read and write everything in it.
+func (s *Service) requirePolicy(ctx context.Context, who *Principal, room string) error {
+	if !s.cfg.NeedsPolicy || who.IsBackend() || s.node.View().PolicyFor(room).Rooms != "" {
+		return nil
+	}
+	if p := who.peer; p != nil && p.Token != nil && (p.Token.Role == access.Server || p.Token.Role == access.Operator) {
+		return nil
+	}
+	v, err := s.node.Read(ctx) // this node may be behind
+	if err != nil {
+		return err
+	}
+	if v.PolicyFor(room).Rooms == "" {
+		return wire.Errorf(wire.Unavailable, "the cluster has no policy yet; conclave cluster status says why")
+	}
+	return nil
+}
