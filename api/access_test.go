@@ -53,6 +53,7 @@ var routeRules = map[string]struct {
 	who        []string
 }{
 	"GET /livez":         {who: public},
+	"GET /statusz":       {who: public},
 	"GET /readyz":        {who: public},
 	"GET /v1":            {who: public},
 	"GET /":              {who: public},

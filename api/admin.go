@@ -32,6 +32,22 @@ func (s *Server) AdminListener(l net.Listener) net.Listener {
 		!addr.IP.IsLoopback())
 }
 
+// ClientWarnings returns what an operator should know about this node's clients: an address that nears its share, and
+// backup jobs with an outdated binary.
+func (s *Server) ClientWarnings() []string {
+	all := s.admin.OldBackupJobs()
+	addr, crowded := s.hub.Places.Crowded()
+	if !crowded {
+		addr, crowded = s.limits.Conns.Crowded()
+	}
+	if crowded {
+		all = append(all, "the address "+addr.String()+" uses most of the connections that one address may have. If it "+
+			"is a proxy or load balancer that hides the clients, see \"Client addresses\" in docs/proxy.md; otherwise "+
+			"raise --address-share")
+	}
+	return all
+}
+
 // PolicyWarning returns a warning while the server checks tokens and the cluster has no policy, and otherwise "".
 func (s *Server) PolicyWarning() string {
 	if s.admin.LacksPolicy() {

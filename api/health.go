@@ -56,6 +56,23 @@ func (s *Server) getLive(c *gin.Context, _ *web.Input) error {
 
 // getReady answers /readyz: whether this node can serve clients, and if not, why. Only operators are told why.
 func (s *Server) getReady(c *gin.Context, _ *web.Input) error {
+	s.answerReady(c, s.whyNotReady())
+	return nil
+}
+
+// getStatus answers /statusz, for uptime checkers: like /readyz, but it also fails while the cluster needs an operator.
+func (s *Server) getStatus(c *gin.Context, _ *web.Input) (err error) {
+	reasons := s.whyNotReady()
+	if len(reasons) == 0 {
+		if reasons, err = s.admin.Problems(c.Request.Context()); err != nil {
+			return wire.Errorf(wire.Unavailable, "%v", err)
+		}
+	}
+	s.answerReady(c, reasons)
+	return nil
+}
+
+func (s *Server) whyNotReady() []string {
 	reasons := s.node.WhyNotReady()
 	if len(reasons) == 0 && s.cfg.NotReady != nil {
 		reasons = s.cfg.NotReady()
@@ -63,15 +80,18 @@ func (s *Server) getReady(c *gin.Context, _ *web.Input) error {
 	if s.draining.Load() || s.svc.IsClosing() {
 		reasons = append(reasons, "draining")
 	}
-	if len(reasons) > 0 {
-		if !s.mayHearReasons(c) {
-			reasons = []string{}
-		}
-		c.JSON(http.StatusServiceUnavailable, wire.Ready{Ready: false, Reasons: reasons})
-		return nil
+	return reasons
+}
+
+func (s *Server) answerReady(c *gin.Context, reasons []string) {
+	if len(reasons) == 0 {
+		c.JSON(http.StatusOK, wire.Ready{Ready: true, Reasons: []string{}})
+		return
 	}
-	c.JSON(http.StatusOK, wire.Ready{Ready: true, Reasons: []string{}})
-	return nil
+	if !s.mayHearReasons(c) {
+		reasons = []string{}
+	}
+	c.JSON(http.StatusServiceUnavailable, wire.Ready{Ready: false, Reasons: reasons})
 }
 
 // mayHearReasons reports whether the caller is an operator. Probes send no token.

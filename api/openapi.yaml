@@ -118,6 +118,20 @@ paths:
         "503":
           description: The node is not ready, for the reasons given.
           content: {application/json: {schema: {$ref: "#/components/schemas/Ready"}}}
+  /statusz:
+    get:
+      operationId: getStatus
+      tags: [server]
+      summary: Check whether the cluster needs an operator
+      description: For uptime checkers. Do not route clients or restart nodes by it. Only operators and monitoring get the reasons.
+      responses:
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "200":
+          description: The node is ready, and the cluster's status has no warning.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Ready"}}}
+        "503":
+          description: The node is not ready, a member is down, or the status has a warning.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Ready"}}}
   /metrics:
     get:
       operationId: getMetrics

@@ -59,6 +59,7 @@ func (s *Server) engine(first ...gin.HandlerFunc) *gin.Engine {
 	})
 	s.front.Probe(g, "/livez", s.getLive)
 	s.front.Probe(g, "/readyz", s.getReady)
+	s.front.Probe(g, "/statusz", s.getStatus)
 	s.front.Read(g, "/", s.getHome)
 	s.manualRoutes(g)
 	s.front.Read(g, "/v1", s.getServer)

@@ -42,6 +42,7 @@ func testHTTP_SpeaksTheSamplesOfServers(t *testing.T) {
 	x.s.store.reasons = []string{"no leader", "far behind the leader"}
 	x.s.store.mu.Unlock()
 	x.ask("GET", "/readyz", "").want(503)
+	x.ask("GET", "/statusz", "").want(503)
 	x.ask("PUT", "/v1/log-level", `{"level":"debug"}`).want(200)
 	x.ask("GET", "/v1/log-level", "").want(200)
 	x.ask("GET", "/v1/cluster", "").want(200)

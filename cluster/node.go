@@ -129,6 +129,9 @@ func Open(cfg Config) (*Node, error) {
 	if err := refuseDiverged(n.stable); err != nil {
 		return nil, err
 	}
+	if err := refuseSecondCluster(n.stable); err != nil {
+		return nil, err
+	}
 	start, err := nextIncarnation(n.stable)
 	if err != nil {
 		return nil, fmt.Errorf("count the node's starts: %w", err)
@@ -173,7 +176,7 @@ func Open(cfg Config) (*Node, error) {
 	n.channel.Handle(n.serve)
 	for _, run := range []func(){
 		func() { n.watchRaft(events) }, n.batcher.run, n.relay.run, n.sendHeartbeats, n.settings.run,
-		n.joinCluster, n.catchUp, n.replaceDeadLeader, n.divergence.run,
+		n.joinCluster, n.catchUp, n.replaceDeadLeader, n.divergence.run, n.callSilentMembers,
 		func() { n.raft.BoundLog(n.done) }, func() { n.watchUpgrade(old) }, func() { n.lateness.run(n.done) },
 	} {
 		n.spawn(run)

@@ -34,6 +34,7 @@ const (
 	methodLoad       Method = 21 // to a member: who causes its load
 	methodRefusals   Method = 22 // to a member: the writes to a room that it has refused
 	methodIntent     Method = 23 // to a voter: are you about to stop
+	methodCall       Method = 30 // by address, to a silent member: I lead this cluster, and you belong to it
 )
 
 type probeAnswer struct {
@@ -225,6 +226,10 @@ func (n *Node) serve(from Identity, m Method, req []byte, reply func([]byte, err
 	switch m {
 	case methodProbe:
 		serveAsync(n, req, reply, func(ctx context.Context, _ struct{}) (any, error) { return n.describeSelf(ctx) })
+	case methodCall:
+		serveAsync(n, req, reply, func(_ context.Context, a probeAnswer) (any, error) {
+			return struct{}{}, n.serveCall(from, a)
+		})
 	case methodPromise:
 		serveAsync(n, req, reply, func(ctx context.Context, r promiseRequest) (any, error) {
 			if r.By != string(from.ServerID()) {

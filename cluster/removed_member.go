@@ -15,7 +15,7 @@ import (
 func (n *Node) Removed() <-chan struct{} { return n.removedCh }
 
 // Excluded returns, once Removed is closed, why this node cannot be a member under its name, or with its data folder (a
-// *FormerMemberError); nil if an operator has removed it.
+// *FormerMemberError or a *FolderError); nil if an operator has removed it.
 func (n *Node) Excluded() error {
 	select {
 	case <-n.removedCh:

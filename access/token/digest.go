@@ -26,3 +26,9 @@ func (v *Verifier) Digest() string {
 	slices.Sort(all)
 	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, all)))
 }
+
+// Problem returns why the keys file cannot be used, or nil. The keys that were read last stay in use meanwhile.
+func (v *Verifier) Problem() error {
+	_, err := readKeyring(v.path, v.opts.ShortSecrets)
+	return err
+}

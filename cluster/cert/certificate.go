@@ -88,11 +88,30 @@ func (c *Certificate) use(texts [][]byte) (*content, error) {
 	return next, nil
 }
 
-func (c *Certificate) name() string {
-	if len(c.files) == 2 && c.files[0] != c.files[1] {
-		return strings.Join(c.files, ", ")
+func (c *Certificate) name() string { return strings.Join(slices.Compact(slices.Clone(c.files)), ", ") }
+
+// Problem says what an operator must do about the files, or returns "". It reports files that the next start would
+// refuse, and a certificate in its last 30 days, or in the last fifth of a shorter life.
+func (c *Certificate) Problem() string {
+	leaf := c.now.Load().own.Leaf
+	left, date := time.Until(leaf.NotAfter), leaf.NotAfter.UTC().Format("2006-01-02 15:04 UTC")
+	texts, err := c.read()
+	if err == nil {
+		var next *content
+		if next, err = c.use(texts); err == nil {
+			err = c.mayReplace(c.now.Load(), next)
+		}
 	}
-	return c.files[0]
+	switch {
+	case left < 0:
+		return fmt.Sprintf("the certificate in %s expired on %s, so new connections are refused: replace the file",
+			c.files[0], date)
+	case err != nil:
+		return fmt.Sprintf("a certificate cannot be used, and the node will not start again until you fix it: %v", err)
+	case left < min(warnDays*24*time.Hour, leaf.NotAfter.Sub(leaf.NotBefore)/5):
+		return fmt.Sprintf("the certificate in %s expires on %s: replace the file before then", c.files[0], date)
+	}
+	return ""
 }
 
 // Expires returns when the certificate ends. The other side of a new connection refuses it then.

@@ -1,11 +1,13 @@
 package cert
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 )
@@ -20,10 +22,18 @@ type Node struct {
 
 // OpenNode reads a node's file. It must be for a node of this cluster. log may be nil.
 func OpenNode(path, cluster string, log *slog.Logger) (*Node, error) {
+	return OpenNodeTrusting(path, nil, cluster, log)
+}
+
+// OpenNodeTrusting is like OpenNode, but if there are caFiles, the node trusts only the authorities in them. An
+// authority that has signed another one in the same file is not trusted, so a file may have a whole chain.
+func OpenNodeTrusting(path string, caFiles []string, cluster string, log *slog.Logger) (*Node, error) {
 	if err := CheckClusterName(cluster); err != nil {
 		return nil, err
 	}
-	c, err := open([]string{path}, log, func(texts [][]byte) (*content, error) { return parseNode(texts[0], cluster) })
+	c, err := open(append([]string{path}, caFiles...), log, func(texts [][]byte) (*content, error) {
+		return parseNode(texts[0], texts[1:], cluster)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +43,7 @@ func OpenNode(path, cluster string, log *slog.Logger) (*Node, error) {
 // ID returns the id of the node that the certificate is for.
 func (n *Node) ID() string { return n.now.Load().node }
 
-func parseNode(text []byte, cluster string) (*content, error) {
+func parseNode(text []byte, caTexts [][]byte, cluster string) (*content, error) {
 	certs, key, err := parsePEM(text)
 	if err != nil {
 		return nil, err
@@ -45,8 +55,14 @@ func parseNode(text []byte, cluster string) (*content, error) {
 	if err != nil {
 		return nil, err
 	}
+	trusted := certs[1:]
+	if len(caTexts) > 0 {
+		if trusted, err = lowestAuthorities(caTexts); err != nil {
+			return nil, err
+		}
+	}
 	authorities := x509.NewCertPool()
-	for _, cert := range certs[1:] {
+	for _, cert := range trusted {
 		if cert.IsCA {
 			authorities.AddCert(cert)
 		}
@@ -59,6 +75,26 @@ func parseNode(text []byte, cluster string) (*content, error) {
 	}
 	own := tls.Certificate{Certificate: [][]byte{certs[0].Raw}, PrivateKey: key, Leaf: certs[0]}
 	return &content{own: own, node: node, authorities: authorities}, nil
+}
+
+// lowestAuthorities returns the certificates of each file that have not signed another authority in that file.
+func lowestAuthorities(files [][]byte) (lowest []*x509.Certificate, err error) {
+	for _, text := range files {
+		certs, _, err := parsePEM(text)
+		if err != nil {
+			return nil, err
+		}
+		for _, cert := range certs {
+			isBelow := func(other *x509.Certificate) bool {
+				return other.IsCA && !bytes.Equal(other.RawSubjectPublicKeyInfo, cert.RawSubjectPublicKeyInfo) &&
+					other.CheckSignatureFrom(cert) == nil
+			}
+			if !slices.ContainsFunc(certs, isBelow) {
+				lowest = append(lowest, cert)
+			}
+		}
+	}
+	return lowest, nil
 }
 
 // nodeOf returns the id of the node that a certificate is for. A certificate with another URI, or without one, is that

@@ -26,7 +26,8 @@ func newHealth() *cobra.Command {
 		Short: "Check whether a node is ready, for probes and scripts",
 		Long: `Check whether one node is ready for clients, and print the reason if it is not. The exit
 code is 0 or 3. The command makes a single attempt, so it can serve as a container's
-health check. With --patience, it waits until the node is ready.`,
+health check. With --patience, it waits until the node is ready. The warnings of a ready
+node go to stderr, and do not change the exit code.`,
 		Example: `  conclave health
   conclave health --server n1.internal --ca ca.crt --patience 2m`,
 		Args: cobra.NoArgs,
@@ -41,6 +42,9 @@ health check. With --patience, it waits until the node is ready.`,
 			ready, err := node.await(cmd.Context(), live, conn.Patience)
 			if err != nil {
 				return err
+			}
+			if !live {
+				node.warn(cmd.Context(), cmd.ErrOrStderr())
 			}
 			return conn.Print(cmd.OutOrStdout(), ready, func(w io.Writer) { io.WriteString(w, "ready\n") })
 		},
@@ -87,12 +91,29 @@ func (p *prober) await(ctx context.Context, live bool, patience time.Duration) (
 	}
 }
 
-// ask asks once. The error says why the node is not ready.
-func (p *prober) ask(ctx context.Context, live bool) (*wire.Ready, error) {
-	path := "/readyz"
-	if live {
-		path = "/livez"
+// warn prints what needs an operator. It prints nothing for a node without /statusz, or one that is slow to tell.
+func (p *prober) warn(ctx context.Context, stderr io.Writer) {
+	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond) // probes of containers have little time
+	defer cancel()
+	response, err := p.get(ctx, "/statusz")
+	if err != nil {
+		return
 	}
+	defer response.Body.Close()
+	var status wire.Ready
+	if response.StatusCode != http.StatusServiceUnavailable ||
+		json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&status) != nil {
+		return
+	}
+	if len(status.Reasons) == 0 {
+		status.Reasons = []string{"the cluster needs an operator: see conclave cluster status"}
+	}
+	for _, reason := range status.Reasons {
+		cli.PrintLine(stderr, "warning: %s", reason)
+	}
+}
+
+func (p *prober) get(ctx context.Context, path string) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, p.url+path, nil)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err}
@@ -104,7 +125,16 @@ func (p *prober) ask(ctx context.Context, live bool) (*wire.Ready, error) {
 		}
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
-	response, err := p.http.Do(request)
+	return p.http.Do(request)
+}
+
+// ask asks once. The error says why the node is not ready.
+func (p *prober) ask(ctx context.Context, live bool) (*wire.Ready, error) {
+	path := "/readyz"
+	if live {
+		path = "/livez"
+	}
+	response, err := p.get(ctx, path)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,6 @@
 import { useCaller, useMay } from './caller.js'
 import { isUp, useCluster } from './cluster/status.js'
-import { clock } from './format.js'
+import { clock, some } from './format.js'
 import { link } from './route.js'
 import { useSignal } from './signal.js'
 import { nodeAnswers } from './api.js'
@@ -22,6 +22,7 @@ interface Props {
 /** The top of every page: where to go, how the nodes are, who looks, and whether they may change something. */
 export function Bar({ pages, current, acting, setActing }: Props) {
   const mayAct = useMay('inspect')
+  const warnings = useCluster().data?.warnings?.length ?? 0
   return (
     <header className={acting ? 'bar acting' : 'bar'}>
       <span className="brand">
@@ -32,6 +33,11 @@ export function Bar({ pages, current, acting, setActing }: Props) {
         {pages.map(({ page, title }) => (
           <a key={page} href={link(page)} aria-current={page === current ? 'page' : undefined}>
             {title}
+            {page === 'cluster' && warnings > 0 && (
+              <span className="warnings" title={some(warnings, 'warning')} aria-hidden="true">
+                {warnings}
+              </span>
+            )}
           </a>
         ))}
       </nav>

@@ -35,6 +35,7 @@ export interface Cluster {
   failure_tolerance: number | null
   members: Member[]
   advice?: string[][]
+  warnings?: string[]
 }
 
 export interface Totals {

@@ -24,6 +24,7 @@ func (s *Handlers) GetBackup(c *gin.Context) {
 		s.front.Fail(c, err)
 		return
 	}
+	s.noteBackupJob(in.Remote.Addr, c.Request.UserAgent())
 	select {
 	case s.Backups <- struct{}{}:
 		defer func() { <-s.Backups }()

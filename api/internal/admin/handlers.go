@@ -47,6 +47,8 @@ type Handlers struct {
 	Backups    chan struct{} // holds one for each backup that is sent
 	Recorder   chan struct{} // holds one while a profile is recorded
 	gathered   gatheredCharts
+	oldJobs    oldJobs
+	problems   sharedProblems
 	lastStatus atomic.Pointer[sharedStatus]
 }
 
@@ -60,6 +62,7 @@ func New(
 		cfg:    cfg, node: node, front: front, hub: hub, svc: svc, metrics: m,
 		Backups: make(chan struct{}, MaxBackups), Recorder: make(chan struct{}, 1),
 		gathered: gatheredCharts{turn: make(chan struct{}, 1)},
+		problems: sharedProblems{turn: make(chan struct{}, 1)},
 	}
 	m.Registry.MustRegister(buildInfo(cfg.Version), shareCollector{node, svc.ChecksTokens()}, webhookCollector{node},
 		statusCollector{node}, lastingCollector{node}, svc.Grants.Gauge())

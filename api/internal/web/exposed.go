@@ -10,7 +10,7 @@ import (
 // Clients go on at another node.
 func (s *Front) RefuseIfExposed(c *gin.Context) {
 	switch c.FullPath() {
-	case "/livez", "/readyz", "/v1", "/openapi.json", "/metrics", "/v1/cluster":
+	case "/livez", "/readyz", "/statusz", "/v1", "/openapi.json", "/metrics", "/v1/cluster":
 	case RouteConsole, RouteConsoleIndex, RouteConsoleFile, RouteCaller:
 	default:
 		if why := s.cfg.Exposed(); why != "" {

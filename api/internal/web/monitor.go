@@ -10,7 +10,7 @@ import (
 // On all others the secret is a token that is not valid.
 func (s *Front) Monitors(c *gin.Context) bool {
 	switch c.FullPath() {
-	case "/metrics", "/readyz", "/v1/cluster", RouteCharts, RouteCaller:
+	case "/metrics", "/readyz", "/statusz", "/v1/cluster", RouteCharts, RouteCaller:
 		return service.Bearer(c.Request.Header).IsOneOf(s.cfg.MonitorSecrets)
 	}
 	return false

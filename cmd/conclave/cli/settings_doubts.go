@@ -79,3 +79,13 @@ func WarnOfDoubts(cmd *cobra.Command, _ []string) {
 		}
 	})
 }
+
+// CommandLineFlags returns the flags of a command that were among its arguments.
+func CommandLineFlags(cmd *cobra.Command) (flags []*pflag.Flag) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if onCommandLine(f) {
+			flags = append(flags, f)
+		}
+	})
+	return flags
+}

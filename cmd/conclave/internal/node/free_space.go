@@ -4,11 +4,12 @@ package node
 
 import "syscall"
 
-// freeBytes returns how much a process that is not root may still write to a folder.
-func freeBytes(dir string) float64 {
+// diskSpace returns how much a process that is not root may still write to a directory, and the size of its file
+// system. Both are 0 if the directory cannot be examined.
+func diskSpace(dir string) (free, total float64) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {
-		return 0
+		return 0, 0
 	}
-	return float64(s.Bavail) * float64(s.Bsize)
+	return float64(s.Bavail) * float64(s.Bsize), float64(s.Blocks) * float64(s.Bsize)
 }

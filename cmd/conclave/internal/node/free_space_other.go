@@ -4,5 +4,5 @@ package node
 
 import "math"
 
-// freeBytes is not known on this system. No alert compares with NaN.
-func freeBytes(string) float64 { return math.NaN() }
+// diskSpace is not known on this system. No alert compares with NaN.
+func diskSpace(string) (free, total float64) { return math.NaN(), 0 }

@@ -64,7 +64,13 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	if err := o.checkMachine(ctx); err != nil {
 		return err
 	}
-	if err := o.backups.check(o.id); err != nil {
+	if err := o.backups.check(o.id, o.data); err != nil {
+		return err
+	}
+	if hasNode(o.data) && o.restore == "" {
+		o.backups.beforeStart(logger)
+	}
+	if err := o.beforeBootstrap(ctx, certificates, logger); err != nil || ctx.Err() != nil {
 		return err
 	}
 	if err := o.restoreBackup(ctx, logger); err != nil || ctx.Err() != nil {
@@ -161,7 +167,9 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	go o.announce(ctx, node, stdout)
 	defer InBackground(func(ctx context.Context) { o.files.run(ctx, front, node, &o.warnings, logger) })()
 	defer InBackground(func(ctx context.Context) { tellSystemd(ctx, node, &o.warnings) })()
-	defer InBackground(func(ctx context.Context) { o.backups.run(ctx, node, logger) })()
+	defer InBackground(func(ctx context.Context) { o.backups.run(ctx, node, &o.warnings, logger) })()
+	checks := &checker{o: o, node: node, front: front, certificates: certificates, keys: verifier, log: logger}
+	defer InBackground(checks.run)()
 	defer InBackground(func(ctx context.Context) { front.DeliverWebhooks(ctx, node, o.timeout/2) })()
 
 	// Clients get at most half of the time, so that the rest is left to hand leadership over.
@@ -202,6 +210,9 @@ func (o *serveOptions) newHTTPServer(front *api.Server, handler http.Handler, lo
 
 // excludedError names the flag that keeps the node out of the cluster. A restart does not help.
 func excludedError(o *serveOptions, why error) error {
+	if errors.As(why, new(*cluster.FolderError)) {
+		return why
+	}
 	if former := new(cluster.FormerMemberError); errors.As(why, &former) {
 		return cli.Usagef("--data %s: %w", o.data, why)
 	}

@@ -105,7 +105,7 @@ func (o *serveOptions) findCluster(
 			told = err.Error()
 			probes.waitFor("--restore waits until all nodes in --join answer: " + strings.ReplaceAll(told, "\n", "; "))
 			logger.Warn("--restore waits until all nodes in --join answer, because one of them may have a cluster: "+
-				"start them with empty folders and without --restore, or leave --join out",
+				"start them with empty folders and without --restore, and take machines that are gone out of --join",
 				"reason", strings.ReplaceAll(told, "\n", "; "))
 		}
 		select {

@@ -98,8 +98,20 @@ func (p *restoreProbes) answer(w http.ResponseWriter, r *http.Request, local boo
 	if local || p.mayHear(r) {
 		answer.Reasons = []string{*p.reason.Load()}
 	}
+	isAPI := strings.HasPrefix(r.URL.Path, "/v1")
+	if isAPI {
+		w.Header().Set("Content-Type", "application/problem+json")
+	}
 	w.Header().Set("Retry-After", "1")
 	w.WriteHeader(http.StatusServiceUnavailable)
+	if isAPI { // so that cluster status shows the reason
+		why := strings.Join(append([]string{"the node has not started yet"}, answer.Reasons...), ": ")
+		_ = json.NewEncoder(w).Encode(wire.Problem{
+			Type: "about:blank", Title: "Service Unavailable", Status: http.StatusServiceUnavailable,
+			Detail: why, Code: wire.Unavailable, Retry: wire.Codes[wire.Unavailable].Retry,
+		})
+		return
+	}
 	_ = json.NewEncoder(w).Encode(answer)
 }
 

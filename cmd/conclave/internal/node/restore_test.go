@@ -14,7 +14,7 @@ import (
 // Only the newest backups of this node are kept, and nothing else is touched.
 func TestScheduledBackups_delete_the_oldest(t *testing.T) {
 	o := backupOptions{dir: filepath.Join(t.TempDir(), "made"), every: time.Hour, keep: 2}
-	if err := o.check("n1"); err != nil {
+	if err := o.check("n1", ""); err != nil {
 		t.Fatal(err)
 	}
 	for _, other := range []string{"conclave-n1-20260101T000000Z.backup.part", "conclave-n10-20260101T000000Z.backup", "conclave-n1-mine.backup"} {
@@ -44,7 +44,7 @@ func TestScheduledBackups_delete_the_oldest(t *testing.T) {
 		"--backup-every": {dir: o.dir, keep: 1}, "--backup-keep": {dir: o.dir, every: time.Hour},
 		"--backup-dir": {dir: filepath.Join(o.dir, names[0]), every: time.Hour, keep: 1},
 	} {
-		if err := wrong.check("n1"); err == nil || !strings.Contains(err.Error(), name) {
+		if err := wrong.check("n1", ""); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -47,13 +47,16 @@ type serveOptions struct {
 	logLevel, logFormat            string
 	level                          slog.LevelVar // of logLevel; operators can change it
 	recent                         recentLog
+	next                           nextStart
 	settings                       []byte    // for debug reports
 	lastWords                      io.Writer // for why the node stops itself
 }
 
 // ServeCommand makes `conclave serve`. Only --id and --data have no default, because a node keeps both for ever.
-func ServeCommand() *cobra.Command {
-	var o serveOptions
+func ServeCommand() *cobra.Command { return new(serveOptions).command() }
+
+// command makes the command whose flags set o.
+func (o *serveOptions) command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve --id NAME --data DIR",
 		Short: "Run one node of a cluster",
@@ -75,10 +78,12 @@ Exit codes:
   2  a setting is invalid, or --id is the name of another node
   3  the node could not start, or it stopped itself: its disk failed or took longer
      than --disk-limit, or its state differs from that of the majority
-  4  the data directory is damaged, is a copy, or belongs to another node
+  4  the data directory is damaged, is a copy, or belongs to another node or to a
+     second cluster
 Restart the node after exit code 3. Codes 2 and 4 need an operator's attention first.`,
 		Args: cli.OnlyFlags,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			o.next.remember(cmd)
 			if err := o.check(); err != nil {
 				return err
 			}
@@ -89,6 +94,7 @@ Restart the node after exit code 3. Codes 2 and 4 need an operator's attention f
 			if err := o.checkEffects(cmd.Context(), cmd.Flags(), logger); err != nil {
 				return err
 			}
+			o.next.membership = o.membership()
 			cli.WarnOfVariables(cmd, os.Environ(), logger)
 			o.lastWords = AsLog(cmd, os.Stderr, slog.LevelError)
 			o.settings = describeSettings(cmd, os.Environ())
@@ -103,7 +109,7 @@ Restart the node after exit code 3. Codes 2 and 4 need an operator's attention f
 					stop()
 				}()
 			}
-			err = serve(ctx, &o, logger, AsLog(cmd, cmd.OutOrStdout(), slog.LevelInfo))
+			err = serve(ctx, o, logger, AsLog(cmd, cmd.OutOrStdout(), slog.LevelInfo))
 			if err != nil && exitcode.Of(err) != cli.ExitUsage { // an error of usage names the flag
 				err = fmt.Errorf("node %s: %w", o.id, err)
 			}

@@ -25,6 +25,7 @@ const (
 // tlsOptions are the flags of serve about certificates.
 type tlsOptions struct {
 	cluster, cert        string
+	peerCAs              []string
 	peer, http           string // tlsOn, tlsOptional or tlsOff
 	httpCert, httpKey    string
 	minVersion           string
@@ -37,6 +38,8 @@ func (o *tlsOptions) flags(cmd *cobra.Command) {
 	f.StringVar(&o.cluster, "cluster", "conclave", "the cluster's `name`; nodes of different clusters reject each other")
 	f.StringVar(&o.cert, "cert", "",
 		"this node's `file` from conclave cert new, used for TLS with other nodes and with clients")
+	f.StringSliceVar(&o.peerCAs, "peer-ca", nil,
+		"trust only the CAs in these `files` for other nodes, and of a chain only the lowest; default: all CAs in --cert")
 	f.StringVar(&o.peer, "peer-tls", "",
 		"the `mode` of mTLS between nodes: on (default with --cert), optional (during a migration) or off")
 	f.StringVar(&o.http, "tls", "",
@@ -56,6 +59,9 @@ func (o *tlsOptions) check() error {
 	}
 	if o.minVersion != "1.3" && o.minVersion != "1.2" {
 		return cli.Usagef("--tls-min: want 1.3 or 1.2, got %q", o.minVersion)
+	}
+	if len(o.peerCAs) > 0 && o.cert == "" {
+		return cli.Usagef("--peer-ca needs --cert, this node's certificate")
 	}
 	if o.httpKey != "" && o.httpCert == "" {
 		return cli.Usagef("--tls-key needs --tls-cert, the certificate of that key")
@@ -97,7 +103,7 @@ type certificates struct {
 // open opens the certificates of the node called id.
 func (o *tlsOptions) open(id string, log *slog.Logger) (c certificates, err error) {
 	if o.cert != "" {
-		if c.node, err = cert.OpenNode(o.cert, o.cluster, log); err != nil {
+		if c.node, err = cert.OpenNodeTrusting(o.cert, o.peerCAs, o.cluster, log); err != nil {
 			return c, cli.Usagef("--cert: %w", err)
 		}
 		if !maybeSameNode(c.node.ID(), id) {
@@ -114,6 +120,17 @@ func (o *tlsOptions) open(id string, log *slog.Logger) (c certificates, err erro
 		}
 	}
 	return c, nil
+}
+
+// problems returns what an operator must do about the certificates.
+func (c certificates) problems() (all []string) {
+	if c.node != nil {
+		all = append(all, c.node.Problem())
+	}
+	if c.http != nil && (c.node == nil || c.http != c.node.Certificate) {
+		all = append(all, c.http.Problem())
+	}
+	return all
 }
 
 // forPeers completes the options of the connections to other nodes.

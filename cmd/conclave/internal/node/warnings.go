@@ -14,8 +14,9 @@ type warnings struct {
 	bySubject map[string][]string
 }
 
-// set replaces the warnings about a subject, and logs those that are new.
+// set replaces the warnings about a subject, and logs those that are new. Empty sentences are left out.
 func (w *warnings) set(logger *slog.Logger, subject string, sentences ...string) {
+	sentences = slices.DeleteFunc(sentences, func(s string) bool { return s == "" })
 	w.mu.Lock()
 	before := w.bySubject[subject]
 	if w.bySubject == nil {

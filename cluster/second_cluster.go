@@ -1,0 +1,120 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A node that bootstraps or restores a cluster alone asks nobody, so it cannot know that its name and address are those
+// of a member of a running cluster. Clients would then reach two clusters, and each would grant the same locks.
+//
+// So a leader calls the address of each member that is silent, and says who its members are. It does so only after a
+// majority has confirmed that it leads: members with old data directories that have no majority stop nobody.
+//
+//   - A node that is the only voter of another cluster stops, and does not start with its data directory again.
+//   - A node that was recovered goes on. An operator has declared the former members lost, and it is they that stop.
+//   - An empty node can listen for such a call before it bootstraps, and join instead: see Asker.Listen.
+
+// keySecondCluster holds, in the stable store, why the node has stopped for another cluster.
+var keySecondCluster = []byte("conclave.second-cluster")
+
+// callSilentMembers runs until the node closes.
+func (n *Node) callSilentMembers() {
+	for n.sleep(n.timeout / 2) {
+		l := n.leads()
+		if l == nil || n.removed.Load() {
+			continue
+		}
+		silent := l.silentMembers()
+		if len(silent) == 0 {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(n.ctx, n.timeout)
+		if self, err := n.describeSelf(ctx); err == nil && self.Certain {
+			var calls sync.WaitGroup
+			for _, s := range silent {
+				// Usually nobody answers, or the member itself, which ignores the call.
+				calls.Go(func() { _, _, _ = n.channel.Dial(ctx, string(s.Address), methodCall, encode(self)) })
+			}
+			calls.Wait()
+		}
+		cancel()
+	}
+}
+
+// silentMembers returns the other members that have sent no heartbeat for a timeout.
+func (l *leadership) silentMembers() []raft.Server {
+	servers := slices.Clone(l.n.configuration().Servers)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.DeleteFunc(servers, func(s raft.Server) bool {
+		heard := l.start
+		if seen := l.nodes[s.ID]; seen != nil {
+			heard = seen.at
+		}
+		return s.ID == l.n.self.ServerID() || time.Since(heard) < l.n.timeout
+	})
+}
+
+// calls reports whether this is the call of a confirmed leader for another node, the one with that name.
+func (a *probeAnswer) calls(leader Identity, node string) bool {
+	return a.Certain && a.has(leader) && leader.Node != node &&
+		slices.ContainsFunc(a.Members, func(m memberAddress) bool { return nodeOf(raft.ServerID(m.ServerID)) == node })
+}
+
+// serveCall stops this node if it is a second cluster under the name of one of the caller's members.
+func (n *Node) serveCall(from Identity, a probeAnswer) error {
+	own := n.clusterID()
+	otherVoter := func(s raft.Server) bool { return s.Suffrage == raft.Voter && s.ID != n.self.ServerID() }
+	isMember := func(former string) bool { return strings.Contains(former, ".") } // only Recover lists server ids
+	if !a.calls(from, n.self.Node) || !a.isOther(own) || a.has(n.self) || n.removed.Load() ||
+		slices.ContainsFunc(n.configuration().Servers, otherVoter) ||
+		slices.ContainsFunc(n.machine.View().Former(), isMember) {
+		return nil
+	}
+	why := fmt.Sprintf("this node has started a second cluster (%s), but %s is a member of the cluster %s, which has "+
+		"a majority and is led by %s at %s. The data directory is unchanged. To rejoin that cluster, rename the "+
+		"directory, set bootstrap-expect to 0 and join to %[5]s, and start the node. To keep this node's data "+
+		"instead, stop all other nodes for good, and run conclave recover on the directory",
+		own, n.self.Node, a.Cluster, from.Node, a.Addr)
+	err := n.stable.Set(keySecondCluster, []byte(why))
+	n.endMembership(&FolderError{errors.New(why)})
+	return err
+}
+
+// refuseSecondCluster returns an error if serveCall has stopped the node before. Otherwise it would serve after each
+// restart until the next call.
+func refuseSecondCluster(stable raft.StableStore) error {
+	why, err := stable.Get(keySecondCluster)
+	if len(why) > 0 {
+		return &FolderError{errors.New(string(why))}
+	}
+	if isNotFound(err) {
+		return nil
+	}
+	return err
+}
+
+// Listen returns a channel that receives the peer address of a leader which has a member called node at this network's
+// address. To all other requests the Asker responds that it is not running yet.
+func (a Asker) Listen(node string) <-chan string {
+	leaders := make(chan string, 1)
+	a.channel.Handle(func(from Identity, m Method, req []byte, reply func([]byte, error)) {
+		var call probeAnswer
+		if m == methodCall && decode(req, &call) == nil && call.calls(from, node) {
+			select {
+			case leaders <- call.Addr:
+			default:
+			}
+		}
+		reply(nil, RemoteError("this node has no data, and has not started yet"))
+	})
+	return leaders
+}

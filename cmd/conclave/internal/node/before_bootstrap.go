@@ -1,0 +1,120 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"time"
+
+	"conclave/cluster"
+	"conclave/cluster/disk"
+	"conclave/cluster/tcp"
+	"conclave/cmd/conclave/cli"
+)
+
+// listenFor is for how many timeouts an empty node of init listens for a leader before it starts a cluster alone.
+const listenFor = 3
+
+// ofInit reports whether `conclave init` has written the node's files, in this release or an earlier one.
+func (o *serveOptions) ofInit() bool {
+	dir, name := filepath.Split(o.tls.cert)
+	return name == "node.pem" && cli.Exists(filepath.Join(dir, "operator.pub"))
+}
+
+// isEmpty reports whether the node has never been in a cluster with its data directory.
+func (o *serveOptions) isEmpty() (empty bool, err error) {
+	if !hasNode(o.data) {
+		return true, nil
+	}
+	dir, err := disk.Open(o.data, disk.Options{Logger: cluster.RaftLogger(slog.New(slog.DiscardHandler))})
+	if err != nil {
+		return false, err
+	}
+	defer closing(&err, "close data folder", dir.Close)
+	used, err := inUse(dir)
+	return !used, err
+}
+
+// beforeBootstrap looks for signs that an empty node, which is set to start a cluster alone, has had one before: a
+// leader that calls it, or its own backups. If a leader calls, the node joins that cluster. Beside its backups, a node
+// of init waits for an operator, and any other node only warns.
+func (o *serveOptions) beforeBootstrap(ctx context.Context, c certificates, logger *slog.Logger) (err error) {
+	if o.bootstrapExpect != 1 && o.restore == "" || !o.ofInit() && o.lostData() == "" {
+		return nil
+	}
+	// A directory that has snapshots is not empty, and opening it twice would read them twice.
+	if sizeOnDisk(filepath.Join(o.data, "snapshots")) > 0 {
+		return nil
+	}
+	if empty, err := o.isEmpty(); !empty || err != nil {
+		return err
+	}
+	if !o.ofInit() {
+		if !o.findsCluster(ctx) {
+			o.warnings.set(logger, "lost data", o.lostData()+". It has started an empty cluster, whose backups will "+
+				"replace them: copy them elsewhere, and restore one if the data was lost. A restart ends this warning")
+		}
+		return nil
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.peer)
+	if err != nil {
+		return fmt.Errorf("listen for other nodes (--peer): %w", err)
+	}
+	network := tcp.New(listener, c.forPeers(&o.tls, tcp.Options{Timeout: o.timeout, Logger: logger}))
+	defer closing(&err, "close network", network.Close)
+	asker, err := cluster.NewAsker(network, o.id)
+	if err != nil {
+		return err
+	}
+	return o.awaitLeaderOrOperator(ctx, asker.Listen(o.id), c, logger)
+}
+
+// awaitLeaderOrOperator returns when a leader has called, or when there is no reason to wait for one any longer.
+func (o *serveOptions) awaitLeaderOrOperator(
+	ctx context.Context, leaders <-chan string, c certificates, logger *slog.Logger,
+) (err error) {
+	var probes *restoreProbes
+	for pause := listenFor * o.timeout; ; pause = time.Second {
+		select {
+		case <-ctx.Done():
+			return nil
+		case leader := <-leaders:
+			logger.Warn("--bootstrap-expect and --restore are ignored: this node is a member of a running cluster, "+
+				"and joins it", "leader", leader)
+			o.bootstrapExpect, o.restore, o.join = 0, "", append([]string{leader}, o.join...)
+			return nil
+		case <-time.After(pause):
+		}
+		made, lost := o.backups.made(), o.lostData()
+		if len(made) == 0 || lost == "" {
+			return nil
+		}
+		if o.findsCluster(ctx) {
+			o.bootstrapExpect = 0
+			return nil
+		}
+		if probes != nil {
+			continue
+		}
+		if probes, err = o.answerProbes(ctx, c, logger); err != nil {
+			return err
+		}
+		defer probes.close() // once, and before the node opens the same ports
+		why := fmt.Sprintf(`%s, so it waits. To restore the newest, add the line "restore: %s" to its settings and `+
+			"restart it. To start with no rooms, move the backups out of that directory", lost,
+			o.backups.path(made[len(made)-1]))
+		probes.waitFor(why)
+		logger.Error(why)
+		systemd("READY=1\nSTATUS=not ready: " + why) // otherwise systemctl would hang without a word
+	}
+}
+
+// lostData returns the first part of a sentence if the node has backups and no --restore, and otherwise "".
+func (o *serveOptions) lostData() string {
+	if o.restore != "" || len(o.backups.made()) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("this node started without data, but %s has backups that it made earlier", o.backups.dir)
+}
