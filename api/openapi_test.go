@@ -206,7 +206,7 @@ var requests = map[string]struct {
 	"getServer":          {"GET", "/v1", "", nil, 200},
 	"getLive":            {"GET", "/livez", "", nil, 200},
 	"getReady":           {"GET", "/readyz", "", nil, 200},
-	"getStatus":          {"GET", "/statusz", "", nil, 200},
+	"getStatus":          {"GET", "/statusz", "", nil, 503}, // the staged webhook is late
 	"getMetrics":         {"GET", "/metrics", "", nil, 200},
 	"getProfile":         {"GET", "/debug/pprof/heap", "", nil, 200},
 	"getDebugReport":     {"GET", "/v1/cluster/members/n1/debug?seconds=1", "", nil, 200},

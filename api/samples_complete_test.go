@@ -126,7 +126,8 @@ var verbShapes = map[string]verbShape{
 
 // answerShapes are what operations of openapi.yaml answer when they succeed.
 var answerShapes = map[string]func() any{
-	"getServer": into[wire.ServerInfo], "getReady": into[wire.Ready], "getLive": into[struct {
+	"getServer": into[wire.ServerInfo], "getReady": into[wire.Ready], "getStatus": into[wire.Ready],
+	"getLive": into[struct {
 		Live bool `json:"live"`
 	}],
 	"listRooms": into[wire.Rooms], "openRoom": into[wire.Room], "getRoom": into[wire.Room], "endRoom": into[wire.Done],

@@ -93,6 +93,9 @@ func ParseAuthority(text []byte) (*Authority, error) {
 // Cluster returns the name of the cluster.
 func (a *Authority) Cluster() string { return a.cluster }
 
+// Expires returns when the authority ends, and with it every certificate that it has issued.
+func (a *Authority) Expires() time.Time { return a.cert.NotAfter }
+
 // PEM returns the authority's certificate and its private key.
 func (a *Authority) PEM() ([]byte, error) { return encodePEM(a.cert, a.key) }
 

@@ -15,6 +15,7 @@ import (
 	"conclave/access/usertext"
 	"conclave/cluster/cert"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/setup"
 )
 
 // authorityFile has the key that signs the nodes' certificates, trustedFile what clients need to know the nodes.
@@ -39,6 +40,7 @@ func newCertNew() *cobra.Command {
 	var (
 		nodes, hosts        []string
 		out, cluster, trust string
+		caKey               string
 	)
 	cmd := &cobra.Command{
 		Use:   "new --nodes ID[,ID…]",
@@ -55,11 +57,20 @@ Anyone who has that file can add nodes and read all data, so store it safely. Yo
 it again to add nodes, and to renew their certificates before they expire.
 
 To rotate the CA, let the nodes trust both for a while: create the new one in another
-directory, and pass its ` + trustedFile + ` to --trust.`,
+directory, and pass its ` + trustedFile + ` to --trust.
+
+In a directory that conclave init has written, the command needs no flags. It replaces
+node/node.pem with a certificate that is valid for as long as the CA.`,
 		Example: `  conclave cert new --nodes n1,n2,n3 --hosts '*.conclave.internal' --out certs`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if len(nodes) == 0 {
+			own := setup.NodeOf(out)
+			renews := own != "" && (len(nodes) == 0 || slices.Equal(nodes, []string{own}))
+			if caKey != "" && !renews {
+				return cli.Usagef("--ca-key is for a directory of conclave init; elsewhere, %s must be in --out",
+					authorityFile)
+			}
+			if len(nodes) == 0 && !renews {
 				return cli.Usagef("--nodes is missing: name the ids of the nodes, such as n1,n2,n3")
 			}
 			var trusted []byte
@@ -68,6 +79,14 @@ directory, and pass its ` + trustedFile + ` to --trust.`,
 				if trusted, err = usertext.ReadPEM(trust); err != nil {
 					return cli.Usagef("--trust: %w", err)
 				}
+			}
+			if renews {
+				path, expires, err := setup.Renew(out, caKey, hosts, trusted)
+				if err != nil {
+					return &cli.UsageError{Err: err}
+				}
+				cli.PrintLine(cmd.OutOrStdout(), "%s  for node %s, until %s", path, own, expires.Format(time.DateOnly))
+				return nil
 			}
 			written, err := writeCertificates(out, cluster, cmd.Flags().Changed("cluster"), nodes, hosts, trusted,
 				time.Now())
@@ -88,6 +107,7 @@ directory, and pass its ` + trustedFile + ` to --trust.`,
 	f.StringVar(&out, "out", ".", "the `directory` to write the files to")
 	f.StringVar(&cluster, "cluster", "conclave",
 		"the `name` of the cluster; nodes of different clusters reject each other")
+	f.StringVar(&caKey, "ca-key", "", setup.CAKeyUsage)
 	f.StringVar(&trust, "trust", "", "also trust the CA certificates in this `file`")
 	return cmd
 }
@@ -134,13 +154,18 @@ func writeCertificates(
 		return written, err
 	}
 	written = append(written, path+"  for clients, which know the nodes by it")
+	until := now.AddDate(1, 0, 0)
+	if ca.Expires().Before(until) {
+		until = ca.Expires()
+		written = append(written, "warning: the CA expires within a year: rotate it, as docs/operations.md describes")
+	}
 	for _, node := range nodes {
 		path := filepath.Join(dir, node+".pem")
 		if err := cli.WriteSecret(path, files[node]); err != nil {
 			return written, err
 		}
 		written = append(written,
-			fmt.Sprintf("%s  for node %s, until %s", path, node, now.AddDate(1, 0, 0).Format(time.DateOnly)))
+			fmt.Sprintf("%s  for node %s, until %s", path, node, until.Format(time.DateOnly)))
 	}
 	return written, nil
 }

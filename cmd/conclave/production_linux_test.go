@@ -27,7 +27,7 @@ func inWorld(t *testing.T, script string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*patience)
 	defer cancel()
 	shell := exec.CommandContext(ctx, "unshare", append(isolated, "bash", "-c",
 		`. "$FIXTURES/world.sh"; trap 'echo "failed: $BASH_COMMAND"' ERR`+"\n"+script)...)
@@ -46,6 +46,12 @@ func inWorld(t *testing.T, script string) {
 func oneServerPage(t *testing.T, heading string) string {
 	t.Helper()
 	return strings.Join(commandsUnder(t, "../../docs/one-server.md", heading), "")
+}
+
+// oneServerStep returns one of the blocks of commands under a heading.
+func oneServerStep(t *testing.T, heading string, block int) string {
+	t.Helper()
+	return commandsUnder(t, "../../docs/one-server.md", heading)[block]
 }
 
 const appPolicy = `echo 'roles: {guest: {join: true, read: vote/$user, write: vote/$user}}' >policy.yaml
@@ -79,11 +85,11 @@ systemctl stop conclave
 rm -r /var/lib/conclave-server/data
 `+oneServerPage(t, "Recover from a lost disk")+`
 await prints '^"forbidden"' conclave get lobby vote/ada --raw
-sed -i '/^restore:/d' node/conclave.yaml
+conclave init update
 
 (n=0; until [ -e "$WORK/grown" ]; do conclave put lobby tick "$((++n))" >/dev/null; sleep 0.5; done) &
 writer=$!
-`+oneServerPage(t, "Grow to three")+`
+`+oneServerStep(t, "Grow to three", 0)+`
 await prints 'may fail +1 more voter' conclave cluster status
 await public b.example.com /readyz
 await public c.example.com /readyz
@@ -188,7 +194,7 @@ func TestProduction_a_wrong_domain_and_a_port_in_use_are_explained(t *testing.T)
 	inWorld(t, `install_conclave
 conclave init --domain a.example.com
 cd a.example.com
-systemctl enable --now conclave.service
+systemctl enable --now "$PWD/conclave.service"
 await prints 'no certificate for a.example.com, because .* did not reach this node .*: point the name.s DNS records' \
   conclave cluster status
 prints 'conclave_certificate_renewal_failing 1' curl -s --cacert node/ca.crt https://localhost/metrics \

@@ -62,7 +62,12 @@ func (o *options) planCluster(hosts []string, warnings io.Writer) (*plan, error)
 			return nil, err
 		}
 	}
-	p.Machines[0].files[authorityFile], err = ca.PEM()
+	keeper := p.Machines[0]
+	if len(hosts) > 1 { // those directories are copied to the machines
+		keeper = &machine{Dir: keeper.Dir + ".ca", files: files{".gitignore": []byte(ignoreAll)}}
+		p.CA = keeper
+	}
+	keeper.files[authorityFile], err = ca.PEM()
 	return p, err
 }
 

@@ -1,13 +1,15 @@
 // Package setup implements `conclave init`, which writes a directory with everything that one machine needs to run a
 // node with TLS, tokens, a policy and backups.
 //
-// It guarantees that it overwrites nothing, and that a failure leaves no directory behind. It must never use the
-// network: the node obtains its certificate later. Package main calls it, and it owns no goroutine.
+// It also keeps such a directory up to date. It guarantees that it keeps the previous version of each file that it
+// changes, and that a failure leaves no new directory behind. Only `init update` uses the network, to ask the cluster.
+// Package main calls it, and it owns no goroutine.
 package setup
 
 import (
 	"bufio"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -25,7 +27,7 @@ type options struct {
 	domain                string
 	nodes, add, origins   []string
 	out, policy, webhook  string
-	webhookFile           string
+	webhookFile, caKey    string
 	acmeURL, email, image string
 	compose, livekit      bool
 }
@@ -44,11 +46,12 @@ Each node obtains its own HTTPS certificate, from Let's Encrypt by default, and 
 accepts that authority's terms of service. Its host name must resolve to its machine, and
 port 443 must be open. Nodes reach each other on port 7500.
 
-On a terminal, init asks for what is missing. It overwrites nothing. Operator commands such
-as conclave cluster status and conclave console need no flags in the new directory.`,
+On a terminal, init asks for what is missing. It overwrites no directory; --add also lists the
+new machines in the current one. Operator commands such as conclave cluster status and
+conclave console need no flags in the new directory.`,
 		Example: `  conclave init --domain rooms.example.com --policy policy.yaml
   conclave init --nodes a.example.com,b.example.com,c.example.com
-  conclave init --add b.example.com,c.example.com    # in the directory of a running server`,
+  conclave init --add b.example.com,c.example.com    # in a copy of a running server's directory`,
 		Args: cli.OnlyFlags,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if in, ok := cmd.InOrStdin().(*os.File); ok && cli.IsTerminal(in) {
@@ -78,6 +81,8 @@ as conclave cluster status and conclave console need no flags in the new directo
 	f.StringVar(&o.image, "image", "conclave", "with --compose: the `name` of the container image")
 	f.StringVar(&o.acmeURL, "acme-url", autotls.LetsEncrypt, "the `URL` of the certificate authority's ACME directory")
 	f.StringVar(&o.email, "acme-email", "", "a contact `address` for the certificate authority")
+	f.StringVar(&o.caKey, "ca-key", "", "with --add: "+CAKeyUsage)
+	cmd.AddCommand(updateCommand(), rotateKeyCommand())
 	cmd.MarkFlagsMutuallyExclusive("domain", "nodes", "add")
 	for _, flag := range []string{"policy", "cors-origin", "webhook", "webhook-file", "livekit", "compose", "image"} {
 		cmd.MarkFlagsMutuallyExclusive("add", flag) // new machines copy these from the running one
@@ -126,6 +131,9 @@ func (o *options) run(cmd *cobra.Command) error {
 		if o.origins[i], err = api.ParseOrigin(text); err != nil {
 			return fmt.Errorf("--cors-origin: %w", err)
 		}
+	}
+	if o.caKey != "" && o.add == nil {
+		return errors.New("--ca-key needs --add: a new cluster gets a new CA")
 	}
 	var p *plan
 	if o.add != nil {

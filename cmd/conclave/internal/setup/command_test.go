@@ -130,3 +130,78 @@ func TestInit_asks_for_what_is_missing(t *testing.T) {
 		t.Errorf("got %+v", o)
 	}
 }
+
+func TestInit_add_changes_the_first_machine_however_its_settings_were_saved(t *testing.T) {
+	for name, saved := range map[string]*strings.Replacer{
+		"as written":      strings.NewReplacer(),
+		"CRLF and a BOM":  strings.NewReplacer("# The node's", "\ufeff# The node's", "\n", "\r\n"),
+		"trailing spaces": strings.NewReplacer("\n", "  \n"),
+		"a list in lines": strings.NewReplacer("expect: 1\n", "expect: 1\njoin:\n# we\n- a.example.com:7500\nrestore: x"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			if _, err := runInit("--domain a.example.com --compose"); err != nil {
+				t.Fatal(err)
+			}
+			t.Chdir("a.example.com")
+			before := saved.Replace(read(t, settingsFile))
+			write(t, settingsFile, before)
+			if out, err := runInit("--add b.example.com,c.example.com"); err != nil || strings.Contains(out, "sed ") {
+				t.Fatalf("got %v\n%s", err, out)
+			}
+			for _, host := range []string{"a.example.com", "c.example.com"} {
+				d, err := readDirectory("../" + host)
+				if err != nil {
+					t.Fatal(err)
+				}
+				s, err := d.files.settings()
+				if err != nil || s.Expect != 0 || len(s.hosts()) != 3 || s.ID != nodeID(host) ||
+					strings.Contains(string(d.files[settingsFile]), "restore:") {
+					t.Errorf("%s: got %+v, %v", host, s, err)
+				}
+			}
+			if read(t, replacedDir+"/"+settingsFile) != before {
+				t.Error("the previous settings were not kept")
+			}
+		})
+	}
+}
+
+func TestInit_gives_no_machine_of_a_cluster_the_key_of_the_CA(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, hosts := range []string{"0.x.com,1.x.com,2.x.com", "a.example.com,b.example.com,c.example.com"} {
+		if _, err := runInit("--nodes " + hosts); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if keys, _ := filepath.Glob("*.com/" + authorityFile); keys != nil {
+		t.Errorf("%v would be copied to a machine", keys)
+	}
+	t.Chdir("b.example.com")
+	if _, err := runInit("--add d.example.com --ca-key ../0.x.com.ca/ca.key"); err == nil {
+		t.Error("the CA of another cluster is accepted")
+	}
+	if _, err := runInit("--add d.example.com"); err != nil {
+		t.Errorf("the key beside the directory: %v", err)
+	}
+}
+
+func TestRotateKey_keeps_the_restrictions_and_never_repeats_an_id(t *testing.T) {
+	f := files{keysFile: []byte("keys:\r\n  - {id: app, secret_file: app.secret, roles: [guest]} # ours")}
+	for _, step := range []struct {
+		old    string
+		leaked bool
+	}{{"app", false}, {"app-2", true}, {"app", true}} {
+		if _, _, err := f.rotateKey(step.old, step.leaked); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const want = "keys:\n  - {id: app-3, secret_file: app-3.secret, roles: [guest]} # ours\n" +
+		"  - {id: app-4, secret_file: app-4.secret, roles: [guest]} # ours\n"
+	if got := string(f[keysFile]); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if _, _, err := f.rotateKey("app", false); err == nil {
+		t.Error("a key that is gone is rotated")
+	}
+}

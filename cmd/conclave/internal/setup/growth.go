@@ -3,103 +3,65 @@ package setup
 import (
 	"cmp"
 	"fmt"
-	"io/fs"
-	"os"
-	"regexp"
+	"maps"
 	"slices"
 	"strings"
-
-	"github.com/goccy/go-yaml"
-
-	"conclave/cluster/cert"
-	"conclave/cmd/conclave/cli"
 )
 
-// planGrowth plans machines that join the node of the current directory. They get its keys, policy and settings as
-// they are now, including the operator's edits.
+// planGrowth plans machines that join the node of the current directory, and adds them to that node's files.
 func (o *options) planGrowth(hosts []string) (*plan, error) {
-	shared, err := readShared()
+	d, err := readDirectory(".")
 	if err != nil {
-		return nil, fmt.Errorf("--add must run in the directory that init wrote for the first machine: %w", err)
+		return nil, err
 	}
-	ca, err := cert.ParseAuthority(shared[authorityFile])
+	running, err := d.files.settings()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", authorityFile, err)
+		return nil, err
 	}
-	delete(shared, authorityFile)
-	var running struct {
-		Domain string   `yaml:"acme-domain"`
-		Join   []string `yaml:"join"`
-		Expect int      `yaml:"bootstrap-expect"`
+	all := running.hosts()
+	for _, host := range hosts {
+		if slices.ContainsFunc(all, func(member string) bool { return nodeID(member) == nodeID(host) }) {
+			return nil, fmt.Errorf("--add: %s is already a node of this cluster: name only the new machines, or write "+
+				"its directory again with conclave init update %[1]s", host)
+		}
+		all = append(all, host)
 	}
-	if err := yaml.Unmarshal(shared[settingsFile], &running); err != nil {
-		return nil, fmt.Errorf("%s: %w", settingsFile, err)
-	} else if running.Domain == "" {
-		return nil, fmt.Errorf("%s has no acme-domain: add nodes as docs/operations.md describes", settingsFile)
+	if err := d.files.setMembers(all); err != nil {
+		return nil, err
 	}
+	p, err := d.planCopies(hosts, all, o.out, o.caKey)
+	if err == nil {
+		p.Others = running.hosts()
+	}
+	return p, err
+}
+
+// planCopies plans the directories of some members. They get this directory's keys, policy and settings as they are
+// now, including the operator's edits.
+func (d *directory) planCopies(hosts, members []string, out, caKey string) (*plan, error) {
+	ca, err := d.authority(caKey)
+	if err != nil {
+		return nil, err
+	}
+	if !d.trusts(ca) {
+		return nil, fmt.Errorf("this %s belongs to another cluster: its CA is not in %s", authorityFile, trustedFile)
+	}
+	shared := maps.Clone(d.files) // a Compose file has nothing that is specific to a machine
+	delete(shared, appEnvFile)
 	p := &plan{
-		Growth: true, Founder: running.Expect == 1, Compose: cli.Exists(composeFile), Hosts: running.Join,
-	}
-	if p.Compose { // it has nothing that is specific to a machine, and may have been edited
-		if shared[composeFile], err = os.ReadFile(composeFile); err != nil {
-			return nil, err
-		}
-	}
-	if !slices.Contains(p.Hosts, running.Domain) {
-		p.Hosts = append([]string{running.Domain}, p.Hosts...)
+		Growth: true, Compose: shared[composeFile] != nil, Hosts: members, from: d,
+		AppEnv: "CONCLAVE_SERVER=" + strings.Join(serverURLs(members), ",") + "\n",
 	}
 	for _, host := range hosts {
-		if slices.ContainsFunc(p.Hosts, func(member string) bool { return nodeID(member) == nodeID(host) }) {
-			return nil, fmt.Errorf("--add: %s is already a node of this cluster: name only the new machines", host)
-		}
-		p.Hosts = append(p.Hosts, host)
-	}
-	p.AppEnv = "CONCLAVE_SERVER=https://" + strings.Join(p.Hosts, ",https://") + "\n"
-	for _, host := range hosts {
-		m, err := p.addMachine(host, cmp.Or(o.out, ".."), shared, ca)
+		m, err := p.addMachine(host, cmp.Or(out, ".."), shared, ca)
 		if err != nil {
 			return nil, err
 		}
-		text := shared[settingsFile]
-		for _, setting := range [][2]string{
-			{"id", m.ID},
-			{"acme-domain", host},
-			{"http-advertise", host + ":443"},
-			{"peer-advertise", host + ":7500"},
-			{"bootstrap-expect", "0"},
-			{"join", peerList(p.Hosts)},
-		} {
-			text = withSetting(text, setting[0], setting[1])
+		err = m.files.set(settingsFile,
+			"id", m.ID, "acme-domain", host, "http-advertise", host+":443", "peer-advertise", host+":7500")
+		if err != nil {
+			return nil, err
 		}
-		m.files[settingsFile] = text
 	}
 	return p, nil
-}
-
-// readShared reads what a new machine needs from the current directory.
-func readShared() (files, error) {
-	shared := files{}
-	read := func(name string) (err error) {
-		shared[name], err = os.ReadFile(name)
-		return err
-	}
-	if err := cmp.Or(read(settingsFile), read(authorityFile), read(operatorKey)); err != nil {
-		return nil, err
-	}
-	return shared, fs.WalkDir(os.DirFS("."), cli.NodeDir, func(name string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			shared[name+"/"] = nil
-			return err
-		}
-		return read(name)
-	})
-}
-
-// withSetting replaces a top-level setting with its continuation lines, or appends it. Comments stay as they are.
-func withSetting(text []byte, name, value string) []byte {
-	line := []byte(name + ": " + value)
-	if old := regexp.MustCompile(`(?m)^` + name + `:.*(\n[ -].*)*`); old.Match(text) {
-		return old.ReplaceAllLiteral(text, line)
-	}
-	return slices.Concat(text, []byte("\n"), line, []byte("\n"))
 }

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"text/template"
 	"time"
@@ -34,6 +35,9 @@ const (
 	composeFile   = "compose.yaml"
 )
 
+// ignoreAll is the .gitignore of each directory, because init often runs in an app's repository.
+const ignoreAll = "# This directory contains secrets.\n*\n"
+
 // remoteParent is where the directories of a cluster are copied to on their machines.
 const remoteParent = "/srv"
 
@@ -46,11 +50,15 @@ type plan struct {
 	Hosts    []string // of all nodes, including those that already run
 	Compose  bool
 	Image    string
-	Policy   string // the file that was copied; "" for the starter policy
-	Growth   bool   // the machines join a running cluster
-	Founder  bool   // with Growth: the running server is still set to bootstrap a cluster of one
+	Policy   string   // the file that was copied; "" for the starter policy
+	Growth   bool     // the machines join a running cluster
+	Others   []string // with Growth: the machines whose files do not have the new ones yet
+	Changed  []string // the files of from that write has changed
+	CA       *machine // the directory that has only ca.key; nil for a single server
 	AppEnv   string
 	Binary   string // the running binary, if systemd would not find it
+
+	from *directory // the one that the machines are copies of; nil for a new cluster
 }
 
 // machine is one directory.
@@ -76,7 +84,7 @@ func (p *plan) addMachine(host, parent string, shared files, ca *cert.Authority)
 		Host: host, ID: nodeID(host), Dir: filepath.Join(parent, host), Home: path.Join(remoteParent, host),
 		files: maps.Clone(shared),
 	}
-	if len(p.Hosts) == 1 {
+	if len(p.Hosts) == 1 && !p.Growth {
 		if m.Home, err = filepath.Abs(m.Dir); err != nil {
 			return nil, err
 		}
@@ -86,10 +94,11 @@ func (p *plan) addMachine(host, parent string, shared files, ca *cert.Authority)
 		}
 	}
 	// Nothing renews this certificate, so it lasts as long as its authority.
-	if m.files[nodeCertFile], err = ca.IssueLasting(m.ID, []string{host}, nil, time.Now()); err != nil {
+	m.files[nodeCertFile], err = ca.IssueLasting(m.ID, []string{host}, otherAuthorities(shared), time.Now())
+	if err != nil {
 		return nil, err
 	}
-	m.files[".gitignore"] = []byte("# This directory contains secrets.\n*\n") // init often runs in an app's repository
+	m.files[".gitignore"] = []byte(ignoreAll)
 	service := unitFile
 	if p.Compose {
 		service = composeFile
@@ -106,7 +115,15 @@ func (p *plan) addMachine(host, parent string, shared files, ca *cert.Authority)
 	return m, nil
 }
 
-// write creates all directories, or none.
+// otherAuthorities returns ca.crt while it has two CAs, because one is replacing the other.
+func otherAuthorities(f files) []byte {
+	if bytes.Count(f[trustedFile], []byte("BEGIN CERTIFICATE")) > 1 {
+		return f[trustedFile]
+	}
+	return nil
+}
+
+// write creates all directories, or none. Then it saves the one that they are copies of.
 func (p *plan) write() (err error) {
 	var created []string
 	defer func() {
@@ -116,7 +133,11 @@ func (p *plan) write() (err error) {
 			}
 		}
 	}()
-	for _, m := range p.Machines {
+	all := p.Machines
+	if p.CA != nil {
+		all = append(slices.Clone(all), p.CA)
+	}
+	for _, m := range all {
 		if err := os.MkdirAll(filepath.Dir(m.Dir), 0o755); err != nil {
 			return err
 		}
@@ -132,7 +153,10 @@ func (p *plan) write() (err error) {
 			}
 		}
 	}
-	return nil
+	if p.from != nil {
+		p.Changed, err = p.from.save()
+	}
+	return err
 }
 
 // writeFile sets the modes explicitly, because a strict umask would lock the service out.
@@ -174,7 +198,7 @@ func render(name string, data any) ([]byte, error) {
 			text, err := json.Marshal(value)
 			return string(text), err
 		},
-		"peers": peerList,
+		"peers": peerList, "join": strings.Join,
 	}).ParseFS(templateFiles, "templates/"+name)
 	if err != nil {
 		return nil, err

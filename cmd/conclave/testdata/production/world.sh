@@ -1,5 +1,5 @@
 # A small internet for the production tests, in network, mount and process namespaces of its own. It has this machine
-# (rooms.example.com), four more machines, and Pebble as the only certificate authority. Nothing else is reachable.
+# (rooms.example.com), five more machines, and Pebble as the only certificate authority. Nothing else is reachable.
 # The test sets BINARY and FIXTURES, and runs this in an empty directory.
 set -euo pipefail
 export WORK=$PWD HOME=$PWD/home PATH=$FIXTURES/bin:/usr/local/bin:$PATH
@@ -25,7 +25,7 @@ prints() {
 mount -t tmpfs tmpfs /run
 cp "$BINARY" /run/conclave
 chmod 755 /run/conclave
-for dir in /srv /var/lib /usr/local/bin; do mount -t tmpfs tmpfs $dir; done
+for dir in /srv /var/lib /usr/local/bin /etc/systemd/system; do mount -t tmpfs tmpfs $dir; done
 mkdir -p "$HOME" /var/lib/conclave-server /run/conclave-server
 
 ip link set lo up
@@ -34,7 +34,7 @@ ip addr add 192.0.2.1/24 dev net
 ip link set net up
 printf '127.0.0.1 localhost\n192.0.2.1 rooms.example.com\n' >/run/hosts
 last=1
-for name in a b c vault; do
+for name in a b c vault d; do
   host=$name.example.com last=$((last + 1))
   ip netns add $host
   ip link add to-$name master net up type veth peer name eth0 netns $host
@@ -42,8 +42,10 @@ for name in a b c vault; do
   ip -n $host link set eth0 up
   ip -n $host link set lo up
   echo "192.0.2.$last $host" >>/run/hosts
-  mkdir -p machines/$host/{srv,state}
+  mkdir -p machines/$host/{srv,state,units}
 done
+mkdir machines/rooms.example.com
+ln -s /srv machines/rooms.example.com/srv
 mount --bind /run/hosts /etc/hosts
 
 /run/conclave cert new --nodes pebble --hosts 192.0.2.1 --out pebble >/dev/null

@@ -21,5 +21,11 @@ services:
     security_opt: ["no-new-privileges:true"]
     ulimits: {nofile: 262144}
 
+networks:
+  default:
+    # Without this, Docker's proxy relays IPv6 clients, and they all share the limits of one address.
+    enable_ipv6: true
+    ipam: {config: [{subnet: "fdc0:c1a7:e::/64"}]}
+
 volumes:
   state:

@@ -1,0 +1,245 @@
+package setup
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"conclave/access/usertext"
+	"conclave/cluster/cert"
+	"conclave/cmd/conclave/cli"
+)
+
+// replacedDir keeps the previous version of each file that a command has changed or removed.
+const replacedDir = "replaced"
+
+// directory is one that init has written, with the operator's edits.
+type directory struct {
+	root   string
+	files  files // as they are to be
+	stored files // as they were read
+}
+
+// settings are those of a node's settings that init needs to read.
+type settings struct {
+	ID     string `yaml:"id"`
+	Domain string `yaml:"acme-domain"`
+	Join   any    `yaml:"join"` // a list, or text with commas
+	Expect int    `yaml:"bootstrap-expect"`
+}
+
+func readDirectory(root string) (*directory, error) {
+	d := &directory{root: root, files: files{}}
+	read := func(name string) (err error) {
+		d.files[name], err = os.ReadFile(filepath.Join(root, name))
+		return err
+	}
+	if err := read(settingsFile); err != nil {
+		return nil, fmt.Errorf("run this in a directory that init wrote, such as that of the first machine: %w", err)
+	}
+	for _, name := range []string{operatorKey, cli.OperatorFile, composeFile, appEnvFile} {
+		if cli.Exists(filepath.Join(root, name)) {
+			if err := read(name); err != nil {
+				return nil, err
+			}
+		}
+	}
+	err := fs.WalkDir(os.DirFS(root), cli.NodeDir, func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case err != nil || e.IsDir():
+			d.files[name+"/"] = nil
+			return err
+		case strings.HasSuffix(name, ".backup"): // left by a restore
+			return nil
+		}
+		return read(name)
+	})
+	d.stored = maps.Clone(d.files)
+	return d, err
+}
+
+// text returns a file as UTF-8 with plain line ends, however an editor has saved it.
+func (f files) text(name string) ([]byte, error) {
+	text, err := usertext.Decode(f[name])
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), nil
+}
+
+func (f files) settings() (s settings, err error) {
+	text, err := f.text(settingsFile)
+	if err != nil {
+		return s, err
+	}
+	if err := yaml.Unmarshal(text, &s); err != nil {
+		return s, fmt.Errorf("%s: %w", settingsFile, err)
+	} else if s.Domain == "" {
+		return s, fmt.Errorf("%s has no acme-domain: manage this node as docs/operations.md describes", settingsFile)
+	}
+	return s, nil
+}
+
+// hosts returns the machines in the join list, and this one.
+func (s settings) hosts() (hosts []string) {
+	list, isList := s.Join.([]any)
+	if !isList && s.Join != nil {
+		list = []any{s.Join}
+	}
+	for _, item := range list {
+		for _, addr := range strings.Fields(strings.ReplaceAll(fmt.Sprint(item), ",", " ")) {
+			hosts = append(hosts, hostOf(addr))
+		}
+	}
+	if !slices.Contains(hosts, s.Domain) {
+		hosts = append([]string{s.Domain}, hosts...)
+	}
+	return hosts
+}
+
+// hostOf returns a peer address without the default port.
+func hostOf(addr string) string {
+	return strings.TrimSuffix(addr, ":"+strconv.Itoa(cli.DefaultPeerPort))
+}
+
+// set replaces top-level settings of a YAML file with their continuation lines, or appends them. The arguments are
+// pairs of names and values, and an empty value removes the setting. Comments stay as they are.
+func (f files) set(file string, pairs ...string) error {
+	text, err := f.text(file)
+	if err != nil {
+		return err
+	}
+	for pair := range slices.Chunk(pairs, 2) {
+		var line []byte
+		if pair[1] != "" {
+			line = []byte(pair[0] + ": " + pair[1] + "\n")
+		}
+		old := regexp.MustCompile(`(?m)^["']?` + pair[0] + `["']? *:.*((\n *(#.*)?)*\n( +[^ #\n]|- |\]).*)*\n?`)
+		switch {
+		case old.Match(text):
+			text = old.ReplaceAllLiteral(text, line)
+		case line != nil:
+			text = slices.Concat(bytes.TrimRight(text, "\n"), []byte("\n"), line)
+		}
+	}
+	if err := yaml.Unmarshal(text, new(map[string]any)); err != nil {
+		return fmt.Errorf("%s: write each setting at the start of a line of its own: %w", file, err)
+	}
+	f[file] = text
+	return nil
+}
+
+// setVariable replaces a line of app.env, if there is such a file.
+func (f files) setVariable(name, value string) {
+	if text, err := f.text(appEnvFile); err == nil && f[appEnvFile] != nil {
+		f[appEnvFile] = regexp.MustCompile(`(?m)^`+name+`=.*`).ReplaceAllLiteral(text, []byte(name+"="+value))
+	}
+}
+
+// setMembers writes the machines of the cluster into the files. The node then never bootstraps beside them.
+func (f files) setMembers(hosts []string) error {
+	s, err := f.settings()
+	if err != nil {
+		return err
+	}
+	expect, join := "0", peerList(hosts)
+	if len(hosts) == 1 && hosts[0] == s.Domain {
+		if join = ""; s.Expect == 1 {
+			expect = "1"
+		}
+	}
+	if err := f.set(settingsFile, "bootstrap-expect", expect, "join", join, "restore", ""); err != nil {
+		return err
+	}
+	f.setVariable("CONCLAVE_SERVER", strings.Join(serverURLs(hosts), ","))
+	if f[cli.OperatorFile] == nil {
+		return nil
+	}
+	return f.set(cli.OperatorFile, "server", `["`+strings.Join(serverURLs(hosts), `", "`)+`", "https://localhost"]`)
+}
+
+func serverURLs(hosts []string) (urls []string) {
+	for _, host := range hosts {
+		name, _, _ := strings.Cut(host, ":") // the port is that for other nodes
+		urls = append(urls, "https://"+name)
+	}
+	return urls
+}
+
+// save writes the files that have changed, and returns their names. A new secret is written before the files that
+// name it, because the node may be running.
+func (d *directory) save() (changed []string, err error) {
+	var added []string
+	for _, name := range slices.Sorted(maps.Keys(d.files)) {
+		if old, existed := d.stored[name]; !existed {
+			added = append(added, name)
+		} else if !bytes.Equal(old, d.files[name]) {
+			changed = append(changed, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.stored)) {
+		if _, stays := d.files[name]; !stays {
+			changed = append(changed, name)
+		}
+	}
+	for _, name := range changed {
+		if err := writeFile(d.root, replacedDir+"/"+name, d.stored[name]); err != nil {
+			return nil, err
+		}
+	}
+	changed = append(added, changed...)
+	for _, name := range changed {
+		if text, stays := d.files[name]; stays {
+			err = writeFile(d.root, name, text)
+		} else {
+			err = os.Remove(filepath.Join(d.root, name))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	d.stored = maps.Clone(d.files)
+	return changed, nil
+}
+
+// authority reads the cluster's CA from a file. Without one, it looks in the directory, and then beside it.
+func (d *directory) authority(file string) (*cert.Authority, error) {
+	read := func(path string) (*cert.Authority, error) {
+		text, err := usertext.ReadPEM(path)
+		if err != nil {
+			return nil, err
+		}
+		ca, err := cert.ParseAuthority(text)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		return ca, nil
+	}
+	if own := filepath.Join(d.root, authorityFile); file != "" || cli.Exists(own) {
+		return read(cmp.Or(file, own))
+	}
+	beside, _ := fs.Glob(os.DirFS(filepath.Join(d.root, "..")), "*/"+authorityFile) // the pattern is valid
+	for _, path := range beside {
+		if ca, err := read(filepath.Join(d.root, "..", path)); err == nil && d.trusts(ca) {
+			return ca, nil
+		}
+	}
+	return nil, fmt.Errorf("this needs the cluster's %s: run the command in your private copy, or pass --ca-key",
+		authorityFile)
+}
+
+func (d *directory) trusts(ca *cert.Authority) bool {
+	own, err := ca.Trusted(nil)
+	trusted, _ := d.files.text(trustedFile) // a file that is not text trusts nothing
+	return err == nil && bytes.Contains(trusted, bytes.TrimSpace(own))
+}
