@@ -188,10 +188,7 @@ lint: ## formatting, vet for Linux, Windows and macOS, staticcheck, known vulner
 	GOOS=windows GOARCH=amd64 $(CROSS_VET)
 	GOOS=darwin GOARCH=arm64 $(CROSS_VET)
 	GOGC=400 go run $(STATICCHECK) ./...
-	@out=$$(go run $(GOVULNCHECK) ./... 2>&1) && echo "$$out" || { \
-	  echo "$$out"; \
-	  ! echo "$$out" | grep -q '^Vulnerability #' && \
-	  echo "govulncheck could not run (it needs vuln.go.dev): vulnerabilities were NOT checked" >&2; }
+	.ci/vulncheck $(GOVULNCHECK)
 
 # Code from before 0.3.0 is older than this check, and is left as it is.
 lint-new: ## golangci-lint on what is new since 0.3.0; .ci/toolchains installs it

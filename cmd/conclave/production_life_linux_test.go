@@ -10,12 +10,12 @@ const lifeChecks = `
 step() { echo "=== $* (after ${SECONDS}s)"; }
 says() { await prints "$1" conclave cluster status; }
 statusz() { [ "$(curl -so /dev/null -w '%{http_code}' --cacert "$WORK/pebble/root.crt" "https://$1/statusz")" = "$2" ]; }
-# well VOTERS HOST waits until status has nothing to say, and an uptime checker agrees.
 quiet() {
   conclave cluster status --json | python3 -c 'import json, sys
 s = json.load(sys.stdin); print(s)
 sys.exit(bool(s.get("warnings")) or sum(m["voter"] and m["healthy"] for m in s["members"]) != int(sys.argv[1]))' "$1"
 }
+# well VOTERS HOST waits until status has nothing to say, and an uptime checker agrees.
 well() { await quiet "$1"; await statusz "$2" 200; }
 on() { ssh "root@$1.example.com" "${@:2}"; }
 state() { echo "$WORK/machines/$1.example.com/state"; }
@@ -33,7 +33,8 @@ clients() {
   running=($!)
   for _ in 1 2; do
     (until [ -e "$WORK/stop" ]; do
-      conclave lock life turn --ttl 5s -- sh -c 'echo $CONCLAVE_LOCK_FENCE >>"$WORK/fences"; sleep 0.7' 2>/dev/null || sleep 1
+      conclave lock life turn --ttl 5s --wait 5s --patience 5s 2>/dev/null -- \
+        sh -c 'echo $CONCLAVE_LOCK_FENCE >>"$WORK/fences"; sleep 0.7' || sleep 1
     done) &
     running+=($!)
   done
@@ -146,9 +147,11 @@ rm "$(state b)/filler"
 on b systemctl start conclave
 well 3 b.example.com
 
-step a certificate is about to expire, and is renewed
+step a certificate has expired, and is renewed
 served=/srv/rooms.example.com/node/node.pem
-{ openssl x509 -in $served -CA ca.key -CAkey ca.key -days -1; openssl pkey -in $served; cat node/ca.crt; } >"$WORK/expired"
+openssl x509 -x509toreq -in $served -key $served -copy_extensions copyall |
+  openssl x509 -req -copy_extensions copyall -CA ca.key -CAkey ca.key -days -1 >"$WORK/expired"
+openssl pkey -in $served | cat - node/ca.crt >>"$WORK/expired"
 install -m 644 "$WORK/expired" $served
 says 'rooms-example-com: a certificate cannot be used.*has expired'
 `+oneServerPage(t, "Renew a node's certificate")+`
@@ -162,8 +165,7 @@ clients
 crash b
 crash d
 says 'No leader: 2 of 3 voters are needed, 1 answers'
-touch "$WORK/stop"
-wait "${running[@]}"
+cp "$WORK/stored" "$WORK/keys" # the last writes may not have reached the node that is left
 rm -r "$(state b)/data" "$(state d)/data"
 systemctl stop conclave
 conclave recover --data /var/lib/conclave-server/data --yes
@@ -171,10 +173,10 @@ systemctl start conclave
 on b systemctl start conclave
 on d systemctl start conclave
 well 3 d.example.com
-conclave get life --store default --json | grep -oE 'n/[0-9]+' | sort -u >"$WORK/recovered"
-test -z "$(comm -23 "$WORK/stored" "$WORK/recovered")"
+nothing_lost
 
 step every disk is lost, and a backup is restored
+rm /srv/rooms.example.com/newest.backup
 conclave snapshot save /srv/rooms.example.com/newest.backup
 crash rooms
 crash b
@@ -186,7 +188,6 @@ popd
 on b systemctl start conclave
 on d systemctl start conclave
 well 3 b.example.com
-cp "$WORK/recovered" "$WORK/keys"
 clients
 nothing_lost
 `)

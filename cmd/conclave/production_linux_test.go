@@ -217,3 +217,25 @@ done
 test "$(grep -c 'Issued certificate' pebble.log)" = 1
 `)
 }
+
+func TestProduction_a_CA_that_requires_an_external_account(t *testing.T) {
+	t.Parallel()
+	inWorld(t, `key=$(openssl rand 32 | basenc --base64url | tr -d =)
+sed 's/14000/14001/; s/15000/15001/
+  s/"tlsPort"/"externalAccountBindingRequired": true, "externalAccountMACKeys": {"kid-1": "'$key'"}, &/' \
+  pebble/config.json >pebble/eab.json
+PEBBLE_VA_NOSLEEP=1 pebble -config pebble/eab.json >eab.log 2>&1 &
+await curl -sSf --cacert pebble/ca.crt https://192.0.2.1:15001/roots/0 -o pebble/root.crt
+printf 'kid-1\r\n%s\r\n' "$key" >eab
+serve() {
+  exec /run/conclave serve --id n1 --data data --bootstrap-expect 1 --timeout 200ms --auth none --http 192.0.2.1:443 \
+    --acme-domain rooms.example.com --acme-url https://192.0.2.1:14001/dir "$@" >>node.log 2>&1
+}
+serve &
+await grep -e --acme-eab-file node.log
+kill $!
+wait $!
+serve --acme-eab-file eab &
+await public rooms.example.com /readyz
+`)
+}

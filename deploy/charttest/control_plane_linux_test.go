@@ -21,9 +21,8 @@ const (
 	apiToken  = "admin-token"
 )
 
-// startControlPlane starts etcd, the API server, the controller manager and the scheduler in the current directory,
-// and creates five machines and five volumes.
-func startControlPlane(t *testing.T) {
+// startAPIServer starts etcd and the API server in the current directory.
+func startAPIServer(t *testing.T) {
 	dir, _ := os.Getwd()
 	t.Setenv("KUBECONFIG", filepath.Join(dir, "kubeconfig"))
 	t.Setenv("HOME", dir)
@@ -42,6 +41,11 @@ func startControlPlane(t *testing.T) {
 		--service-cluster-ip-range 10.96.0.0/24 --disable-admission-plugins TaintNodesByCondition
 		--enable-priority-and-fairness=false`)
 	eventually(t, "the API server is ready", func() error { return call(t.Context(), "GET", "/readyz", nil, nil) })
+}
+
+// startControlPlane also starts the controller manager and the scheduler, and creates five machines and five volumes.
+func startControlPlane(t *testing.T) {
+	startAPIServer(t)
 	background(t, `kube-controller-manager --kubeconfig kubeconfig --secure-port 0 --leader-elect=false --controllers
 		statefulset,endpointslice,persistentvolume-binder,garbagecollector,serviceaccount,disruption`)
 	background(t, `kube-scheduler --kubeconfig kubeconfig --secure-port 0 --leader-elect=false`)
@@ -62,7 +66,7 @@ func startControlPlane(t *testing.T) {
 // background runs a server until the test ends, and restarts it if it exits, as an init system would.
 func background(t *testing.T, commandLine string) {
 	args := strings.Fields(commandLine)
-	log := openLog(t, args[0])
+	log := openLog(t, filepath.Base(args[0]))
 	ended := make(chan struct{})
 	t.Cleanup(func() { <-ended })
 	go func() {

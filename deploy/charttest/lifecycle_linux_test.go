@@ -101,14 +101,19 @@ func TestChart_from_install_to_uninstall(t *testing.T) {
 	uninstall(t)
 }
 
-// createSecrets runs the commands of the manual, and prepares a client.
-func createSecrets(t *testing.T) {
+// runManual runs the commands with which the manual creates the namespace and the secrets.
+func runManual(t *testing.T) {
 	page := read(t, "repo/deploy/README.md")
 	script := `PATH=$PWD:$PATH; echo 'roles: {guest: {join: true}}' > policy.yaml` + "\n"
 	for _, heading := range []string{"Keys and policy", "Kubernetes"} {
 		script += regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(page)[1]
 	}
 	run(t, script)
+}
+
+// createSecrets runs the commands of the manual, and prepares a client.
+func createSecrets(t *testing.T) {
+	runManual(t)
 	run(t, `./conclave token new --keys access/keys.yaml --key app --user app --role server --room '*' > app.token
 		ip netns add client
 		ip link add client type veth peer name eth0 netns client

@@ -1,17 +1,24 @@
 # The section "Kubernetes" of deploy/README.md explains the secrets, upgrades and scaling.
 
+# For the `condition` of a parent chart. This chart ignores it.
+enabled: true
+# The name of all objects. The default is that of the release, with "-conclave" unless it contains that word.
+fullnameOverride: ""
+
 image:
-  # Build deploy/docker/Dockerfile and push it to your registry. The chart needs version 0.4.0 or later.
+  # Build deploy/docker/Dockerfile and push it to your registry. The chart needs version 0.5.0 or later.
   repository: conclave
   # The default is the chart's appVersion.
   tag: ""
+  # Such as sha256:…. It takes precedence over the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   # The names of secrets with credentials for the registry.
   pullSecrets: []
 
 # The number of nodes. Before you reduce it, remove the highest nodes with `conclave cluster remove`.
 replicas: 3
-# The number of nodes that bootstrap the cluster at its first start. It must not exceed `replicas`.
+# The number of nodes that bootstrap the cluster at its first start. For a new installation, set it to `replicas`.
 bootstrapExpect: 3
 
 auth:
@@ -34,6 +41,8 @@ tls:
     nodes: 5
     # Additional host names under which clients reach the nodes.
     dnsNames: []
+    # While you replace the CA: a secret whose tls.crt has another CA that the nodes also trust.
+    alsoTrustSecret: ""
 
 # The web origins whose pages may connect, such as https://app.example.com.
 corsOrigins: []
@@ -53,6 +62,9 @@ minReadySeconds: 10
 
 service:
   type: ClusterIP
+  port: 7400
+  # The default for a LoadBalancer is Local, because with Cluster the nodes cannot see the clients' addresses.
+  externalTrafficPolicy: ""
   annotations: {}
 
 ingress:
@@ -61,11 +73,37 @@ ingress:
   host: ""
   # The secret with the certificate that browsers see. If it is empty, the controller uses its default certificate.
   tlsSecret: ""
-  # The nodes speak HTTPS, and WebSockets stay open for long. Other controllers need their own annotations for both.
+  # Add the ServersTransport with which Traefik 3.4 or later verifies the nodes. It is also added if className contains
+  # "traefik", or if className is empty and the cluster has Traefik's resources.
+  traefik: false
+  # For ingress-nginx: the nodes speak HTTPS, and WebSockets stay open for long. Others need their own annotations.
   annotations:
     nginx.ingress.kubernetes.io/backend-protocol: HTTPS
     nginx.ingress.kubernetes.io/proxy-buffering: "off"
     nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
+
+# An HTTPRoute with a BackendTLSPolicy, for the Gateway API 1.4 or later.
+httpRoute:
+  enabled: false
+  # The gateways, as {name, namespace, sectionName}.
+  parentRefs: []
+  hostnames: []
+  # A config map with the ca.crt that verifies the nodes. The default is NAME-ca.
+  caConfigMap: ""
+
+# Each node writes scheduled backups. Copy them out of the cluster.
+backups:
+  enabled: true
+  every: 1h
+  keep: 24
+  # A claim that all pods can mount (ReadWriteMany). By default, each node uses its data volume.
+  existingClaim: ""
+
+serviceAccount:
+  create: false
+  # With create, the default is NAME.
+  name: ""
+  annotations: {}
 
 serviceMonitor:
   # This needs the Prometheus Operator.
@@ -79,7 +117,7 @@ podDisruptionBudget:
 
 networkPolicy:
   enabled: true
-  # Who may reach the client port. With an ingress or a service that is not of type ClusterIP, everybody may.
+  # Who may reach the client port. With an ingress, a route or a service of another type than ClusterIP, everybody may.
   clients:
     - podSelector:
         matchLabels: {conclave-client: "true"}

@@ -79,7 +79,7 @@ spec:
   selector:
     app.kubernetes.io/name: conclave
   ports:
-    - {name: https, port: 7400, appProtocol: https}
+    - {name: https, port: 7400, targetPort: 7400, appProtocol: https}
 
 ---
 # Source: conclave/templates/statefulset.yaml
@@ -154,6 +154,9 @@ spec:
             - {name: CONCLAVE_STOP_WAIT, value: 900s}
             # The time in which the service and load balancers notice that the pod is leaving.
             - {name: CONCLAVE_DRAIN_DELAY, value: 15s}
+            - {name: CONCLAVE_BACKUP_DIR, value: /data/backups}
+            - {name: CONCLAVE_BACKUP_EVERY, value: 1h}
+            - {name: CONCLAVE_BACKUP_KEEP, value: "24"}
           ports:
             - {name: https, containerPort: 7400}
             - {name: peer, containerPort: 7500}

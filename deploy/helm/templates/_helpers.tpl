@@ -1,6 +1,7 @@
 {{/* The name of all objects. A release called "conclave" has the names of the plain manifest. */}}
 {{- define "conclave.name" -}}
-{{- contains "conclave" .Release.Name | ternary .Release.Name (printf "%s-conclave" .Release.Name) -}}
+{{- $ofRelease := contains "conclave" .Release.Name | ternary .Release.Name (printf "%s-conclave" .Release.Name) -}}
+{{- .Values.fullnameOverride | default $ofRelease -}}
 {{- end -}}
 
 {{/* The selector of the pods. It is immutable, and existing deployments have exactly this one. */}}
@@ -23,14 +24,32 @@ app.kubernetes.io/name: {{ include "conclave.name" . }}
 
 {{/* Not empty if the client port is reachable from outside the Kubernetes cluster. */}}
 {{- define "conclave.public" -}}
-{{- if or .Values.ingress.enabled (ne .Values.service.type "ClusterIP") }}true{{ end -}}
+{{- if or .Values.ingress.enabled .Values.httpRoute.enabled (ne .Values.service.type "ClusterIP") }}true{{ end -}}
+{{- end -}}
+
+{{/* Not empty if Traefik serves the ingress. */}}
+{{- define "conclave.traefik" -}}
+{{- $class := .Values.ingress.className -}}
+{{- $installed := .Capabilities.APIVersions.Has "traefik.io/v1alpha1/ServersTransport" -}}
+{{- if and .Values.ingress.enabled (or .Values.ingress.traefik (contains "traefik" $class) (and (not $class) $installed)) -}}
+true
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if the chart sets up backups. Earlier charts left that to extraEnv, which still takes precedence. */}}
+{{- define "conclave.backups" -}}
+{{- if and .Values.backups.enabled (not (contains "CONCLAVE_BACKUP_" (toJson .Values.extraEnv))) }}true{{ end -}}
+{{- end -}}
+
+{{- define "conclave.serviceAccount" -}}
+{{- .Values.serviceAccount.name | default (.Values.serviceAccount.create | ternary (include "conclave.name" .) "") -}}
 {{- end -}}
 
 {{/* Refuses combinations of values that cannot work. */}}
 {{- define "conclave.validate" -}}
 {{- $replicas := int .Values.replicas -}}
 {{- if gt (len (include "conclave.name" .)) 52 -}}
-{{- fail "the release name is too long for a StatefulSet: use at most 43 characters" -}}
+{{- fail "the release name is too long for a StatefulSet: use at most 43 characters, or a fullnameOverride of at most 52" -}}
 {{- end -}}
 {{- if and (gt $replicas 0) (gt (int .Values.bootstrapExpect) $replicas) -}}
 {{- fail "bootstrapExpect exceeds replicas, so a new cluster would never start: reduce it" -}}
@@ -43,5 +62,11 @@ app.kubernetes.io/name: {{ include "conclave.name" . }}
 {{- end -}}
 {{- if and .Values.tls.certManager.enabled (gt $replicas (int .Values.tls.certManager.nodes)) -}}
 {{- fail "replicas exceeds tls.certManager.nodes, so some pods would have no certificate: increase it" -}}
+{{- end -}}
+{{- if and .Release.IsInstall (le (mul 2 .Values.bootstrapExpect) $replicas) -}}
+{{- fail "bootstrapExpect is no majority of replicas, so the pods could start several clusters: set it to replicas, which does not affect a cluster that has data" -}}
+{{- end -}}
+{{- if and .Values.service.externalTrafficPolicy (eq .Values.service.type "ClusterIP") -}}
+{{- fail "service.externalTrafficPolicy needs a service.type of LoadBalancer or NodePort" -}}
 {{- end -}}
 {{- end -}}

@@ -1,6 +1,5 @@
 {{- /*
-A node reads its key, its certificate and the CA that it trusts from one file. cert-manager's combined file contains
-intermediate CAs but never a root, so the nodes get an intermediate CA of their own. This also keeps out every other
+The nodes get an intermediate CA of their own, and trust only that one (CONCLAVE_PEER_CA), which keeps out every other
 certificate of a shared issuer. The CAs keep their keys when they are renewed, so that the nodes still trust each other.
 */}}
 {{- if .Values.tls.certManager.enabled }}

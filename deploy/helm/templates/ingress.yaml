@@ -30,3 +30,16 @@ spec:
                 name: {{ include "conclave.name" . }}
                 port: {name: https}
 {{- end }}
+{{- if include "conclave.traefik" . }}
+---
+apiVersion: traefik.io/v1alpha1
+kind: ServersTransport
+metadata:
+  name: {{ include "conclave.name" . }}
+  labels:
+    {{ include "conclave.selector" . }}
+spec:
+  serverName: localhost # the certificate of each node has this name
+  rootCAs:
+    - secret: {{ include "conclave.certsSecret" . | quote }}
+{{- end }}

@@ -23,13 +23,21 @@ metadata:
   name: {{ include "conclave.name" . }}
   labels:
     {{ include "conclave.selector" . }}
-  {{- with .Values.service.annotations }}
+  {{- $annotations := deepCopy (.Values.service.annotations | default dict) }}
+  {{- if include "conclave.traefik" . }}
+  {{- $transport := printf "%s-%s@kubernetescrd" .Release.Namespace (include "conclave.name" .) }}
+  {{- $annotations = merge $annotations (dict "traefik.ingress.kubernetes.io/service.serverstransport" $transport) }}
+  {{- end }}
+  {{- with $annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- with .Values.service.externalTrafficPolicy | default (eq .Values.service.type "LoadBalancer" | ternary "Local" "") }}
+  externalTrafficPolicy: {{ . }}
+  {{- end }}
   selector:
     {{ include "conclave.selector" . }}
   ports:
-    - {name: https, port: 7400, appProtocol: https}
+    - {name: https, port: {{ .Values.service.port }}, targetPort: 7400, appProtocol: https}

@@ -29,6 +29,9 @@ spec:
       terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds .Values.drainDelaySeconds 45 }}
       enableServiceLinks: false
       automountServiceAccountToken: false
+      {{- with include "conclave.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       securityContext:
         {{- toYaml .Values.podSecurityContext | nindent 8 }}
       {{- with .Values.antiAffinityTopologyKey }}
@@ -53,7 +56,7 @@ spec:
       {{- end }}
       containers:
         - name: conclave
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [serve]
           env:
@@ -74,6 +77,8 @@ spec:
             {{- if .Values.tls.certManager.enabled }}
             # With this setting, clients also get the intermediate certificate.
             - {name: CONCLAVE_TLS_CERT, value: "/certs/$(CONCLAVE_ID).pem"}
+            # Nodes trust only the cluster's own CA, and not the issuers above it.
+            - {name: CONCLAVE_PEER_CA, value: "/certs/peer-ca.crt{{ if .Values.tls.certManager.alsoTrustSecret }},/certs/other-ca.crt{{ end }}"}
             {{- end }}
             - {name: CONCLAVE_TLS_MIN, value: "{{ .Values.tls.minVersion }}"}
             {{- if .Values.auth.enabled }}
@@ -99,6 +104,11 @@ spec:
             - {name: CONCLAVE_STOP_WAIT, value: {{ int .Values.stopWaitSeconds }}s}
             # The time in which the service and load balancers notice that the pod is leaving.
             - {name: CONCLAVE_DRAIN_DELAY, value: {{ int .Values.drainDelaySeconds }}s}
+            {{- if include "conclave.backups" . }}
+            - {name: CONCLAVE_BACKUP_DIR, value: {{ .Values.backups.existingClaim | empty | ternary "/data/backups" "/backups" }}}
+            - {name: CONCLAVE_BACKUP_EVERY, value: {{ .Values.backups.every }}}
+            - {name: CONCLAVE_BACKUP_KEEP, value: "{{ int .Values.backups.keep }}"}
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -133,6 +143,9 @@ spec:
             {{- if .Values.auth.enabled }}
             - {name: access, mountPath: /access, readOnly: true}
             {{- end }}
+            {{- if and (include "conclave.backups" .) .Values.backups.existingClaim }}
+            - {name: backups, mountPath: /backups}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -145,6 +158,14 @@ spec:
               - secret:
                   name: {{ include "conclave.certsSecret" . }}
                   items: [{key: ca.crt, path: ca.crt}]
+              - secret:
+                  name: {{ $name }}-ca
+                  items: [{key: tls.crt, path: peer-ca.crt}]
+              {{- with .Values.tls.certManager.alsoTrustSecret }}
+              - secret:
+                  name: {{ quote . }}
+                  items: [{key: tls.crt, path: other-ca.crt}]
+              {{- end }}
               {{- range until (int .Values.tls.certManager.nodes) }}
               - secret:
                   name: {{ $name }}-{{ . }}-tls
@@ -156,6 +177,10 @@ spec:
         {{- if .Values.auth.enabled }}
         - name: access
           secret: {secretName: {{ include "conclave.accessSecret" . | quote }}, defaultMode: 0440}
+        {{- end }}
+        {{- if and (include "conclave.backups" .) .Values.backups.existingClaim }}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ quote .Values.backups.existingClaim }}}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}

@@ -23,6 +23,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/acme"
+
+	"conclave/cmd/conclave/cli"
 )
 
 // Config configures a Manager.
@@ -33,6 +35,8 @@ type Config struct {
 	Dir    string       // keeps the account key and the certificate
 	HTTP   *http.Client // reaches the CA
 	Log    *slog.Logger
+	// Binding ties the ACME account to an account at the CA, which some CAs require. It may be nil.
+	Binding *acme.ExternalAccountBinding
 	// Report receives a sentence with the cause and the next step after a failed attempt, and "" after a success.
 	Report func(problem string)
 }
@@ -44,6 +48,10 @@ type Manager struct {
 	current   atomic.Pointer[tls.Certificate]
 	challenge atomic.Pointer[tls.Certificate] // while the CA validates the name
 	failing   atomic.Bool
+
+	// Only Run uses these.
+	unsaved   []byte    // the current certificate, if it could not be stored
+	suggested time.Time // when the CA wants it renewed; zero if it has not said
 }
 
 // Open loads the stored certificate, if there is one. It does not contact the CA.
@@ -127,19 +135,16 @@ func (m *Manager) Run(ctx context.Context) {
 	if time.Now().Before(notBefore) {
 		m.fail(m.rateLimited(notBefore, ""))
 	}
-	for pause := firstPause; sleepUntil(ctx, notBefore) && sleepUntil(ctx, m.due()); {
+	for pause := firstPause; m.awaitRenewal(ctx, notBefore); {
 		err := m.renew(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err == nil:
 			m.cfg.Log.Info("obtained a certificate", "domain", m.cfg.Domain, "expires", m.Expires())
-			m.failing.Store(false)
-			m.cfg.Report("")
-			// A wrong clock can make every new certificate look due.
-			if pause = firstPause; time.Now().After(m.due()) {
-				notBefore = time.Now().Add(longestPause)
-			}
+			m.store()
+			// A wrong clock, or the CA's suggestion, can make every new certificate look due.
+			pause, notBefore = firstPause, time.Now().Add(min(longestPause, time.Until(m.Expires()).Abs()/3))
 		default:
 			notBefore, pause = time.Now().Add(pause), min(2*pause, longestPause)
 			if until, limited := rateLimitEnd(err); limited {
@@ -151,11 +156,54 @@ func (m *Manager) Run(ctx context.Context) {
 	}
 }
 
-// due returns when to renew: with a third of the lifetime left, which is 30 days of 90.
+// storeAgainAfter is the pause after a certificate could not be stored.
+var storeAgainAfter = time.Minute
+
+// awaitRenewal reports false if ctx ends before a certificate is due. Meanwhile it asks the CA when that is, and tries
+// again to store the current one.
+func (m *Manager) awaitRenewal(ctx context.Context, notBefore time.Time) bool {
+	next := func() time.Time { return slices.MaxFunc([]time.Time{m.due(), notBefore}, time.Time.Compare) }
+	for ask := time.Now(); ctx.Err() == nil && time.Now().Before(next()); {
+		if !time.Now().Before(ask) {
+			ask = time.Now().Add(m.askForWindow(ctx))
+		}
+		wake := []time.Time{ask, next()}
+		if m.unsaved != nil {
+			wake = append(wake, time.Now().Add(storeAgainAfter))
+		}
+		if sleepUntil(ctx, slices.MinFunc(wake, time.Time.Compare)) && m.unsaved != nil {
+			m.store()
+		}
+	}
+	return ctx.Err() == nil
+}
+
+// store writes the certificate that is not on the disk yet.
+func (m *Manager) store() {
+	err := os.MkdirAll(m.dir, 0o700)
+	if err == nil {
+		err = cli.WriteSecret(m.file(".pem"), m.unsaved)
+	}
+	if m.failing.Store(err != nil); err != nil {
+		if ofFile, ok := errors.AsType[*fs.PathError](err); ok {
+			err = ofFile.Err // the name of the temporary file differs each time
+		}
+		m.cfg.Report(fmt.Sprintf("the certificate for %s is in use, but cannot be stored (%v), so a restart would order "+
+			"another: make %s writable, or free up space", m.cfg.Domain, err, m.cfg.Dir))
+		return
+	}
+	m.unsaved = nil
+	m.cfg.Report("")
+}
+
+// due returns when to renew: when the CA suggests, or else with a third of the lifetime left, which is 30 days of 90.
 func (m *Manager) due() time.Time {
 	c := m.current.Load()
 	if c == nil {
 		return time.Time{}
+	}
+	if !m.suggested.IsZero() {
+		return m.suggested
 	}
 	return c.Leaf.NotAfter.Add(-c.Leaf.NotAfter.Sub(c.Leaf.NotBefore) / 3)
 }

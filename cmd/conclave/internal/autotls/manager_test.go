@@ -31,7 +31,8 @@ func refusingCA(t *testing.T, status int, problem string) (Config, *httptest.Ser
 		w.Header().Set("Replay-Nonce", "nonce")
 		switch r.URL.Path {
 		case "/dir":
-			fmt.Fprintf(w, `{"newNonce":"%s/nonce","newAccount":"%[1]s/account","newOrder":"%[1]s/order"}`,
+			fmt.Fprintf(w, `{"newNonce":"%s/nonce","newAccount":"%[1]s/account","newOrder":"%[1]s/order",`+
+				`"renewalInfo":"%[1]s/ari"}`,
 				"https://"+r.Host)
 		case "/account":
 			w.Header().Set("Location", "https://"+r.Host+"/account/1")

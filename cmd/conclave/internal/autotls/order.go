@@ -22,7 +22,7 @@ import (
 	"conclave/cmd/conclave/cli"
 )
 
-// renew orders a certificate with a new key, and serves and stores it.
+// renew orders a certificate with a new key, and serves it.
 func (m *Manager) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
@@ -53,7 +53,8 @@ func (m *Manager) renew(ctx context.Context) error {
 	if err := m.use(text); err != nil {
 		return fmt.Errorf("check the new certificate: %w", err)
 	}
-	return cli.WriteSecret(m.file(".pem"), text)
+	m.unsaved, m.suggested = text, time.Time{}
+	return nil
 }
 
 // register returns a client with the node's account, which it creates if necessary.
@@ -72,7 +73,12 @@ func (m *Manager) register(ctx context.Context) (*acme.Client, error) {
 			return 100 * time.Millisecond
 		},
 	}
-	var account acme.Account
+	if m.cfg.Binding != nil { // some CAs accept a binding only once
+		if _, err := client.GetReg(ctx, ""); err == nil {
+			return client, nil
+		}
+	}
+	account := acme.Account{ExternalAccountBinding: m.cfg.Binding}
 	if m.cfg.Email != "" {
 		account.Contact = []string{"mailto:" + m.cfg.Email}
 	}

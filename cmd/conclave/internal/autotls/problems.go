@@ -3,6 +3,7 @@ package autotls
 import (
 	"context"
 	"crypto/tls"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -59,13 +60,18 @@ func (m *Manager) explain(err error, next time.Time) string {
 	if fromCA {
 		kind, detail = problem.ProblemType[strings.LastIndex(problem.ProblemType, ":")+1:], problem.Detail
 	}
-	detail = fmt.Sprintf("%.300s", cli.Printable(strings.Join(strings.Fields(detail), " ")))
+	detail = shorten(detail)
 	_, limited := rateLimitEnd(err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	_, ofNetwork := errors.AsType[*url.Error](err)
 	_, ofDisk := errors.AsType[*fs.PathError](err)
 	cause, step := "the certificate authority refused the order", "check --acme-url and --acme-email"
 	switch {
+	case isPaused(err):
+		cause, step = "the certificate authority has paused this name after too many failures",
+			"fix the name's DNS records and port 443, and open the link"
+	case kind == "externalAccountRequired":
+		step = "put the key id and the HMAC key from your account there into a file, and name it in --acme-eab-file"
 	case limited:
 		return m.rateLimited(next, " ("+detail+")")
 	case kind == "rejectedIdentifier", kind == "caa":
@@ -87,6 +93,31 @@ func (m *Manager) explain(err error, next time.Time) string {
 		formatTime(next))
 }
 
+// shorten bounds a message of the CA, but keeps its links whole: one may be the only way to end a pause.
+func shorten(detail string) string {
+	var kept []string
+	text, links := 0, 0
+	for word := range strings.FieldsSeq(cli.Printable(strings.Join(strings.Fields(detail), " "))) {
+		if strings.Contains(word, "https://") && links+len(word) <= 3000 {
+			links += len(word)
+			kept = append(kept, word)
+		} else if text += len(word) + 1; text <= 300 {
+			kept = append(kept, word)
+		}
+	}
+	if len(kept) > 0 && strings.HasPrefix(kept[len(kept)-1], "https://") {
+		kept = append(kept, "") // so that no terminal takes the bracket after it for a part of the link
+	}
+	return strings.Join(kept, " ")
+}
+
+// isPaused reports whether Let's Encrypt refuses the name until somebody opens a link. It calls that a rate limit, but
+// waiting does not end it, and a restart should try again at once.
+func isPaused(err error) bool {
+	problem, ok := errors.AsType[*acme.Error](err)
+	return ok && strings.Contains(problem.Detail, "/unpause")
+}
+
 func (m *Manager) rateLimited(until time.Time, detail string) string {
 	return fmt.Sprintf("the certificate authority's rate limit is reached%s: wait for the next attempt at %s, or name "+
 		"another authority in --acme-url", detail, formatTime(until))
@@ -100,7 +131,7 @@ const longestRateLimit = 24 * time.Hour
 // rateLimitEnd reports whether the CA has refused because of a rate limit, and when to try again.
 func rateLimitEnd(err error) (until time.Time, limited bool) {
 	problem, ok := errors.AsType[*acme.Error](err)
-	if !ok {
+	if !ok || isPaused(err) {
 		return until, false
 	}
 	wait, limited := acme.RateLimit(problem)
@@ -125,4 +156,15 @@ func (m *Manager) storedRateLimit() time.Time {
 		return time.Time{}
 	}
 	return until
+}
+
+// ParseBinding reads an external account binding: the key id, and the HMAC key in base64url, as CAs show them.
+func ParseBinding(text []byte) (*acme.ExternalAccountBinding, error) {
+	if fields := strings.Fields(string(text)); len(fields) == 2 {
+		standard := strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(fields[1])
+		if key, err := base64.RawURLEncoding.DecodeString(standard); err == nil {
+			return &acme.ExternalAccountBinding{KID: fields[0], Key: key}, nil
+		}
+	}
+	return nil, errors.New("want two lines: the key id, and the HMAC key in base64url")
 }

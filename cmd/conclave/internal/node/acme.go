@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
+	"golang.org/x/crypto/acme"
 
 	"conclave/access/usertext"
 	"conclave/api"
@@ -22,6 +23,7 @@ import (
 // acmeOptions are the flags of serve about a certificate that the node obtains itself.
 type acmeOptions struct {
 	domain, urlText, email, ca, dir string
+	eabFile                         string
 	url                             *url.URL // set by check
 }
 
@@ -32,6 +34,8 @@ func (o *acmeOptions) flags(cmd *cobra.Command) {
 	f.StringVar(&o.urlText, "acme-url", autotls.LetsEncrypt, "the `URL` of the certificate authority's ACME directory")
 	f.StringVar(&o.email, "acme-email", "", "a contact `address` for the certificate authority")
 	f.StringVar(&o.ca, "acme-ca", "", "a `file` with the root certificate of --acme-url, if it is a private CA")
+	f.StringVar(&o.eabFile, "acme-eab-file", "",
+		"a `file` with the key id and the HMAC key, on two lines, if the CA requires an external account binding")
 	f.StringVar(&o.dir, "acme-dir", "", "the `directory` for the certificate and its keys; default: acme in --data")
 }
 
@@ -63,12 +67,22 @@ func (o *acmeOptions) open(data string, w *warnings, logger *slog.Logger) (*auto
 			return nil, cli.Usagef("--acme-ca: %s has no certificate in PEM", o.ca)
 		}
 	}
+	var binding *acme.ExternalAccountBinding
+	if o.eabFile != "" {
+		text, err := usertext.ReadFile(o.eabFile)
+		if err == nil {
+			binding, err = autotls.ParseBinding(text)
+		}
+		if err != nil {
+			return nil, cli.Usagef("--acme-eab-file: %w", err)
+		}
+	}
 	dir := cmp.Or(o.dir, filepath.Join(data, "acme"))
 	if err := cli.CheckPath("acme-dir", o.dir); err != nil {
 		return nil, err
 	}
 	m, err := autotls.Open(autotls.Config{
-		Domain: o.domain, URL: o.url, Email: o.email, Dir: dir, Log: logger,
+		Domain: o.domain, URL: o.url, Email: o.email, Dir: dir, Log: logger, Binding: binding,
 		HTTP: &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{
 			Proxy: http.ProxyFromEnvironment, TLSClientConfig: trusted, IdleConnTimeout: time.Minute,
 		}},
@@ -84,6 +98,14 @@ func (o *acmeOptions) open(data string, w *warnings, logger *slog.Logger) (*auto
 		return nil, cli.Usagef("--acme-dir: %w", err)
 	}
 	return m, nil
+}
+
+// warnUntilIssued keeps a warning until the manager's first attempt has ended, if it has no valid certificate.
+func (o *acmeOptions) warnUntilIssued(m *autotls.Manager, w *warnings) {
+	if m.Expires().Before(time.Now()) {
+		w.set(slog.New(slog.DiscardHandler), "certificate", "there is no valid certificate for "+o.domain+" yet, so "+
+			"browsers cannot connect: the node is ordering one, and says here if that fails")
+	}
 }
 
 // serveACME makes the server for clients present the manager's certificate, and export its state.

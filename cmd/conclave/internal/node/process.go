@@ -149,6 +149,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	served := make(chan error, 2)
 	go func() { served <- server.Serve(front.Listener(o.proxies.listener(ports.http, logger))) }()
 	if issued != nil {
+		o.tls.acme.warnUntilIssued(issued, &o.warnings)
 		defer InBackground(issued.Run)()
 	}
 	admin := ""

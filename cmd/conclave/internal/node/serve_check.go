@@ -89,7 +89,7 @@ func (o *serveOptions) checkUnused(flags *pflag.FlagSet) error {
 			return cli.Usagef("--%s needs --backup-dir, the folder for the backups", flag)
 		}
 	}
-	for _, flag := range []string{"acme-url", "acme-email", "acme-ca", "acme-dir"} {
+	for _, flag := range []string{"acme-url", "acme-email", "acme-ca", "acme-dir", "acme-eab-file"} {
 		if f := flags.Lookup(flag); f.Value.String() != f.DefValue && o.tls.acme.domain == "" {
 			return cli.Usagef("--%s needs --acme-domain, the host name of this node", flag)
 		}
