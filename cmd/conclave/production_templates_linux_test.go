@@ -25,7 +25,7 @@ prints 'already matches' conclave apply
 public rooms.example.com /v1/rooms/lobby/peers -H "Authorization: Bearer $(sign ada guest lobby)" \
   -H 'Origin: https://your.app' --json '{"ttl_ms":10000}'
 systemctl stop conclave
-rm -r /var/lib/conclave-server/data
+rm -r /var/lib/conclave-server/{data,backups}
 `
 	}
 	if tested < 2 {

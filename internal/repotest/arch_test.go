@@ -88,6 +88,7 @@ var allowed = map[string][]string{
 	"conclave/cmd/conclave/internal/setup": {
 		"conclave/api", "conclave/access/token", "conclave/access/usertext", "conclave/client/wire", "conclave/cluster/cert",
 		"conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/autotls", "conclave/cmd/conclave/internal/declared",
+		"conclave/client",
 	},
 	"conclave/cmd/conclave/internal/balancer": {},
 	"conclave/cmd/conclave/internal/declared": {
