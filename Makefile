@@ -154,7 +154,7 @@ sim: ## the simulated cluster, and then the whole server, with many seeds: make 
 	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestStorm_Both$$' $(TESTFLAGS) ./internal/stack
 
 faults: ## faults of real processes, disks and networks (some need root): make faults ROUNDS=100 SEED=7
-	ROUNDS=$(ROUNDS) FACTOR=$(FACTOR) SEED=$(SEED) \
+	ROUNDS=$(ROUNDS) FACTOR=$(FACTOR) SEED=$(SEED) LOADS=all \
 	  go test -count=1 -timeout 0 -v -run 'mixed_load|[fF]aults_' $(TESTFLAGS) ./cmd/conclave
 
 upgrade: ## from a release or a commit to this tree, under load: make upgrade FROM=0.1.0

@@ -14,6 +14,13 @@ const (
 	MaxKeptBytes    = 1 << 30
 )
 
+// A kept message counts KeptMessageBytes besides its strings. All topics of a session together keep at most one part in
+// KeptShare of its session_bytes.
+const (
+	KeptMessageBytes = 400
+	KeptShare        = 4
+)
+
 // Keep says that each topic which matches a pattern keeps its last messages for late joiners.
 type Keep struct {
 	Topics   string // a topic, or a prefix followed by *

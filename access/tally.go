@@ -8,6 +8,9 @@ import (
 // maxMinChanges bounds min_changes.
 const maxMinChanges = 100_000
 
+// MaxTallyValueBytes is the length up to which a tally lists a value. Longer ones count as "other".
+const MaxTallyValueBytes = 256
+
 // TallyMinimums returns the min_changes of each line that allows a caller to see the tally of the keys under a prefix,
 // 0 for a line without one. A line allows only the exact prefix that it names: the tally of a longer one could be that
 // of a single key. The right to read all of these keys is not considered.

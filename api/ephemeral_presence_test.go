@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"conclave/api/internal/watch"
+	"conclave/api/internal/presence"
 	"conclave/fsm"
 	"conclave/internal/memnet"
 )
@@ -127,7 +127,7 @@ func testPresence_FromALaggingNodeReachesANewPeer(t *testing.T) {
 	bob.snapshot(1)
 	s.wantPresence(bob)
 	by := fsm.By{Kind: fsm.CallerPeer, Peer: ada.Peer}
-	s.store.receive(watch.PresenceMessage("r", ada.Session, before, by, []byte(`"new"`), nil))
+	s.store.receive(presence.Message("r", ada.Session, before, by, []byte(`"new"`), nil))
 	s.wantPresence(bob, "new")
 }
 
@@ -141,7 +141,7 @@ func testPresence_WaitsForTheJoinOfItsSender(t *testing.T) {
 	witness.snapshot(1)
 	rev := s.store.View().Rev() + 1
 	by := fsm.By{Kind: fsm.CallerPeer, Peer: fmt.Sprintf("p%d", rev)} // who joins next
-	s.store.receive(watch.PresenceMessage("r", witness.hello.Session, rev, by, []byte(`"early"`), nil))
+	s.store.receive(presence.Message("r", witness.hello.Session, rev, by, []byte(`"early"`), nil))
 	s.wantPresence(witness)
 	observer := s.join("r", watchesAll+`,"observe":true`)
 	observer.snapshot(1)
@@ -166,12 +166,10 @@ func testPresence_MemoryIsBoundedAndFreed(t *testing.T) {
 		peers = append(peers, s.join("r", ""))
 		peers[i].shows(strings.Repeat("x", 60<<10))
 	}
-	if n, _ := used(); n > watch.MaxPresenceSessionBytes || n < watch.MaxPresenceSessionBytes/2 {
+	if n, _ := used(); n > presence.MaxSessionBytes || n < presence.MaxSessionBytes/2 {
 		t.Errorf("the values take %d bytes", n)
 	}
-	for _, c := range peers {
-		c.must(nil, "leave", "")
-	}
+	peers[0].must(nil, "end", "")
 	waitFor(t, "the end of the session", func() bool { return s.session("r") == nil })
 	if n, records := used(); n != 0 || records != 0 {
 		t.Errorf("%d bytes and %d records are left", n, records)
@@ -189,10 +187,15 @@ func testPresence_OneUserLeavesRoomForOthers(t *testing.T) {
 	for range 70 {
 		s.join("r", keys.hello("mallory", "guest")).shows(strings.Repeat("x", 60<<10))
 	}
-	before, _ := s.hub.Presence.Usage()
-	s.join("r", keys.hello("ada", "guest")).shows(strings.Repeat("x", 60<<10))
-	if after, _ := s.hub.Presence.Usage(); after <= before || before > watch.MaxPresenceSessionBytes/4 {
-		t.Errorf("one user's values take %d bytes, and %d together with that of another user", before, after)
+	s.join("r", keys.hello("ada", "guest")).shows("a" + strings.Repeat("x", 60<<10))
+	for range 70 {
+		s.join("r", keys.hello("mallory", "guest")).shows(strings.Repeat("x", 60<<10))
+	}
+	if used, _ := s.hub.Presence.Usage(); used > presence.MaxSessionBytes {
+		t.Errorf("the values take %d bytes", used)
+	}
+	c := s.join("r", keys.hello("bob", "guest")+","+watchesAll)
+	for !strings.Contains(c.next().raw, `"data":"ax`) { // Ada's value is remembered
 	}
 }
 
@@ -225,5 +228,5 @@ func TestPresence_NoClientCanAddressTheNodes(t *testing.T) {
 func testPresence_NoClientCanAddressTheNodes(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	s.join("r", "").fails("bad_request", "send",
-		`"topic":"~presence","ephemeral":true,"data":1,"to":{"peers":["`+watch.ToNodes+`"],"users":["bob"]}`)
+		`"topic":"~presence","ephemeral":true,"data":1,"to":{"peers":["`+presence.ToNodes+`"],"users":["bob"]}`)
 }

@@ -121,7 +121,7 @@ func testGrants_afterTheStateWasReplaced(t *testing.T) {
 		}
 		return r
 	}
-	svc := service.New(service.Config{Profile: protocol.StandardProfile, Profiles: protocol.Builtin}, nil, nil)
+	svc := service.New(service.Config{Profile: protocol.StandardProfile, Profiles: protocol.Builtin}, store, nil)
 	open, _ := svc.NewSession("", 60_000)
 	session := do(&fsm.Command{Kind: fsm.CommandOpen, Open: open}).Session
 	acquire := func(owner string) *fsm.Result {

@@ -19,7 +19,7 @@ const (
 type TallyResult struct {
 	// Counts has the 64 most frequent values: a string as itself, any other scalar as its JSON text.
 	Counts map[string]int
-	Other  int    // how many keys have an object, an array, a value of more than 64 bytes, or a rarer value
+	Other  int    // how many keys have an object, an array, a value of more than 256 bytes, or a rarer value
 	Total  int    // how many keys there are
 	Rev    uint64 // at which the result is exact
 	// Withheld is one of the Withheld… constants if the caller may not see the counts now. The other fields are empty

@@ -10,9 +10,9 @@ import (
 	"conclave/fsm"
 )
 
-// logTimeEvery is how often, at least, the leader logs the time while deadlines are pending. So the state's clock
-// does not fall far behind.
-const logTimeEvery = 10 * time.Second
+// logTimeEvery is how often, at least, the leader logs the time while deadlines are pending. A new leader goes on
+// from the last logged time, so a change of leader delays a deadline by the outage and at most this much.
+const logTimeEvery = 800 * time.Millisecond
 
 // timers ends what has expired: leases, waits for a lock, entries, the grace of detached peers, empty and idle
 // sessions. Only the leader does this. It proposes the end in the log. The state machine decides, when it applies that
@@ -128,8 +128,8 @@ func (t *timers) run() {
 			return
 		case <-t.wake:
 		case <-timer.C:
-			t.l.requestTimeEntry()
 		}
+		t.l.requestTimeEntry()
 		t.endDue()
 		t.dropNeedless()
 	}
@@ -200,8 +200,13 @@ func (t *timers) dropNeedless() {
 	t.cleanAt = max(minCleanAt, 2*len(t.heap))
 }
 
-// nextCheck returns the time until the next check. While something is scheduled it is at most logTimeEvery.
+// nextCheck returns the time until the next check. While something is scheduled, that is at the latest when the
+// time is to be logged.
 func (t *timers) nextCheck() time.Duration {
+	untilLogged := t.l.untilTimeEntry()
+	if untilLogged <= 0 {
+		untilLogged = logTimeEvery // it has been requested
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	next := int64(math.MaxInt64)
@@ -215,7 +220,7 @@ func (t *timers) nextCheck() time.Duration {
 		return time.Hour
 	}
 	wait := time.Duration(next-t.l.clusterTime()) * time.Millisecond
-	return min(max(wait, time.Millisecond), logTimeEvery)
+	return max(min(wait, untilLogged), time.Millisecond)
 }
 
 // endDue makes the checks that are due: it forgets what the state no longer has, schedules again what has a later
@@ -302,21 +307,38 @@ func (t *timers) timeLeft(d fsm.Deadline) time.Duration {
 	return time.Duration(max(0, until-t.l.clusterTime())) * time.Millisecond
 }
 
-// requestTimeEntry logs the time if no entry was made for logTimeEvery and something is scheduled.
+// requestTimeEntry logs the time if no entry was made for logTimeEvery and a deadline is pending.
 func (l *leadership) requestTimeEntry() {
-	if !l.timers.pending() {
+	if l.untilTimeEntry() > 0 || !l.timers.pending() {
 		return
 	}
 	l.mu.Lock()
-	l.timeDue = time.Since(l.lastProposed) >= logTimeEvery
+	l.timeDue = true
 	l.mu.Unlock()
 	l.wake.send()
 }
 
+func (l *leadership) untilTimeEntry() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Until(l.lastProposed.Add(logTimeEvery))
+}
+
+// pending reports whether the state has a deadline. It drops the next checks as long as they are of something that has
+// ended, or else one deleted key would keep the log busy until the end of its TTL.
 func (t *timers) pending() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.heap) > 0
+	view := t.l.n.machine.View() // see dropNeedless
+	for len(t.heap) > 0 {
+		if _, ok := view.Pending(t.heap[0].timer); ok {
+			return true
+		}
+		k := timerKeyOf(heap.Pop(&t.heap).(scheduledCheck).timer)
+		delete(t.scheduled, k)
+		delete(t.renewed, k)
+	}
+	return false
 }
 
 // timerKey identifies what a timer ends: a lease by its fence, a wait by its number, everything else by its place in

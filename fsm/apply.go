@@ -27,6 +27,7 @@ type RoomFrame struct {
 	Frame         *Frame
 	Ended         bool     // it is the session's last frame
 	Last          *Session // the session as it has ended, if it has
+	Holder        string   // whose share of a node's memory its history takes; not part of the replicated state
 
 	sessionBytes int // of a snapshot of the session after the frame, 0 if it has ended
 	lasting      bool

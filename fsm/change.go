@@ -205,7 +205,7 @@ func (c *change) publish() {
 	f.Policy = c.policy.policyOrNil()
 	c.out.Frames = append(c.out.Frames, RoomFrame{
 		Room: c.room, Session: ses.ID, Floor: c.floor, Frame: f, Ended: c.ended != nil, Last: c.ended,
-		sessionBytes: bytes, lasting: ses.Lasting,
+		Holder: holderOf(ses, c.policy), sessionBytes: bytes, lasting: ses.Lasting,
 	})
 	if c.s.webhooks.len() > 0 {
 		c.noteChanges(ses)

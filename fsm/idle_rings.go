@@ -1,6 +1,6 @@
 package fsm
 
-import "container/list"
+import "conclave/internal/ledger"
 
 // idleTime is how long a ring without new frames keeps its old ones, in ms of cluster time. It is
 // the longest grace of a peer: a peer that comes back within it finds in the ring what it missed. Most rooms are
@@ -27,68 +27,62 @@ const (
 // idleRings finds rings to empty. Most rooms of a large installation are idle, and the frames of
 // a room take as much memory as its state.
 type idleRings struct {
-	order list.List // of *Ring: those that hold frames, longest idle first
-	bytes int       // of all their frames
+	recent ledger.Pool[*Ring] // those that hold frames; the oldest has been idle for longest
+	tails  ledger.Pool[*Ring] // idle ones that keep their last frames
+}
 
-	tails      list.List // of *Ring: idle ones that keep their last frames, longest idle first
-	tailsBytes int
+// limit sets how many bytes all frames may have.
+func (q *idleRings) limit(most int) {
+	q.recent.Max, q.tails.Max = most, min(most/8, maxTailsBytes)
+	q.recent.History, q.tails.History = true, true
 }
 
 // appended notes that a ring got a frame at a cluster time.
 func (q *idleRings) appended(r *Ring, now int64) {
-	if r.isTail {
-		q.drop(r)
-	}
-	size := r.memory()
-	q.bytes += size - r.size
-	r.size = size
-	if r.newestAt = now; r.place == nil {
-		r.place = q.order.PushBack(r)
-		return
-	}
-	q.order.MoveToBack(r.place)
+	q.tails.Remove(&r.asTail)
+	r.newestAt = now
+	q.recent.Set(&r.asRecent, r.holder, r.memory())
 }
 
-// drop removes a ring from the list.
+// drop removes a ring from the pools.
 func (q *idleRings) drop(r *Ring) {
-	switch {
-	case r.isTail:
-		q.tails.Remove(r.place)
-		q.tailsBytes -= r.size
-	case r.place != nil:
-		q.order.Remove(r.place)
-		q.bytes -= r.size
-	}
-	r.place, r.size, r.isTail = nil, 0, false
+	q.recent.Remove(&r.asRecent)
+	q.tails.Remove(&r.asTail)
 }
 
-// dropIdleFrames empties the rings that have had no new frame for idleTime. While all frames have
-// more than most bytes, it also empties others: those that have had no new frame for longest.
-func (q *idleRings) dropIdleFrames(now int64, most int) {
+// givesWay reports whether a ring must do without its older frames: all frames have too many bytes, and either nobody
+// holds more than the ring's holder, or it would not be enough if the largest holder had nothing.
+func (q *idleRings) givesWay(r *Ring) bool {
+	if q.recent.Used() <= q.recent.Max {
+		return false
+	}
+	_, largest := q.recent.Largest()
+	return q.recent.UsedBy(r.holder) >= largest || q.recent.Used()-largest > q.recent.Max
+}
+
+// dropIdleFrames empties the rings that have had no new frame for idleTime. While all frames have too many bytes, it
+// also empties others.
+func (q *idleRings) dropIdleFrames(now int64) {
 	for range maxIdleDropped {
-		first := q.order.Front()
-		if first == nil {
-			return
-		}
-		r := first.Value.(*Ring)
-		if r.newestAt+idleTime > now && (q.bytes <= most || r.newestAt+readTime > now) {
+		r := q.nextToEmpty(now)
+		if r == nil {
 			return
 		}
 		if q.drop(r); r.lasting {
-			q.keepTail(r, min(most/8, maxTailsBytes))
+			r.keepTail(tailBytes)
+			q.tails.Reserve(&r.asTail, r.holder, r.memory(), (*Ring).dropFrames)
 		} else {
 			r.dropFrames()
 		}
 	}
 }
 
-// keepTail cuts a ring down to its tail. While all tails have more than most bytes, it drops the oldest.
-func (q *idleRings) keepTail(r *Ring, most int) {
-	r.keepTail(tailBytes)
-	r.place, r.size, r.isTail = q.tails.PushBack(r), r.memory(), true
-	for q.tailsBytes += r.size; q.tailsBytes > most; {
-		oldest := q.tails.Front().Value.(*Ring)
-		q.drop(oldest)
-		oldest.dropFrames()
+func (q *idleRings) nextToEmpty(now int64) *Ring {
+	ofLargest, _ := q.recent.Largest()
+	for _, e := range [...]*ledger.Entry[*Ring]{ofLargest, q.recent.Oldest()} {
+		if e != nil && (e.Value.newestAt+idleTime <= now || e.Value.newestAt+readTime <= now && q.givesWay(e.Value)) {
+			return e.Value
+		}
 	}
+	return nil
 }

@@ -52,7 +52,7 @@ func TestMachine_SilentRingsLetGo(t *testing.T) {
 	if frames, _, ok := busy.After(busy.Floor(), 1<<60, 1<<30); !ok || len(frames) != 6 {
 		t.Errorf("the busy ring has %v, %v", revs(frames), ok)
 	}
-	if n := d.m.idle.order.Len(); n != 1 {
+	if n := d.m.idle.recent.Len(); n != 1 {
 		t.Errorf("%d rings are said to hold frames", n)
 	}
 
@@ -83,7 +83,7 @@ func TestMachine_SilentRingsAreBoundedPerPublication(t *testing.T) {
 		d.m.Apply(d.at(1, cmds...))
 	}
 	for want := rooms; want > 0; want = max(0, want-maxIdleDropped) {
-		if n := d.m.idle.order.Len(); n != want {
+		if n := d.m.idle.recent.Len(); n != want {
 			t.Fatalf("%d rings hold frames, want %d", n, want)
 		}
 		d.m.Apply(d.at(1 + idleTime))
@@ -115,8 +115,8 @@ func TestRegression_AllRingsTogetherAreBounded(t *testing.T) {
 	for i := range rooms {
 		sum += d.m.Ring(fmt.Sprint("room-", i)).memory()
 	}
-	if sum != d.m.idle.bytes || sum > minFrameBytes || sum < minFrameBytes/2 {
-		t.Errorf("the rings hold %d bytes, counted are %d", sum, d.m.idle.bytes)
+	if sum != d.m.idle.recent.Used() || sum > minFrameBytes || sum < minFrameBytes/2 {
+		t.Errorf("the rings hold %d bytes, counted are %d", sum, d.m.idle.recent.Used())
 	}
 	// The events of the last second are there, for watchers.
 	for i := rooms - 9; i < rooms; i++ {
@@ -140,7 +140,7 @@ func TestRegression_RingsOfBusyRoomsAreBounded(t *testing.T) {
 		cmd := single(fmt.Sprint("room-", i%rooms), Caller{}, Operation{Kind: OpPut, Store: DefaultStore, Key: "k", Value: value})
 		cmd.Open = &Open{Limits: standardLimits, Idle: 3_600_000}
 		d.m.Apply(d.at(now, cmd))
-		most = max(most, d.m.idle.bytes)
+		most = max(most, d.m.idle.recent.Used())
 	}
 	lastSecond := readTime / every * (2*len(value) + 1000)
 	if most > minFrameBytes+2*lastSecond || most < minFrameBytes {
@@ -180,14 +180,39 @@ func TestMachine_APersistentRoomKeepsItsLastEventsWhileItIsSilent(t *testing.T) 
 	for i := range int64(4) {
 		write((i+2)*idleTime, fmt.Sprint("later", i))
 	}
-	if kept("first") != 0 || kept("later3") == 0 || d.m.idle.tailsBytes > minFrameBytes/8 {
-		t.Errorf("all tails have %d bytes, the oldest %d frames", d.m.idle.tailsBytes, kept("first"))
+	if kept("first") != 0 || kept("later3") == 0 || d.m.idle.tails.Used() > minFrameBytes/8 {
+		t.Errorf("all tails have %d bytes, the oldest %d frames", d.m.idle.tails.Used(), kept("first"))
 	}
 	d.m.Apply(d.at(7*idleTime, single("later3", Caller{}, putOp("k", "1"))))
 	for i := range 4 {
 		d.m.Apply(d.at(7*idleTime, Command{Kind: CommandEnd, Room: fmt.Sprint("later", i)}))
 	}
-	if q := &d.m.idle; q.bytes != 0 || q.tailsBytes != 0 || q.tails.Len() != 0 {
-		t.Errorf("after their end, rings count %d and %d bytes", q.bytes, q.tailsBytes)
+	if q := &d.m.idle; q.recent.Used() != 0 || q.tails.Used() != 0 || q.tails.Len() != 0 {
+		t.Errorf("after their end, rings count %d and %d bytes", q.recent.Used(), q.tails.Used())
+	}
+}
+
+func TestRegression_OneCallerDoesNotEmptyTheRingsOfOthers(t *testing.T) {
+	d := newDriven(t)
+	lowerFrameBytes(t)
+	d.m.Apply(d.at(1, Command{Kind: CommandLimits, Limits: &Totals{Bytes: minFrameBytes}}))
+	write := func(now int64, who, room string) {
+		cmd := single(room, Caller{Address: who}, putOp("k", `"`+strings.Repeat("x", 6_000)+`"`))
+		cmd.Open = &Open{Limits: standardLimits, Idle: 3_600_000}
+		d.m.Apply(d.at(now, cmd))
+	}
+	write(1, "ada", "quiet")
+	for i := range int64(1500) {
+		if write(100*i, "mallory", fmt.Sprint("room-", i%100)); i%150 == 0 {
+			write(100*i, "bob", "slow")
+		}
+	}
+	for _, room := range []string{"quiet", "slow"} {
+		if floor, began := d.m.Ring(room).Floor(), d.m.View().Session(room).StartedRev; floor >= began {
+			t.Errorf("the room %s has lost its events up to revision %d", room, floor)
+		}
+	}
+	if used := d.m.idle.recent.Used(); used > minFrameBytes || used < minFrameBytes/2 {
+		t.Errorf("the rings hold %d bytes", used)
 	}
 }

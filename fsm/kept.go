@@ -14,10 +14,10 @@ import (
 
 const (
 	// keptShare says that all topics of a session together keep at most a quarter of session_bytes.
-	keptShare = 4
+	keptShare = access.KeptShare
 
 	// keptHead is what a kept message counts besides its strings: the message, and its place in the trees.
-	keptHead = 400
+	keptHead = access.KeptMessageBytes
 )
 
 // Keep is access.Keep as the opener of a session has chosen it.
@@ -150,12 +150,35 @@ func (c *change) mayKeep(m *KeptMessage, rule access.Keep) *Refusal {
 	}
 	count, _ := c.ses.kept.counts.get(m.Topic)
 	if size, _ := c.ses.kept.sizes.get(m.Topic); count >= rule.Messages || size+more.Bytes > rule.Bytes {
-		more.Bytes -= c.ses.oldestKept(m.Topic).bytes()
+		oldest := c.ses.oldestKept(m.Topic)
+		if oldest.Address != m.Address && c.has(keptCountsForSender) {
+			if no := c.withinOwnShare(more.Bytes); no != nil {
+				return no
+			}
+		}
+		more.Bytes -= oldest.bytes()
 	}
 	if more.Bytes <= 0 {
 		return nil
 	}
 	return c.mayHold(more)
+}
+
+// withinOwnShare checks only the caller's shares, for bytes that it takes over from another caller.
+func (c *change) withinOwnShare(bytes int) *Refusal {
+	most := c.s.most.Bytes
+	if most == 0 || c.caller.Address == "" {
+		return nil
+	}
+	theirs, _ := c.s.lasting.get(c.caller.Address)
+	if share := max(1, lastingPart(most)/callerShare); c.ses.Lasting && theirs.Bytes+bytes > share {
+		return overTotal("lasting_bytes", share, theirs.Bytes+bytes, "caller")
+	}
+	theirs, _ = c.s.callers.get(c.caller.Address)
+	if share := max(1, most/callerShare); theirs.Bytes+bytes > share {
+		return overTotal("bytes", share, theirs.Bytes+bytes, "caller")
+	}
+	return nil
 }
 
 func (k *kept) exceeds(topic string, rule access.Keep) bool {

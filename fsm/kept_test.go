@@ -226,3 +226,23 @@ func TestKept_HeapFollowsCountedBytes(t *testing.T) {
 	}
 	w.must(Command{Kind: CommandEnd, Room: "r"})
 }
+
+func TestKept_AMessageInPlaceOfAnothersCountsForItsSender(t *testing.T) {
+	for rules, want := range map[int]Code{FourthRules: "", NewestRules: CodeLimitExceeded} {
+		w := newWorldAt(t, rules)
+		w.setPolicy("*", `{"keep":{"*":1},"roles":{}}`)
+		w.joined("r")
+		const messages = 10
+		text := strings.Repeat("x", 3000)
+		w.must(Command{Kind: CommandLimits, Limits: &Totals{Bytes: callerShare * messages / 2 * len(text)}})
+		var last Result
+		for i := range messages {
+			w.must(single("r", Caller{Address: fmt.Sprint("user", i)}, sayOp(fmt.Sprint(i), text)))
+			last = w.one(single("r", Caller{Address: "mallory"}, sayOp(fmt.Sprint(i), text)))
+		}
+		if code(last) != want {
+			t.Errorf("rules %d: got %+v, want %q", rules, last.Refusal, want)
+		}
+		w.must(single("r", Caller{Address: "mallory"}, sayOp("0", text))) // in place of its own
+	}
+}

@@ -171,13 +171,14 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 	if m.state.most.Bytes > 0 {
 		most = max(m.state.most.Bytes, minFrameBytes) // events may take as much as what they are about
 	}
+	m.idle.limit(most)
 	m.mu.Lock()
 	for i := range frames {
 		f := &frames[i]
 		if skipFrames && i+1 < len(frames) && frames[i+1].Room == f.Room {
 			continue
 		}
-		ring := m.append(f, most)
+		ring := m.append(f)
 		at, ok := changed[f.Room]
 		if !ok {
 			at = len(p.Changed)
@@ -189,7 +190,7 @@ func (m *Machine) publish(p *Published, frames []RoomFrame) {
 	for i := range p.Changed {
 		slices.Sort(p.Changed[i].Moved)
 	}
-	m.idle.dropIdleFrames(m.state.now, most)
+	m.idle.dropIdleFrames(m.state.now)
 	m.view.Store(p.View)
 	m.mu.Unlock()
 	m.notify(p)
@@ -222,16 +223,19 @@ func (m *Machine) notify(p *Published) {
 	}
 }
 
-// append adds a frame to the ring of its session, and returns the ring. If all rings together have more than most
-// bytes, the ring keeps only its newest frames. If the session has ended, it closes and removes the ring.
-func (m *Machine) append(f *RoomFrame, most int) *Ring {
+// append adds a frame to the ring of its session, and returns the ring. If all rings together have too many bytes,
+// the ring may keep only its newest frames. If the session has ended, it closes and removes the ring.
+func (m *Machine) append(f *RoomFrame) *Ring {
 	r := m.rings[f.Room]
 	if r == nil {
 		r = newRing(f.Session, f.Floor)
 		m.rings[f.Room] = r
 	}
+	if r.holder = f.Holder; f.Ended {
+		r.end(f.Last)
+	}
 	r.append(f.Frame, m.state.now, f.sessionBytes, f.Ended)
-	if m.idle.bytes > most {
+	if m.idle.givesWay(r) {
 		r.dropBefore(m.state.now - readTime)
 	}
 	if f.Ended {

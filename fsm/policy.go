@@ -205,3 +205,12 @@ func (v *View) PolicyUse(rooms string) (used Totals, limited bool) {
 
 // PoliciesRev is the revision at which policies were last set, or tokens revoked.
 func (v *View) PoliciesRev() uint64 { return max(v.s.policiesRev, v.s.revokedRev) }
+
+// holderOf returns whose share a session's history takes in the memory of a node: that of the user who has opened it, or
+// else that of all rooms under its policy.
+func holderOf(s *Session, policy *policyRecord) string {
+	if s.Opener != "" || policy == nil {
+		return s.Opener
+	}
+	return policy.rooms
+}

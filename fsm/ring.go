@@ -1,10 +1,11 @@
 package fsm
 
 import (
-	"container/list"
 	"slices"
 	"sort"
 	"sync"
+
+	"conclave/internal/ledger"
 )
 
 // ringBytes is how much every ring may hold. A ring may hold more if a snapshot of its session is larger. While a
@@ -26,11 +27,11 @@ const (
 type Ring struct {
 	session string
 
-	place    *list.Element // among the rings that hold frames, nil if it has none; the machine's mu guards it
-	newestAt int64         // cluster time of the newest frame; likewise
-	size     int           // memory when the newest frame came; likewise
-	lasting  bool          // its session is persistent; likewise
-	isTail   bool          // place is in idleRings.tails; likewise
+	// The machine's mu guards these.
+	asRecent, asTail ledger.Entry[*Ring] // its place in the pools of idleRings; at most one is held
+	holder           string              // see RoomFrame.Holder
+	newestAt         int64               // cluster time of the newest frame
+	lasting          bool                // its session is persistent
 
 	mu       sync.RWMutex
 	slots    []slot // oldest first
@@ -42,6 +43,7 @@ type Ring struct {
 	activity activity
 	closed   bool
 	restored bool
+	last     *Session // as it has ended; nil before
 }
 
 // slot is a frame with the number of bytes that were appended before it, and the cluster time at which it came.
@@ -53,7 +55,11 @@ type slot struct {
 	changedBefore int64
 }
 
-func newRing(session string, floor uint64) *Ring { return &Ring{session: session, floor: floor} }
+func newRing(session string, floor uint64) *Ring {
+	r := &Ring{session: session, floor: floor}
+	r.asRecent.Value, r.asTail.Value = r, r
+	return r
+}
 
 // Session returns the id of the session.
 func (r *Ring) Session() string { return r.session }
@@ -131,6 +137,20 @@ func (r *Ring) Closed() (closed, restored bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return r.closed, r.restored
+}
+
+// Last returns the session as it has ended, or nil if it has not.
+func (r *Ring) Last() *Session {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.last
+}
+
+// end notes the last state of the session, before its last frame is appended.
+func (r *Ring) end(last *Session) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.last = last
 }
 
 // first returns the index of the first frame after a revision.

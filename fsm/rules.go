@@ -64,6 +64,8 @@ const (
 	keysCanLeak          = 5 // see Revoke.Leaked
 
 	sumsAreRemembered = 5 // the response to a repeated add has its value
+
+	keptCountsForSender = 5 // also if it takes the place of another sender's message
 )
 
 // has reports whether a rule is in force.

@@ -54,6 +54,11 @@ func Read(text []byte) (*Document, error) {
 		return nil, err
 	}
 	d.JSON = policy.Bytes()
+	if valid, err := access.Parse(d.JSON); err == nil {
+		for _, w := range valid.Warnings() {
+			d.Warnings = append(d.Warnings, Remark{Line: d.LineOf(w.Line), Text: w.Error()})
+		}
+	}
 	return d, nil
 }
 

@@ -57,11 +57,11 @@ func (p *programs) upgraded() bool {
 }
 
 // Upgrades keeps making a write that the last release's rules and the newest ones apply differently: only the newest
-// store the role of its author. Once the last nodes are being upgraded, it also tries to finish the upgrade.
+// remember the sum of an add. Once the last nodes are being upgraded, it also tries to finish the upgrade.
 func (k *Client) Upgrades(stop <-chan struct{}) {
 	k.caller.Token = &fsm.Token{Role: "server", Opens: true}
 	for i := 0; !stopped(stop); i++ {
-		k.Do(single(fmt.Sprint("annex", i/2), fsm.Operation{Kind: fsm.OpPut, Key: fmt.Sprint(i), Value: k.value()}))
+		k.Do(single(fmt.Sprint("annex", i/2), fsm.Operation{Kind: fsm.OpAdd, Key: fmt.Sprint(i), Value: []byte("1")}))
 		if _, p := k.anyServer(); p != nil && k.c.programs.upgraded() && k.rng.IntN(3) == 0 {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			_ = p.node.FinishUpgrade(ctx) // refused while a member is old

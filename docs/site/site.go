@@ -88,6 +88,7 @@ func serve(w http.ResponseWriter, r *http.Request, files map[string]*file) {
 	h.Set("Cache-Control", "no-cache") // browsers ask each time, so that the pages change with the node
 	h.Set("ETag", f.tag)
 	h.Add("Vary", "Accept-Encoding")
+	r.Header.Del("Range") // no page needs it, and a request for thousands of ranges takes a hundred times as long
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
 }
 

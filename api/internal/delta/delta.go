@@ -2,11 +2,13 @@
 //
 // It guarantees that applying a delta to the old text gives the new text, byte for byte. It never edits an object or
 // array that directly holds a number which a float64 would round, so clients that parse numbers to floats need no
-// special care. Its work is linear in the size of the values. Package watch calls it. It owns no goroutines.
+// special care. Its work is linear in the size of the values, and it gives up before that exceeds what the write
+// itself has cost. Package watch calls it. It owns no goroutines.
 package delta
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"conclave/fsm/jsontext"
@@ -15,60 +17,96 @@ import (
 // maxDepth is how many levels a delta descends. Each level reads its part of the text again.
 const maxDepth = 8
 
-// Between returns the delta that turns one compact JSON value into another, or nil if it would not be much shorter
-// than the new value.
+// What the steps of a comparison cost, in bytes of reading. It may cost workPerByte for each byte of both values, and
+// leastWork. That is about what a cluster spends on the write itself.
+const (
+	partWork    = 8   // listing a field or an item
+	indexWork   = 64  // putting an item into a map, or looking it up there
+	numberWork  = 256 // finding out whether a float64 has a number exactly
+	workPerByte = 6
+	leastWork   = 16 << 10
+)
+
+// Between returns the delta that turns one compact JSON value into another. It returns nil if that would not be much
+// shorter than the new value, or would take too long to find.
 func Between(old, value []byte) []byte {
-	if d := edit(old, value, maxDepth); len(d) <= len(value)*3/4 {
+	c := comparison{left: leastWork + workPerByte*(len(old)+len(value))}
+	if d := c.edit(old, value, maxDepth); c.left >= 0 && len(d) <= len(value)*3/4 {
 		return d
 	}
 	return nil
 }
 
-// part is a field of an object, or an item of an array, which has no name.
-type part struct{ name, value []byte }
+// comparison is the search for one delta. Once left is negative, its results mean nothing.
+type comparison struct{ left int }
+
+// spend reports whether the work may be done.
+func (c *comparison) spend(work int) bool {
+	c.left -= work
+	return c.left >= 0
+}
+
+// parts are the fields of an object, or the items of an array, which have no names. They have no pointers, which the
+// garbage collector would have to follow.
+type parts struct {
+	text []byte
+	list []part
+}
+
+type part struct{ nameFrom, nameTo, from, to int32 }
+
+func (p parts) name(i int) []byte  { return p.text[p.list[i].nameFrom:p.list[i].nameTo] }
+func (p parts) value(i int) []byte { return p.text[p.list[i].from:p.list[i].to] }
 
 // edit returns a delta that keeps some of an object or array, or nil if there is none.
-func edit(old, value []byte, depth int) []byte {
-	if depth == 0 || old[0] != value[0] {
+func (c *comparison) edit(old, value []byte, depth int) []byte {
+	if depth == 0 || old[0] != value[0] || old[0] != '{' && old[0] != '[' {
 		return nil
 	}
-	before, ok := editableParts(old)
+	before, ok := c.editableParts(old)
 	if !ok {
 		return nil
 	}
-	after, ok := editableParts(value)
+	after, ok := c.editableParts(value)
 	switch {
 	case !ok:
 		return nil
 	case value[0] == '{':
-		return editFields(before, after, depth)
+		return c.editFields(before, after, depth)
 	}
-	d := rebuildArray(before, after)
-	if len(before) == len(after) {
-		if inPlace := editItems(before, after, depth); len(inPlace) < len(d) {
-			return inPlace
+	d := c.rebuildArray(before, after)
+	if len(before.list) == len(after.list) && c.left >= 0 {
+		// If this runs out of work, d is still right.
+		attempt := *c
+		if inPlace := attempt.editItems(before, after, depth, len(d)); inPlace != nil && attempt.left >= 0 {
+			d = inPlace
 		}
+		c.left = max(attempt.left, 0)
 	}
 	return d
 }
 
-// editableParts splits an object or array. ok is false for other values, and if a part is a number that a float64
-// would round.
-func editableParts(text []byte) (parts []part, ok bool) {
-	exact := true
+// editableParts splits an object or array. ok is false if a part is a number that a float64 would round.
+func (c *comparison) editableParts(text []byte) (_ parts, ok bool) {
+	if !c.spend(len(text)) {
+		return parts{}, false
+	}
+	const usualPart = 16 // bytes
+	list, exact := make([]part, 0, min(bytes.Count(text, []byte(","))+1, len(text)/usualPart+8)), true
 	ok = jsontext.EachPart(text, func(name, value jsontext.Span, _ bool) {
-		parts = append(parts, part{name.Of(text), value.Of(text)})
-		exact = exact && !wouldRound(value.Of(text))
+		if exact = exact && c.spend(partWork) && !c.wouldRound(value.Of(text)); exact {
+			list = append(list, part{int32(name.From), int32(name.To), int32(value.From), int32(value.To)})
+		}
 	})
-	return parts, ok && exact
+	return parts{text, list}, ok && exact
 }
 
-func wouldRound(value []byte) bool {
+func (c *comparison) wouldRound(value []byte) bool {
 	if jsontext.Type(value) != "number" || len(value) <= 15 && !bytes.ContainsAny(value, "eE") {
 		return false
 	}
 	const longestFloat = 32 // longer numbers are exact only by padding, and are slow to parse
-	if len(value) > longestFloat {
+	if len(value) > longestFloat || !c.spend(numberWork) {
 		return true
 	}
 	f, err := strconv.ParseFloat(string(value), 64)
@@ -76,8 +114,8 @@ func wouldRound(value []byte) bool {
 }
 
 // appendChange appends the shorter of an edit and a replacement.
-func appendChange(b, old, value []byte, depth int) []byte {
-	if d := edit(old, value, depth-1); d != nil && len(d) < len(value) {
+func (c *comparison) appendChange(b, old, value []byte, depth int) []byte {
+	if d := c.edit(old, value, depth-1); d != nil && len(d) < len(value) {
 		return append(b, d...)
 	}
 	return appendReplacement(b, value)
@@ -95,25 +133,29 @@ func appendName(b, quoted []byte) []byte {
 
 // editFields returns the delta of an object. It returns nil if a field has moved or its name is spelt differently,
 // because a delta can only remove fields, change them in place and append new ones.
-func editFields(before, after []part, depth int) []byte {
-	b := []byte{'{'}
+func (c *comparison) editFields(before, after parts, depth int) []byte {
+	b, next := []byte{'{'}, 0
 	removed := map[string]bool{}
-	for _, old := range before {
-		if len(after) == 0 || !bytes.Equal(old.name, after[0].name) {
-			removed[unquoted(old.name)] = true
-			b = append(appendName(b, old.name), "[]"...)
+	for i := range before.list {
+		name := before.name(i)
+		if next == len(after.list) || !bytes.Equal(name, after.name(next)) {
+			if !c.spend(indexWork) {
+				return nil
+			}
+			removed[unquoted(name)] = true
+			b = append(appendName(b, name), "[]"...)
 			continue
 		}
-		if value := after[0].value; !bytes.Equal(old.value, value) {
-			b = appendChange(appendName(b, old.name), old.value, value, depth)
+		if !bytes.Equal(before.value(i), after.value(next)) {
+			b = c.appendChange(appendName(b, name), before.value(i), after.value(next), depth)
 		}
-		after = after[1:]
+		next++
 	}
-	for _, added := range after {
-		if removed[unquoted(added.name)] {
+	for ; next < len(after.list); next++ {
+		if len(removed) > 0 && (!c.spend(indexWork) || removed[unquoted(after.name(next))]) {
 			return nil
 		}
-		b = appendReplacement(appendName(b, added.name), added.value)
+		b = appendReplacement(appendName(b, after.name(next)), after.value(next))
 	}
 	return append(b, '}')
 }
@@ -123,45 +165,80 @@ func unquoted(name []byte) string {
 	return string(text)
 }
 
-// editItems returns the delta that changes the items of an array in place. Both arrays have the same length.
-func editItems(before, after []part, depth int) []byte {
+// editItems returns the delta that changes the items of an array in place, or nil if it would not have fewer than most
+// bytes. Both arrays have the same length.
+func (c *comparison) editItems(before, after parts, depth, most int) []byte {
 	b := []byte{'{'}
-	for i, old := range before {
-		if !bytes.Equal(old.value, after[i].value) {
-			b = appendChange(appendName(b, []byte(`"`+strconv.Itoa(i)+`"`)), old.value, after[i].value, depth)
+	for i := 0; i < len(before.list) && len(b) < most; i++ {
+		if !bytes.Equal(before.value(i), after.value(i)) {
+			b = c.appendChange(appendName(b, []byte(`"`+strconv.Itoa(i)+`"`)), before.value(i), after.value(i), depth)
 		}
+	}
+	if len(b)+1 >= most {
+		return nil
 	}
 	return append(b, '}')
 }
 
 // rebuildArray returns the delta that makes an array of ranges of the old one, and of new items between them.
-func rebuildArray(before, after []part) []byte {
-	index := make(map[string]int, len(before))
-	for i := len(before) - 1; i >= 0; i-- {
-		index[string(before[i].value)] = i
+func (c *comparison) rebuildArray(before, after parts) []byte {
+	old, next, end := finder{items: before, c: c}, 0, len(after.list)
+	continues := func(at int) bool {
+		return at < len(before.list) && next < end && bytes.Equal(before.value(at), after.value(next))
 	}
 	b := []byte{'['}
-	for from := 0; ; b = append(b, ',') {
-		if len(after) > 0 && (from == len(before) || !bytes.Equal(before[from].value, after[0].value)) {
-			from = index[string(after[0].value)] // 0 for a new item, which gives an empty range
+	for from := 0; c.left >= 0; b = append(b, ',') {
+		if next < end && !continues(from) {
+			from = max(old.find(after.value(next)), 0) // 0 for a new item, which gives an empty range
 		}
 		to := from
-		for to < len(before) && len(after) > 0 && bytes.Equal(before[to].value, after[0].value) {
-			to, after = to+1, after[1:]
+		for continues(to) {
+			to, next = to+1, next+1
 		}
 		b = append(strconv.AppendInt(b, int64(from), 10), ',')
 		b = append(strconv.AppendInt(b, int64(to), 10), ',', '[')
-		for n := 0; len(after) > 0; n, after = n+1, after[1:] {
-			if _, known := index[string(after[0].value)]; known {
-				break
-			}
+		for n := 0; next < end && old.find(after.value(next)) < 0; n, next = n+1, next+1 {
 			if n > 0 {
 				b = append(b, ',')
 			}
-			b = append(b, after[0].value...)
+			b = append(b, after.value(next)...)
 		}
-		if b, from = append(b, ']'), to; len(after) == 0 {
+		if b, from = append(b, ']'), to; next == end {
 			return append(b, ']')
 		}
 	}
+	return nil
+}
+
+// finder finds the first item with a text. Most writes change a few items, for which searching is cheaper than a map.
+type finder struct {
+	items    parts
+	c        *comparison
+	searches int
+	index    map[string]int
+}
+
+// find returns -1 if there is no such item, or no work left to find it.
+func (f *finder) find(value []byte) int {
+	const mostSearches = 8
+	n := len(f.items.list)
+	if f.searches++; f.searches <= mostSearches {
+		for i := range n {
+			if bytes.Equal(f.items.value(i), value) {
+				return i
+			}
+		}
+		return -1
+	}
+	if f.index == nil && f.c.spend(n*indexWork) {
+		text := string(f.items.text)
+		f.index = make(map[string]int, n)
+		for i, p := range slices.Backward(f.items.list) {
+			f.index[text[p.from:p.to]] = i
+		}
+	}
+	if i, ok := f.index[string(value)]; f.c.spend(indexWork) && ok {
+		return i
+	}
+	return -1
 }

@@ -116,8 +116,9 @@ func TestBetween_givesTheNewTextByteForByte(t *testing.T) {
 			for range rapid.IntRange(1, 3).Draw(t, "edits") {
 				v = v.edited(t)
 			}
-			d := edit([]byte(old), []byte(v.String()), maxDepth)
-			if d == nil {
+			c := comparison{left: rapid.SampledFrom([]int{500, 2000, 1 << 20, 1 << 20}).Draw(t, "work")}
+			d := c.edit([]byte(old), []byte(v.String()), maxDepth)
+			if d == nil || c.left < 0 {
 				continue
 			}
 			deltas++
@@ -128,5 +129,57 @@ func TestBetween_givesTheNewTextByteForByte(t *testing.T) {
 	})
 	if deltas < 50 {
 		t.Errorf("only %d changes had a delta", deltas)
+	}
+}
+
+// list returns an array of n items.
+func list(n int, item func(i int) string) string {
+	items := make([]string, n)
+	for i := range items {
+		items[i] = item(i)
+	}
+	return "[" + strings.Join(items, ",") + "]"
+}
+
+func nested(depth int, inner string) string {
+	return strings.Repeat(`{"a":`, depth) + inner + strings.Repeat("}", depth)
+}
+
+func number(i int) string { return fmt.Sprint(i) }
+
+func message(i int) string {
+	return fmt.Sprintf(`{"from":"ada","text":"message %d","at":%d}`, i, 1700000000000+i)
+}
+
+// largeWrites are changes of values of about 60 kB. Those that apps make have a delta.
+var largeWrites = []struct {
+	what, old, value string
+	hasDelta         bool
+}{
+	{"an appended number", list(12_000, number), list(12_001, number), true},
+	{"a capped list", list(1000, message), list(1000, func(i int) string { return message(i + 1) }), true},
+	{"a list in an object", nested(2, list(1000, message)), nested(2, list(1001, message)), true},
+	{"many new messages", list(1000, message), list(1100, message), true},
+	{"shuffled numbers", list(12_000, number), list(12_000, func(i int) string { return number(i * 7 % 12_000) }), false},
+	{"exponents", list(16_000, func(int) string { return "1e1" }), list(16_001, func(int) string { return "1e1" }), false},
+	{"deep nesting", nested(7, list(12_000, number)), nested(7, list(12_001, number)), false},
+}
+
+func TestBetween_givesUpOnWhatCostsMoreThanTheWrite(t *testing.T) {
+	for _, w := range largeWrites {
+		if d := Between([]byte(w.old), []byte(w.value)); (d != nil) != w.hasDelta {
+			t.Errorf("%s: got a delta of %d bytes", w.what, len(d))
+		}
+	}
+}
+
+func BenchmarkBetween(b *testing.B) {
+	for _, w := range largeWrites {
+		b.Run(w.what, func(b *testing.B) {
+			old, value := []byte(w.old), []byte(w.value)
+			for b.Loop() {
+				Between(old, value)
+			}
+		})
 	}
 }

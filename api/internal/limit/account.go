@@ -4,7 +4,6 @@ import (
 	"maps"
 	"net/netip"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -26,21 +25,18 @@ const (
 type account struct {
 	used [resources]int                 // places that it has, or bytes that it has or waits for
 	free [resources]*semaphore.Weighted // its part of a budget; nil before it is needed
-	busy time.Duration                  // until when its requests take its share of the processors
 }
 
-// accounts has the accounts of the addresses that use something. Its mutex also guards the places, the budgets and the
-// throttle, which draw on them.
+// accounts has the accounts of the addresses that use something. Its mutex also guards the places and the budgets, which
+// draw on them.
 type accounts struct {
-	clock func() time.Duration
-
 	mu        sync.Mutex
 	byAddress map[netip.Addr]*account
 	sweepAt   int // the number of accounts at which unused ones are dropped
 }
 
-func newAccounts(clock func() time.Duration) *accounts {
-	return &accounts{clock: clock, byAddress: make(map[netip.Addr]*account)}
+func newAccounts() *accounts {
+	return &accounts{byAddress: make(map[netip.Addr]*account)}
 }
 
 // of returns the account of an address. Callers hold mu, and must not keep an account that uses nothing.
@@ -49,9 +45,8 @@ func (t *accounts) of(addr netip.Addr) *account {
 		return a
 	}
 	if len(t.byAddress) >= t.sweepAt {
-		now := t.clock()
 		maps.DeleteFunc(t.byAddress, func(_ netip.Addr, a *account) bool {
-			return a.used == [resources]int{} && a.busy <= now
+			return a.used == [resources]int{}
 		})
 		t.sweepAt = 2*len(t.byAddress) + 1024
 	}

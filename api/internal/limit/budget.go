@@ -47,6 +47,7 @@ func (b *Budget) Take(ctx context.Context, who netip.Addr, n int) *wire.Error {
 	if hasShare && b.node.TryAcquire(int64(n)) {
 		return nil // the usual case needs no timer
 	}
+	defer StopwatchOf(ctx).Waited(time.Now())
 	ctx, cancel := context.WithTimeout(ctx, b.Wait)
 	defer cancel()
 	if hasShare || share.Acquire(ctx, int64(n)) == nil {
@@ -101,10 +102,11 @@ const LargeText = 8 << 10
 // large texts at the same time. Otherwise all goroutines of the node, also those that write the log, would wait for a
 // processor behind hundreds of others. A separate process for parsing would have to copy each view, and a rate for each
 // address would hit a school class.
-func (s *Limits) ParseTurn(bytes int) (done func()) {
+func (s *Limits) ParseTurn(bytes int, w *Stopwatch) (done func()) {
 	if bytes < LargeText {
 		return func() {}
 	}
+	defer w.Waited(time.Now())
 	s.Parsing <- struct{}{}
 	return func() { <-s.Parsing }
 }

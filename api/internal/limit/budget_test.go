@@ -14,7 +14,7 @@ func TestBudget_Take(t *testing.T) {
 	ada, bob := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
 	const all = 2 * protocol.MaxBodyBytes // of the node, and of each caller
 	smallest := func() *Budget {
-		return newBudget(newAccounts(func() time.Duration { return 0 }), answerMemory, "answer_bytes", all)
+		return newBudget(newAccounts(), answerMemory, "answer_bytes", all)
 	}
 	t.Run("a caller that has gone gets no place, so that nobody makes its answer", func(t *testing.T) {
 		b := smallest()

@@ -3,7 +3,8 @@
 // behind proxies.
 //
 // It guarantees that no single client can take all of a resource, and that its own tables are bounded. It must never
-// look at what a request means: the packages above it say what to charge. It owns no goroutine.
+// look at what a request means: the packages above it say what to charge. It owns no goroutine, but a timer
+// that measures whether the node is saturated.
 package limit
 
 import (
@@ -45,11 +46,10 @@ type Limits struct {
 
 // New returns limits of which nothing is used yet.
 func New(cfg Config, m *metrics.Set) *Limits {
-	accounts := newAccounts(MonotonicClock())
+	accounts := newAccounts()
 	l := &Limits{
 		Meter:     NewMeter(cfg.Clock, m.Refused),
-		Throttle:  newThrottle(accounts, cfg.AddressShare),
-		Turnstile: newTurnstile(),
+		Throttle:  newThrottle(MonotonicClock(), cfg.AddressShare, m.ClientSeconds),
 		Requests:  newBudget(accounts, requestMemory, "request_bytes", cfg.RequestBytes),
 		Answers:   newBudget(accounts, answerMemory, "answer_bytes", cfg.RequestBytes),
 		cfg:       cfg,
@@ -58,6 +58,7 @@ func New(cfg Config, m *metrics.Set) *Limits {
 		readQuota: Quota{PerS: cfg.BytesOutPerS, Burst: burstBytesOutFor * cfg.BytesOutPerS},
 		Parsing:   make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 	}
+	l.Turnstile = newTurnstile(l.Throttle)
 	l.Conns = l.NewPlaces(httpConns, "http", cfg.MaxConnections, cfg.AddressShare)
 	return l
 }

@@ -33,6 +33,10 @@ type Set struct {
 	batches    *prometheus.CounterVec   // by status; a batch is repeated when it is sent again to a new leader
 	commands   prometheus.Counter       // divided by applied batches: how many commands share one
 
+	ClientSeconds prometheus.Counter     // see limit.Throttle
+	costs         prometheus.Counter     // of applied commands
+	Evicted       *prometheus.CounterVec // connections, by the pool of the ledger
+
 	Load  LoadTable // the heaviest rooms, users and addresses
 	Chart ChartLog
 }
@@ -92,6 +96,12 @@ func New(certificates map[string]func() time.Time) *Set {
 		batches: counter("conclave_batches_total",
 			"Batches of commands in the log: applied, or why they were not.", "status"),
 		commands: counter("conclave_commands_total", "Commands applied, from all nodes.").WithLabelValues(),
+		ClientSeconds: counter("conclave_client_work_seconds_total",
+			"Time that this node has charged to callers for requests, responses and events, without waits.").WithLabelValues(),
+		costs: counter("conclave_command_work_bytes_total",
+			"Work of the commands applied, from all nodes, as work_per_s counts it.").WithLabelValues(),
+		Evicted: counter("conclave_connections_evicted_total",
+			"Connections closed because their caller held the most of a full pool: tallies, or behind (unread events).", "pool"),
 	}
 	// These exist from the start, at 0. Otherwise Prometheus would miss the first event.
 	for code := range wire.Codes {
@@ -104,6 +114,8 @@ func New(certificates map[string]func() time.Time) *Set {
 		m.Resets.WithLabelValues(string(why))
 	}
 	m.verbs.WithLabelValues("hello")
+	m.Evicted.WithLabelValues("tallies")
+	m.Evicted.WithLabelValues("behind")
 	return m
 }
 
@@ -120,6 +132,11 @@ func (m *Set) Observe(p *fsm.Published) {
 		case fsm.BatchApplied:
 			status = "applied"
 			m.commands.Add(float64(len(b.Results)))
+			cost := 0
+			for i := range b.Results {
+				cost += b.Results[i].Cost
+			}
+			m.costs.Add(float64(cost))
 		case fsm.BatchRepeated:
 			status = "repeated"
 		case fsm.BatchGap:

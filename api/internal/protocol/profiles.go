@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"conclave/access"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -19,7 +20,23 @@ type Profile struct {
 	// lasting session ends: 0 for 90 days, or Never.
 	Lasting bool
 	Silence time.Duration
+
+	lingersByDefault bool // see LingerUnder
 }
+
+const defaultLinger = 5 * time.Minute
+
+// LingerUnder returns how long sessions linger under some rules. The profile large, and those made from it, have no
+// Linger of their own. Up to rules 4 that meant none, and all nodes of a cluster must agree on it.
+func (p Profile) LingerUnder(rules int) time.Duration {
+	if p.lingersByDefault && p.Linger == 0 && rules > fsm.FourthRules {
+		return defaultLinger
+	}
+	return p.Linger
+}
+
+// SetLinger sets Linger, so that 0 too means what it says under all rules.
+func (p *Profile) SetLinger(d time.Duration) { p.Linger, p.lingersByDefault = d, false }
 
 // Limits are the members of a profile's Limits by their names in the protocol, with their largest values.
 // Commands, snapshots and replicas must be able to carry these. The smallest value is 1; zero does not
@@ -111,11 +128,11 @@ const StandardProfile = "standard"
 var Builtin = map[string]Profile{
 	StandardProfile: {
 		Limits: wire.Limits{
-			ValueBytes: 64 << 10, KeysPerStore: 1_000, Stores: 32, SessionBytes: 1 << 20,
+			ValueBytes: 64 << 10, KeysPerStore: 1_000, Stores: 32, SessionBytes: access.StandardSessionBytes,
 			Peers: 2_500, PeerDataBytes: 4 << 10, MessageBytes: 4 << 10,
 			Locks: 1_000, LockWaiters: 1_000, WritesPerS: 100, WritesBurst: 200,
 		},
-		Grace: 15 * time.Second, Linger: 5 * time.Minute,
+		Grace: 15 * time.Second, Linger: defaultLinger,
 	},
 	"100ms": {
 		Limits: wire.Limits{
@@ -147,7 +164,7 @@ var Builtin = map[string]Profile{
 			Peers: 20_000, PeerDataBytes: 16 << 10, MessageBytes: 64 << 10,
 			Locks: 10_000, LockWaiters: 10_000, WritesPerS: 1_000, WritesBurst: 2_000,
 		},
-		Grace: 15 * time.Second,
+		Grace: 15 * time.Second, lingersByDefault: true,
 	},
 }
 

@@ -2,25 +2,25 @@
 // sessions have ended, who was in them, and what their webhooks answered.
 //
 // It guarantees that recording never blocks: if its queue is full, the record is left out. Its memory is bounded, and
-// the records that were touched longest ago give way. Nothing here is replicated or survives a restart, so no decision
-// may rest on it. Package service reports refusals, the node reports publications, and package rooms reads. It owns one
-// goroutine, Run.
+// the oldest records of whoever holds the most give way. Nothing here is replicated or survives a restart, so no
+// decision may rest on it. Package service reports refusals, the node reports publications, and package rooms reads. It
+// owns one goroutine, Run.
 package recent
 
 import (
-	"container/list"
 	"sync"
+	"sync/atomic"
 
 	"conclave/fsm"
+	"conclave/internal/ledger"
 )
 
 const (
 	// queued is how many refusals and publications may wait for Run.
 	queued = 1024
 
-	// The bounds of the two kinds of records. They are apart, so that a flood of refusals pushes out no session.
-	refusalBytes = 8 << 20
-	sessionBytes = 24 << 20
+	// queuedBytes bounds the refused commands that wait.
+	queuedBytes = 4 << 20
 
 	// KeptFor is how long a record is shown, in ms.
 	KeptFor = 24 * 3_600_000
@@ -32,16 +32,19 @@ type Records struct {
 	wall  func() int64 // Unix ms
 	queue chan func()  // each runs with mu held
 
+	waiting atomic.Int64 // bytes of the commands in queue
+
+	// The two kinds of records have separate pools, so that a flood of refusals pushes out no session.
 	mu       sync.Mutex
-	refusals bounded[*refusals] // by room
-	sessions bounded[*session]  // by id
+	refusals *bounded[*refusals] // by room
+	sessions *bounded[*session]  // by id
 }
 
 // New returns the empty records of a node. The caller must run Run, and pass the node's publications to Observe.
 func New(node string, wall func() int64) *Records {
 	return &Records{
 		node: node, wall: wall, queue: make(chan func(), queued),
-		refusals: bounded[*refusals]{most: refusalBytes}, sessions: bounded[*session]{most: sessionBytes},
+		refusals: newBounded[*refusals](ledger.RefusalBytes), sessions: newBounded[*session](ledger.SessionBytes),
 	}
 }
 
@@ -59,10 +62,12 @@ func (r *Records) Run(stop <-chan struct{}) {
 	}
 }
 
-func (r *Records) enqueue(record func()) {
+func (r *Records) enqueue(record func()) bool {
 	select {
 	case r.queue <- record:
+		return true
 	default:
+		return false
 	}
 }
 
@@ -82,50 +87,44 @@ func (r *Records) Observe(p *fsm.Published) {
 	}
 }
 
-// bounded is a map that drops the values that were used longest ago, while all together have more than most bytes.
+// bounded is a map whose values are in a pool of the ledger.
 type bounded[V interface{ bytes() int }] struct {
-	most, used int
-	items      map[string]*list.Element
-	order      list.List // of *item[V], the last used first
+	items map[string]*item[V]
+	pool  ledger.Pool[*item[V]]
 }
 
 type item[V any] struct {
 	key   string
 	value V
-	bytes int
+	entry ledger.Entry[*item[V]]
+}
+
+func newBounded[V interface{ bytes() int }](most int) *bounded[V] {
+	return &bounded[V]{items: map[string]*item[V]{}, pool: ledger.Pool[*item[V]]{Max: most, History: true}}
 }
 
 func (b *bounded[V]) get(key string) (value V, ok bool) {
-	e, ok := b.items[key]
+	it, ok := b.items[key]
 	if ok {
-		value = e.Value.(*item[V]).value
+		value = it.value
 	}
 	return value, ok
 }
 
-// set stores a value, or notes that it has changed.
-func (b *bounded[V]) set(key string, value V) {
-	if b.items == nil {
-		b.items = map[string]*list.Element{}
+// set stores a value that takes the share of a holder, or notes that it has changed.
+func (b *bounded[V]) set(key, holder string, value V) {
+	it := b.items[key]
+	if it == nil {
+		it = &item[V]{key: key}
+		it.entry.Value, b.items[key] = it, it
 	}
-	if e, ok := b.items[key]; ok {
-		b.remove(e)
-	}
-	added := &item[V]{key, value, value.bytes() + len(key)}
-	b.items[key], b.used = b.order.PushFront(added), b.used+added.bytes
-	for b.used > b.most {
-		b.remove(b.order.Back())
-	}
-}
-
-func (b *bounded[V]) remove(e *list.Element) {
-	removed := b.order.Remove(e).(*item[V])
-	b.used -= removed.bytes
-	delete(b.items, removed.key)
+	it.value = value
+	b.pool.Reserve(&it.entry, holder, ledger.EntryBytes+len(holder)+len(key)+value.bytes(), func(old *item[V]) {
+		delete(b.items, old.key)
+	})
 }
 
 // all yields the values, the last used first.
 func (b *bounded[V]) all(yield func(V) bool) {
-	for e := b.order.Front(); e != nil && yield(e.Value.(*item[V]).value); e = e.Next() {
-	}
+	b.pool.All(func(it *item[V]) bool { return yield(it.value) })
 }

@@ -8,12 +8,13 @@ import (
 
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/ledger"
 )
 
 func newRecords() *Records { return New("n1", func() int64 { return KeptFor }) }
 
-func refusalBy(user string, n int) refusal {
-	return refusal{wire.RefusedWrite{User: user, Do: "put", Key: fmt.Sprint(strings.Repeat("k", 200), n)}, 1, 1}
+func refusalBy(user string, n int) *refusal {
+	return &refusal{wire.RefusedWrite{User: user, Do: "put", Key: fmt.Sprint(strings.Repeat("k", 200), n)}, 1, 1, user}
 }
 
 func TestRecords_NeverBlockWhoeverReports(t *testing.T) {
@@ -53,12 +54,41 @@ func TestRecords_AreBoundedInMemory(t *testing.T) {
 		room := fmt.Sprint("room", n/(1+n%3))
 		r.noteRefusal(room, refusalBy(fmt.Sprint("user", n), n))
 		left := &fsm.Event{Type: fsm.EventPeer, State: "left", Peer: &fsm.Peer{User: fmt.Sprint("user", n)}}
-		r.noteDepartures(&fsm.RoomFrame{Room: room, Session: room, Frame: &fsm.Frame{Events: []*fsm.Event{left}}})
+		r.noteDepartures(&fsm.RoomFrame{Room: room, Session: room, Holder: room, Frame: &fsm.Frame{Events: []*fsm.Event{left}}})
 	}
-	if live, most := liveHeap()-before, refusalBytes+sessionBytes; live > most*3/2 {
+	if live, most := liveHeap()-before, ledger.RefusalBytes+ledger.SessionBytes; live > most {
 		t.Errorf("%d bytes of heap, for a bound of %d", live, most)
 	}
 	if r.Refusals("room0") != nil || r.Refusals("room59997") == nil {
 		t.Error("the oldest must give way to the newest")
+	}
+}
+
+func TestRefusals_TakeNoMoreMemoryThanIsCounted(t *testing.T) {
+	for _, perRoom := range []int{1, 3, 20, 100} {
+		before, r := liveHeap(), newRecords()
+		for n := range 30_000 {
+			r.noteRefusal(fmt.Sprint("room", n/perRoom), refusalBy(fmt.Sprint("user", n/20), n))
+		}
+		if live := liveHeap() - before; live > r.refusals.pool.Used() {
+			t.Errorf("with %d in each room, %d bytes of heap count as %d", perRoom, live, r.refusals.pool.Used())
+		}
+	}
+}
+
+func TestRecords_OneCallerDoesNotPushOutThoseOfOtherRooms(t *testing.T) {
+	r := newRecords()
+	note := func(who, room string) {
+		r.noteRefusal(room, refusalBy(who, 0))
+		left := &fsm.Event{Type: fsm.EventPeer, State: "left", Peer: &fsm.Peer{User: who}}
+		r.noteDepartures(&fsm.RoomFrame{Room: room, Session: room, Holder: who, Frame: &fsm.Frame{Events: []*fsm.Event{left}}})
+	}
+	note("ada", "quiet")
+	for n := range 40_000 {
+		note("mallory", fmt.Sprint(n))
+	}
+	_, quiet := r.sessions.get("quiet")
+	if _, first := r.sessions.get("0"); !quiet || first || r.Refusals("quiet") == nil || r.Refusals("0") != nil {
+		t.Error("the records of whoever holds the most must give way, and only those")
 	}
 }

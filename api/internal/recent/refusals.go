@@ -18,7 +18,7 @@ const (
 
 // refusals are those of one room, oldest first.
 type refusals struct {
-	list []refusal
+	list []*refusal // pointers, because a list of values would keep the memory of those that it has dropped
 	size int
 }
 
@@ -26,13 +26,21 @@ type refusal struct {
 	wire.RefusedWrite // without At and Count, so that it equals its repetitions
 	at                int64
 	count             int
+	caller            string // see fsm.Caller.Address
 }
 
-func (r *refusals) bytes() int { return 200 + r.size }
+func (r *refusals) bytes() int { return 100 + 8*cap(r.list) + r.size }
 
 func (r *refusal) bytes() int {
-	return 400 + len(r.Session) + len(r.User) + len(r.Peer) + len(r.Name) + len(r.Role) + len(r.Store) + len(r.Key) +
-		len(r.Topic) + len(r.Message) + len(r.Why)
+	n := 400 + len(r.caller)
+	for _, text := range textsOf(&r.RefusedWrite) {
+		n += len(*text) * 9 / 8 // the allocator rounds up
+	}
+	return n
+}
+
+func textsOf(w *wire.RefusedWrite) [10]*string {
+	return [...]*string{&w.Session, &w.User, &w.Peer, &w.Name, &w.Role, &w.Store, &w.Key, &w.Topic, &w.Message, &w.Why}
 }
 
 // Refused notes a refused command. v is the node's view at that time, by which the policy is asked for its reason.
@@ -40,16 +48,19 @@ func (r *Records) Refused(v *fsm.View, c *fsm.Command, err error) {
 	if len(r.queue) > queued/2 { // the other half is for sessions
 		return
 	}
-	at := r.wall()
-	r.enqueue(func() {
+	at, size := r.wall(), int64(c.Size())
+	if r.waiting.Add(size) > queuedBytes || !r.enqueue(func() {
+		r.waiting.Add(-size)
 		if w := describe(v, c, protocol.WireError(err)); w.Do != "" {
 			w.Node = r.node
-			r.noteRefusal(strings.Clone(c.Room), refusal{w, at, 1})
+			r.noteRefusal(strings.Clone(c.Room), &refusal{w, at, 1, strings.Clone(c.Caller.Address)})
 		}
-	})
+	}) {
+		r.waiting.Add(-size)
+	}
 }
 
-func (r *Records) noteRefusal(room string, added refusal) {
+func (r *Records) noteRefusal(room string, added *refusal) {
 	all, ok := r.refusals.get(room)
 	if !ok {
 		all = new(refusals)
@@ -68,14 +79,26 @@ func (r *Records) noteRefusal(room string, added refusal) {
 	case theirs >= refusalsOfCaller:
 		drop = oldest
 	case len(all.list) >= refusalsOfRoom:
-		drop = 0
+		holder := all.holder()
+		drop = slices.IndexFunc(all.list, func(no *refusal) bool { return no.caller == holder })
 	}
 	if drop >= 0 {
 		all.size -= all.list[drop].bytes()
 		all.list = slices.Delete(all.list, drop, drop+1)
 	}
 	all.list, all.size = append(all.list, added), all.size+added.bytes()
-	r.refusals.set(room, all)
+	r.refusals.set(room, all.holder(), all)
+}
+
+// holder returns the caller with the most of these refusals.
+func (r *refusals) holder() (most string) {
+	counts := map[string]int{}
+	for _, no := range r.list {
+		if counts[no.caller]++; counts[no.caller] > counts[most] {
+			most = no.caller
+		}
+	}
+	return most
 }
 
 // Refusals returns the writes to a room that this node has refused, oldest first.
@@ -84,7 +107,7 @@ func (r *Records) Refusals(room string) (writes []wire.RefusedWrite) {
 	defer r.mu.Unlock()
 	all, _ := r.refusals.get(room)
 	for i := 0; all != nil && i < len(all.list); i++ {
-		if no := all.list[i]; no.at > r.wall()-KeptFor {
+		if no := *all.list[i]; no.at > r.wall()-KeptFor {
 			no.At, no.Count = protocol.FormatTime(no.at), no.count
 			writes = append(writes, no.RefusedWrite)
 		}
@@ -118,7 +141,7 @@ func describe(v *fsm.View, c *fsm.Command, e *wire.Error) wire.RefusedWrite {
 	if e.Code == wire.Forbidden {
 		w.Why = v.WhyRefused(c.Room, &c.Caller, detail("action"), detail("reason"), w.Store, w.Key+w.Topic)
 	}
-	for _, text := range []*string{&w.User, &w.Peer, &w.Store, &w.Key, &w.Topic} {
+	for _, text := range textsOf(&w) {
 		*text = strings.Clone(*text) // it may be a part of a large request
 	}
 	return w

@@ -17,6 +17,7 @@ const usersOfSession = 1000
 // session is a session from which somebody has left, or that has ended.
 type session struct {
 	room, id  string
+	holder    string // see fsm.RoomFrame
 	startedAt int64
 	touchedAt int64                // of its last departure, or of its end
 	users     map[string]fsm.Visit // by userOf
@@ -52,7 +53,7 @@ func (s *session) visit(p *fsm.Peer, until int64) {
 func (r *Records) noteDepartures(f *fsm.RoomFrame) {
 	s, ok := r.sessions.get(f.Session)
 	if !ok {
-		s = &session{room: f.Room, id: f.Session, users: map[string]fsm.Visit{}}
+		s = &session{room: f.Room, id: f.Session, holder: f.Holder, users: map[string]fsm.Visit{}}
 	}
 	for _, e := range f.Frame.Events {
 		switch s.touchedAt = e.At; {
@@ -66,7 +67,7 @@ func (r *Records) noteDepartures(f *fsm.RoomFrame) {
 			})
 		}
 	}
-	r.sessions.set(s.id, s)
+	r.sessions.set(s.id, s.holder, s)
 }
 
 func (r *Records) noteResults(results []fsm.ResultFate) {
@@ -76,7 +77,7 @@ func (r *Records) noteResults(results []fsm.ResultFate) {
 				s.results = map[string]fsm.ResultFate{}
 			}
 			s.results[result.Webhook] = result
-			r.sessions.set(s.id, s)
+			r.sessions.set(s.id, s.holder, s)
 		}
 	}
 }

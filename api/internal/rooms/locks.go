@@ -119,6 +119,7 @@ func encodeHeld(sess *fsm.Session, held fsm.LeaseRef, ttl, left int64) []byte {
 func (s *Handlers) awaitGrant(
 	req *http.Request, w *service.Wait, cmd *fsm.Command, r *fsm.Result,
 ) (fence uint64, undo bool, _ error) {
+	defer limit.StopwatchOf(req.Context()).Waited(time.Now())
 	ended := make(chan fsm.WaitEnd, 1)
 	w.Queued(cmd.Caller.LockOwner(), r.Session, r.Waiter, func(g fsm.WaitEnd) { ended <- g })
 	// Cluster time stops while there is no leader, so the wait needs a bound here too.

@@ -1,8 +1,10 @@
 package rooms
 
 import (
+	"iter"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,6 +35,7 @@ type eventStream struct {
 	ctl     *http.ResponseController
 	wakeups chan struct{} // has an item when there may be something to send
 	stop    chan struct{} // closed by drain
+	work    limit.Stopwatch
 
 	mu        sync.Mutex
 	lastWrite int64 // Unix ms; when the last frame with a revision was sent
@@ -82,9 +85,13 @@ func (s *Handlers) ServeEvents(c *gin.Context) {
 	defer s.hub.Remove(e, from)
 	web.BeginEvents(c.Writer)
 	e.stream = s.hub.NewStream(room, e, &e.inbox, in.Remote, by)
-	defer e.stream.Watch(nil)
+	e.stream.Work = &e.work
+	e.stream.SetOptions(watch.Options{}, e)
+	defer e.stream.Close()
+	e.work.Start()
 	// An error means that the reader is gone or too slow. There is nobody to tell.
-	if err := e.begin(fs, last); err == nil {
+	err = e.begin(fs, last)
+	if s.limits.Throttle.Request(from, by.Address, e.work.Lap(), 0); err == nil {
 		e.serve(c.Request.Context().Done())
 	}
 }
@@ -199,6 +206,7 @@ func (e *eventStream) begin(fs protocol.Filters, last *position) error {
 func (e *eventStream) serve(gone <-chan struct{}) {
 	st := e.stream
 	for {
+		e.work.Start()
 		e.mu.Lock()
 		bookmark, messages := e.bookmark, e.inbox.Take()
 		e.bookmark = false
@@ -216,9 +224,12 @@ func (e *eventStream) serve(gone <-chan struct{}) {
 		if bookmark && st.Bookmark() != nil || st.Rights.IsOver() {
 			return
 		}
+		flushing := time.Now()
 		if e.ctl.Flush() != nil {
 			return
 		}
+		e.work.Wrote(flushing, 0)
+		st.ChargeAuthor(e.work.Lap())
 		select {
 		case <-e.wakeups:
 		case <-gone:
@@ -229,32 +240,49 @@ func (e *eventStream) serve(gone <-chan struct{}) {
 	}
 }
 
-// Frame writes one event; it makes eventStream a sink. The bytes are written in pieces, so that drain ends a long one.
+// Frame writes one event; it makes eventStream a sink.
 func (e *eventStream) Frame(rev uint64, payload []byte) error {
-	buf := limit.TakeBuffer(0)
-	b := *buf
+	return e.FrameInParts(rev, len(payload), func(yield func([]byte) bool) { yield(payload) })
+}
+
+// FrameInParts writes one event without copying it: many watchers may be sent the same bytes.
+func (e *eventStream) FrameInParts(rev uint64, size int, parts iter.Seq[[]byte]) error {
+	defer e.work.Wrote(time.Now(), size)
+	var head []byte
 	if rev != 0 {
-		b = append(append(append(b, "id: "...), e.stream.Session...), '.')
-		b = append(strconv.AppendUint(b, rev, 10), '\n')
+		head = append(append(append(head, "id: "...), e.stream.Session...), '.')
+		head = append(strconv.AppendUint(head, rev, 10), '\n')
 	}
-	b = append(append(append(b, "data: "...), payload...), '\n', '\n')
-	defer limit.GiveBuffer(buf, b)
-	for len(b) > 0 {
-		select {
-		case <-e.stop:
-			return watch.ErrClosing
-		default:
-		}
-		piece := b[:min(len(b), limit.OutboxBytes)]
-		b = b[len(piece):]
-		if _, err := e.w.Write(piece); err != nil {
+	if err := e.write(append(head, "data: "...)); err != nil {
+		return err
+	}
+	for part := range parts {
+		if err := e.write(part); err != nil {
 			return err
 		}
+	}
+	if err := e.write([]byte("\n\n")); err != nil {
+		return err
 	}
 	if rev != 0 { // ephemeral messages do not delay a bookmark
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		e.lastWrite = time.Now().UnixMilli()
+	}
+	return nil
+}
+
+// write writes in pieces, so that drain ends a long event.
+func (e *eventStream) write(b []byte) error {
+	for piece := range slices.Chunk(b, limit.OutboxBytes) {
+		select {
+		case <-e.stop:
+			return watch.ErrClosing
+		default:
+		}
+		if _, err := e.w.Write(piece); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"conclave/api/internal/limit"
 	"conclave/cluster"
 	"conclave/fsm"
 )
@@ -57,6 +58,38 @@ func NodeOf(n *cluster.Node) Node { return clusterNode{n} }
 type clusterNode struct{ *cluster.Node }
 
 func (s clusterNode) NewLane() Lane { return s.Node.NewLane() }
+
+// The methods below wait for the cluster, which is no work of this node.
+
+func (s clusterNode) Do(ctx context.Context, c *fsm.Command) (*fsm.Result, error) {
+	defer limit.StopwatchOf(ctx).Waited(time.Now())
+	return s.Node.Do(ctx, c)
+}
+
+func (s clusterNode) Read(ctx context.Context) (*fsm.View, error) {
+	defer limit.StopwatchOf(ctx).Waited(time.Now())
+	return s.Node.Read(ctx)
+}
+
+func (s clusterNode) WaitRev(ctx context.Context, rev uint64) (*fsm.View, error) {
+	defer limit.StopwatchOf(ctx).Waited(time.Now())
+	return s.Node.WaitRev(ctx, rev)
+}
+
+func (s clusterNode) Renew(ctx context.Context, r fsm.LeaseRef) (time.Duration, error) {
+	defer limit.StopwatchOf(ctx).Waited(time.Now())
+	return s.Node.Renew(ctx, r)
+}
+
+func (s clusterNode) TimeLeft(ctx context.Context, refs []fsm.LeaseRef) map[fsm.LeaseRef]time.Duration {
+	defer limit.StopwatchOf(ctx).Waited(time.Now())
+	return s.Node.TimeLeft(ctx, refs)
+}
+
+func (s clusterNode) Status(ctx context.Context) cluster.Status {
+	defer limit.StopwatchOf(ctx).Waited(time.Now())
+	return s.Node.Status(ctx)
+}
 
 // IsClosing reports whether Close has begun.
 func (s *Service) IsClosing() bool {

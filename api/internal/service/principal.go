@@ -85,6 +85,17 @@ func (p *Principal) Patterns() []string {
 	return p.id.Patterns()
 }
 
+// Share returns the name under which the sender pays for work: see fsm.Caller.Address.
+func (p *Principal) Share(from netip.Addr) string {
+	switch {
+	case p.peer != nil:
+		return CallerAs(p.peer, from).Address
+	case p.id == nil:
+		return addressName(from)
+	}
+	return CallerWith(p.id, from).Address
+}
+
 // OutsideRooms returns the sender as the caller of a request that is about no room. The sender must not be a peer.
 func (p *Principal) OutsideRooms(from netip.Addr) fsm.Caller {
 	return CallerWith(cmp.Or(p.id, Anybody), from)

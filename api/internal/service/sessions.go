@@ -38,7 +38,7 @@ func (s *Service) NewSession(profile string, idle int64) (_ *fsm.Open, ok bool) 
 		profile = s.cfg.Profile
 	}
 	p, ok := s.profiles[profile]
-	if p.Lasting {
+	if p.Linger = p.LingerUnder(s.node.View().Rules()); p.Lasting {
 		p.Linger, idle = 0, protocol.SilenceOf(p)
 	}
 	return &fsm.Open{

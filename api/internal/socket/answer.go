@@ -86,7 +86,7 @@ func (k *Socket) Push(it Item) {
 // sendOK, sendError and send add one frame to the outbox, which the writer flushes. Call them on its goroutine.
 func (k *Socket) sendOK(r *Request, body func([]byte) []byte) error {
 	k.handler.metrics.Answered(r.label(), r.at)
-	done, bad := k.remote.Reserve(k.hub.Ctx, r.answer)
+	done, bad := k.remote.Reserve(k.writer.ctx, r.answer)
 	if bad != nil {
 		return watch.ErrSlow
 	}

@@ -31,6 +31,7 @@ type Handler struct {
 	svc     *service.Service
 	limits  *limit.Limits
 	metrics *metrics.Set
+	writers shifts
 }
 
 // New returns the handler of a node.

@@ -171,7 +171,7 @@ func (k *Socket) authenticate(h *hello) error {
 		shown.Session, shown.Peer, shown.Key = from.session, from.peer, from.key
 	}
 	var err error
-	k.who, k.caller, err = k.handler.svc.IdentifyHello(k.hub.Ctx, shown, k.remote.Addr)
+	k.who, k.caller, err = k.handler.svc.IdentifyHello(k.reader.ctx, shown, k.remote.Addr)
 	if err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func (k *Socket) refuseHello(r *Request, e *wire.Error) {
 // observe checks that this node is up to date for an observer, that it may watch the room, and that the session to
 // resume is live.
 func (k *Socket) observe(h *hello) error {
-	v, err := k.handler.node.Read(k.hub.Ctx)
+	v, err := k.handler.node.Read(k.reader.ctx)
 	if err != nil {
 		return err
 	}
@@ -227,7 +227,7 @@ func (k *Socket) catchUp(rev uint64) error {
 	if k.handler.node.View().Rev() >= rev {
 		return nil
 	}
-	_, err := k.handler.node.Read(k.hub.Ctx)
+	_, err := k.handler.node.Read(k.reader.ctx)
 	return err
 }
 
@@ -316,7 +316,7 @@ func (k *Socket) mayEnter(h *hello) error {
 		as.Peer, by.Token = h.resume.peer, &as
 	}
 	joins := service.NeverMay(&fsm.Command{Kind: fsm.CommandJoin, Caller: by})
-	return k.handler.svc.Allowed(k.hub.Ctx, k.room, &by, func(x *service.Sight) error {
+	return k.handler.svc.Allowed(k.reader.ctx, k.room, &by, func(x *service.Sight) error {
 		return cmp.Or(service.MayWatch(h.watch, x), joins(x))
 	})
 }
@@ -324,10 +324,11 @@ func (k *Socket) mayEnter(h *hello) error {
 // submitAndWait submits a join or an attach and waits for its result. If the outcome is unknown, the peer
 // is detached later unless a socket serves it.
 func (k *Socket) submitAndWait(c *fsm.Command) (res *fsm.Result, err error) {
-	if err := k.handler.svc.CheckFeatures(k.hub.Ctx, c); err != nil {
+	if err := k.handler.svc.CheckFeatures(k.reader.ctx, c); err != nil {
 		return nil, err
 	}
-	defer k.handler.limits.Turnstile.Enter()()
+	defer k.reader.Waited(time.Now())
+	defer k.handler.limits.Turnstile.Enter(c.Session == "")()
 	done := make(chan struct{})
 	k.submitChecked("hello", c, func(r *fsm.Result, e error) {
 		res, err = r, protocol.Outcome(r, e)
@@ -373,6 +374,7 @@ func (k *Socket) startStream(r *Request, h *hello, entered *fsm.Result) {
 		k.mu.Unlock()
 	}
 	st := k.handler.hub.NewStream(k.room, &k.out, &k.inbox, k.remote, k.caller)
+	st.Work = &k.writer.Stopwatch
 	if entered != nil {
 		k.session = entered.Session
 		st.Pinned, st.Session, st.Self = true, entered.Session, entered.Peer

@@ -2,7 +2,9 @@ package socket
 
 import (
 	"encoding/binary"
+	"iter"
 	"net"
+	"time"
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/watch"
@@ -21,22 +23,39 @@ const (
 // goroutine may use an outbox.
 type Outbox struct {
 	Conn       net.Conn
-	Stopped    func() bool // reports that the socket is closing, which ends a long round
-	OnProgress func()      // called when the client has taken a whole piece
-	buf        *[]byte     // from the pool; nil while there is nothing to write
-	wrote      bool        // a frame was added since the owner last reset this
+	Stopped    func() bool      // reports that the socket is closing, which ends a long round
+	OnProgress func()           // called when the client has taken a whole piece
+	Work       *limit.Stopwatch // is told of waits for the client; may be nil
+	buf        *[]byte          // from the pool; nil while there is nothing to write
+	wrote      bool             // a frame was added since the owner last reset this
 }
 
 // Frame adds a text frame. It makes outbox a sink; the revision is for event streams.
 func (o *Outbox) Frame(_ uint64, payload []byte) error { return o.putFrame(opText, payload) }
 
+// FrameInParts adds a text frame of size bytes without ever having it in memory as a whole.
+func (o *Outbox) FrameInParts(_ uint64, size int, parts iter.Seq[[]byte]) error {
+	o.putHeader(opText, size)
+	for part := range parts {
+		if _, err := o.put(part); err != nil {
+			return err
+		}
+	}
+	return o.checkStopped()
+}
+
 // putFrame adds one unmasked frame, and writes when OutboxBytes have been gathered.
 func (o *Outbox) putFrame(opcode byte, payload []byte) error {
-	if o.buf == nil {
-		o.buf = limit.TakeBuffer(0)
+	o.putHeader(opcode, len(payload))
+	if written, err := o.put(payload); !written || err != nil {
+		return err
 	}
-	b := append(*o.buf, 0x80|opcode)
-	switch n := len(payload); {
+	return o.checkStopped()
+}
+
+func (o *Outbox) putHeader(opcode byte, n int) {
+	b := append(o.buffer(), 0x80|opcode)
+	switch {
 	case n < 126:
 		b = append(b, byte(n))
 	case n < 1<<16:
@@ -44,20 +63,32 @@ func (o *Outbox) putFrame(opcode byte, payload []byte) error {
 	default:
 		b = binary.BigEndian.AppendUint64(append(b, 127), uint64(n))
 	}
-	o.wrote = true
-	large := len(payload) > limit.OutboxBytes
-	if large {
-		*o.buf = b
-	} else if *o.buf = append(b, payload...); len(*o.buf) < limit.OutboxBytes {
-		return nil
+	*o.buf, o.wrote = b, true
+}
+
+// put adds bytes of a frame, and reports whether it has written to the connection.
+func (o *Outbox) put(part []byte) (written bool, err error) {
+	if len(part) > limit.OutboxBytes {
+		if err = o.Flush(); err == nil {
+			err = o.write(part) // not copied: many watchers may be sent the same bytes
+		}
+		return true, err
 	}
-	err := o.Flush()
-	if err == nil && large {
-		err = o.write(payload) // not copied: many watchers may be sent the same bytes
+	b := append(o.buffer(), part...)
+	if *o.buf = b; len(b) < limit.OutboxBytes {
+		return false, nil
 	}
-	if err != nil {
-		return err
+	return true, o.Flush()
+}
+
+func (o *Outbox) buffer() []byte {
+	if o.buf == nil {
+		o.buf = limit.TakeBuffer(0)
 	}
+	return *o.buf
+}
+
+func (o *Outbox) checkStopped() error {
 	if o.Stopped() {
 		return watch.ErrClosing
 	}
@@ -79,6 +110,7 @@ func (o *Outbox) Flush() error {
 // few pieces. Pings cannot show that during a snapshot: on a slow link they wait behind those buffers, even between the
 // parts of a message. The connection itself ends when the client reads nothing for Pace.Stall; see package limit.
 func (o *Outbox) write(rest []byte) error {
+	defer o.Work.Wrote(time.Now(), len(rest))
 	for len(rest) > 0 {
 		piece := rest[:min(len(rest), limit.OutboxBytes)]
 		if _, err := o.Conn.Write(piece); err != nil {

@@ -68,15 +68,14 @@ func (k *Socket) runReader() {
 		case err != nil:
 			return
 		default:
-			begun := time.Now()
+			k.reader.Start()
 			k.receive(data)
-			if busy += time.Since(begun); busy > busyTime {
+			took := k.reader.Lap()
+			if busy += took; busy > busyTime {
 				runtime.Gosched()
 				busy = 0
 			}
-			if wait := k.handler.limits.Throttle.Wait(k.remote.Addr, limit.SocketRequestTime); wait > 0 {
-				time.Sleep(wait)
-			}
+			time.Sleep(k.handler.limits.Throttle.Request(k.remote.Addr, k.caller.Address, took, limit.SocketRequestTime))
 		}
 	}
 }
@@ -137,7 +136,7 @@ func (k *Socket) receive(data []byte) {
 		*space = protocol.ObjectSpace{}
 		objectSpaces.Put(space)
 	}()
-	parsed := k.handler.limits.ParseTurn(len(data))
+	parsed := k.handler.limits.ParseTurn(len(data), &k.reader.Stopwatch)
 	o, bad := space.Parse(data, "message")
 	parsed()
 	if bad != nil {
@@ -188,7 +187,7 @@ func (k *Socket) openRequest(r *Request) *Request {
 	k.mu.Lock()
 	for k.closeCode == 0 && !k.closed && k.openRequests > 0 &&
 		(k.openRequests >= protocol.Window || k.openBytes-k.reserved+r.weight > WindowBytes) {
-		k.changed.Wait()
+		k.awaitChange()
 	}
 	k.openRequests++
 	k.mu.Unlock()
@@ -198,12 +197,18 @@ func (k *Socket) openRequest(r *Request) *Request {
 	return r
 }
 
+// awaitChange is how the reader waits for changed. Callers hold mu.
+func (k *Socket) awaitChange() {
+	defer k.reader.Waited(time.Now())
+	k.changed.Wait()
+}
+
 // awaitAnswers waits until all requests but the present one are answered. Acquires in a queue count as answered.
 func (k *Socket) awaitAnswers() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for k.closeCode == 0 && !k.closed && k.openRequests > 1 {
-		k.changed.Wait()
+		k.awaitChange()
 	}
 }
 
@@ -211,7 +216,7 @@ func (k *Socket) awaitAnswers() {
 func (k *Socket) addWeight(r *Request, more int) {
 	k.mu.Lock()
 	for k.closeCode == 0 && !k.closed && k.openRequests > 1 && k.openBytes+more > WindowBytes {
-		k.changed.Wait()
+		k.awaitChange()
 	}
 	k.mu.Unlock()
 	r.weight += more
@@ -228,7 +233,7 @@ func (k *Socket) reserve(n int) {
 	if more <= 0 {
 		return
 	}
-	if bad := k.handler.limits.Requests.Take(k.hub.Ctx, k.remote.Addr, more); bad != nil {
+	if bad := k.handler.limits.Requests.Take(k.reader.ctx, k.remote.Addr, more); bad != nil {
 		k.closeWith(wire.CloseSlow, bad.Message)
 		return
 	}

@@ -1,6 +1,7 @@
 package socket
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/http"
@@ -62,6 +63,8 @@ type Socket struct {
 	lastActivity atomic.Int64 // Unix ms; when the client last sent or took something
 	sender       ephemeralSender
 
+	reader, writer work
+
 	// Owned by the reader. Hello sets them before other goroutines can see the socket's peer.
 	helloDone       bool
 	who             *service.Principal // of the hello
@@ -121,6 +124,12 @@ type Socket struct {
 	lastWrite    int64 // Unix ms
 }
 
+// work measures what one goroutine of a socket does. Its calls to the node take ctx, so that their waits do not count.
+type work struct {
+	limit.Stopwatch
+	ctx context.Context
+}
+
 // Item is one entry of the writer's queue. If answer is set, sending it completes a request of that
 // weight. request is the request that it answers for good, if any.
 type Item struct {
@@ -149,7 +158,8 @@ func (s *Handler) ServeSocket(c *gin.Context) {
 		lane:   s.node.NewLane(), since: time.Now(), known: !s.svc.ChecksTokens(),
 	}
 	k.changed.L = &k.mu
-	k.out = Outbox{Conn: ws.NetConn(), Stopped: k.isClosing, OnProgress: k.noteActivity}
+	k.reader.ctx, k.writer.ctx = k.reader.In(s.hub.Ctx), k.writer.In(s.hub.Ctx)
+	k.out = Outbox{Conn: ws.NetConn(), Stopped: k.isClosing, OnProgress: k.noteActivity, Work: &k.writer.Stopwatch}
 	k.lastWrite = k.since.UnixMilli()
 	k.lastActivity.Store(k.lastWrite)
 	allowed := s.front.OriginAllowed(c.Request)

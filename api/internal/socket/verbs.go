@@ -178,7 +178,7 @@ func (k *Socket) admit(r *Request, c *fsm.Command) bool {
 		return false
 	}
 	var err error
-	r.ticket, err = k.handler.svc.Admit(k.hub.Ctx, c, service.Arrival{
+	r.ticket, err = k.handler.svc.Admit(k.reader.ctx, c, service.Arrival{
 		From: k.remote, Session: k.session, Quota: k.quota, Repeat: r.repeat, Pipelined: !k.isIdle(),
 	})
 	if err != nil {
@@ -285,7 +285,7 @@ func (k *Socket) auth(r *Request) {
 		k.answerRole(r)
 		return
 	}
-	who, by, err := k.handler.svc.HolderOf(k.hub.Ctx, shown, k.room, k.remote.Addr)
+	who, by, err := k.handler.svc.HolderOf(k.reader.ctx, shown, k.room, k.remote.Addr)
 	if err == nil && (by.User != k.caller.User || who.IsHidden()) {
 		err = wire.Errorf(wire.Forbidden, "the token is not for a peer of this user").With("action", "auth")
 	}

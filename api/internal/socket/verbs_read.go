@@ -208,7 +208,7 @@ func (k *Socket) locks(r *Request) {
 		r.answer = service.FindLocks(session, x, p).Memory()
 		k.answer(r, func(b []byte) []byte {
 			found := service.FindLocks(session, x, p)
-			found.Left = k.handler.svc.TimeLeft(k.hub.Ctx, found.LeaseRefs())
+			found.Left = k.handler.svc.TimeLeft(k.writer.ctx, found.LeaseRefs())
 			return found.AppendTo(append(b, `{"locks":`...)).EndAt(v.Rev())
 		})
 	})
@@ -228,7 +228,7 @@ func (k *Socket) oneLock(r *Request) {
 		}
 		r.answer = protocol.LockMemory(l)
 		k.answer(r, func(b []byte) []byte {
-			left := k.handler.svc.TimeLeft(k.hub.Ctx, protocol.LeaseRefs(nil, session, store, key, l))
+			left := k.handler.svc.TimeLeft(k.writer.ctx, protocol.LeaseRefs(nil, session, store, key, l))
 			b = protocol.AppendLock(append(b, `{"locks":[`...), session, store, key, l,
 				protocol.TimeLeftOf(left, session, store, key))
 			return append(protocol.AppendNumber(append(b, ']'), "rev", v.Rev()), '}')

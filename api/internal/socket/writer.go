@@ -34,7 +34,7 @@ func (k *Socket) wakeWriter() {
 	if !k.writing && !k.closed {
 		k.writing = true
 		k.tasks++
-		k.hub.Writers.Start(k)
+		k.handler.writers.Start(k)
 	}
 }
 
@@ -48,10 +48,12 @@ func (k *Socket) RunWriter() {
 		if !ok {
 			return
 		}
+		k.writer.Start()
 		err := k.writeRound(&w)
 		if err == nil {
 			err = k.out.Flush()
 		}
+		k.chargeRound(&w)
 		k.finishRound(&w)
 		switch {
 		case errors.Is(err, watch.ErrSlow):
@@ -107,13 +109,18 @@ func (k *Socket) writeRound(w *round) error {
 			return err
 		}
 	}
+	if k.stream != nil && len(w.items) > 0 {
+		k.stream.ChargeAuthor(k.writer.Lap())
+	}
 	begun := time.Now()
 	for _, it := range w.items {
 		if err := it.Send(); err != nil {
 			return err
 		}
 		if time.Since(begun) > busyTime {
+			begun = time.Now()
 			runtime.Gosched()
+			k.writer.Waited(begun)
 			begun = time.Now()
 		}
 	}
@@ -134,6 +141,18 @@ func (k *Socket) writeRound(w *round) error {
 		return k.out.putFrame(opPing, nil)
 	}
 	return nil
+}
+
+// chargeRound charges the rest of a round: responses to the socket's caller, and events to whoever has caused them.
+func (k *Socket) chargeRound(w *round) {
+	switch took := k.writer.Lap(); {
+	case k.stream == nil:
+		k.handler.limits.Throttle.Arrived(k.remote.Addr, took)
+	case len(w.items) > 0:
+		k.handler.limits.Throttle.Request(k.remote.Addr, k.caller.Address, took, 0)
+	default:
+		k.stream.ChargeAuthor(took)
+	}
 }
 
 // writeEphemeral sends ephemeral messages. One whose sender's node is ahead of this one goes back to the

@@ -7,19 +7,20 @@ package tally
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
-	"strings"
-	"unique"
 
+	"conclave/access"
 	"conclave/fsm"
 	"conclave/fsm/jsontext"
 )
 
-// A Result lists the MaxValues most frequent values, if their JSON text has at most MaxValueBytes.
+// A Result lists the MaxValues most frequent values, if their text, without quotes and escapes, has at most
+// MaxValueBytes.
 const (
-	MaxValues     = 64
-	MaxValueBytes = 64
+	MaxValues     = access.MaxTallyValues
+	MaxValueBytes = access.MaxTallyValueBytes
 )
 
 // Scope names the keys that are counted.
@@ -35,31 +36,26 @@ type Result struct {
 type Counter struct {
 	scope Scope
 
-	// An entry is in changed if a frame has written or deleted it since base. So the counter needs no copy of the keys.
-	base    *fsm.Session
-	changed map[string]*fsm.Entry
+	counts    map[string]int
+	mostNames int // that counts has had; a map keeps that size
+	nameBytes int
+	total     int
+	versions  uint64 // the sum of all entries' versions; each put adds one
+	fields    string // of the current counts; "" if they have changed
+	fieldsLen int    // of the last ones
+	gates     map[int]*gate
 
-	counts   map[unique.Handle[string]]int
-	total    int
-	versions uint64 // the sum of all entries' versions; each put adds one
-	fields   string // of the current counts; "" if they have changed
-	gates    map[int]*gate
+	// Of the revision that is being applied.
+	changes        int
+	versionsBefore uint64
 }
 
-// New counts the keys of a session, which is nil if the room has none.
-func New(scope Scope, session *fsm.Session) *Counter {
-	c := &Counter{scope: scope, gates: map[int]*gate{}}
-	c.Recount(session)
-	return c
-}
-
-// Recount starts again from a session, after frames were missed or another session has begun.
-func (c *Counter) Recount(session *fsm.Session) {
-	c.counts, c.total, c.versions, c.fields = map[unique.Handle[string]]int{}, 0, 0, ""
-	c.Reached(session)
+// recount starts again from a session, which is nil if the room has none.
+func (c *Counter) recount(session *fsm.Session) {
+	*c = Counter{scope: c.scope, gates: c.gates, counts: map[string]int{}}
 	if session != nil {
 		session.Entries(c.scope.Store, c.scope.Prefix, "", func(e *fsm.Entry) bool {
-			c.add(e, 1)
+			c.add(voteOf(e), 1)
 			return true
 		})
 	}
@@ -68,8 +64,17 @@ func (c *Counter) Recount(session *fsm.Session) {
 	}
 }
 
+// Scope returns what is counted.
+func (c *Counter) Scope() Scope { return c.scope }
+
 // Keys returns how many keys are counted.
 func (c *Counter) Keys() int { return c.total }
+
+// Bytes returns about how much memory the counter takes.
+func (c *Counter) Bytes() int {
+	const fixed, perName = 512, 80
+	return fixed + perName*c.mostNames + c.nameBytes + (1+len(c.gates))*c.fieldsLen
+}
 
 // Unranked returns how many values the next Result has to rank. It is 0 if no key has changed since the last one.
 func (c *Counter) Unranked() int {
@@ -79,56 +84,55 @@ func (c *Counter) Unranked() int {
 	return len(c.counts)
 }
 
-// Apply counts the changes of the session's next frame.
-func (c *Counter) Apply(f *fsm.Frame) {
-	versions, changes := c.versions, 0
-	for _, e := range f.Events {
-		if e.Type != fsm.EventPut && e.Type != fsm.EventDelete ||
-			e.Store != c.scope.Store || !strings.HasPrefix(e.Key, c.scope.Prefix) {
-			continue
-		}
-		old, ok := c.changed[e.Key]
-		if !ok && c.base != nil {
-			old = c.base.Entry(e.Store, e.Key)
-		}
-		c.add(old, -1)
-		if c.add(e.Entry, 1); c.total == 0 {
-			c.forgetReleased()
-		}
-		if c.changed == nil {
-			c.changed = map[string]*fsm.Entry{}
-		}
-		c.changed[e.Key] = e.Entry
-		changes++
-	}
-	if changes > 0 {
-		c.passGates(versions, changes, f.Rev)
-	}
+// vote is an entry as a counter sees it. The zero value is no entry.
+type vote struct {
+	version uint64
+	name    string
+	named   bool // otherwise it counts as other
 }
 
-// Reached tells the counter that it has been given all frames up to this state of the session.
-func (c *Counter) Reached(session *fsm.Session) { c.base, c.changed = session, nil }
-
-// add counts an entry n times. e may be nil.
-func (c *Counter) add(e *fsm.Entry, n int) {
+// voteOf reads an entry, which may be nil.
+func voteOf(e *fsm.Entry) vote {
 	if e == nil {
+		return vote{}
+	}
+	const longestEscape = len(`\u0000`)
+	v, text := vote{version: e.Version}, e.Value
+	v.named = len(text) <= longestEscape*MaxValueBytes+2 && text[0] != '{' && text[0] != '['
+	if v.named && text[0] == '"' {
+		text, v.named = jsontext.Unquote(text)
+	}
+	if v.named = v.named && len(text) <= MaxValueBytes; v.named {
+		v.name = string(text)
+	}
+	return v
+}
+
+// add counts a vote n times.
+func (c *Counter) add(v vote, n int) {
+	if v.version == 0 {
 		return
 	}
 	c.total, c.fields = c.total+n, ""
-	c.versions += uint64(n) * e.Version
-	if len(e.Value) > MaxValueBytes || e.Value[0] == '{' || e.Value[0] == '[' {
+	if c.versions += uint64(n) * v.version; !v.named {
 		return
 	}
-	text := e.Value
-	if text[0] == '"' {
-		var valid bool
-		if text, valid = jsontext.Unquote(text); !valid {
-			return
-		}
+	switch count := c.counts[v.name] + n; count {
+	case 0:
+		delete(c.counts, v.name)
+		c.nameBytes -= len(v.name)
+	case n:
+		c.nameBytes, c.mostNames = c.nameBytes+len(v.name), max(c.mostNames, len(c.counts)+1)
+		fallthrough
+	default:
+		c.counts[v.name] = count
 	}
-	name := unique.Make(string(text))
-	if c.counts[name] += n; c.counts[name] == 0 {
-		delete(c.counts, name)
+}
+
+// shrink gives back the memory of a map that has lost most of its names.
+func (c *Counter) shrink() {
+	if c.mostNames > 4*len(c.counts)+8 {
+		c.counts, c.mostNames = maps.Collect(maps.All(c.counts)), len(c.counts)
 	}
 }
 
@@ -144,6 +148,7 @@ func (c *Counter) Result(rev uint64) Result {
 			other -= v.count
 		}
 		c.fields = string(b) + `},"other":` + strconv.Itoa(other) + `,"total":` + strconv.Itoa(c.total)
+		c.fieldsLen = len(c.fields)
 	}
 	return Result{c.fields, rev}
 }
@@ -157,7 +162,7 @@ type valueCount struct {
 func (c *Counter) mostFrequent() (top []valueCount) {
 	order := func(a, b valueCount) int { return cmp.Or(cmp.Compare(b.count, a.count), cmp.Compare(a.name, b.name)) }
 	for name, count := range c.counts {
-		v := valueCount{name.Value(), count}
+		v := valueCount{name, count}
 		if len(top) == MaxValues {
 			if order(v, top[MaxValues-1]) > 0 {
 				continue

@@ -13,6 +13,19 @@ import (
 
 var votes = Scope{fsm.DefaultStore, "vote/"}
 
+// counter is a Counter with a Set of its own.
+type counter struct {
+	*Counter
+	set *Set
+}
+
+func newCounter() counter {
+	set := new(Set)
+	return counter{set.Add(votes), set}
+}
+
+func (c counter) Apply(f *fsm.Frame) { c.set.Apply(f) }
+
 // room makes the frames of a session's writes.
 type room struct {
 	entries map[string]*fsm.Entry
@@ -40,8 +53,8 @@ func (r *room) write(keysAndValues ...string) *fsm.Frame {
 }
 
 func TestCounter_namesAndBoundsValues(t *testing.T) {
-	r, c := &room{entries: map[string]*fsm.Entry{}}, New(votes, nil)
-	long := `"` + strings.Repeat("x", MaxValueBytes) + `"`
+	r, c := &room{entries: map[string]*fsm.Entry{}}, newCounter()
+	long := `"` + strings.Repeat("x", MaxValueBytes+1) + `"`
 	c.Apply(r.write("a", `"b"`, "b", `"\u0062"`, "c", `3`, "d", `null`, "e", `[1]`, "f", `{}`, "g", long, "h", `"\ud800"`))
 	if got, want := c.Result(1).Fields, `"counts":{"b":2,"3":1,"null":1},"other":4,"total":8`; got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -61,13 +74,13 @@ func TestGate_keepsTheResultsOfAllNodesApart(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		minChanges := rapid.IntRange(2, 5).Draw(t, "minimum")
 		r := &room{entries: map[string]*fsm.Entry{}}
-		var nodes []*Counter
+		var nodes []counter
 		var frames []*fsm.Frame
 		changes := []int{0} // up to each revision
 		var released []uint64
 		for range 60 {
 			if len(nodes) == 0 || rapid.IntRange(0, 5).Draw(t, "start") == 0 {
-				c := New(votes, nil)
+				c := newCounter()
 				for _, f := range frames { // in place of counting a session
 					c.Apply(f)
 				}
@@ -106,16 +119,16 @@ func TestGate_keepsTheResultsOfAllNodesApart(t *testing.T) {
 
 // The next poll may be visible to callers from whom the last one was hidden.
 func TestGate_forgetsAResultWhoseKeysAreGone(t *testing.T) {
-	for name, next := range map[string]func(*room, *Counter){
-		"before anybody looks": func(r *room, c *Counter) {
+	for name, next := range map[string]func(*room, counter){
+		"before anybody looks": func(r *room, c counter) {
 			c.Apply(r.write("a", "", "b", "", "c", "", "d", "", "e", ""))
 			c.Apply(r.write("f", `"new"`))
 		},
-		"with the next vote": func(r *room, c *Counter) {
+		"with the next vote": func(r *room, c counter) {
 			c.Apply(r.write("a", "", "b", "", "c", "", "d", "", "e", "", "f", `"new"`))
 		},
 	} {
-		r, c := &room{entries: map[string]*fsm.Entry{}}, New(votes, nil)
+		r, c := &room{entries: map[string]*fsm.Entry{}}, newCounter()
 		c.Gate(5)
 		c.Apply(r.write("a", `"old"`, "b", `"old"`, "c", `"old"`, "d", `"old"`, "e", `"old"`))
 		if got := c.Released(r.rev)[5].Fields; !strings.Contains(got, `"old":5`) {
@@ -125,5 +138,30 @@ func TestGate_forgetsAResultWhoseKeysAreGone(t *testing.T) {
 		if got := c.Released(r.rev)[5].Fields; strings.Contains(got, "old") || strings.Contains(got, "new") {
 			t.Errorf("deleted %s: got %s, want no votes", name, got)
 		}
+	}
+}
+
+func TestCounter_countsEqualTextTogetherHoweverItIsEscaped(t *testing.T) {
+	r, c := &room{entries: map[string]*fsm.Entry{}}, newCounter()
+	text := strings.Repeat("я", MaxValueBytes/2)
+	c.Apply(r.write("a", `"`+text+`"`, "b", `"`+strings.Repeat(`\u044f`, MaxValueBytes/2)+`"`, "c", `"`+text+`!"`))
+	if got, want := c.Result(1).Fields, `"counts":{"`+text+`":2},"other":1,"total":3`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestCounter_givesItsMemoryBack(t *testing.T) {
+	r, c := &room{entries: map[string]*fsm.Entry{}}, newCounter()
+	empty := c.Bytes()
+	for _, value := range []func(int) string{func(n int) string { return fmt.Sprint(n) }, func(int) string { return "" }} {
+		if c.Keys() > 0 && c.Bytes() < empty+40*c.Keys() {
+			t.Errorf("%d values count %d bytes", c.Keys(), c.Bytes())
+		}
+		for n := range 1000 {
+			c.Apply(r.write(fmt.Sprint(n), value(n)))
+		}
+	}
+	if c.Bytes() > 2*empty {
+		t.Errorf("an emptied tally takes %d bytes, and a new one %d", c.Bytes(), empty)
 	}
 }

@@ -28,7 +28,7 @@ func TestCadence_spreadsCountsAndEndsWithTheNewest(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(tc.followers, " followers, interval ", tc.interval), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFeed(nil, "r", nil)
+				f := newFeed(testHub(), "r", nil)
 				var c *cadence
 				for i := range tc.followers {
 					w := &follower{feed: f, watcher: new(wakeLog), number: i}
@@ -41,7 +41,7 @@ func TestCadence_spreadsCountsAndEndsWithTheNewest(t *testing.T) {
 					time.Sleep(7 * time.Millisecond)
 					f.mu.Lock()
 					f.rev++
-					f.updateTallies(nil, true)
+					f.updateTallies(nil, true, nil)
 					c.changed(nil)
 					f.mu.Unlock()
 				}

@@ -1,46 +1,43 @@
 package watch
 
 import (
+	"hash/maphash"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"time"
 
 	"conclave/access"
+	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
 	"conclave/api/internal/tally"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
 
-// The bounds of tallies. A prefix that the policy names is not refused for the second one, so that readers who count
-// prefixes of their own choice cannot keep a poll from being shown.
-const (
-	maxTallies     = 32 // of one connection
-	maxRoomTallies = 64 // different ones in one room on one node
-)
-
 // tallyKeyBytes is what each key costs towards the caller's rate of reads when a node first counts it.
 const tallyKeyBytes = 512
 
-// Ranking the values of a tally takes time in proportion to their number. A request pays tallyValueBytes for each, and
-// a feed waits restPerValue for each before it ranks again. That is a multiple of the time that the ranking takes.
+// tallyValueBytes is what a request pays for each value that has to be ranked for it.
+const tallyValueBytes = 16
+
+// After ranking its tallies, a feed rests for so many times as long as that has taken.
 const (
-	tallyValueBytes = 16
-	restPerValue    = 3 * time.Microsecond
+	restFactor          = 16
+	saturatedRestFactor = 64
+	longestRest         = 2 * time.Second
 )
 
-// sharedTally is a tally of a feed.
-type sharedTally struct {
-	*tally.Counter
-	users int
-}
+var fieldsSeed = maphash.MakeSeed()
 
 // counts are the peer count and the tallies of a room at one revision. They are immutable.
 type counts struct {
 	rev     uint64
 	session *fsm.Session // nil if the room has none
 	tallies map[tally.Scope]tallyResults
+	policy  *access.Policy // at rev; only in the last counts of a session
 }
 
 type tallyResults struct {
@@ -48,36 +45,15 @@ type tallyResults struct {
 	released map[int]tally.Result // by the minimum number of changes
 }
 
-// watchedTally is a tally of a stream.
-type watchedTally struct {
-	request uint64
-	scope   tally.Scope
-	rev     uint64 // of the counts at which the stream has last looked
-	sent    string // the fields of the last frame, without its revision
-}
-
-// updateTallies counts new frames. If they are not complete, it counts the session again. Callers hold mu.
-func (f *feed) updateTallies(frames []*fsm.Frame, complete bool) {
-	f.outdated = true
-	for _, t := range f.tallies {
-		if !complete {
-			t.Recount(f.session)
-			continue
-		}
-		for _, frame := range frames {
-			t.Apply(frame)
-		}
-		t.Reached(f.session)
-	}
-}
-
 // count returns the current counts with the given tallies, and how many values it had to rank. Callers hold mu.
 func (f *feed) count(scopes ...tally.Scope) (now *counts, ranked int) {
-	now = &counts{f.rev, f.session, make(map[tally.Scope]tallyResults, len(scopes))}
+	now = &counts{rev: f.rev, session: f.session, tallies: make(map[tally.Scope]tallyResults, len(scopes))}
 	for _, scope := range scopes {
-		t := f.tallies[scope]
-		ranked += t.Unranked()
-		now.tallies[scope] = tallyResults{t.Result(f.rev), t.Released(f.rev)}
+		if t := f.tallies[scope]; t != nil { // it may have had to make room
+			ranked += t.Unranked()
+			now.tallies[scope] = tallyResults{t.Result(f.rev), t.Released(f.rev)}
+			f.chargeTally(t)
+		}
 	}
 	return now, ranked
 }
@@ -88,9 +64,15 @@ func (f *feed) sharedCounts(at time.Time) (_ *counts, current bool) {
 	if at.Before(f.restUntil) {
 		return f.lastCounts, !f.outdated
 	}
-	now, ranked := f.count(slices.Collect(maps.Keys(f.tallies))...)
-	f.lastCounts, f.restUntil = now, at.Add(time.Duration(ranked+len(f.tallies))*restPerValue)
-	f.outdated = false
+	began := time.Now()
+	now, _ := f.count(slices.Collect(maps.Keys(f.tallies))...)
+	took, throttle := time.Since(began), f.hub.limits.Throttle
+	throttle.Caused(func() string { return limit.WritersOf(f.room) }, took)
+	rest := restFactor * took
+	if throttle.Saturated() {
+		rest = saturatedRestFactor * took
+	}
+	f.lastCounts, f.restUntil, f.outdated = now, at.Add(min(rest, longestRest)), false
 	return now, true
 }
 
@@ -103,40 +85,47 @@ func (w *follower) startCounts(scopes ...tally.Scope) (now *counts, ranked int) 
 	return w.feed.count(scopes...)
 }
 
-// addTally adds a user to a tally. It returns how many keys had to be counted.
-func (f *feed) addTally(scope tally.Scope, named bool) (counted int, _ *wire.Error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	t := f.tallies[scope]
-	if t == nil {
-		if len(f.tallies) >= maxRoomTallies && !named {
-			return 0, protocol.OverLimit("room_tallies", maxRoomTallies, int64(len(f.tallies)+1))
-		}
-		f.advance()
-		t = &sharedTally{Counter: tally.New(scope, f.session)}
-		f.tallies[scope], counted = t, t.Keys()
+// noteEnd gives the followers the last counts of a session that has just ended. Callers hold mu.
+func (f *feed) noteEnd(last *fsm.Session) {
+	from := max(f.rev, f.ring.Floor())
+	frames, _, _ := f.ring.After(from, math.MaxUint64, math.MaxInt)
+	if len(frames) == 0 {
+		return
 	}
-	t.users++
-	return counted, nil
-}
-
-// addGates makes a tally keep the results for these minimum numbers of changes.
-func (f *feed) addGates(scope tally.Scope, minimums []int) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, n := range minimums {
-		if n > 0 {
-			f.tallies[scope].Gate(n)
+	f.updateTallies(frames, from == f.rev, last)
+	end := frames[len(frames)-1]
+	f.rev, f.session = end.Rev, last
+	final, _ := f.count(slices.Collect(maps.Keys(f.tallies))...)
+	final.policy = end.Policy
+	for _, c := range f.cadences {
+		for w := range c.counting {
+			w.final = final
 		}
 	}
 }
 
-func (f *feed) dropTally(scope tally.Scope) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.tallies[scope].users--; f.tallies[scope].users == 0 {
-		delete(f.tallies, scope)
+// sendFinalCounts sends the last counts of a session, which may be nil. They precede the event of its end, after which
+// clients read no more.
+func (s *Stream) sendFinalCounts(final *counts) error {
+	if final == nil || s.Pinned && final.session.ID != s.Session {
+		return nil
 	}
+	sight := s.Rights.sight()
+	switch peer := final.session.Peer(s.Self); {
+	case s.Self != "" && peer == nil, s.Self == "" && s.Rights != nil && s.Rights.since > final.rev:
+		return nil
+	case s.Self != "" && s.Rights != nil:
+		sight.May = fsm.PeerRights(peer, final.policy)
+	}
+	for _, t := range s.tallies {
+		if results, counted := final.tallies[t.scope]; counted && t.rev < final.rev {
+			t.rev = final.rev - 1 // an observer goes on with the room, which is empty at that revision
+			if err := s.sendResult(t, s.visibleResult(t.scope, results, final.session, sight)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // StartPeerCount sends the first peer count, if the watcher has asked for it.
@@ -162,13 +151,12 @@ func (s *Stream) AddTally(request uint64, scope tally.Scope) (refusal *wire.Erro
 		return protocol.WireError(fsm.ForbiddenTally(scope.Store, scope.Prefix)), nil
 	}
 	s.joinFeed()
-	counted, refusal := s.follower.feed.addTally(scope, len(minimums) > 0)
-	if refusal != nil {
+	t := &watchedTally{stream: s, request: request, scope: scope}
+	counted, refusal := s.follower.feed.addTally(t, len(minimums) > 0)
+	if s.remote.Charge(counted * tallyKeyBytes); refusal != nil {
 		return refusal, nil
 	}
-	s.remote.Charge(counted * tallyKeyBytes)
 	s.follower.feed.addGates(scope, minimums)
-	t := &watchedTally{request: request, scope: scope}
 	s.tallies = append(s.tallies, t)
 	now, ranked := s.follower.startCounts(scope)
 	s.remote.Charge(ranked * tallyValueBytes)
@@ -182,7 +170,7 @@ func (s *Stream) AddTally(request uint64, scope tally.Scope) (refusal *wire.Erro
 func (s *Stream) RemoveTally(request uint64) bool {
 	i := slices.IndexFunc(s.tallies, func(t *watchedTally) bool { return t.request == request })
 	if i >= 0 {
-		s.follower.feed.dropTally(s.tallies[i].scope)
+		s.follower.feed.dropTally(s.tallies[i])
 		s.tallies = slices.Delete(s.tallies, i, i+1)
 	}
 	return i >= 0
@@ -246,14 +234,25 @@ func (s *Stream) sendPeerCount(now *counts) error {
 // even the timing of frames tells of hidden changes.
 func (s *Stream) sendTally(t *watchedTally, now *counts) error {
 	results, counted := now.tallies[t.scope]
-	if !counted || now.rev <= t.rev && t.sent != "" || s.isOver(now) {
+	if !counted || now.rev <= t.rev && t.sent != 0 || s.isOver(now) {
 		return nil // the stream has already looked at these counts, or at newer ones
 	}
-	result := s.visibleResult(t.scope, results, now.session)
-	if t.rev = now.rev; result.Fields == t.sent {
+	t.rev = now.rev
+	return s.sendResult(t, s.visibleResult(t.scope, results, now.session, s.Rights.sight()))
+}
+
+// sendResult sends a result unless it is the last one again.
+func (s *Stream) sendResult(t *watchedTally, result tally.Result) error {
+	hash := maphash.String(fieldsSeed, result.Fields) | 1
+	if hash == t.sent {
 		return nil
 	}
-	t.sent = result.Fields
+	t.sent = hash
+	done, err := s.reserve(len(result.Fields))
+	if err != nil {
+		return err
+	}
+	defer done()
 	b := append(append(make([]byte, 0, len(result.Fields)+64), `{"tally":{`...), result.Fields...)
 	if result.Rev > 0 {
 		b = protocol.AppendNumber(b, "rev", result.Rev)
@@ -263,9 +262,10 @@ func (s *Stream) sendTally(t *watchedTally, now *counts) error {
 
 // visibleResult returns what the watcher may see of a tally. The conditions of its right are evaluated in the same
 // state that was counted.
-func (s *Stream) visibleResult(scope tally.Scope, results tallyResults, session *fsm.Session) tally.Result {
+func (s *Stream) visibleResult(
+	scope tally.Scope, results tallyResults, session *fsm.Session, sight service.Sight,
+) tally.Result {
 	withheld := func(why string) tally.Result { return tally.Result{Fields: `"counts":null,"withheld":"` + why + `"`} }
-	sight := s.Rights.sight()
 	if sight.May.MayAll(access.Read, scope.Store, scope.Prefix, nil) {
 		return results.exact
 	}

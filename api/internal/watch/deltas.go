@@ -1,10 +1,10 @@
 package watch
 
 import (
-	"context"
+	"sync"
+	"sync/atomic"
 
 	"conclave/api/internal/delta"
-	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/fsm"
 )
@@ -18,11 +18,24 @@ func (s *Stream) hasValue(replaced *fsm.Replaced) bool {
 // encoded returns the shortest encoding of an event that the watcher understands. All watchers share these bytes.
 func (s *Stream) encoded(f *fsm.Frame, e *fsm.Event) []byte {
 	if s.hasValue(e.Replaced) {
-		if b := e.Replaced.Encoded(func() []byte { return encodeDelta(e, e.Replaced.Value) }); b != nil {
+		if b := e.Replaced.Encoded(func() []byte { return s.firstDelta(e) }); b != nil {
 			return b
 		}
 	}
 	return protocol.EncodedEvent(f, e)
+}
+
+// fewWatchers is the number of watchers up to which whole values take less CPU time than one delta does.
+const fewWatchers = 16
+
+// firstDelta encodes a put as a delta for all watchers. It returns nil, so that they get the whole value, if its author
+// uses more than its share of a saturated node.
+func (s *Stream) firstDelta(e *fsm.Event) []byte {
+	throttle := s.hub.limits.Throttle
+	if throttle.Saturated() && throttle.Debt(authorOf(s.node, s.room, e.By.Peer)) > 0 && s.hub.countIn(s.room) <= fewWatchers {
+		return nil
+	}
+	return encodeDelta(e, e.Replaced.Value)
 }
 
 // encodeDelta encodes a put as the difference to an old value. It returns nil if that is not worth it.
@@ -33,27 +46,52 @@ func encodeDelta(e *fsm.Event, old []byte) []byte {
 	return nil
 }
 
-// sendEvents sends a frame of encoded events.
-func (s *Stream) sendEvents(rev uint64, events [][]byte) error {
-	size := 64
-	for _, e := range events {
-		size += len(e) + 1
+// Each put of a large value pays for deltasPerPut deltas that span several puts. A feed saves up credit for at most
+// maxDeltaCredit bytes of values, and remembers about maxKnownDeltas bytes of results.
+const (
+	deltasPerPut   = 4
+	maxDeltaCredit = 8 << 20
+	maxKnownDeltas = 256 << 10
+)
+
+// mergedDeltas computes the deltas that span several puts, for the followers of one feed. Each interval can need
+// another one, and a delta costs far more than sending the value. So this work is bounded by the room's writes, and
+// does not grow with the number of its watchers.
+type mergedDeltas struct {
+	credit atomic.Int64 // in bytes of values
+
+	mu    sync.Mutex // held while computing, so that the others wait for the result
+	known map[deltaKey][]byte
+	bytes int
+}
+
+type deltaKey struct {
+	store, key string
+	from, to   uint64 // revisions
+}
+
+// earn adds the credit for an event. Callers hold the feed's mu.
+func (d *mergedDeltas) earn(e *fsm.Event) {
+	if e.Replaced != nil && d.credit.Load() < maxDeltaCredit {
+		d.credit.Add(deltasPerPut * int64(len(e.Entry.Value)))
 	}
-	done, bad := s.remote.Reserve(context.Background(), size)
-	if bad != nil {
-		return ErrSlow
+}
+
+// encode is encodeDelta, but it also returns nil if the credit is used up.
+func (d *mergedDeltas) encode(e *fsm.Event, base *fsm.Entry) []byte {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	key := deltaKey{e.Store, e.Key, base.Rev, e.Rev}
+	b, ok := d.known[key]
+	if ok || d.credit.Load() <= 0 {
+		return b
 	}
-	defer done()
-	buf := limit.TakeBuffer(0)
-	b := append(*buf, `{"events":[`...)
-	for i, e := range events {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = append(b, e...)
+	d.credit.Add(-int64(max(len(base.Value), len(e.Entry.Value))))
+	b = encodeDelta(e, base.Value)
+	if d.known == nil || d.bytes > maxKnownDeltas {
+		d.known, d.bytes = map[deltaKey][]byte{}, 0
 	}
-	b = append(protocol.AppendNumber(append(b, ']'), "rev", rev), '}')
-	defer limit.GiveBuffer(buf, b)
-	s.metrics.Frames.Inc()
-	return s.out.Frame(rev, b)
+	const overhead = 128
+	d.known[key], d.bytes = b, d.bytes+overhead+len(e.Key)+len(b)
+	return b
 }

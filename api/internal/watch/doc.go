@@ -3,7 +3,8 @@
 //
 // It guarantees that a watcher gets every event that it may see once and in order, or a reset; and that a slow watcher
 // delays no other. It must never block the goroutine that applies the log. Packages socket and rooms call it. The Hub
-// owns one goroutine for each shard and one for presence, and Hub.Drain waits for them.
+// owns one goroutine for each shard, one for presence and one that looks for watchers that are behind, and Hub.Drain
+// waits for them.
 //
 // In a large room, a feed reads the frames once for all watchers that want little of them, paces those with an
 // interval, and keeps the room's tallies. It has a goroutine while it reads, for which Hub.Drain waits too.

@@ -1,10 +1,12 @@
 package watch
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/metrics"
+	"conclave/api/internal/presence"
 	"conclave/api/internal/protocol"
 	"conclave/cluster"
 	"conclave/fsm"
@@ -31,7 +33,7 @@ func (h *Hub) SendEphemeral(v *fsm.View, session *fsm.Session, by fsm.Caller, m 
 	if bad := h.limits.Meter.Take(0, list...); bad != nil {
 		return bad
 	}
-	h.Presence.publish(cluster.NewEphemeral(session.Room, session.ID, v.Rev(), author, m))
+	h.Presence.Publish(cluster.NewEphemeral(session.Room, session.ID, v.Rev(), author, m))
 	return nil
 }
 
@@ -87,31 +89,30 @@ func (s *Stream) SendEphemeral(
 	if len(es) == 0 {
 		return nil, nil
 	}
-	buf := limit.TakeBuffer(0)
-	b := append(*buf, `{"ephemeral":[`...)
-	sent := 0
+	var few [4][]byte
+	encoded := few[:0]
 	for _, e := range es {
 		here := session != nil && session.ID == e.Session &&
 			(e.By.Kind != fsm.CallerPeer || session.Peer(e.By.Peer) != nil)
 		switch {
 		case !here && e.Rev > v.Rev(), here && s.withholdsJoin(session.Peer(e.By.Peer)):
 			early = append(early, e)
-			continue
-		case !here, !s.passes(e.Event()): // not here: the session has ended, or the sender has left
-			continue
+		case here && s.passes(e.Event()) && s.seesPresence(e): // not here: the session has ended, or the sender has left
+			encoded = append(encoded, e.Event().Encoded(encodeEphemeral))
+			s.cause.note(e.By.Peer, e.Size())
 		}
-		if sent++; sent > 1 {
-			b = append(b, ',')
-		}
-		b = append(b, e.Event().Encoded(encodeEphemeral)...)
 	}
-	b = append(b, ']', '}')
-	defer limit.GiveBuffer(buf, b)
-	if sent == 0 {
+	if len(encoded) == 0 {
 		return early, nil
 	}
-	s.metrics.Ephemeral.Add(float64(sent))
-	return early, s.out.Frame(0, b)
+	s.metrics.Ephemeral.Add(float64(len(encoded)))
+	return early, s.sendList(0, ephemeralHead, slices.Values(encoded), []byte("]}"))
+}
+
+// seesPresence reports whether a message is no presence value, or that of a peer whom the watcher may see.
+func (s *Stream) seesPresence(e *cluster.Ephemeral) bool {
+	sight := s.Rights.sight()
+	return e.Message.Topic != presence.Topic || e.By.Peer == "" || sight.SeesPeer(e.By.Peer)
 }
 
 // withholdsJoin reports whether the watcher is yet to be sent the join of a peer, because of its interval.
@@ -126,4 +127,30 @@ func encodeEphemeral(e *fsm.Event) []byte {
 	b := protocol.AppendString(append(make([]byte, 0, 160+len(e.Data)), `{"topic":`...), e.Topic)
 	b = protocol.AppendRaw(b, "data", e.Data)
 	return append(protocol.AppendBy(protocol.AppendName(b, "from"), e.By), '}')
+}
+
+// presenceFrameBytes is about how large a frame of remembered presence values is.
+const presenceFrameBytes = 32 << 10
+
+// sendPresence sends the watcher the current presence values, if match lets them through. The stream must have sent
+// all events up to v.
+func (s *Stream) sendPresence(v *fsm.View, session *fsm.Session, match *protocol.Matcher) error {
+	if session == nil || !match.Passes(&fsm.Event{Type: fsm.EventMessage, Topic: presence.Topic}) {
+		return nil
+	}
+	values, early := s.presence.Current(v, session)
+	s.earlyPresence = nil
+	for len(values) > 0 {
+		n, size := 0, 0
+		for ; n < len(values) && size < presenceFrameBytes; n++ {
+			size += values[n].Size()
+		}
+		s.remote.Charge(size) // like a snapshot, a client can ask for them again and again
+		if _, err := s.SendEphemeral(values[:n], v, session); err != nil {
+			return err
+		}
+		values = values[n:]
+	}
+	s.earlyPresence = early
+	return nil
 }

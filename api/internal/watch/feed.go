@@ -18,6 +18,7 @@ import (
 // The feed carries no events: followers pull them from the ring like all other streams. Locks are taken in the order
 // shard, feed, watcher.
 type feed struct {
+	hub  *Hub
 	node service.Node
 	room string
 
@@ -36,14 +37,17 @@ type feed struct {
 	session     *fsm.Session // as of rev, nil if the room has none
 	ring        *fsm.Ring    // of session
 	policiesRev uint64
+	cause       cause // of the frames that it has last read
 	followers   map[*follower]struct{}
 	joined      int // how many followers there have been
 	index       index
 	cadences    map[time.Duration]*cadence // by interval
 	tallies     map[tally.Scope]*sharedTally
-	lastCounts  *counts   // see sharedCounts
-	outdated    bool      // the room has changed since lastCounts
-	restUntil   time.Time // the tallies are not ranked again before
+	counters    tally.Set
+	talliesOf   map[string]int // how many each caller uses
+	lastCounts  *counts        // see sharedCounts
+	outdated    bool           // the room has changed since lastCounts
+	restUntil   time.Time      // the tallies are not ranked again before
 }
 
 // follower is a stream as its feed knows it. The feed's mu guards the fields that change.
@@ -57,6 +61,7 @@ type follower struct {
 	pending revisions // covers all events up to the feed's rev that may concern the stream, and that it has not taken
 	due     uint64    // the stream is to send the events up to this revision; 0 while it may withhold them all
 	counts  *counts   // that the stream has not taken yet
+	final   *counts   // likewise, of a session that has ended
 }
 
 // everything as follower.due means all events, however new.
@@ -71,7 +76,7 @@ func (s *Stream) joinFeed() {
 	shard.mu.Lock()
 	f := shard.feeds[s.room]
 	if f == nil {
-		f = newFeed(s.node, s.room, shard.Rooms[s.room])
+		f = newFeed(s.hub, s.room, shard.Rooms[s.room])
 		shard.feeds[s.room] = f
 	}
 	f.members++
@@ -88,9 +93,10 @@ func (s *Stream) joinFeed() {
 	s.subscribe()
 }
 
-func newFeed(node service.Node, room string, watchers map[Watcher]struct{}) *feed {
+func newFeed(hub *Hub, room string, watchers map[Watcher]struct{}) *feed {
 	f := &feed{
-		node: node, room: room, others: make(map[Watcher]struct{}, len(watchers)), followers: map[*follower]struct{}{},
+		hub: hub, node: hub.node, room: room, others: make(map[Watcher]struct{}, len(watchers)),
+		followers: map[*follower]struct{}{}, talliesOf: map[string]int{},
 		index: newIndex(), cadences: map[time.Duration]*cadence{}, tallies: map[tally.Scope]*sharedTally{},
 	}
 	for w := range watchers {
@@ -155,7 +161,9 @@ func (f *feed) poke(list []RoomChange, goroutines *sync.WaitGroup) {
 	goroutines.Go(func() {
 		for n := f.pokes.Load(); n > 0; n = f.pokes.Add(-n) {
 			f.mu.Lock()
+			began := time.Now()
 			f.advance()
+			f.hub.limits.Throttle.Caused(func() string { return authorOf(f.node, f.room, f.cause.peer) }, time.Since(began))
 			if f.queues.Swap(false) { // a follower that waits for a lock may have a new place in line
 				moved := []RoomChange{{Room: f.room, Queues: true}}
 				for w := range f.followers {
@@ -179,15 +187,21 @@ func (f *feed) advance() {
 		frames, _, complete = ring.After(f.rev, v.Rev(), math.MaxInt)
 	}
 	read := revisions{f.rev + 1, v.Rev()}
+	if ring != f.ring && f.ring != nil && len(f.tallies) > 0 && f.ring.Last() != nil {
+		f.noteEnd(f.ring.Last())
+	}
 	newPolicy := f.policiesRev != v.PoliciesRev()
 	f.rev, f.session, f.ring, f.policiesRev = v.Rev(), session, ring, v.PoliciesRev()
 	if complete && len(frames) == 0 && !newPolicy {
+		f.counters.Reached(session)
 		return
 	}
+	f.cause = cause{}
+	f.cause.noteFrames(frames)
 	if f.lastCounts != nil && time.Now().After(f.restUntil) {
 		f.lastCounts, f.restUntil = nil, time.Time{} // they keep an old state of the session in memory
 	}
-	f.updateTallies(frames, complete)
+	f.updateTallies(frames, complete, session)
 	for _, frame := range frames {
 		for _, e := range frame.Events {
 			complete = f.index.match(e) && complete
@@ -222,7 +236,8 @@ func (f *feed) mark(w *follower, found revisions, urgent bool) {
 // up to reached.
 type stretch struct {
 	skip, last, reached uint64
-	shared              bool // other followers of the cadence are sending the same revisions
+	shared              bool    // other followers of the cadence are sending the same revisions
+	final               *counts // of a session that has ended, to be sent first; or nil
 }
 
 // take returns the stretch up to the revision rev that is due, or with all the whole of it.
@@ -241,6 +256,9 @@ func (w *follower) take(rev uint64, all bool) stretch {
 		upTo = 0 // the stream's view is older than the cadence's; one frame is to have it all
 	}
 	next := stretch{shared: w.due != everything}
+	if w.final != nil && w.final.rev <= rev {
+		next.final, w.final = w.final, nil
+	}
 	if p.first == 0 || p.first > rev {
 		next.skip, next.last, next.reached = rev, rev, rev
 	} else {

@@ -11,11 +11,13 @@ import (
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/metrics"
+	"conclave/api/internal/presence"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/ledger"
 )
 
 // hubShards is a power of two. Rooms are spread over the shards, so that watchers of a busy room and those
@@ -46,9 +48,10 @@ type Hub struct {
 	waits     *limit.Places // of the requests that wait for a lock
 	seed      maphash.Seed
 	shards    [hubShards]Shard
-	Writers   shifts         // of the sockets
 	loops     sync.WaitGroup // the shards' goroutines
-	Presence  *presence
+	Presence  *presence.Values
+	behind    behind
+	tallies   tallyMemory
 	unobserve []func() // each ends an observation of the node
 
 	policiesRev uint64 // of the last publication; only observe uses it
@@ -142,9 +145,12 @@ func NewHub(cfg Config, node service.Node, svc *service.Service, limits *limit.L
 		shard.signal, shard.ephemeral.signal = make(chan struct{}, 1), make(chan struct{}, 1)
 		h.loops.Go(func() { h.run(shard) })
 	}
-	h.Presence = newPresence(node, h.queueEphemeral)
-	h.loops.Go(func() { h.Presence.run(h.Ctx) })
-	h.unobserve = []func(){node.Observe(h.Observe), node.ObserveEphemeral(h.Presence.receive)}
+	h.Presence = presence.New(node, h.queueEphemeral)
+	h.loops.Go(func() { h.Presence.Run(h.Ctx) })
+	h.tallies.pool.Max = ledger.TallyBytes
+	h.behind.streams, h.behind.most = map[*Stream]struct{}{}, ledger.BehindBytes
+	h.loops.Go(func() { h.behind.run(h.Ctx) })
+	h.unobserve = []func(){node.Observe(h.Observe), node.ObserveEphemeral(h.Presence.Receive)}
 	return h
 }
 
@@ -171,6 +177,14 @@ func (h *Hub) AnyIn(room string, f func(Watcher) bool) bool {
 		}
 	}
 	return false
+}
+
+// countIn returns the number of a room's watchers.
+func (h *Hub) countIn(room string) int {
+	s := h.Shard(room)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.Rooms[room])
 }
 
 // RefuseNew makes the hub accept no more watchers, and returns those that it has.

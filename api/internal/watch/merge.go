@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
@@ -28,26 +29,52 @@ type merged struct {
 	oldestBase uint64          // the revision of the oldest value to which one of the deltas applies
 }
 
+// Merging takes about so much memory for each event, and the result keeps so much.
+const (
+	mergingBytes = 200
+	mergedBytes  = 24
+)
+
 // sendMerged sends frames as one, and moves the cursor past them.
 // With shared, other followers of the cadence are sending the same frames.
 func (s *Stream) sendMerged(frames []*fsm.Frame, shared bool) error {
-	if len(frames) == 0 {
-		return nil
-	}
-	rev := frames[len(frames)-1].Rev
+	key := mergeKey{frames[0].Rev, frames[len(frames)-1].Rev, s.selectionKey()}
+	cache := &s.follower.cadence.merged
 	var m *merged
 	if shared {
-		m = s.sharedMerge(frames, mergeKey{frames[0].Rev, rev, s.selectionKey()})
-	} else {
-		m = s.merge(frames)
+		m = cache.find(key, s)
+	}
+	if m == nil {
+		done, err := s.reserve(mergingBytes * s.matching(frames))
+		if err != nil {
+			return err
+		}
+		defer done()
+		if shared {
+			m = s.sharedMerge(frames, key)
+		} else {
+			m = s.merge(frames)
+		}
 	}
 	if len(m.events) > 0 {
-		if err := s.sendEvents(rev, m.events); err != nil {
+		if err := s.sendEvents(key.last, slices.Values(m.events)); err != nil {
 			return err
 		}
 	}
-	s.Cursor = rev
+	s.Cursor = key.last
 	return nil
+}
+
+// matching returns at least as many events as pass.
+func (s *Stream) matching(frames []*fsm.Frame) (n int) {
+	for _, f := range frames {
+		for _, e := range f.Events {
+			if !s.options.hides(e, s.Self) && (s.match.Kept.Passes(e) || s.match.Passes(e)) {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // selectionKey is equal for streams whose filters and options are equal.
@@ -160,11 +187,9 @@ type mergeKey struct {
 func (s *Stream) sharedMerge(frames []*fsm.Frame, key mergeKey) *merged {
 	c := &s.follower.cadence.merged
 	c.mu.Lock()
-	for _, m := range c.merges {
-		if m.mergeKey == key && m.suits(s) {
-			c.mu.Unlock()
-			return m.merged
-		}
+	if m := c.findLocked(key, s); m != nil {
+		c.mu.Unlock()
+		return m
 	}
 	if len(c.merges) == maxSharedMerges || c.bytes > mergeBytes {
 		c.mu.Unlock()
@@ -175,10 +200,27 @@ func (s *Stream) sharedMerge(frames []*fsm.Frame, key mergeKey) *merged {
 	if m.suits(s) {
 		c.merges = append(c.merges, sharedMerge{key, m})
 		for _, e := range m.events {
-			c.bytes += len(e)
+			c.bytes += mergedBytes + len(e)
 		}
 	}
 	return m
+}
+
+// find returns what another stream has merged, if it suits s.
+func (c *mergeCache) find(key mergeKey, s *Stream) *merged {
+	defer s.Work.Waited(time.Now())
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.findLocked(key, s)
+}
+
+func (c *mergeCache) findLocked(key mergeKey, s *Stream) *merged {
+	for _, m := range c.merges {
+		if m.mergeKey == key && m.suits(s) {
+			return m.merged
+		}
+	}
+	return nil
 }
 
 func (c *mergeCache) clear() {

@@ -9,7 +9,7 @@ import (
 
 // Otherwise one caller could fill the memory with indexes, by resuming and leaving again and again.
 func TestMissedIndex_needsManyResumesAndEndsWithItsFeed(t *testing.T) {
-	f := newFeed(nil, "r", nil)
+	f := newFeed(testHub(), "r", nil)
 	w := &follower{feed: f}
 	f.members++
 	f.joinCadence(w, 0)

@@ -60,6 +60,7 @@ func subject(e *fsm.Event) string {
 // SetOptions sets the options before the stream has filters. w is the watcher that owns the stream.
 func (s *Stream) SetOptions(o Options, w Watcher) {
 	s.options, s.watcher = o, w
+	s.hub.behind.add(s)
 	if o.Interval > 0 || o.PeerCount || o.OwnLocks {
 		s.joinFeed()
 	}
@@ -68,9 +69,10 @@ func (s *Stream) SetOptions(o Options, w Watcher) {
 // Close ends the stream. No other method may run at the same time, or later.
 func (s *Stream) Close() {
 	s.Watch(nil)
+	s.hub.behind.remove(s)
 	if s.follower != nil {
 		for _, t := range s.tallies {
-			s.follower.feed.dropTally(t.scope)
+			s.follower.feed.dropTally(t)
 		}
 		s.hub.leaveFeed(s.follower)
 	}

@@ -1,13 +1,15 @@
 package watch
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
+	"sync/atomic"
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/metrics"
+	"conclave/api/internal/presence"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/cluster"
@@ -50,6 +52,12 @@ type Stream struct {
 	out     sink
 	remote  limit.Remote
 
+	Work    *limit.Stopwatch // of the goroutine that uses the stream; may be nil
+	caller  string           // whose share of the node's memory it takes
+	cause   cause            // of the events that it has sent since ChargeAuthor
+	holds   holding
+	evicted atomic.Bool
+
 	// Pinned ends the stream with its session, as for a peer. Otherwise it goes on with the room's next session.
 	Pinned  bool
 	Session string    // "" until the room has had one
@@ -60,7 +68,7 @@ type Stream struct {
 	match   *protocol.Matcher // of the filters
 	inbox   *Inbox            // of the watcher, for ephemeral messages, which are not in the ring
 
-	presence      *presence
+	presence      *presence.Values
 	presenceDue   bool                 // the stream was resumed, and the watcher lacks the current presence values
 	earlyPresence []*cluster.Ephemeral // values that wait until the stream has reached the join of their senders
 
@@ -88,7 +96,7 @@ type Stream struct {
 func (h *Hub) NewStream(room string, out sink, in *Inbox, to limit.Remote, by fsm.Caller) *Stream {
 	st := &Stream{
 		node: h.node, metrics: h.metrics, room: room, backlog: h.cfg.Backlog, out: out, inbox: in, remote: to,
-		match: new(protocol.Matcher), presence: h.Presence, hub: h,
+		match: new(protocol.Matcher), presence: h.Presence, hub: h, caller: cmp.Or(by.Address, by.User),
 	}
 	if h.svc.ChecksTokens() {
 		st.Rights = &watcherRights{by: by}
@@ -153,7 +161,8 @@ func (s *Stream) Resume(session string, rev uint64) bool {
 	if live == nil || live.ID != session || rev < ring.Floor() || rev > v.Rev() || !s.Rights.sameSince(v, live, rev) {
 		return false
 	}
-	s.Session, s.ring, s.Cursor, s.presenceDue, s.resumedAt = session, ring, rev, true, rev
+	s.Session, s.Cursor, s.presenceDue, s.resumedAt = session, rev, true, rev
+	s.setRing(ring)
 	return true
 }
 
@@ -185,8 +194,8 @@ func (s *Stream) FollowDue(all bool) (*fsm.View, *fsm.Session, error) {
 			return nil, nil, err
 		}
 		next := s.skip(v, all || s.ring != ring || s.follower != nil && (s.Rights.newRole() || s.Rights.changed()))
-		why, err := protocol.ResetPolicy, error(nil)
-		if !s.Rights.newRole() || len(s.Filters) == 0 {
+		why, err := protocol.ResetPolicy, s.sendFinalCounts(next.final)
+		if err == nil && (!s.Rights.newRole() || len(s.Filters) == 0) {
 			why, err = s.pull(v, next)
 		}
 		if why == "" && err == nil && s.ring != ring {
@@ -250,6 +259,11 @@ func (s *Stream) pull(v *fsm.View, next stretch) (protocol.Reset, error) {
 
 // sendFrames sends frames and moves the cursor past them.
 func (s *Stream) sendFrames(frames []*fsm.Frame, shared bool) error {
+	if len(frames) == 0 {
+		return nil
+	}
+	s.holds.keep(frames[0].Rev, s.cause.noteFrames(frames))
+	defer s.holds.keep(0, 0)
 	if s.options.Interval > 0 {
 		return s.sendMerged(frames, shared)
 	}
@@ -310,13 +324,13 @@ func (s *Stream) Send(f *fsm.Frame) error {
 		s.metrics.Frames.Inc()
 		return s.out.Frame(f.Rev, f.Encoded(protocol.EncodeFrame))
 	}
-	events := make([][]byte, 0, 8)
-	for _, e := range f.Events {
-		if s.passes(e) {
-			events = append(events, s.encoded(f, e))
+	return s.sendEvents(f.Rev, func(yield func([]byte) bool) {
+		for _, e := range f.Events {
+			if (passed == len(f.Events) || s.passes(e)) && !yield(s.encoded(f, e)) {
+				return
+			}
 		}
-	}
-	return s.sendEvents(f.Rev, events)
+	})
 }
 
 // Messages sends the messages after a revision, up to v, that pass fs. A new peer's stream begins with a
@@ -341,7 +355,7 @@ func (s *Stream) switchRing(session *fsm.Session, ring *fsm.Ring) (protocol.Rese
 	}
 	switch {
 	case len(s.Filters) == 0: // without filters nothing was sent, so nothing can be missing
-		s.ring = ring
+		s.setRing(ring)
 		if session != nil {
 			s.Session = session.ID
 		}
@@ -350,19 +364,20 @@ func (s *Stream) switchRing(session *fsm.Session, ring *fsm.Ring) (protocol.Rese
 		if ring.Floor() > s.Cursor {
 			return protocol.ResetRestored, nil
 		}
-		s.ring = ring
+		s.setRing(ring)
 		return "", nil
 	case restored:
 		return protocol.ResetRestored, nil
 	case session == nil:
-		s.ring = nil
+		s.setRing(nil)
 		return "", nil
 	case ring.Floor() > s.Cursor && ring.Floor() >= session.StartedRev:
 		return protocol.ResetSession, nil
 	}
 	// The ring has all events of the new session, so an empty snapshot is enough.
 	before := s.Session
-	s.Session, s.ring = session.ID, ring
+	s.Session = session.ID
+	s.setRing(ring)
 	if before == "" {
 		return "", nil
 	}
@@ -384,7 +399,8 @@ func (s *Stream) Reset(why protocol.Reset, request uint64) error {
 		return err
 	}
 	s.Rights.shown()
-	s.ring, s.Cursor, s.Session, s.resumedAt = ring, v.Rev(), "", 0
+	s.Cursor, s.Session, s.resumedAt = v.Rev(), "", 0
+	s.setRing(ring)
 	if session != nil {
 		s.Session = session.ID
 	}
@@ -399,9 +415,11 @@ func (s *Stream) Snapshot(v *fsm.View, session *fsm.Session, fs protocol.Filters
 	}
 	if session != nil {
 		snap.id = session.ID
-		done, bad := s.remote.Reserve(context.Background(), snap.pageSize())
-		if bad != nil {
-			return ErrSlow
+		s.holds.keep(v.Rev()+1, 2*session.SnapshotBytes()) // a ring that has dropped the next frame has turned over
+		defer s.holds.keep(0, 0)
+		done, err := s.reserve(snap.pageSize())
+		if err != nil {
+			return err
 		}
 		defer done()
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"conclave/api/internal/limit"
+	"conclave/api/internal/metrics"
 	"conclave/api/internal/tally"
 	"conclave/fsm"
 )
@@ -32,17 +34,23 @@ func TestMergedDeltas_areBoundedByTheWrites(t *testing.T) {
 	}
 }
 
+func testHub() *Hub {
+	h := &Hub{node: emptyNode{}, limits: limit.New(limit.Config{}, metrics.New(nil))}
+	h.tallies.pool.Max = 1 << 30
+	return h
+}
+
 // feedWithTallies returns a feed with two tallies, and a function that adds a key with a new value to both.
 func feedWithTallies() (f *feed, vote func()) {
-	f = newFeed(nil, "r", nil)
+	f = newFeed(testHub(), "r", nil)
 	for _, prefix := range []string{"v", "vote/"} {
 		scope := tally.Scope{Store: fsm.DefaultStore, Prefix: prefix}
-		f.tallies[scope] = &sharedTally{Counter: tally.New(scope, nil)}
+		f.tallies[scope] = &sharedTally{Counter: f.counters.Add(scope), payer: &watchedTally{stream: &Stream{}}}
 	}
 	return f, func() {
 		f.rev++
 		e := putEvent(f.rev, fmt.Sprint("vote/", f.rev), fmt.Sprint(f.rev))
-		f.updateTallies([]*fsm.Frame{{Rev: f.rev, Events: []*fsm.Event{e}}}, true)
+		f.updateTallies([]*fsm.Frame{{Rev: f.rev, Events: []*fsm.Event{e}}}, true, nil)
 	}
 }
 
@@ -56,18 +64,20 @@ func TestFeed_ranksOnlyTheTallyThatIsAskedFor(t *testing.T) {
 	}
 }
 
-func TestFeed_restsInProportionToTheRankedValues(t *testing.T) {
+func TestFeed_restsAfterRanking(t *testing.T) {
 	f, vote := feedWithTallies()
 	for range 1000 {
 		vote()
 	}
 	start := time.Now()
 	first, _ := f.sharedCounts(start)
-	vote()
-	if got, current := f.sharedCounts(start.Add(1999 * restPerValue)); current || got != first {
+	if vote(); !f.restUntil.After(start) {
+		t.Error("the feed does not rest")
+	}
+	if got, current := f.sharedCounts(f.restUntil.Add(-1)); current || got != first {
 		t.Errorf("during the rest got the counts of revision %d, want the previous ones", got.rev)
 	}
-	if got, current := f.sharedCounts(start.Add(2100 * restPerValue)); !current || got.rev != f.rev {
+	if got, current := f.sharedCounts(f.restUntil); !current || got.rev != f.rev {
 		t.Errorf("after the rest got the counts of revision %d, want %d", got.rev, f.rev)
 	}
 

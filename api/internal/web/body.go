@@ -17,6 +17,7 @@ import (
 // more than FreeBytes has a place in the budget until the request ends.
 func (in *Input) readBody() ([]byte, error) {
 	w, r := in.c.Writer, in.c.Request
+	defer limit.StopwatchOf(r.Context()).Waited(time.Now())
 	if r.ContentLength > protocol.MaxBodyBytes {
 		return nil, protocol.OverLimit("body_bytes", protocol.MaxBodyBytes, r.ContentLength)
 	}

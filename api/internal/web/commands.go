@@ -60,7 +60,9 @@ func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, erro
 	if err = cmp.Or(err, s.MayAudit(in)); err != nil {
 		return nil, err
 	}
-	cmd.Caller = by
+	if cmd.Caller = by; by.Address != "" && by.Kind != fsm.CallerPeer {
+		pause(in.Request().Context(), s.limits.Throttle.Debt(limit.WritersOf(cmd.Room)))
+	}
 	t, err := s.svc.Admit(in.Request().Context(), cmd, s.arrivalOf(in, cmd))
 	if err != nil {
 		return nil, err

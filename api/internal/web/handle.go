@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"runtime/debug"
 	"strconv"
-	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -78,10 +77,7 @@ func (s *Front) Probe(r gin.IRoutes, path string, h Handler) {
 func (s *Front) Read(r gin.IRoutes, path string, h Handler) {
 	s.Probe(r, path, func(c *gin.Context, in *Input) error {
 		if bad := in.Remote.MayRead(); bad != nil {
-			select { // so that a client which asks again at once costs little
-			case <-time.After(limit.RefusalPause):
-			case <-c.Request.Context().Done():
-			}
+			pause(c.Request.Context(), limit.RefusalPause) // so that a client which asks again at once costs little
 			return bad
 		}
 		return h(c, in)
@@ -91,12 +87,15 @@ func (s *Front) Read(r gin.IRoutes, path string, h Handler) {
 // Handle makes a gin handler of h.
 func (s *Front) Handle(h Handler) gin.HandlerFunc {
 	return func(c *gin.Context) {
-		in := s.NewInput(c)
+		m, in := measure(c), s.NewInput(c)
 		defer in.release()
+		caller := s.SenderOf(c.Request).Share(in.Remote.Addr)
+		pause(c.Request.Context(), s.limits.Throttle.Debt(caller))
 		if err := h(c, in); err != nil {
 			s.Fail(c, err)
 		}
 		in.Remote.Charge(c.Writer.Size())
+		s.limits.Throttle.Request(in.Remote.Addr, caller, m.work.Lap(), 0)
 	}
 }
 

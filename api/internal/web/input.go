@@ -325,7 +325,7 @@ func (in *Input) peekBody() []byte {
 		if err != nil {
 			in.Fault.Err = protocol.WireError(err)
 		}
-		in.Body, in.parsed = body, in.limits.ParseTurn(len(body))
+		in.Body, in.parsed = body, in.limits.ParseTurn(len(body), limit.StopwatchOf(in.Request().Context()))
 	}
 	return in.Body
 }

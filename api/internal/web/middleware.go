@@ -6,21 +6,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"conclave/api/internal/limit"
 	"conclave/cluster"
 )
-
-// AwaitTurn has a request over HTTP wait if its address has sent many.
-func (s *Front) AwaitTurn(c *gin.Context) {
-	wait := s.limits.Throttle.Wait(s.limits.ClientAddress(c.Request), limit.HttpRequestTime)
-	if wait <= 0 {
-		return
-	}
-	select {
-	case <-time.After(wait):
-	case <-c.Request.Context().Done():
-	}
-}
 
 // CountRequest counts a request by the pattern of its route, not by its path.
 func (s *Front) CountRequest(c *gin.Context) {

@@ -560,7 +560,7 @@ export interface Tally {
      * that no key has is absent.
      */
     counts: Readonly<Record<string, number>>;
-    /** The number of keys not in `counts`: objects, arrays, values over 64 bytes, and all but the 64 most frequent. */
+    /** The number of keys not in `counts`: objects, arrays, values over 256 bytes, and all but the 64 most frequent. */
     other: number;
     /** The number of keys under the prefix. */
     total: number;

@@ -90,7 +90,7 @@ class Tally:
 
     Attributes:
         counts: The number of keys with each value. Strings appear as they are, and other scalars as their JSON text.
-        other: The number of keys with an object, an array, a value over 64 bytes, or none of the 64 most frequent.
+        other: The number of keys with an object, an array, a value over 256 bytes, or none of the 64 most frequent.
         total: The number of keys under the prefix.
         rev: The revision at which the counts are exact.
     """

@@ -5,7 +5,7 @@ extension ConclaveStore {
   public struct Tally: Equatable, Sendable {
     /// The number of keys with each value. Strings appear as they are, and other scalars as their JSON text.
     public let counts: [String: Int]
-    /// The number of keys with an object, an array, a value over 64 bytes, or none of the 64 most frequent values.
+    /// The number of keys with an object, an array, a value over 256 bytes, or none of the 64 most frequent values.
     public let other: Int
     /// The number of keys under the prefix.
     public let total: Int

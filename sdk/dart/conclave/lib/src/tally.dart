@@ -21,7 +21,7 @@ final class ConclaveTally {
   /// The number of keys with each value. Strings appear as they are, and other scalars as their JSON text.
   final Map<String, int> counts;
 
-  /// The number of keys with an object, an array, a value over 64 bytes, or none of the 64 most frequent values.
+  /// The number of keys with an object, an array, a value over 256 bytes, or none of the 64 most frequent values.
   final int other;
 
   /// The number of keys under the prefix.

@@ -12,7 +12,7 @@ import kotlinx.serialization.json.jsonPrimitive
  * How often each value occurs among the keys under a prefix.
  *
  * @property counts the number of keys with each value. Strings appear as they are, and other scalars as their JSON.
- * @property other the number of keys with an object, an array, a value over 64 bytes, or none of the 64 most frequent.
+ * @property other the number of keys with an object, an array, a value over 256 bytes, or none of the 64 most frequent.
  * @property total the number of keys under the prefix.
  * @property rev the revision at which the counts are exact.
  */

@@ -1,4 +1,4 @@
-package watch
+package presence
 
 import (
 	"bytes"
@@ -17,8 +17,8 @@ const ToNodes = "@nodes"
 
 var toNodes = []string{ToNodes}
 
-// publish delivers and relays a message of one of this node's clients.
-func (p *presence) publish(e *cluster.Ephemeral) {
+// Publish delivers and relays a message of one of this node's clients.
+func (p *Values) Publish(e *cluster.Ephemeral) {
 	local := e
 	if isPresence(e) {
 		p.relayMu.Lock()
@@ -44,15 +44,15 @@ func forEveryPeer(e *cluster.Ephemeral) *cluster.Ephemeral {
 	if defect.PresenceSkipsNewPeers && e.Message.Named() == 0 {
 		return e
 	}
-	m := &fsm.Message{Topic: presenceTopic, Data: e.Message.Data, Echo: e.Message.Echo}
+	m := &fsm.Message{Topic: Topic, Data: e.Message.Data, Echo: e.Message.Echo}
 	out := cluster.NewEphemeral(e.Room, e.Session, math.MaxUint64, e.By, m)
 	out.Rev = e.Rev
 	return out
 }
 
-// receive takes the messages of another node.
-func (p *presence) receive(es []*cluster.Ephemeral) {
-	if !slices.ContainsFunc(es, func(e *cluster.Ephemeral) bool { return e.Message.Topic == presenceTopic }) {
+// Receive takes the messages of another node.
+func (p *Values) Receive(es []*cluster.Ephemeral) {
+	if !slices.ContainsFunc(es, func(e *cluster.Ephemeral) bool { return e.Message.Topic == Topic }) {
 		p.deliver(es)
 		return
 	}
@@ -65,7 +65,7 @@ func (p *presence) receive(es []*cluster.Ephemeral) {
 		case isPresence(e):
 			p.remember(e, false)
 			out = append(out, forEveryPeer(e))
-		case e.Message.Topic != presenceTopic || !slices.Equal(e.Message.Peers, toNodes):
+		case e.Message.Topic != Topic || !slices.Equal(e.Message.Peers, toNodes):
 			out = append(out, e)
 		case e.By.Kind == fsm.CallerSystem:
 			p.schedule(p.replies, e.Session)
@@ -79,7 +79,7 @@ func (p *presence) receive(es []*cluster.Ephemeral) {
 
 // isOutdated reports whether a value comes late from an earlier connection of its peer. A node that serves the later
 // connection has applied its attach, so its values have greater revisions. Callers hold mu.
-func (p *presence) isOutdated(e *cluster.Ephemeral) bool {
+func (p *Values) isOutdated(e *cluster.Ephemeral) bool {
 	s := p.sessions[e.Session]
 	if s == nil || s.values[e.By.Peer] == nil || e.Rev >= s.values[e.By.Peer].rev {
 		return false
@@ -90,7 +90,7 @@ func (p *presence) isOutdated(e *cluster.Ephemeral) bool {
 }
 
 // isNews reports whether a copy has a value that this node has missed. Callers hold mu.
-func (p *presence) isNews(e *cluster.Ephemeral) bool {
+func (p *Values) isNews(e *cluster.Ephemeral) bool {
 	if s := p.sessions[e.Session]; s != nil && s.values[e.By.Peer] != nil {
 		old := s.values[e.By.Peer]
 		return e.Rev >= old.rev && !bytes.Equal(old.data, e.Message.Data)
@@ -98,7 +98,7 @@ func (p *presence) isNews(e *cluster.Ephemeral) bool {
 	return e.By.Peer != ""
 }
 
-func (p *presence) hasPeerElsewhere(session *fsm.Session) (found bool) {
+func (p *Values) hasPeerElsewhere(session *fsm.Session) (found bool) {
 	session.Peers(func(peer *fsm.Peer) bool {
 		found = peer.Node != "" && peer.Node != p.node.ID()
 		return !found
@@ -107,7 +107,7 @@ func (p *presence) hasPeerElsewhere(session *fsm.Session) (found bool) {
 }
 
 // schedule adds a session to asks or replies. Callers hold mu.
-func (p *presence) schedule(set map[string]struct{}, session string) {
+func (p *Values) schedule(set map[string]struct{}, session string) {
 	if p.sessions[session] == nil {
 		return
 	}
@@ -119,14 +119,14 @@ func (p *presence) schedule(set map[string]struct{}, session string) {
 }
 
 // relayScheduled sends the other nodes this node's questions, and copies of the values that they have asked for.
-func (p *presence) relayScheduled() {
+func (p *Values) relayScheduled() {
 	p.relayMu.Lock()
 	defer p.relayMu.Unlock()
 	var out []*cluster.Ephemeral
 	p.mu.Lock()
 	for id := range p.asks {
 		if s := p.sessions[id]; s != nil {
-			out = append(out, PresenceMessage(s.room, id, s.rev, fsm.By{Kind: fsm.CallerSystem}, []byte("null"), toNodes))
+			out = append(out, Message(s.room, id, s.rev, fsm.By{Kind: fsm.CallerSystem}, []byte("null"), toNodes))
 		}
 	}
 	for id := range p.replies {
@@ -149,7 +149,7 @@ const (
 
 // repeatLost sends copies of the recent values after a failure of the relay. The watchers on another node would
 // otherwise keep the previous value until its peer changes it again.
-func (p *presence) repeatLost() {
+func (p *Values) repeatLost() {
 	relay, ok := p.node.(interface{ RelayFailures() uint64 }) // service.Node is released, and cannot get a method
 	if !ok {
 		return
@@ -162,7 +162,7 @@ func (p *presence) repeatLost() {
 }
 
 // lostValues returns the copies that are due, given how often the relay has failed.
-func (p *presence) lostValues(failures uint64) (copies []*cluster.Ephemeral) {
+func (p *Values) lostValues(failures uint64) (copies []*cluster.Ephemeral) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	failed, size := failures != p.failures, 0
@@ -172,7 +172,7 @@ func (p *presence) lostValues(failures uint64) (copies []*cluster.Ephemeral) {
 			v.lost, v.unsure = v.lost || failed && v.unsure > 0, max(v.unsure-1, 0)
 			if v.lost && size < repeatBytes {
 				v.lost, v.unsure, size = false, unsureSweeps, size+v.size()
-				copies = append(copies, PresenceMessage(s.room, id, v.rev, v.by, v.data, toNodes))
+				copies = append(copies, Message(s.room, id, v.rev, v.by, v.data, toNodes))
 			}
 		}
 	}
@@ -183,7 +183,7 @@ func (p *presence) lostValues(failures uint64) (copies []*cluster.Ephemeral) {
 func (s *sessionPresence) appendCopies(out []*cluster.Ephemeral, id string) []*cluster.Ephemeral {
 	for _, v := range s.values {
 		if v.local {
-			out = append(out, PresenceMessage(s.room, id, v.rev, v.by, v.data, toNodes))
+			out = append(out, Message(s.room, id, v.rev, v.by, v.data, toNodes))
 		}
 	}
 	return out

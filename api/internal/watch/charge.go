@@ -1,0 +1,62 @@
+package watch
+
+import (
+	"context"
+	"time"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/service"
+	"conclave/fsm"
+)
+
+// cause finds who is to pay for some work with frames: the author of the largest. The zero value means the room's
+// writers who are no peers.
+type cause struct {
+	peer  string
+	bytes int
+}
+
+func (c *cause) note(peer string, bytes int) {
+	if bytes > c.bytes {
+		*c = cause{peer, bytes}
+	}
+}
+
+// noteFrames notes frames, and returns about how much memory they take when they are encoded.
+func (c *cause) noteFrames(frames []*fsm.Frame) (memory int) {
+	const perEvent = 640
+	for _, f := range frames {
+		size := f.Size()
+		if memory += 2*size + perEvent*len(f.Events); len(f.Events) > 0 {
+			c.note(f.Events[0].By.Peer, size)
+		}
+	}
+	return memory
+}
+
+// authorOf returns the caller behind a peer of a room, as limit.Throttle names it. peer may be "".
+func authorOf(node service.Node, room, peer string) string {
+	if session := node.View().Session(room); session != nil && session.Peer(peer) != nil {
+		return session.Peer(peer).Address
+	}
+	return limit.WritersOf(room)
+}
+
+// ChargeAuthor charges the time that sending events has taken since the last call. A watcher does not pay for the
+// writes of others.
+func (s *Stream) ChargeAuthor(took time.Duration) {
+	s.hub.limits.Throttle.Caused(func() string { return authorOf(s.node, s.room, s.cause.peer) }, took)
+	s.cause = cause{}
+}
+
+// reserve waits for a place in the node's budget of responses.
+func (s *Stream) reserve(bytes int) (done func(), _ error) {
+	if bytes <= limit.FreeBytes {
+		return func() {}, nil
+	}
+	done, bad := s.remote.Reserve(s.Work.In(context.Background()), bytes)
+	if bad != nil {
+		return nil, ErrSlow
+	}
+	return done, nil
+}

@@ -1,0 +1,96 @@
+package api
+
+import (
+	"fmt"
+	"maps"
+	"testing"
+	"time"
+
+	"conclave/api/internal/protocol"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+func TestG12_WhoeverHasTheMostTalliesGivesWay(t *testing.T) {
+	h, keys := newGuarded(t)
+	s := h.sockets()
+	viewer := s.join("r", keys.hello("ada", "guest"))
+	hogs := []*wsClient{s.join("r", keys.hello("mallory", "guest")), s.join("r", keys.hello("mallory", "guest"))}
+	for i := range 64 {
+		hogs[i/32].tally(fmt.Sprint(i, "/"))
+	}
+	for i := range 4 { // Ada shares these, so they must stay
+		viewer.tally(fmt.Sprint(i*20, "/"))
+	}
+	s.join("r", keys.hello("mallory", "guest")).fails(wire.LimitExceeded, "tally", `"prefix":"more/"`)
+	host := s.join("r", keys.hello("host", "host"))
+	host.tally("vote/")
+	host.must(nil, "merge", `"set":{"vote/a":1,"0/a":1,"20/a":1,"40/a":1,"60/a":1}`)
+	for _, c := range []*wsClient{host, viewer, viewer, viewer, viewer} {
+		if f := c.nextTally(); f.Tally.Counts["1"] != 1 {
+			t.Errorf("got %s, want one vote", f.raw)
+		}
+	}
+	waitFor(t, "one of Mallory's connections to end", func() bool { return len(s.hub.Watchers()) == 4 })
+}
+
+func TestTally_sendsItsLastUpdateBeforeTheSessionEnds(t *testing.T) {
+	h, keys := newGuarded(t)
+	h.setPolicy(keys, `{"roles":{"host":{"all":true},"viewer":{"observe":true,"tally":"vote/*"},
+		"guest":{"join":true,"tally":{"key":"vote/*","while":{"phase":"closed"}}},
+		"muted":{"join":true,"tally":{"key":"vote/*","while":{"phase":"never"}}}}}`)
+	s := h.sockets()
+	host := s.join("r", keys.hello("host", "host"))
+	const slow = `,"interval_ms":10000`
+	guest, muted := s.join("r", keys.hello("ada", "guest")+slow), s.join("r", keys.hello("bob", "muted")+slow)
+	viewer := s.join("r", keys.hello("eve", "viewer")+slow+`,"observe":true`)
+	for _, c := range []*wsClient{guest, muted, viewer} {
+		c.tally("vote/")
+	}
+	host.must(nil, "put", `"key":"vote/a","value":"soup"`)
+	viewer.nextTally() // the next update is due in ten seconds
+	host.must(nil, "merge", `"set":{"vote/b":"soup","phase":"closed"}`)
+	host.must(nil, "end", "")
+	for _, c := range []*wsClient{guest, viewer} {
+		if f := c.nextTally(); !maps.Equal(f.Tally.Counts, map[string]int{"soup": 2}) {
+			t.Errorf("got %s, want both votes", f.raw)
+		}
+	}
+	for f, err := muted.tryRead(); err == nil; f, err = muted.tryRead() {
+		if f.Tally != nil {
+			t.Errorf("a role that may not see the counts got %s", f.raw)
+		}
+	}
+}
+
+func TestG13_PresenceNeedsTheRightToSeePeers(t *testing.T) {
+	h, keys := newGuarded(t)
+	h.setPolicy(keys, `{"roles":{"host":{"all":true},"guest":{"join":true,"receive":true}}}`)
+	s := h.sockets()
+	host := s.join("r", keys.hello("host", "host"))
+	host.shows("remembered")
+	guest := s.join("r", keys.hello("ada", "guest")+`,"watch":[{"types":["message"]}]`)
+	guest.snapshot(1)
+	host.shows("live")
+	host.must(nil, "send", `"topic":"last","ephemeral":true,"data":1`)
+	for f := guest.next(); len(f.Ephemeral) != 1 || f.Ephemeral[0].Topic != "last"; f = guest.next() {
+		if len(f.Ephemeral) > 0 {
+			t.Fatalf("got %s", f.raw)
+		}
+	}
+}
+
+func TestProfile_largeLingersFromRules5(t *testing.T) {
+	s := newSocketServer(t, Config{Profile: "large"})
+	s.join("r", "").must(nil, "leave", "")
+	if session := s.session("r"); session == nil || session.Linger != (5*time.Minute).Milliseconds() {
+		t.Errorf("got %+v, want a session that lingers for five minutes", session)
+	}
+	p := protocol.Builtin["large"]
+	if got := p.LingerUnder(fsm.FourthRules); got != 0 {
+		t.Errorf("beside nodes of 0.4.0 it lingers for %v", got)
+	}
+	if p.SetLinger(0); p.LingerUnder(fsm.NewestRules) != 0 {
+		t.Error("an operator cannot turn it off")
+	}
+}

@@ -1,0 +1,330 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gorilla/websocket"
+)
+
+// Each generated load gets a node of its own with these limits.
+const (
+	generatedStateBytes    = 32 << 20
+	generatedRequestMemory = 16 << 20
+)
+
+// The node charges commands in bytes of work and in writes, which stand for this much CPU time. Its Raft and its timers
+// take some that nobody causes.
+const (
+	timePerWorkByte = 4 * time.Nanosecond
+	timePerCommand  = 200 * time.Microsecond
+	unchargedTime   = 150 * time.Millisecond
+)
+
+// loadShapes are the ways to use an entry.
+var loadShapes = map[string]func(*generatedLoad){
+	"many sockets": func(l *generatedLoad) {
+		l.crowd("r", 100, 2, false)
+		l.changeLargeValues("r", 10)
+	},
+	"the largest frame": func(l *generatedLoad) {
+		l.padding = 2<<20 - 200<<10
+		l.crowd("r", 2, 8, false)
+		l.changeLargeValues("r", 100)
+	},
+	"stalled reading": func(l *generatedLoad) {
+		l.crowd("r", 100, 8, true)
+		l.changeLargeValues("r", 100)
+	},
+	"filling and emptying": func(l *generatedLoad) {
+		write := l.writer("r")
+		for i := range 30 {
+			keys := joined(1000, func(j int) string { return fmt.Sprintf(`"%d":1`, j) })
+			write(fmt.Sprintf(`"do":"merge","store":"s%d","set":{%s}`, i, keys))
+		}
+		l.crowd("r", 400, 1, true)
+		write(`"do":"txn","then":[{"do":"put","key":"k","value":1},` +
+			joined(30, func(i int) string { return fmt.Sprintf(`{"do":"replace","store":"s%d","data":{}}`, i) }) + `]`)
+	},
+	"many rooms": func(l *generatedLoad) {
+		for i := range 170 {
+			room := fmt.Sprint("r", i)
+			write := l.writer(room)
+			l.crowd(room, 1, max(1, min(32, 20_000/(1+len(l.request(0))))), false)
+			write(`"do":"merge","store":"s0","set":{` + thousandKeys(i) + `}`)
+			write(`"do":"replace","store":"s0","data":{}`)
+		}
+	},
+}
+
+// Every verb and every field of hello is used at its limit, in every shape. The live heap must stay within the bound of
+// G12, and the node's CPU time within three times what it has charged. LOADS=all runs them all, as `make faults` does.
+func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
+	if raceEnabled || runtime.GOOS != "linux" {
+		t.Skip("it needs the CPU time of a node without the race detector, from Linux")
+	}
+	var names []string
+	for _, shape := range slices.Sorted(maps.Keys(loadShapes)) {
+		for _, verb := range slices.Sorted(maps.Keys(verbLoads)) {
+			names = append(names, verb+", "+shape)
+		}
+		for _, field := range slices.Sorted(maps.Keys(helloLoads)) {
+			names = append(names, "hello "+field+", "+shape)
+		}
+	}
+	if os.Getenv("LOADS") != "all" {
+		seed, _ := strconv.ParseUint(os.Getenv("SEED"), 10, 64)
+		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+		names = append(names[:3], // and those that have exhausted a node
+			"hello watch, filling and emptying", "hello interval_ms, filling and emptying", "tally, many rooms",
+			"hello deltas, the largest frame")
+	}
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) {
+			entry, shape, _ := strings.Cut(name, ", ")
+			l := &generatedLoad{t: t, verb: entry, entry: verbLoads[entry], sessions: map[string]string{}}
+			if field, ok := strings.CutPrefix(entry, "hello "); ok {
+				l.entry = helloLoads[field]
+			}
+			l.run(loadShapes[shape])
+		})
+	}
+}
+
+type generatedLoad struct {
+	t        *testing.T
+	node     *testNode
+	verb     string
+	entry    loadEntry
+	padding  int               // spaces in each request
+	sessions map[string]string // by room
+	sockets  int
+}
+
+func (l *generatedLoad) run(shape func(*generatedLoad)) {
+	c := startCluster(l.t, 1, "--request-memory", fmt.Sprint(generatedRequestMemory>>20), "--address-share", "100")
+	if _, stderr, code := c.conclave(c.urls(0), "cluster", "limits", "--bytes", fmt.Sprint(generatedStateBytes)); code != 0 {
+		l.t.Fatal(stderr)
+	}
+	l.node = c.nodes[0]
+	l.furnish("r")
+	usedBefore, chargedBefore := l.cpu()
+	shape(l)
+	used, charged := l.awaitRest()
+	used, charged = used-usedBefore, charged-chargedBefore
+	l.ask(http.MethodGet, "/debug/pprof/heap?gc=1", "")
+	l.ask(http.MethodGet, "/debug/pprof/heap?gc=1", "") // pools of buffers are emptied by the second collection
+	heap := int(l.node.gauge("go_memstats_heap_alloc_bytes"))
+	most := 3*generatedStateBytes + 2*generatedRequestMemory + l.sockets*128<<10 + 75_000_000
+	l.t.Logf("heap %d of %d MiB; CPU time %v, charged %v", heap>>20, most>>20, used.Round(time.Millisecond),
+		charged.Round(time.Millisecond))
+	if heap > most {
+		l.t.Error("the heap is above the bound")
+	}
+	if used > 3*(charged+unchargedTime) {
+		l.t.Error("the node has worked more than three times as long as it has charged")
+	}
+}
+
+// cpu returns the CPU time that the node has used, and that it has charged.
+func (l *generatedLoad) cpu() (used, charged time.Duration) {
+	seconds := func(name string) time.Duration { return time.Duration(l.node.gauge(name) * float64(time.Second)) }
+	return seconds("process_cpu_seconds_total"), seconds("conclave_client_work_seconds_total") +
+		time.Duration(l.node.gauge("conclave_command_work_bytes_total"))*timePerWorkByte +
+		time.Duration(l.node.gauge("conclave_commands_total"))*timePerCommand
+}
+
+// awaitRest waits until the node has done what it can, and returns what cpu does then.
+func (l *generatedLoad) awaitRest() (used, charged time.Duration) {
+	const step = 400 * time.Millisecond
+	ticker := time.NewTicker(step)
+	defer ticker.Stop()
+	for last, end := -step, time.Now().Add(patience); ; <-ticker.C {
+		if used, charged = l.cpu(); used-last <= step/10 {
+			return used, charged
+		}
+		if last = used; time.Now().After(end) {
+			l.t.Fatal("the node does not come to rest")
+		}
+	}
+}
+
+func (l *generatedLoad) ask(method, path, body string) string {
+	r, err := http.NewRequestWithContext(l.t.Context(), method, l.node.url()+path, strings.NewReader(body))
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	r.Header.Set("Content-Type", "application/json")
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	text, _ := io.ReadAll(response.Body)
+	if response.StatusCode >= 300 {
+		l.t.Fatalf("%s %s: %s", method, path, text)
+	}
+	return string(text)
+}
+
+var sessionField = regexp.MustCompile(`"session":"([^"]+)"`)
+
+// writer opens a room, and returns a function that makes a request in it, again while it is rate_limited.
+func (l *generatedLoad) writer(room string) func(request string) {
+	opened := l.ask(http.MethodPut, "/v1/rooms/"+room, `{"idle_timeout_ms":3600000,"keep":{"chat":500}}`)
+	l.sessions[room] = sessionField.FindStringSubmatch(opened)[1]
+	s := l.dial(room, false)
+	s.send(`"do":"hello","v":1,"observe":true`)
+	s.response()
+	return func(request string) {
+		l.t.Helper()
+		eventually(l.t, "a write is within the rate limits", func() bool {
+			s.send(request)
+			response := s.response()
+			limited := strings.Contains(response, `"rate_limited"`)
+			if !limited && !strings.Contains(response, `"ok":`) && !l.entry.ends {
+				l.t.Fatalf("%.100s: %s", request, response)
+			}
+			return !limited
+		})
+	}
+}
+
+// furnish gives a room what the entries refer to.
+func (l *generatedLoad) furnish(room string) {
+	write := l.writer(room)
+	write(`"do":"put","key":"list","value":` + shuffled(0))
+	write(`"do":"put","key":"object","value":{` + joined(5000, func(i int) string { return fmt.Sprintf(`"m%d":0`, i) }) + `}`)
+	for range 5 {
+		write(`"do":"txn","then":[` + joined(100, always(`{"do":"send","topic":"chat","data":1}`)) + `]`)
+	}
+	holder := l.dial(room, false)
+	holder.send(`"do":"hello","v":1`)
+	for i := range 100 {
+		holder.send(fmt.Sprintf(`"do":"acquire","key":"l%d"`, i))
+	}
+	holder.response()
+	go holder.discard()
+}
+
+func (l *generatedLoad) changeLargeValues(room string, times int) {
+	write := l.writer(room)
+	for i := range times {
+		write(`"do":"put","key":"list","value":` + shuffled(i))
+	}
+}
+
+// request returns a socket's i-th request, "" if the entry is a field of hello.
+func (l *generatedLoad) request(i int) string {
+	if l.entry.request == nil {
+		return ""
+	}
+	return strings.TrimSuffix(`"do":"`+l.verb+`",`+l.entry.request(i), ",") + strings.Repeat(" ", l.padding)
+}
+
+// crowd opens sockets, each of which sends some requests. Stalled ones read nothing after the response to their hello.
+func (l *generatedLoad) crowd(room string, sockets, requests int, stalled bool) {
+	var all []*generatedSocket
+	for i := range sockets {
+		s := l.dial(room, stalled)
+		fields := strings.NewReplacer("SESSION", l.sessions[room], "INTERVAL", fmt.Sprint(10+i)).Replace(l.entry.hello)
+		s.send(fmt.Sprintf(`"do":"hello","v":1,"client":"%0128d",%s`, l.sockets, cmp.Or(fields, `"agent":"load"`)))
+		if response := s.response(); !strings.Contains(response, `"ok":`) {
+			l.t.Fatalf("hello: %s", response)
+		}
+		all = append(all, s)
+	}
+	if l.entry.request == nil {
+		requests = 0
+	}
+	texts := make([]string, requests)
+	for i := range texts {
+		texts[i] = l.request(i)
+	}
+	var sending sync.WaitGroup
+	for _, s := range all {
+		sending.Go(func() {
+			for _, text := range texts {
+				if s.send(text); stalled {
+					continue
+				}
+				if response := s.response(); strings.Contains(response, `"bad_request"`) {
+					l.t.Errorf("the entry is not valid: %s", response)
+				}
+			}
+			if !stalled {
+				go s.discard()
+			}
+		})
+	}
+	sending.Wait()
+}
+
+// generatedSocket ignores errors: the node may close it.
+type generatedSocket struct {
+	conn    *websocket.Conn
+	id      int
+	timeout time.Duration // of a write
+}
+
+func (l *generatedLoad) dial(room string, stalled bool) *generatedSocket {
+	s := &generatedSocket{timeout: patience}
+	dialer := websocket.Dialer{NetDialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := dialNode(ctx, network, addr)
+		if tcp, ok := conn.(*net.TCPConn); ok && stalled {
+			s.timeout, err = 3*time.Second, tcp.SetReadBuffer(16<<10)
+		}
+		return conn, err
+	}}
+	conn, response, err := dialer.DialContext(l.t.Context(), "ws://"+l.node.http+"/v1/rooms/"+room+"/socket", nil)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	response.Body.Close()
+	l.t.Cleanup(func() { conn.Close() })
+	s.conn = conn
+	l.sockets++
+	return s
+}
+
+func (s *generatedSocket) send(request string) {
+	s.id++
+	_ = s.conn.SetWriteDeadline(time.Now().Add(s.timeout))
+	_ = s.conn.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, `{"id":%d,%s}`, s.id, request))
+}
+
+// response returns the beginning of the response to the last request, or the error that has ended the socket.
+func (s *generatedSocket) response() string {
+	_ = s.conn.SetReadDeadline(time.Now().Add(patience))
+	for start := make([]byte, 300); ; {
+		_, r, err := s.conn.NextReader()
+		if err != nil {
+			return err.Error()
+		}
+		if n, _ := io.ReadFull(r, start); bytes.HasPrefix(start[:n], fmt.Appendf(nil, `{"id":%d,`, s.id)) {
+			return string(start[:n])
+		}
+	}
+}
+
+// discard reads until the socket is closed.
+func (s *generatedSocket) discard() {
+	_ = s.conn.SetReadDeadline(time.Time{})
+	_, _ = io.Copy(io.Discard, s.conn.NetConn())
+}
