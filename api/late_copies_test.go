@@ -7,7 +7,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"conclave/api/internal/watch"
+	"conclave/api/internal/presence"
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
@@ -25,7 +25,7 @@ func testRegression_ALateValueDoesNotReplaceNewerPresence(t *testing.T) {
 	ada = s.join("r", ada.resuming())
 	ada.shows("new")
 	by := fsm.By{Kind: fsm.CallerPeer, Peer: ada.hello.Peer}
-	s.store.receive(watch.PresenceMessage("r", ada.hello.Session, before, by, []byte(`"old"`), nil))
+	s.store.receive(presence.Message("r", ada.hello.Session, before, by, []byte(`"old"`), nil))
 	bob := s.join("r", watchesAll)
 	bob.snapshot(1)
 	s.wave("r")
