@@ -88,6 +88,7 @@ func TestReleases_their_flags_are_known(t *testing.T) {
 	eachReleased(t, "flags.txt", func(t *testing.T, path string) {
 		root, _ := newRoot()
 		root.InitDefaultCompletionCmd()
+		root.InitDefaultVersionFlag()
 		for line := range strings.Lines(fileText(t, path)) {
 			name, flags, _ := strings.Cut(line, ":")
 			cmd, rest, err := root.Find(strings.Fields(name)[1:])
