@@ -79,6 +79,9 @@ conclave cluster status --patience 0 --server https://localhost 2>"$WORK/advice"
 grep -oE 'restore: [^"]+' "$WORK/advice" >>/srv/rooms.example.com/node/conclave.yaml
 systemctl restart conclave
 await prints '^"day"' conclave get life first --raw
+says 'still set to restore a backup'
+(cd /srv/rooms.example.com && conclave init update)
+well 1 rooms.example.com
 clients
 
 step three servers

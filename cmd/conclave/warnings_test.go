@@ -122,3 +122,28 @@ func TestServe_warns_if_it_starts_empty_beside_its_backups(t *testing.T) {
 	n.start()
 	n.warns("this node started without data, but " + backups)
 }
+
+func TestServe_three_empty_nodes_warn_beside_their_backups_but_one_that_rejoins_does_not(t *testing.T) {
+	t.Parallel()
+	c, backups := prepareCluster(t, 3), t.TempDir()
+	c.found("--timeout", "500ms", "--backup-dir", backups)
+	first := c.nodes[0]
+	eventually(t, "there is a backup", func() bool { return strings.Contains(first.log.String(), "wrote a backup") })
+	wipe := func(nodes ...*testNode) {
+		for _, n := range nodes {
+			n.kill()
+			noError(t, os.RemoveAll(n.data))
+		}
+		for _, n := range nodes {
+			n.start()
+		}
+	}
+	wipe(first)
+	first.ready()
+	first.warns("")
+	if strings.Contains(first.log.String(), "started without data") {
+		t.Error("the node has warned although it has rejoined its cluster")
+	}
+	wipe(c.nodes...)
+	first.warns("n1: this node started without data, but " + backups)
+}

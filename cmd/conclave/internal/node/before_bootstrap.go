@@ -6,12 +6,15 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"conclave/cluster"
 	"conclave/cluster/disk"
 	"conclave/cluster/tcp"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/fsm"
 )
 
 // listenFor is for how many timeouts an empty node of init listens for a leader before it starts a cluster alone.
@@ -39,9 +42,10 @@ func (o *serveOptions) isEmpty() (empty bool, err error) {
 
 // beforeBootstrap looks for signs that an empty node, which is set to start a cluster alone, has had one before: a
 // leader that calls it, or its own backups. If a leader calls, the node joins that cluster. Beside its backups, a node
-// of init waits for an operator, and any other node only warns.
+// of init waits for an operator. Any other node that may bootstrap a cluster only warns, if it does end up in a new one.
 func (o *serveOptions) beforeBootstrap(ctx context.Context, c certificates, logger *slog.Logger) (err error) {
-	if o.bootstrapExpect != 1 && o.restore == "" || !o.ofInit() && o.lostData() == "" {
+	waits := o.ofInit() && (o.bootstrapExpect == 1 || o.restore != "")
+	if !waits && (o.bootstrapExpect == 0 || o.lostData() == "") {
 		return nil
 	}
 	// A directory that has snapshots is not empty, and opening it twice would read them twice.
@@ -51,11 +55,8 @@ func (o *serveOptions) beforeBootstrap(ctx context.Context, c certificates, logg
 	if empty, err := o.isEmpty(); !empty || err != nil {
 		return err
 	}
-	if !o.ofInit() {
-		if !o.findsCluster(ctx) {
-			o.warnings.set(logger, "lost data", o.lostData()+". It has started an empty cluster, whose backups will "+
-				"replace them: copy them elsewhere, and restore one if the data was lost. A restart ends this warning")
-		}
+	if !waits {
+		o.backups.noteEarlierCluster(logger)
 		return nil
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.peer)
@@ -116,5 +117,29 @@ func (o *serveOptions) lostData() string {
 	if o.restore != "" || len(o.backups.made()) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("this node started without data, but %s has backups that it made earlier", o.backups.dir)
+	return fmt.Sprintf(startedEmpty, o.backups.dir)
+}
+
+const startedEmpty = "this node started without data, but %s has backups that it made earlier"
+
+// noteEarlierCluster notes the cluster of the newest backup that can be read.
+func (o *backupOptions) noteEarlierCluster(logger *slog.Logger) {
+	for _, at := range slices.Backward(o.made()) {
+		info, err := backupfile.Check(o.path(at))
+		if err == nil {
+			o.earlier = info.Cluster
+			return
+		}
+		logger.Warn("read an earlier backup", "error", err)
+	}
+}
+
+// lostDataProblem returns a warning if the node started empty beside its backups, and is now in a cluster that is
+// neither theirs nor a restored or recovered one. Otherwise it returns "".
+func (o *backupOptions) lostDataProblem(view *fsm.View) string {
+	if o.earlier == "" || view.Cluster() == "" || view.Cluster() == o.earlier || len(view.Former()) > 0 {
+		return ""
+	}
+	return fmt.Sprintf(startedEmpty+". It is in a new cluster, whose backups will replace them: copy them elsewhere, "+
+		"and restore one if the data was lost. A restart ends this warning", o.dir)
 }

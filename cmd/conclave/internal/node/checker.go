@@ -41,6 +41,7 @@ func (c *checker) run(ctx context.Context) {
 		w.set(c.log, "settings", c.o.next.problem(c.o), c.keysProblem(), c.monitorProblem())
 		w.set(c.log, "certificate files", c.certificates.problems()...)
 		w.set(c.log, "disk", c.o.backups.diskProblem())
+		w.set(c.log, "lost data", c.o.backups.lostDataProblem(c.node.View()))
 		w.set(c.log, "clients", c.front.ClientWarnings()...)
 		if len(c.node.WhyNotReady()) == 0 { // otherwise it may not know the members
 			w.set(c.log, "members", c.membershipProblems(ctx)...)
@@ -93,6 +94,10 @@ func (c *checker) membershipProblems(ctx context.Context) (all []string) {
 	if next.alone && len(members) >= 3 {
 		all = append(all, "this member is set to bootstrap a cluster alone (bootstrap-expect: 1), so it could start a "+
 			"second one after losing its data: "+step("set --bootstrap-expect 0, and list the members in --join"))
+	}
+	if next.restores && ofInit && len(members) == 1 { // it would not wait beside its newer backups
+		all = append(all, "this node is still set to restore a backup, and would return to that one if it lost its data "+
+			"again: run conclave init update in this node's directory")
 	}
 	var faults []string
 	if gone := c.withoutMember(ctx, next.join, members); len(gone) > 0 {

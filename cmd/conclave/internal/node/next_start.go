@@ -25,12 +25,13 @@ type nextStart struct {
 
 // membership has the settings by which an empty node gets into a cluster.
 type membership struct {
-	alone bool // it would bootstrap a cluster of one
-	join  []string
+	alone    bool // it would bootstrap a cluster of one
+	restores bool
+	join     []string
 }
 
 func (o *serveOptions) membership() membership {
-	return membership{alone: o.bootstrapExpect == 1 && !o.replica, join: slices.Clone(o.join)}
+	return membership{alone: o.bootstrapExpect == 1 && !o.replica, restores: o.restore != "", join: slices.Clone(o.join)}
 }
 
 // remember notes how the running node was started.

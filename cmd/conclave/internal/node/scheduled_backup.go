@@ -29,6 +29,7 @@ type backupOptions struct {
 	keep    int
 	prefix  string // of the files' names
 	data    string // the node's data directory
+	earlier string // the cluster of the backups beside which the node started without data
 	crowded bool   // backups were deleted for space. Only run uses it, once it has begun
 }
 
