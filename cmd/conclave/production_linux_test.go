@@ -181,8 +181,8 @@ conclave put class/1 poll/1 '"pizza"' --open 10m
 prints '^"pizza"' conclave get class/1 poll/1 --raw
 conclave watch class/1 >watch.log 2>&1 &
 await grep pizza watch.log
-await ssh root@a.example.com curl -sSf "$CONCLAVE_SERVER/v1/rooms/class%2F1/stores/default/keys/k" -X PUT --json 1 \
-  -H 'Origin: https://rooms.example.com' -H 'Conclave-Audit: test' -H 'X-Forwarded-For: 198.51.100.1'
+await ssh root@a.example.com "curl -sSf $CONCLAVE_SERVER/v1/rooms/class%2F1/stores/default/keys/k -X PUT --json 1 \
+  -H 'Origin: https://rooms.example.com' -H 'Conclave-Audit: test' -H 'X-Forwarded-For: 198.51.100.1'"
 await grep 'action=write_key.*address=192.0.2.2' node.log
 `)
 		})

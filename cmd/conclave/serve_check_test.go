@@ -43,6 +43,7 @@ var wrongSettings = map[string][]string{
 	"cluster":            {"A/B"},
 	"cert":               {"absent", "file", "file --tls off --peer-tls off"},
 	"peer-tls":           {"maybe", "on"},
+	"peer-ca":            {"file"},
 	"tls":                {"maybe", "on"},
 	"tls-cert":           {"file", "file --tls off"},
 	"tls-key":            {"file"},
@@ -55,6 +56,7 @@ var wrongSettings = map[string][]string{
 	"webhooks":           {"file", "absent"},
 	"acme-domain":        {"https://a.example" + ownCA, "192.0.2.1" + ownCA, "a.example --tls off" + ownCA},
 	"acme-url":           {"https://127.0.0.1:1", "http://127.0.0.1:1 --acme-domain a.example"},
+	"acme-eab-file":      {"file", "absent --acme-domain a.example" + ownCA},
 	"acme-email":         {"eve@example.com"},
 	"acme-ca":            {"file", "file --acme-domain a.example" + ownCA, "absent --acme-domain a.example" + ownCA},
 	"acme-dir":           {"acme", "~/acme --acme-domain a.example" + ownCA, "file --acme-domain a.example" + ownCA},
@@ -187,6 +189,8 @@ func TestSettings_count_as_meant_and_where_meant(t *testing.T) {
 		{"get", "server", `"http://a, http://b"`, "[http://a,http://b]"},
 	} {
 		t.Run(c.command+" "+c.flag, func(t *testing.T) {
+			t.Setenv(cli.Variable(c.flag), "") // restores the developer's own value
+			noError(t, os.Unsetenv(cli.Variable(c.flag)))
 			if got := settled(t, c.command, c.flag, "--config", configFile(t, c.flag+": "+c.value)); got != c.want {
 				t.Errorf("%q in the file: got %q, want %q", c.value, got, c.want)
 			}

@@ -38,7 +38,7 @@ true
 
 {{/* Not empty if the chart sets up backups. Earlier charts left that to extraEnv, which still takes precedence. */}}
 {{- define "conclave.backups" -}}
-{{- if and .Values.backups.enabled (not (contains "CONCLAVE_BACKUP_" (toJson .Values.extraEnv))) }}true{{ end -}}
+{{- if and .Values.backups.enabled (not (contains "CONCLAVE_BACKUP_DIR" (toJson .Values.extraEnv))) }}true{{ end -}}
 {{- end -}}
 
 {{- define "conclave.serviceAccount" -}}
