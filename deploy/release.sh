@@ -14,6 +14,9 @@ version=${1:-$(cat VERSION)}
 platforms=("$@")
 [ $# -gt 0 ] || platforms=({linux,darwin,windows}/{amd64,arm64})
 sbom=github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.9.0
+# .ci/vulncheck checks this version of Go, so use it even where GOTOOLCHAIN is local.
+GOTOOLCHAIN=$(sed -n 's/^toolchain //p' go.mod)
+export GOTOOLCHAIN
 
 rm -rf dist
 mkdir dist

@@ -2,6 +2,8 @@
 # Build from the top of the repository:
 #   docker build -f deploy/docker/Dockerfile -t conclave .
 FROM golang:1.26-bookworm AS build
+# An older base image then fetches the toolchain that go.mod names.
+ENV GOTOOLCHAIN=auto
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
