@@ -67,6 +67,7 @@ type Node struct {
 	loadReport  atomic.Pointer[func() []byte]
 	refusals    atomic.Pointer[func(room string) []byte]
 	reporter    atomic.Pointer[DebugReporter]
+	rival       atomic.Pointer[rivalCall]
 	removed     atomic.Bool   // the cluster has said that this node is no member
 	promiseLock chan struct{} // holds one while the promise is read or changed: see lockPromise
 	removedCh   chan struct{} // closed when removed is set; see Removed

@@ -19,7 +19,8 @@ import (
 // majority has confirmed that it leads: members with old data directories that have no majority stop nobody.
 //
 //   - A node that is the only voter of another cluster stops, and does not start with its data directory again.
-//   - A node that was recovered goes on. An operator has declared the former members lost, and it is they that stop.
+//   - A node that was recovered goes on, because an operator has declared the former members lost. So does one that has
+//     other voters. Only an operator can choose between such clusters, so the node warns: see Node.SplitBrain.
 //   - An empty node can listen for such a call before it bootstraps, and join instead: see Asker.Listen.
 
 // keySecondCluster holds, in the stable store, why the node has stopped for another cluster.
@@ -74,9 +75,12 @@ func (n *Node) serveCall(from Identity, a probeAnswer) error {
 	own := n.clusterID()
 	otherVoter := func(s raft.Server) bool { return s.Suffrage == raft.Voter && s.ID != n.self.ServerID() }
 	isMember := func(former string) bool { return strings.Contains(former, ".") } // only Recover lists server ids
-	if !a.calls(from, n.self.Node) || !a.isOther(own) || a.has(n.self) || n.removed.Load() ||
-		slices.ContainsFunc(n.configuration().Servers, otherVoter) ||
+	if !a.calls(from, n.self.Node) || !a.isOther(own) || a.has(n.self) || n.removed.Load() {
+		return nil
+	}
+	if slices.ContainsFunc(n.configuration().Servers, otherVoter) ||
 		slices.ContainsFunc(n.machine.View().Former(), isMember) {
+		n.rival.Store(&rivalCall{cluster: a.Cluster, leader: from.Node, addr: a.Addr, at: time.Now()})
 		return nil
 	}
 	why := fmt.Sprintf("this node has started a second cluster (%s), but %s is a member of the cluster %s, which has "+
@@ -87,6 +91,27 @@ func (n *Node) serveCall(from Identity, a probeAnswer) error {
 	err := n.stable.Set(keySecondCluster, []byte(why))
 	n.endMembership(&FolderError{errors.New(why)})
 	return err
+}
+
+// rivalCall is the last call from the leader of another cluster that has not stopped this node.
+type rivalCall struct {
+	cluster, leader, addr string
+	at                    time.Time
+}
+
+// rivalFor is for how many timeouts such a call shows that the other cluster still serves.
+const rivalFor = 10
+
+// SplitBrain returns a warning while another cluster has a majority and a member with this node's name and address.
+// Otherwise it returns "".
+func (n *Node) SplitBrain() string {
+	r := n.rival.Load()
+	if r == nil || time.Since(r.at) > rivalFor*n.timeout {
+		return ""
+	}
+	return fmt.Sprintf("two clusters serve clients, and can grant the same locks: %s, led by %s at %s, has a majority "+
+		"and also lists this node. Stop the nodes of the one that you do not want to keep, rename their data "+
+		"directories, and let them join the other", r.cluster, r.leader, r.addr)
 }
 
 // refuseSecondCluster returns an error if serveCall has stopped the node before. Otherwise it would serve after each

@@ -104,4 +104,5 @@ func TestNode_recovered_is_not_stopped_by_its_former_members(t *testing.T) {
 			t.Errorf("got %v, %v", err, alone.Excluded())
 		}
 	}
+	eventually(t, "it warns of them", func() bool { return strings.Contains(alone.SplitBrain(), "two clusters") })
 }

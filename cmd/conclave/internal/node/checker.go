@@ -41,6 +41,7 @@ func (c *checker) run(ctx context.Context) {
 		w.set(c.log, "settings", c.o.next.problem(c.o), c.keysProblem(), c.monitorProblem())
 		w.set(c.log, "certificate files", c.certificates.problems()...)
 		w.set(c.log, "disk", c.o.backups.diskProblem())
+		w.set(c.log, "another cluster", c.node.SplitBrain())
 		w.set(c.log, "lost data", c.o.backups.lostDataProblem(c.node.View()))
 		w.set(c.log, "clients", c.front.ClientWarnings()...)
 		if len(c.node.WhyNotReady()) == 0 { // otherwise it may not know the members
