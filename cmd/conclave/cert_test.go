@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"conclave/cluster/cert"
 	"conclave/cmd/conclave/cli"
@@ -123,5 +124,19 @@ func TestCertNew_everybody_may_read_the_authority(t *testing.T) {
 		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Mode().Perm() != want {
 			t.Errorf("%s: got %v, %v, want mode %v", name, info, err, want)
 		}
+	}
+}
+
+func TestCertNew_prints_no_later_expiry_than_that_of_the_CA(t *testing.T) {
+	ca, err := cert.NewAuthority("conclave", time.Now().AddDate(-10, 2, 0))
+	noError(t, err)
+	text, err := ca.PEM()
+	noError(t, err)
+	dir := t.TempDir()
+	noError(t, os.WriteFile(filepath.Join(dir, "ca.key"), text, 0o600))
+	code, out, errs := certNew(t, dir, "--nodes", "n1")
+	if code != cli.ExitDone || !strings.Contains(out, "until "+ca.Expires().UTC().Format(time.DateOnly)) ||
+		!strings.Contains(out, "the CA expires within a year") {
+		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
 }
