@@ -333,8 +333,8 @@ func TestG14_aNodeWithoutAMajorityAnswersInTime(t *testing.T) {
 func testG14_aNodeWithoutAMajorityAnswersInTime(t *testing.T) {
 	g := startGroup(t, 3)
 	g.ready()
-	do(t, g.follower(), put("room", "key", `1`))
 	alone := g.follower()
+	do(t, alone, put("room", "key", `1`)) // so that this node has applied it
 	for id := range g.nodes {
 		if id != alone.ID() {
 			g.stop(id)

@@ -32,7 +32,7 @@ func TestG6_HandOverIsPushed_NoRace(t *testing.T) {
 		node := c.Servers()[c.Leader()].Node()
 		before := node.View().Index()
 		time.Sleep(10 * time.Minute)
-		if grown := node.View().Index() - before; grown > 70 { // a stamp every 10 s
+		if grown := node.View().Index() - before; grown > 850 { // the time every 800 ms, and comparisons
 			t.Errorf("the log grew by %d entries while two waited", grown)
 		}
 		released := h.Now()

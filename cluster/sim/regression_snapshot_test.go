@@ -241,8 +241,15 @@ func TestRegression_AnEntryAfterASnapshotThatIsReplaced(t *testing.T) {
 // outrunExactly is outrun; n1's log ends with its newest snapshot then.
 func (c *Cluster) outrunExactly(i int, k *Client) {
 	c.t.Helper()
+	c.outrun(i, k)
+	key := "k"
 	c.Await("n1's snapshot to be of its whole log", func() bool {
-		c.outrun(i, k)
+		key += "+" // the history knows each key in only one session
+		for range 70 {
+			k.put(key)
+		}
+		k.Do(&fsm.Command{Kind: fsm.CommandEnd, Room: hall}) // while a session has a deadline, the leader logs the time
+		time.Sleep(5 * time.Second)
 		snapshot, _, last := c.logOf(0)
 		return snapshot == last
 	})
