@@ -116,7 +116,7 @@ func (s *State) returnPeers(running *State) {
 				if now := before.Peer(p.ID); now != nil {
 					p.Key = now.Key // the client may have got a new one since
 					p.Attached, p.Gen, p.Node, p.Incarnation = now.Attached, now.Gen, now.Node, now.Incarnation
-					p.TTL, p.Client = now.TTL, now.Client
+					p.TTL, p.Client, p.Hello = now.TTL, now.Client, now.Hello
 				}
 			}
 			switch {

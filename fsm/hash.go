@@ -36,7 +36,7 @@ func withoutBookkeeping(record any) any {
 		r.LastEventRev, r.SweepAt, r.Opener = 0, 0, ""
 	case *Peer:
 		p := *r
-		p.Key, p.Address, p.Since = "", "", 0
+		p.Key, p.Address, p.Since, p.Hello = "", "", 0, 0
 		return &p
 	case *noticeRecord:
 		r.Notice.Holder, r.Notice.Tenant = "", ""

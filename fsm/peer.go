@@ -51,7 +51,7 @@ func (c *change) join(cmd *Command, r *Result) *Refusal {
 		}
 	}
 	p.Attached, p.Gen, p.Node, p.Incarnation, p.TTL, p.Deadline = true, c.rev, j.Node, j.Incarnation, j.TTL, 0
-	p.Client = cmd.Client
+	c.setClient(p, cmd.Client, cmd.Request)
 	if p.TTL > 0 {
 		p.Deadline = c.s.now + p.TTL
 		c.deadline(peerDeadline(p))
@@ -100,7 +100,7 @@ func (c *change) attach(a *Attach, hello uint64, r *Result) *Refusal {
 	}
 	c.endConnection(old)
 	p.Attached, p.Gen, p.Node, p.Incarnation, p.TTL, p.Deadline = true, c.rev, a.Node, a.Incarnation, 0, 0
-	p.Client = a.Client
+	c.setClient(&p, a.Client, hello)
 	if a.Client != "" && c.has(memoryInShares) {
 		m := c.writeClient(place(old.User, a.Client), hello, c.caller.Address)
 		m.peer, m.used = p.ID, c.s.now
@@ -108,6 +108,13 @@ func (c *change) attach(a *Attach, hello uint64, r *Result) *Refusal {
 	c.setPeerState(&p, "attached")
 	r.Peer, r.Gen = p.ID, p.Gen
 	return nil
+}
+
+// setClient notes which client has given a peer its connection, and with which hello.
+func (c *change) setClient(p *Peer, client string, hello uint64) {
+	if p.Client = client; c.has(peersKnowTheirHello) {
+		p.Hello = hello
+	}
 }
 
 // endConnection ends the locks and waits that last only as long as the present connection of a peer, if it has

@@ -66,6 +66,8 @@ const (
 	sumsAreRemembered = 5 // the response to a repeated add has its value
 
 	keptCountsForSender = 5 // also if it takes the place of another sender's message
+
+	peersKnowTheirHello = 5 // see Peer.Hello
 )
 
 // has reports whether a rule is in force.

@@ -126,3 +126,15 @@ func TestRules_ATokenKeepsItsSize(t *testing.T) {
 		t.Errorf("an empty token counts %d bytes, and counted 89 under earlier rules", got)
 	}
 }
+
+func TestRules_APeerKnowsItsHello(t *testing.T) {
+	for rules, want := range map[int]uint64{FourthRules: 0, peersKnowTheirHello: 7} {
+		w := newWorldAt(t, rules)
+		join := joinCommand("a")
+		join.Client, join.Request = "c", 7
+		peer := w.must(join).Peer
+		if got := w.s.Publish().Session("a").Peer(peer).Hello; got != want {
+			t.Errorf("under rules %d, the hello is %d, want %d", rules, got, want)
+		}
+	}
+}

@@ -51,6 +51,10 @@ type Peer struct {
 
 	Token *Token `cbor:"18,keyasint,omitempty"` // nil: the peer may do everything. Its role is in Role
 	Since uint64 `cbor:"19,keyasint,omitempty"` // rev since which it has this role and token
+
+	// Hello is the id of the hello with which Client attached the peer last, 0 if it is not known. By it, the client's
+	// connection can tell a late hello from a newer one.
+	Hello uint64 `cbor:"20,keyasint,omitempty"`
 }
 
 // View is the state as of one revision. It is immutable, and any number of goroutines may read it without a mutex.

@@ -37,20 +37,16 @@ func (r *Record) checkOnce(t *truth) (wrong []error) {
 }
 
 // checkMirrors (G7, G8): at each revision that a watcher reports, its copy is the hall as its filters and rights show
-// it. When its rights change, a watcher first gets the events that are due, and then a snapshot. In between, its copy
-// is a mixture.
+// it. A peer is told of its new role just before the snapshot, so at that one revision it has its former rights.
 func (r *Record) checkMirrors(t *truth) (wrong []error) {
 	for _, w := range r.watchers {
-		var last, loaded uint64 // the revisions of the last update, and of the last snapshot
-		for i, c := range w.copies {
-			if c.snapshot {
-				loaded = c.rev
+		var last uint64 // the revision of the last update
+		for _, c := range w.copies {
+			rightsRev := c.rev
+			if !c.snapshot && slices.ContainsFunc(t.roles[w.user], func(role term) bool { return role.rev == c.rev }) {
+				rightsRev--
 			}
-			if t.rightsChanged(w.user, loaded, c.rev) &&
-				slices.ContainsFunc(w.copies[i+1:], func(later copyAt) bool { return later.snapshot }) {
-				continue
-			}
-			diff := w.differences(c.state, t.hallAt(c.rev), t.rightsAt(w.user, hall, c.rev))
+			diff := w.differences(c.state, t.hallAt(c.rev), t.rightsAt(w.user, hall, rightsRev))
 			if c.rev < last {
 				diff = append(diff, fmt.Sprint("it had been at rev ", last))
 			}
@@ -139,8 +135,6 @@ func (r *Record) checkFinalErrors(t *truth) (wrong []error) {
 
 func (t *truth) explainsRefusal(c call) bool {
 	switch {
-	case closeCode(c.err) == wire.CloseReplaced:
-		return t.takenOver[c.user]
 	case errors.Is(c.err, client.ErrForbidden):
 		return strings.HasPrefix(c.name, "secret/") && t.wasGuest(c.user, c.began, c.ended)
 	case errors.Is(c.err, client.ErrStaleFence), errors.Is(c.err, client.ErrNotHolder):
@@ -150,11 +144,8 @@ func (t *truth) explainsRefusal(c call) bool {
 }
 
 func (t *truth) explainsFailure(f failure) bool {
-	switch closeCode(f.err) {
-	case wire.CloseRemoved:
+	if closeCode(f.err) == wire.CloseRemoved {
 		return t.removed[f.user]
-	case wire.CloseReplaced:
-		return t.takenOver[f.user]
 	}
 	ended := closeCode(f.err) == wire.CloseSessionEnded || errors.Is(f.err, client.ErrSessionEnded)
 	// A visitor that has had no welcome does not know its session.

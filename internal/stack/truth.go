@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
 	"sort"
 	"time"
 
@@ -21,8 +20,6 @@ type truth struct {
 	roles      map[string][]term   // of each user in the hall, in order
 	ended      map[string]bool     // the sessions that have ended
 	removed    map[string]bool     // the users that were removed from the lobby
-	takenOver  map[string]bool     // the users with a peer that was attached while it had a connection
-	attached   map[string]bool     // the peers that have a connection at the end
 	lost       map[string]bool     // the users that have lost a lock, or a peer in the hall
 }
 
@@ -37,7 +34,6 @@ func newTruth(log *sim.Log, policyRevs []uint64) *truth {
 	t := &truth{
 		policyRevs: policyRevs, written: map[string][]uint64{}, roles: map[string][]term{},
 		ended: map[string]bool{}, removed: map[string]bool{}, lost: map[string]bool{},
-		takenOver: map[string]bool{}, attached: map[string]bool{},
 	}
 	now := state{}
 	users := map[string]string{} // of the hall's peers
@@ -75,11 +71,6 @@ func (t *truth) note(f sim.Logged, e *fsm.Event) {
 		t.ended[f.Session] = true
 	case e.Type == fsm.EventPeer && e.Reason == "removed":
 		t.removed[e.Peer.User] = true
-	case e.Type == fsm.EventPeer:
-		if e.State == client.PeerAttached && t.attached[e.Peer.ID] {
-			t.takenOver[e.Peer.User] = true
-		}
-		t.attached[e.Peer.ID] = e.Peer.Attached
 	}
 	var text string
 	if json.Unmarshal(value, &text) == nil {
@@ -132,17 +123,6 @@ func (t *truth) rightsAt(user, room string, rev uint64) rights {
 	}
 	set := sort.Search(len(t.policyRevs), func(i int) bool { return t.policyRevs[i] > rev })
 	return policies[max(set-1, 0)%len(policies)][role]
-}
-
-// rightsChanged reports whether a user's rights in the hall have changed after one revision, and up to another.
-func (t *truth) rightsChanged(user string, after, upTo uint64) bool {
-	had := t.rightsAt(user, hall, after)
-	for rev := after + 1; rev <= upTo; rev++ {
-		if has := t.rightsAt(user, hall, rev); !slices.Equal(has.read, had.read) || !slices.Equal(has.receive, had.receive) {
-			return true
-		}
-	}
-	return false
 }
 
 // wasGuest reports whether a user was a guest in the hall at some instant between two times.

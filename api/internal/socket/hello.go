@@ -370,7 +370,9 @@ func (k *Socket) startStream(r *Request, h *hello, entered *fsm.Result) {
 		k.mu.Lock()
 		k.caller.Kind, k.caller.Peer, k.caller.Gen = fsm.CallerPeer, entered.Peer, entered.Gen
 		k.caller.Token = nil // what a peer may do is up to the session
-		k.greeting = !h.resumes(entered)
+		if k.greeting = !h.resumes(entered); k.greeting {
+			k.newKey = fsm.HashKey(h.key)
+		}
 		k.mu.Unlock()
 	}
 	st := k.handler.hub.NewStream(k.room, &k.out, &k.inbox, k.remote, k.caller)

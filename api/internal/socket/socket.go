@@ -73,6 +73,7 @@ type Socket struct {
 	client          string
 	quota           limit.Quota // of the session, if this is a peer
 	helloID         uint64      // id of the request hello
+	newKey          string      // hash of the resume key that the hello has made, "" if it has resumed a peer
 	forgetsRepeats  bool        // see mustRepeat
 	helloBucket     limit.Level // bounds the rate of hellos
 	greeting        bool        // the answer to a join is on its way: see noteGreeted

@@ -253,12 +253,21 @@ func (k *Socket) checkPeer(v *fsm.View, session *fsm.Session) (code int, text st
 		return wire.CloseRemoved, "the peer was removed from the room"
 	case p.Gen <= k.caller.Gen:
 		return 0, ""
+	case p.Attached && k.isLateHello(p):
+		return wire.CloseNoQuorum, "a late hello of an earlier connection has taken the peer; resume it"
 	case p.Attached && p.Client == k.client && k.takeoverIsFresh():
 		return 0, ""
 	case p.Attached:
 		return wire.CloseReplaced, "a newer connection of this client has taken over the peer"
 	}
 	return wire.CloseNoQuorum, "the peer was detached by another connection or by the cluster; resume it"
+}
+
+// isLateHello reports whether the peer was taken by a hello that the client sent no later than this socket's. A client
+// repeats an id only after it has given up on a connection, so no resume can take the peer from a connection in use.
+// A hello that has the resume key which this socket has made is newer, whatever its id.
+func (k *Socket) isLateHello(p *fsm.Peer) bool {
+	return p.Client == k.client && p.Hello != 0 && p.Hello <= k.helloID && p.Key != k.newKey
 }
 
 // takeoverTime is how long a socket waits before it accepts that another connection of its client has
@@ -268,7 +277,7 @@ const takeoverTime = time.Second
 // takeoverIsFresh reports whether less than takeoverTime has passed since another connection of this
 // client attached the peer. That connection may be an older one whose hello reached the log late, after
 // the connection had closed. Then its node soon detaches the peer, and this client is told to resume. If
-// that does not happen, the other connection is the newer one.
+// that does not happen, the other connection is the newer one. This is a guess, for rules without fsm.Peer.Hello.
 func (k *Socket) takeoverIsFresh() bool {
 	if k.takenOverAt.IsZero() {
 		k.takenOverAt = time.Now()

@@ -237,6 +237,7 @@ func (f *feed) mark(w *follower, found revisions, urgent bool) {
 type stretch struct {
 	skip, last, reached uint64
 	shared              bool    // other followers of the cadence are sending the same revisions
+	withinRights        bool    // it ends early, with errNewRights, where the watcher's rights change
 	final               *counts // of a session that has ended, to be sent first; or nil
 }
 

@@ -34,13 +34,13 @@ type missedIndex struct {
 // everybody is the interest of the events that concern every follower.
 var everybody = interest{class: math.MaxUint8}
 
-// pullMissed sends a resumed follower the few frames up to last that concern it, and moves the cursor there. It does
-// nothing if there are too many of them.
-func (s *Stream) pullMissed(last uint64) error {
+// pullMissed sends a resumed follower the few frames of a stretch that concern it, and moves the cursor to its end.
+// It does nothing if there are too many of them.
+func (s *Stream) pullMissed(next stretch) error {
 	if s.follower == nil || s.Cursor != s.resumedAt || s.ring.Backlog(s.Cursor) <= pullBytes {
 		return nil
 	}
-	revs, ok := s.follower.feed.missed.find(s.ring, s.Cursor, last, s.interests())
+	revs, ok := s.follower.feed.missed.find(s.ring, s.Cursor, next.last, s.interests())
 	if closed, _ := s.ring.Closed(); !ok || closed { // the revisions after the end of a ring are in the next one
 		return nil
 	}
@@ -56,9 +56,10 @@ func (s *Stream) pullMissed(last uint64) error {
 	if bytes > pullBytes {
 		return nil
 	}
-	err := s.sendFrames(frames, false)
+	next.shared = false
+	err := s.sendPart(frames, next)
 	if err == nil {
-		s.Cursor = last
+		s.Cursor = next.last
 	}
 	return err
 }

@@ -27,6 +27,8 @@ const MaxResets = 3
 var (
 	ErrClosing = errors.New("the connection is closing")
 	ErrSlow    = errors.New("the connection is too slow for the changes of this room")
+
+	errNewRights = errors.New("the watcher's rights have changed")
 )
 
 // sink is where a stream writes.
@@ -161,6 +163,10 @@ func (s *Stream) Resume(session string, rev uint64) bool {
 	if live == nil || live.ID != session || rev < ring.Floor() || rev > v.Rev() || !s.Rights.sameSince(v, live, rev) {
 		return false
 	}
+	// The watcher's copy has the rights of v. They may be different when the stream first follows a view.
+	if s.Rights.look(v, s.room, live) != nil {
+		return false
+	}
 	s.Session, s.Cursor, s.presenceDue, s.resumedAt = session, rev, true, rev
 	s.setRing(ring)
 	return true
@@ -193,29 +199,13 @@ func (s *Stream) FollowDue(all bool) (*fsm.View, *fsm.Session, error) {
 		if err := s.Rights.look(v, s.room, session); err != nil {
 			return nil, nil, err
 		}
-		next := s.skip(v, all || s.ring != ring || s.follower != nil && (s.Rights.newRole() || s.Rights.changed()))
-		why, err := protocol.ResetPolicy, s.sendFinalCounts(next.final)
-		if err == nil && (!s.Rights.newRole() || len(s.Filters) == 0) {
-			why, err = s.pull(v, next)
-		}
-		if why == "" && err == nil && s.ring != ring {
-			if why, err = s.switchRing(session, ring); why == "" && err == nil {
-				why, err = s.pull(v, next)
-			}
-		}
-		if why == "" && err == nil && s.Rights.changed() && len(s.Filters) > 0 {
-			why = protocol.ResetPolicy
-		}
+		next := s.skip(v, all || s.cannotWait(ring))
+		why, err := s.sendStretch(v, session, ring, next)
 		switch {
 		case err != nil:
 			return nil, nil, err
 		case why == "":
-			s.Rights.shown()
-			s.Cursor, s.viewRev = max(s.Cursor, next.reached), v.Rev()
-			if s.presenceDue {
-				s.presenceDue, err = false, s.sendPresence(v, session, s.match)
-			}
-			return v, session, err
+			return v, session, s.arrive(v, session, next.reached)
 		case resets == MaxResets:
 			return nil, nil, ErrSlow
 		}
@@ -225,12 +215,64 @@ func (s *Stream) FollowDue(all bool) (*fsm.View, *fsm.Session, error) {
 	}
 }
 
+// cannotWait reports whether withheld events are due before their interval is over, because the stream goes on with
+// another ring or with other rights.
+func (s *Stream) cannotWait(ring *fsm.Ring) bool {
+	return s.ring != ring || s.follower != nil && (s.Rights.newRole() || s.Rights.changed())
+}
+
+// sendStretch sends the events of a stretch, from the present ring and then from that of v. It returns the reason if
+// the watcher needs a reset instead of the rest.
+func (s *Stream) sendStretch(
+	v *fsm.View, session *fsm.Session, ring *fsm.Ring, next stretch,
+) (why protocol.Reset, err error) {
+	if err := s.sendFinalCounts(next.final); err != nil {
+		return "", err
+	}
+	if s.Rights.newRole() && len(s.Filters) > 0 {
+		return protocol.ResetPolicy, nil
+	}
+	why, err = s.pullWithinRights(v, session, next)
+	if why == "" && err == nil && s.ring != ring {
+		if why, err = s.switchRing(session, ring); why == "" && err == nil {
+			why, err = s.pullWithinRights(v, session, next)
+		}
+	}
+	if why == "" && err == nil && s.Rights.changed() && len(s.Filters) > 0 {
+		why = protocol.ResetPolicy
+	}
+	return why, err
+}
+
+// arrive notes that the watcher has all that is due of v, and sends the presence values that it lacks.
+func (s *Stream) arrive(v *fsm.View, session *fsm.Session, reached uint64) error {
+	s.Rights.shown()
+	s.Cursor, s.viewRev = max(s.Cursor, reached), v.Rev()
+	if !s.presenceDue {
+		return nil
+	}
+	s.presenceDue = false
+	return s.sendPresence(v, session, s.match)
+}
+
+// pullWithinRights is pull, but ends with a reset where the watcher's rights change. If it got later events first, and
+// lost its connection before the reset, it would resume after the change with a copy from before it. The last events
+// of a session or of a peer are all sent, because nobody can resume after them.
+func (s *Stream) pullWithinRights(v *fsm.View, session *fsm.Session, next stretch) (protocol.Reset, error) {
+	next.withinRights = session != nil && session.ID == s.Session && s.Rights.mayChange(v, s.Peer, s.Cursor)
+	why, err := s.pull(v, next)
+	if errors.Is(err, errNewRights) {
+		return protocol.ResetPolicy, nil
+	}
+	return why, err
+}
+
 // pull sends the events that the ring has of a stretch, which ends no later than v.
 func (s *Stream) pull(v *fsm.View, next stretch) (protocol.Reset, error) {
 	if s.ring == nil || len(s.Filters) == 0 || s.follower != nil && next.last <= s.Cursor {
 		return "", nil
 	}
-	if err := s.pullMissed(next.last); err != nil {
+	if err := s.pullMissed(next); err != nil {
 		return "", err
 	}
 	bytes, backlog := pullBytes, s.ring.Backlog
@@ -250,11 +292,21 @@ func (s *Stream) pull(v *fsm.View, next stretch) (protocol.Reset, error) {
 		if len(frames) > 0 && s.tooFarBehind(backlog(frames[0].Rev), v) {
 			return protocol.ResetSlow, nil
 		}
-		if err := s.sendFrames(frames, next.shared); err != nil {
+		if err := s.sendPart(frames, next); err != nil {
 			return "", err
 		}
 	}
 	return "", nil
+}
+
+// sendPart sends some frames of a stretch.
+func (s *Stream) sendPart(frames []*fsm.Frame, of stretch) error {
+	if of.withinRights {
+		if n, changes := s.Rights.untilChange(frames); changes {
+			return cmp.Or(s.sendFrames(frames[:n], false), errNewRights)
+		}
+	}
+	return s.sendFrames(frames, of.shared)
 }
 
 // sendFrames sends frames and moves the cursor past them.

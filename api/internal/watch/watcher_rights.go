@@ -2,6 +2,7 @@ package watch
 
 import (
 	"maps"
+	"slices"
 
 	"conclave/api/internal/service"
 	"conclave/client/wire"
@@ -96,6 +97,29 @@ func (w *watcherRights) reach(f *fsm.Frame) {
 	}
 }
 
+// mayChange reports whether the rights may change in the frames after a revision and up to v. p is the watcher's peer.
+func (w *watcherRights) mayChange(v *fsm.View, p *fsm.Peer, rev uint64) bool {
+	return w != nil && !w.gone && (w.changed() || v.PoliciesRev() > rev || p != nil && p.Since > rev)
+}
+
+// untilChange reports whether the watcher comes to see something else within frames, and how many it is sent before
+// its reset. A peer is still sent the frame that tells it of its new role: see sameSince.
+func (w *watcherRights) untilChange(frames []*fsm.Frame) (n int, changes bool) {
+	ahead := *w
+	for i, f := range frames {
+		if ahead.reach(f); !ahead.moved {
+			continue
+		}
+		if slices.ContainsFunc(f.Events, func(e *fsm.Event) bool {
+			return e.Type == fsm.EventPeer && e.Peer.ID == w.at.Self && e.Peer.Since == f.Rev
+		}) {
+			return i + 1, true
+		}
+		return i, true
+	}
+	return len(frames), false
+}
+
 // sees reports whether the watcher may see an event of the last frame.
 func (w *watcherRights) sees(e *fsm.Event) bool { return w == nil || w.at.SeesEvent(e) }
 
@@ -143,5 +167,6 @@ func (w *watcherRights) sameSince(v *fsm.View, session *fsm.Session, rev uint64)
 	if p == nil { // the state does not tell since when an observer has its role
 		return v.PoliciesRev() <= rev && !session.GaveRole(w.by.User) && !session.RoleEndedAfter(rev)
 	}
-	return v.PoliciesRev() <= rev && p.Since <= rev
+	// A peer that has got just as far as its new role may have missed the reset that follows.
+	return v.PoliciesRev() <= rev && (p.Since < rev || p.Since == rev && rev == p.JoinedRev)
 }
