@@ -15,10 +15,10 @@ export interface Found extends Section {
   terms: string[]
 }
 
-/** The words of a question that say nothing about its subject. */
+/** The words of a question that say nothing about its subject. `s` is what follows an apostrophe. */
 const filler = new Set(
-  `a an and are as at be by can do does for from how i if in is it its many me much my of on or our should that the their
-  there this to was we were what when where which why will with you your`.split(/\s+/),
+  `a an and are as at be by can do does for from how i if in is it its many me much my of on or our s should that the
+  their there this to was we were what when where which why will with you your`.split(/\s+/),
 )
 
 export const stemOf = (word: string): string | null =>
