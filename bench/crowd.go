@@ -7,7 +7,9 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,10 +28,12 @@ type crowdBench struct {
 	work, binary string
 	crowd        load.Crowd
 	kill         bool
+	oneRow       bool
+	args         []string
 }
 
 func benchCrowd(ctx context.Context, args []string) (err error) {
-	var b crowdBench
+	b := crowdBench{args: args}
 	f := flag.NewFlagSet("crowd", flag.ExitOnError)
 	systems := f.String("systems", "conclave", "comma-separated `systems`: conclave, nats, etcd")
 	sizes := f.String("people", "1000", "comma-separated `numbers` of people; a system stops at the first that fails")
@@ -39,13 +43,16 @@ func benchCrowd(ctx context.Context, args []string) (err error) {
 	f.DurationVar(&b.crowd.Over, "over", 10*time.Second, "time over which the votes are spread")
 	f.BoolVar(&b.crowd.QuietRoom, "quiet-room", false, "also time writes that have nothing to do with the poll")
 	f.BoolVar(&b.kill, "kill", false, "for Conclave: kill the leader half way")
+	f.BoolVar(&b.oneRow, "one-row", false, "play one size in this process, and print no heading")
 	_ = f.Parse(args) // it exits
 	if b.work, err = os.MkdirTemp("", "conclave-bench-"); err != nil {
 		return err
 	}
 	defer os.RemoveAll(b.work)
-	fmt.Println("| system | people | joined | result after | kB each: join, vote, most | CPU | memory |",
-		"quiet p99 in ms: before, join, vote |")
+	if !b.oneRow {
+		fmt.Println("| system | people | joined | result after | kB each: join, vote, most | CPU | memory |",
+			"quiet p99 in ms: before, join, vote |")
+	}
 	for name := range strings.SplitSeq(*systems, ",") {
 		if err := b.runSizes(ctx, name, *sizes); err != nil {
 			return err
@@ -63,6 +70,12 @@ func (b *crowdBench) runSizes(ctx context.Context, name, sizes string) error {
 	for size := range strings.SplitSeq(sizes, ",") {
 		if b.crowd.People, err = strconv.Atoi(size); err != nil || b.crowd.People < 1 {
 			return fmt.Errorf("-people: %q is no number of people", size)
+		}
+		if b.crowd.QuietRoom && s.name == product && !b.oneRow {
+			if err := b.inOwnProcess(ctx, size); err != nil {
+				return err
+			}
+			continue
 		}
 		var r *load.PollReport
 		err := once(ctx, b.work, s, 5*time.Minute, func(ctx context.Context, cluster *running) (err error) {
@@ -88,6 +101,19 @@ func (b *crowdBench) runSizes(ctx context.Context, name, sizes string) error {
 	return nil
 }
 
+// inOwnProcess prints a row of Conclave. The crowd lowers its priority for good, and later nodes must not inherit that.
+func (b *crowdBench) inOwnProcess(ctx context.Context, size string) error {
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	own := []string{"-one-row", "-systems", "conclave", "-people", size, "-conclave", b.binary}
+	row := exec.CommandContext(ctx, program, slices.Concat([]string{"crowd"}, b.args, own)...)
+	row.Stdout, row.Stderr = os.Stdout, os.Stderr
+	row.Cancel = func() error { return row.Process.Signal(os.Interrupt) } // so that it stops its nodes
+	return row.Run()
+}
+
 // playPoll plays the poll on a running cluster.
 type playPoll func(context.Context, *running) (*load.PollReport, error)
 
@@ -109,6 +135,12 @@ func (b *crowdBench) system(name string) (s *system, play playPoll, err error) {
 func (b *crowdBench) conclave() (s *system, play playPoll, err error) {
 	if b.binary == "" {
 		if b.binary, err = buildConclave(b.work); err != nil {
+			return nil, nil, err
+		}
+	}
+	writer := b.binary
+	if b.crowd.QuietRoom && b.oneRow { // the binary under test may be too old for that
+		if writer, err = buildConclave(b.work); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -140,6 +172,9 @@ func (b *crowdBench) conclave() (s *system, play playPoll, err error) {
 		}
 		if b.kill {
 			b.crowd.HalfWay = r.killLeader
+		}
+		b.crowd.QuietCommand = []string{
+			writer, "bench", "crowd", "--server", strings.Join(r.servers, ","), "--token-file", backend,
 		}
 		return b.crowd.Run(ctx, r.servers, backend)
 	}, err

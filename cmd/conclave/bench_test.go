@@ -48,7 +48,8 @@ func TestBench_by_its_command_line(t *testing.T) {
 			if err := json.Unmarshal([]byte(stdout), &r); err != nil || code != 0 {
 				t.Fatalf("exit code %d, %v: %s", code, err, stderr)
 			}
-			if r.People != 12 || r.JoinBytes == 0 || r.VoteBytes == 0 || r.MostBytes < r.JoinBytes+r.VoteBytes {
+			if r.People != 12 || r.JoinBytes == 0 || r.VoteBytes == 0 || r.MostBytes < r.JoinBytes+r.VoteBytes ||
+				(r.QuietP99BeforeMs > 0) != strings.Contains(args, "quiet") {
 				t.Errorf("got %+v", r)
 			}
 		})

@@ -74,7 +74,7 @@ func TestG12_MeasuredWorkDelaysOnlyItsCauseAndOnlyWhileSaturated(t *testing.T) {
 		now += 10 * time.Millisecond
 		p.Caused(func() string { return "guest" }, 10*time.Millisecond)
 		return p.Request(school, "guest", 0, SocketRequestTime), p.Request(school, "watcher", 0, SocketRequestTime),
-			p.Request(school, "", 10*time.Millisecond, SocketRequestTime)
+			p.Request(school, "", 2*time.Millisecond, SocketRequestTime)
 	}
 	for range 100 {
 		p.pressure.note(time.Second) // one late probe alone is a pause of the process

@@ -25,6 +25,9 @@ type Crowd struct {
 	Plain bool   // the people ask for no deltas, counts or own locks
 	// QuietRoom times writes to a second room. They add to the nodes' CPU time.
 	QuietRoom bool
+	// QuietCommand is a `conclave bench crowd` for the same cluster. If it is set, it writes to the quiet room, and this
+	// process gets the lowest priority for good.
+	QuietCommand []string
 	// Token returns the token of a person. If it is nil, all have that of the caller.
 	Token func(person int) (string, error)
 }
@@ -47,7 +50,7 @@ var crowdLoads = map[string]func(*crowdRun, context.Context) error{
 // newBenchCrowd makes `bench crowd`.
 func newBenchCrowd(b *bench) *cobra.Command {
 	var c Crowd
-	var halfWay string
+	var halfWay, quietWriter string
 	cmd := &cobra.Command{
 		Use:   "crowd",
 		Short: "A poll in one large room: traffic per person, time to the result, and the nodes' CPU time",
@@ -66,6 +69,12 @@ with --address-share 100. The flags --size, --duration and --warm-up do not appl
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := errors.Join(b.check(cmd), c.check()); err != nil {
 				return err
+			}
+			if quietWriter != "" {
+				return b.serveQuietRoom(cmd.Context(), quietWriter, cmd.InOrStdin(), cmd.OutOrStdout())
+			}
+			if program, err := os.Executable(); err == nil && canReadAgain(b.TokenFile) {
+				c.QuietCommand = append([]string{program}, os.Args[1:]...)
 			}
 			if words := strings.Fields(halfWay); len(words) > 0 {
 				c.HalfWay = func(ctx context.Context) error {
@@ -87,6 +96,8 @@ with --address-share 100. The flags --size, --duration and --warm-up do not appl
 	f.StringVar(&c.Load, "load", "tally", "tally, object or lock")
 	f.BoolVar(&c.Plain, "plain", false, "watch everything, with whole values")
 	f.BoolVar(&c.QuietRoom, "quiet-room", false, "also time 100 writes per second to another room")
+	f.StringVar(&quietWriter, "quiet-writer", "", "only write to this quiet `room`, for the crowd's process")
+	f.Lookup("quiet-writer").Hidden = true
 	f.DurationVar(&c.Over, "over", 10*time.Second, "time over which the votes are spread; 0: all at once")
 	f.StringVar(&halfWay, "half-way", "", "`command` to run half way through the votes, such as a kill of the leader")
 	return cmd
@@ -134,18 +145,18 @@ func (b *bench) crowd(ctx context.Context, c *Crowd) (_ *PollReport, err error) 
 		return nil, err
 	}
 	rooms.clients = append(rooms.clients, own)
-	quiet, err := own.Join(ctx, rooms.names[1], client.JoinOptions{})
-	if err != nil {
-		return nil, err
-	}
 	if r.host, err = own.Join(ctx, r.room, client.JoinOptions{}); err != nil {
 		return nil, err
 	}
 	c.Patience, c.Prepare = b.Patience, r.dial
-	if c.QuietRoom {
-		c.Quiet = func(ctx context.Context) error {
-			_, err := quiet.Put(ctx, "k", 1)
-			return err
+	if c.QuietRoom && len(c.QuietCommand) > 0 {
+		if c.quietWriter, err = startQuietWriter(ctx, c.QuietCommand, rooms.names[1]); err != nil {
+			return nil, err
+		}
+		defer func() { err = errors.Join(err, c.quietWriter.close()) }()
+	} else if c.QuietRoom {
+		if c.Quiet, err = joinQuietRoom(ctx, own, rooms.names[1]); err != nil {
+			return nil, err
 		}
 	}
 	if c.Nodes == nil {

@@ -29,6 +29,8 @@ type Poll struct {
 	Quiet func(context.Context) error
 	// Nodes has a function for each node that reads its use of resources.
 	Nodes []func() (Usage, error)
+
+	quietWriter *quietWriter // in place of Quiet
 }
 
 // Person is one participant of a Poll.
@@ -102,7 +104,7 @@ func (p *Poll) Run(ctx context.Context) (*PollReport, error) {
 	takeReceived(people)
 	report := &PollReport{People: p.People}
 	stopQuiet := p.timeQuietRoom(ctx)
-	if p.Quiet != nil {
+	if p.Quiet != nil || p.quietWriter != nil {
 		wait(ctx, time.Now().Add(quietTime))
 	}
 	report.QuietP99BeforeMs = stopQuiet()
@@ -206,6 +208,9 @@ func takeReceived(people []*Person) []int64 {
 
 // timeQuietRoom writes to the quiet room until stop is called, which returns the p99 in ms.
 func (p *Poll) timeQuietRoom(ctx context.Context) (stop func() float64) {
+	if p.quietWriter != nil {
+		return p.quietWriter.measure()
+	}
 	if p.Quiet == nil {
 		return func() float64 { return 0 }
 	}
