@@ -21,7 +21,9 @@ func (p *Policy) Warnings() []Error {
 
 func (p *Policy) keepWarnings() (all []Error) {
 	const shortMessage = KeptMessageBytes + 32 // with the names of its topic and its sender
+	together := 0
 	for _, k := range p.keep {
+		together += k.Messages
 		bytes, why := StandardSessionBytes/KeptShare, "in a room of the standard profile; use the profile large"
 		if k.Bytes > 0 && k.Bytes < k.Messages*shortMessage {
 			bytes, why = k.Bytes, "within its bytes"
@@ -32,6 +34,11 @@ func (p *Policy) keepWarnings() (all []Error) {
 				Problem: fmt.Sprintf("at most about %d of these %d messages are kept %s", fit, k.Messages, why),
 			})
 		}
+	}
+	if fit := StandardSessionBytes / KeptShare / shortMessage; all == nil && fit < together {
+		const problem = "at most about %d of the %d messages of all topics are kept in a room of the standard profile; " +
+			"use the profile large"
+		all = append(all, Error{Line: "keep", Problem: fmt.Sprintf(problem, fit, together)})
 	}
 	return all
 }

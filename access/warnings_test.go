@@ -14,6 +14,7 @@ func TestPolicy_Warnings(t *testing.T) {
 		`{"keep":{"chat":600},"roles":{}}`:                             "",
 		`{"keep":{"chat":2000},"roles":{}}`:                            "keep.chat: at most about 606 of these 2000",
 		`{"keep":{"chat":{"messages":100,"bytes":"8KiB"}},"roles":{}}`: "keep.chat: at most about 18 of these 100",
+		`{"keep":{"a":400,"b":400},"roles":{}}`:                        "keep: at most about 606 of the 800",
 		poll("vote/$user", `["`+strings.Repeat("я", 128)+`"]`):         "",
 		poll("vote/$user", `["`+strings.Repeat("я", 129)+`"]`):         "roles.guest.write: allows values of more than 256",
 		poll("vote/$user", `{"max_length":64}`):                        "",

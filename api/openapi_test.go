@@ -206,7 +206,7 @@ var requests = map[string]struct {
 	"getServer":          {"GET", "/v1", "", nil, 200},
 	"getLive":            {"GET", "/livez", "", nil, 200},
 	"getReady":           {"GET", "/readyz", "", nil, 200},
-	"getStatus":          {"GET", "/statusz", "", nil, 503}, // the staged webhook is late
+	"getStatus":          {"GET", "/statusz", "", nil, 200},
 	"getMetrics":         {"GET", "/metrics", "", nil, 200},
 	"getProfile":         {"GET", "/debug/pprof/heap", "", nil, 200},
 	"getDebugReport":     {"GET", "/v1/cluster/members/n1/debug?seconds=1", "", nil, 200},
@@ -343,7 +343,7 @@ func askOperations(t *testing.T, wanted func(id string) bool) {
 				if under(op, "responses", fmt.Sprint(sit.status)) == nil {
 					continue // what it answers then is described, or the check of the others finds it
 				}
-				if (id == "getReady" || id == "getProfile" || id == "getServer") && sit.status == 503 {
+				if (id == "getReady" || id == "getStatus" || id == "getProfile" || id == "getServer") && sit.status == 503 {
 					continue // for other reasons
 				}
 				if sit.prepare != nil {

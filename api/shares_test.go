@@ -3,15 +3,24 @@ package api
 import (
 	"fmt"
 	"maps"
+	"net/http"
+	"runtime"
 	"testing"
 	"time"
+	"weak"
 
 	"conclave/api/internal/protocol"
+	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/memnet"
 )
 
 func TestG12_WhoeverHasTheMostTalliesGivesWay(t *testing.T) {
+	memnet.Bubble(t, testG12_WhoeverHasTheMostTalliesGivesWay)
+}
+
+func testG12_WhoeverHasTheMostTalliesGivesWay(t *testing.T) {
 	h, keys := newGuarded(t)
 	s := h.sockets()
 	viewer := s.join("r", keys.hello("ada", "guest"))
@@ -35,6 +44,10 @@ func TestG12_WhoeverHasTheMostTalliesGivesWay(t *testing.T) {
 }
 
 func TestTally_sendsItsLastUpdateBeforeTheSessionEnds(t *testing.T) {
+	memnet.Bubble(t, testTally_sendsItsLastUpdateBeforeTheSessionEnds)
+}
+
+func testTally_sendsItsLastUpdateBeforeTheSessionEnds(t *testing.T) {
 	h, keys := newGuarded(t)
 	h.setPolicy(keys, `{"roles":{"host":{"all":true},"viewer":{"observe":true,"tally":"vote/*"},
 		"guest":{"join":true,"tally":{"key":"vote/*","while":{"phase":"closed"}}},
@@ -64,6 +77,10 @@ func TestTally_sendsItsLastUpdateBeforeTheSessionEnds(t *testing.T) {
 }
 
 func TestG13_PresenceNeedsTheRightToSeePeers(t *testing.T) {
+	memnet.Bubble(t, testG13_PresenceNeedsTheRightToSeePeers)
+}
+
+func testG13_PresenceNeedsTheRightToSeePeers(t *testing.T) {
 	h, keys := newGuarded(t)
 	h.setPolicy(keys, `{"roles":{"host":{"all":true},"guest":{"join":true,"receive":true}}}`)
 	s := h.sockets()
@@ -81,6 +98,10 @@ func TestG13_PresenceNeedsTheRightToSeePeers(t *testing.T) {
 }
 
 func TestProfile_largeLingersFromRules5(t *testing.T) {
+	memnet.Bubble(t, testProfile_largeLingersFromRules5)
+}
+
+func testProfile_largeLingersFromRules5(t *testing.T) {
 	s := newSocketServer(t, Config{Profile: "large"})
 	s.join("r", "").must(nil, "leave", "")
 	if session := s.session("r"); session == nil || session.Linger != (5*time.Minute).Milliseconds() {
@@ -92,5 +113,41 @@ func TestProfile_largeLingersFromRules5(t *testing.T) {
 	}
 	if p.SetLinger(0); p.LingerUnder(fsm.NewestRules) != 0 {
 		t.Error("an operator cannot turn it off")
+	}
+}
+
+// sinkFunc is a sink that calls a function for each frame.
+type sinkFunc func()
+
+func (f sinkFunc) Frame(uint64, []byte) error {
+	f()
+	return nil
+}
+
+func TestG12_ABlockedStreamKeepsNoOtherRoomInMemory(t *testing.T) {
+	memnet.Bubble(t, testG12_ABlockedStreamKeepsNoOtherRoomInMemory)
+}
+
+func testG12_ABlockedStreamKeepsNoOtherRoomInMemory(t *testing.T) {
+	s := newSocketServer(t, Config{})
+	s.put("watched", "k", "1")
+	s.put("other", "k", "1")
+	frames, nothing := 0, func(*fsm.View, *fsm.Session) error { return nil }
+	out := sinkFunc(func() {
+		frames++
+		old := weak.Make(s.session("other"))
+		s.put("other", "k", "2")
+		if runtime.GC(); old.Value() != nil {
+			t.Errorf("during frame %d, the old state of another room is still in memory", frames)
+		}
+	})
+	st := s.hub.NewStream("watched", out, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+	defer st.Watch(nil)
+	if err := st.Add(protocol.Filters{{Types: protocol.TypesAll}}, 1, nothing); err != nil {
+		t.Fatal(err)
+	}
+	s.put("watched", "k", "2")
+	if _, _, err := st.Follow(); err != nil || frames != 2 {
+		t.Errorf("got %d frames and %v, want a snapshot and an event", frames, err)
 	}
 }

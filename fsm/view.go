@@ -59,7 +59,26 @@ type Peer struct {
 
 // View is the state as of one revision. It is immutable, and any number of goroutines may read it without a mutex.
 // Nothing that it refers to may be changed.
-type View struct{ s *State }
+type View struct {
+	s    *State
+	only *Session // in place of all rooms: see OfRoom
+}
+
+// OfRoom returns a view that has only one room, the revision and the policies. A reader that may block keeps this one,
+// because a whole view keeps the old state of all rooms in memory.
+func (v *View) OfRoom(room string) *View {
+	s := v.s
+	part := &struct {
+		View
+		state State
+	}{state: State{
+		rev: s.rev, index: s.index, now: s.now, wall: s.wall, cluster: s.cluster, restored: s.restored, rules: s.rules,
+		known: s.known, policies: s.policies, policiesRev: s.policiesRev, revocations: s.revocations,
+		revokedRev: s.revokedRev,
+	}}
+	part.View = View{s: &part.state, only: v.Session(room)}
+	return &part.View
+}
 
 // Rev returns the revision of the last change, Index the raft index of the last applied entry, and Now the cluster time
 // in ms.
@@ -80,6 +99,9 @@ func (v *View) Totals() (held, most Totals) { return v.s.held, v.s.most }
 
 // Session returns the live session of a room, nil if it has none.
 func (v *View) Session(room string) *Session {
+	if v.only != nil && v.only.Room == room {
+		return v.only
+	}
 	s, _ := v.s.rooms.get(room)
 	return s
 }

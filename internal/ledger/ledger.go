@@ -33,6 +33,9 @@ type Pool[T any] struct {
 	// History marks a pool that is full in normal operation. There the oldest entry gives way, unless a holder has more
 	// than a sixteenth. Otherwise the largest of many honest holders would keep nothing.
 	History bool
+	// Growing marks a pool whose entries others can make grow. A holder gives up the largest of those that have changed
+	// last, and keeps those that are at rest.
+	Growing bool
 
 	used    int
 	entries list.List // of *Entry[T], the oldest first
@@ -59,11 +62,23 @@ func (p *Pool[T]) Reserve(e *Entry[T], who string, bytes int, evict func(T)) boo
 		next, _ := p.Largest()
 		if next == nil {
 			next = p.Oldest()
+		} else if p.Growing {
+			next = p.largestOfNewest(next.holder)
 		}
 		p.Remove(next)
 		evict(next.Value)
 	}
 	return e.Held()
+}
+
+func (p *Pool[T]) largestOfNewest(h *holder) (largest *Entry[T]) {
+	const newest = 64
+	for i, at := 0, h.owns.Back(); i < newest && at != nil; i, at = i+1, at.Prev() {
+		if e := at.Value.(*Entry[T]); largest == nil || e.bytes > largest.bytes {
+			largest = e
+		}
+	}
+	return largest
 }
 
 // Set adds an entry or changes its holder and size, and makes it the newest. It may leave the pool too full.

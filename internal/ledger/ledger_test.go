@@ -67,3 +67,14 @@ func TestPool_OfHistoryLosesOnlyOneShareToAFlood(t *testing.T) {
 		t.Errorf("lost %v, want %d more small ones", lost, 1600/historyShare)
 	}
 }
+
+func TestPool_AGrowingOneKeepsWhatIsAtRest(t *testing.T) {
+	p := Pool[string]{Max: 100, Growing: true}
+	var evicted []string
+	for _, name := range []string{"rest", "the largest of all, and by a long way", "small"} {
+		p.Reserve(&Entry[string]{Value: name}, "host", 2*len(name)+5, func(name string) { evicted = append(evicted, name) })
+	}
+	if len(evicted) != 1 || p.Used() != 28 {
+		t.Errorf("evicted %q, and %d bytes are left", evicted, p.Used())
+	}
+}

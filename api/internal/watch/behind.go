@@ -26,6 +26,7 @@ type holding struct {
 	ring  atomic.Pointer[fsm.Ring]
 	rev   atomic.Uint64 // the bytes are the stream's alone when the ring has dropped this revision
 	bytes atomic.Int64
+	view  int // the memory of the session in the stream's last view; only its goroutine uses this
 
 	before oldData // at the last sweep; behind.mu guards it
 }
@@ -55,7 +56,7 @@ func (h *holding) old() (_ oldData, bytes int) {
 	}
 	if closed, _ := ring.Closed(); closed {
 		if last := ring.Last(); last != nil {
-			bytes += 2 * last.SnapshotBytes()
+			bytes = max(bytes, 2*last.SnapshotBytes())
 		}
 		return oldData{ring, 0}, bytes + 3*ring.Backlog(0)
 	}
@@ -90,8 +91,8 @@ func (b *behind) run(ctx context.Context) {
 	}
 }
 
-// sweep ends the connections that hold the most, until the rest fits. It counts what a stream has held since the last
-// sweep, so one that makes progress is never ended.
+// sweep ends the connections that hold the most, until the rest fits. It counts only what a stream has held since the
+// last sweep.
 func (b *behind) sweep() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

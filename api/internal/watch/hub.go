@@ -147,7 +147,7 @@ func NewHub(cfg Config, node service.Node, svc *service.Service, limits *limit.L
 	}
 	h.Presence = presence.New(node, h.queueEphemeral)
 	h.loops.Go(func() { h.Presence.Run(h.Ctx) })
-	h.tallies.pool.Max = ledger.TallyBytes
+	h.tallies.pool.Max, h.tallies.pool.Growing = ledger.TallyBytes, true
 	h.behind.streams, h.behind.most = map[*Stream]struct{}{}, ledger.BehindBytes
 	h.loops.Go(func() { h.behind.run(h.Ctx) })
 	h.unobserve = []func(){node.Observe(h.Observe), node.ObserveEphemeral(h.Presence.Receive)}

@@ -125,12 +125,18 @@ func (s *Stream) Watch(fs protocol.Filters) {
 
 // View is the latest view with this stream's session and its ring, both nil if the session is not live.
 // The ring is fetched only if the present one is closed: that takes a lock which the goroutine that
-// applies the log needs too.
+// applies the log needs too. The view has no other room, because it stays in memory while the sink blocks.
 func (s *Stream) View() (*fsm.View, *fsm.Session, *fsm.Ring) {
+	pinned := ""
 	if s.Pinned {
-		return latest(s.node, s.room, s.ring, s.Session)
+		pinned = s.Session
 	}
-	return latest(s.node, s.room, s.ring, "")
+	v, session, ring := latest(s.node, s.room, s.ring, pinned)
+	s.holds.view = 0
+	if session != nil {
+		s.holds.view = 2 * session.SnapshotBytes()
+	}
+	return v.OfRoom(s.room), session, ring
 }
 
 // latest is Stream.View for a reader that has the ring known, and wants only the session pinned unless that is "".
@@ -314,7 +320,7 @@ func (s *Stream) sendFrames(frames []*fsm.Frame, shared bool) error {
 	if len(frames) == 0 {
 		return nil
 	}
-	s.holds.keep(frames[0].Rev, s.cause.noteFrames(frames))
+	s.holds.keep(frames[0].Rev, s.holds.view+s.cause.noteFrames(frames))
 	defer s.holds.keep(0, 0)
 	if s.options.Interval > 0 {
 		return s.sendMerged(frames, shared)

@@ -51,7 +51,7 @@ func (in *Input) Consistency() (q protocol.Consistency) {
 type seen struct {
 	*fsm.Session
 	service.Sight
-	View *fsm.View
+	View *fsm.View // of this room alone, because the response may block
 	by   fsm.Caller
 }
 
@@ -79,5 +79,5 @@ func (s *Front) SessionForRead(in *Input, may func(*service.Sight) error) (*seen
 		return nil, err
 	}
 	sess, err := protocol.LiveSession(v, room, want)
-	return &seen{sess, x, v, by}, err
+	return &seen{sess, x, v.OfRoom(room), by}, err
 }
