@@ -61,7 +61,7 @@ func (p *programs) upgraded() bool {
 func (k *Client) Upgrades(stop <-chan struct{}) {
 	k.caller.Token = &fsm.Token{Role: "server", Opens: true}
 	for i := 0; !stopped(stop); i++ {
-		k.Do(single(fmt.Sprint("annex", i/2), fsm.Operation{Kind: fsm.OpAdd, Key: fmt.Sprint(i), Value: []byte("1")}))
+		k.Do(single(fmt.Sprint("annex", i/2), fsm.Operation{Kind: fsm.OpAdd, Key: fmt.Sprint(i), Value: k.amount()}))
 		if _, p := k.anyServer(); p != nil && k.c.programs.upgraded() && k.rng.IntN(3) == 0 {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			_ = p.node.FinishUpgrade(ctx) // refused while a member is old
