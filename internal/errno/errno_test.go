@@ -44,7 +44,8 @@ func TestPortableCodeComparesErrorNumbersWithIs(t *testing.T) {
 		}
 		text, err := os.ReadFile(path)
 		for line := range strings.Lines(string(text)) {
-			if number.MatchString(line) && !strings.Contains(line, "errno.Is(") {
+			makesOne := strings.Contains(line, "os.NewSyscallError(")
+			if number.MatchString(line) && !makesOne && !strings.Contains(line, "errno.Is(") {
 				t.Errorf("%s: this never matches on Windows; use errno.Is:\n%s", path, line)
 			}
 		}
