@@ -5,7 +5,11 @@ import { expect } from 'vitest'
 import { binary } from '../../../sdk/test/cluster.js'
 import { button, expectAccessible, open, part, press, sees, stage, test, type } from './shared.js'
 
-const pagesOf = (page: Page) => page.getByRole('navigation').getByRole('link').allTextContents()
+/** The titles of the pages, without the number of warnings. */
+async function pagesOf(page: Page) {
+  const links = await page.getByRole('navigation').getByRole('link').allTextContents()
+  return links.map(text => text.replace(/\d+$/, ''))
+}
 
 test('conclave console opens a room with a token for one hour, which leaves the address at once', async () => {
   await stage.join('a b/c?', 'Ada')
@@ -25,6 +29,7 @@ test('conclave console opens a room with a token for one hour, which leaves the 
   await page.goto(address)
   await sees(part(page, 'People'), 'Ada')
   expect(await pagesOf(page)).toEqual(['Rooms', 'Cluster', 'Policies', 'Webhooks'])
+  await sees(page.getByTitle('1 warning'), '1') // the cluster has no policy
   await page.reload()
   await sees(part(page, 'People'), 'Ada')
   expect(`${page.url()} ${asked} ${stage.cluster.log(0)}`).not.toContain(token)
