@@ -11,12 +11,12 @@ public data class ClaimState(val isMine: Boolean, val isFree: Boolean, val holde
  * A key that one person has at a time, such as a seat or a turn. It is an entry that is bound to its holder, so it
  * becomes free when the holder leaves the room. Get one from [ConclaveStore.claim].
  */
-public interface Claim {
+public abstract class Claim {
     /** Who has the claim. It stops being this client's before the servers can give it to somebody else. */
-    public val state: StateFlow<ClaimState>
+    public abstract val state: StateFlow<ClaimState>
 
     /** Whether this client has the claim now. Unlike [state], this is exact right after the device has slept. */
-    public val isMine: Boolean
+    public abstract val isMine: Boolean
 
     /**
      * Takes the claim if it is free, or if the same user holds it as another peer, for example before the app was
@@ -24,13 +24,13 @@ public interface Claim {
      *
      * @param value what to store under the key. The default is the token's user, or `true`.
      */
-    public suspend fun take(value: JsonElement? = null): Boolean
+    public abstract suspend fun take(value: JsonElement? = null): Boolean
 
     /** Gives the claim back. It does nothing if this client does not have it. */
-    public suspend fun release()
+    public abstract suspend fun release()
 }
 
-internal class RoomClaim(private val store: ConclaveStore, private val place: Place) : Claim {
+internal class RoomClaim(private val store: ConclaveStore, private val place: Place) : Claim() {
     private val core = store.core
 
     override val state: StateFlow<ClaimState> = View(core.state, listOf("claim", place), { it }) {

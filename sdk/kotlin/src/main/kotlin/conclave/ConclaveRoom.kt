@@ -9,6 +9,7 @@ import kotlinx.coroutines.launch
 import kotlinx.serialization.KSerializer
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.serializer
+import kotlin.coroutines.Continuation
 import kotlin.time.Duration
 
 /**
@@ -189,4 +190,50 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
      * The client leaves even if the caller is cancelled. Calling this again does nothing.
      */
     override suspend fun leave(): Unit = core.leave()
+
+    /** See Released.kt. */
+    @Suppress("UNUSED_PARAMETER")
+    internal companion object {
+        @JvmStatic
+        @JvmSynthetic
+        @JvmName("removePeer\$default")
+        fun removePeerByMask(
+            room: ConclaveRoom,
+            id: String,
+            bar: Boolean,
+            caller: Continuation<Unit>,
+            mask: Int,
+            marker: Any?,
+        ): Any? = caller.call { room.removePeer(id, mask.argument(1, bar, true)) }
+
+        @JvmStatic
+        @JvmSynthetic
+        @JvmName("send\$default")
+        fun <T> sendByMask(
+            room: ConclaveRoom,
+            topic: String,
+            serializer: KSerializer<T>,
+            data: T,
+            to: Recipients?,
+            echo: Boolean,
+            caller: Continuation<Unit>,
+            mask: Int,
+            marker: Any?,
+        ): Any? = caller.call {
+            room.send(topic, serializer, data, mask.argument(3, to, null), mask.argument(4, echo, false))
+        }
+
+        @JvmStatic
+        @JvmSynthetic
+        @JvmName("sendEphemeral\$default")
+        fun <T> sendEphemeralByMask(
+            room: ConclaveRoom,
+            topic: String,
+            serializer: KSerializer<T>,
+            data: T,
+            to: Recipients?,
+            mask: Int,
+            marker: Any?,
+        ) = room.sendEphemeral(topic, serializer, data, mask.argument(3, to, null))
+    }
 }

@@ -8,6 +8,7 @@ import kotlinx.serialization.json.JsonArray
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.serializer
+import kotlin.coroutines.Continuation
 import kotlin.time.Duration
 
 private const val MAX_CONFLICTS = 30
@@ -237,6 +238,43 @@ public open class ConclaveStore internal constructor(
         val body = place.request(verb, "fence" to fences()[place], *more)
         val collapses = if (verb == "put") body - "value" else null
         return Write(writeTimeout, guards, mayShare = true, collapses = collapses) { body }
+    }
+
+    /** The inline functions of 0.4.0 have left calls of this and the next function in compiled programs. */
+    @PublishedApi
+    internal suspend fun <T> compute(verb: String, key: String, serializer: KSerializer<T>, value: T): Unit =
+        core.perform(write(verb, key, "value" to core.values.encode(key, serializer, value)))
+
+    @PublishedApi
+    internal suspend fun <T> computeItems(verb: String, key: String, serializer: KSerializer<T>, items: Array<out T>) {
+        if (verb == "append") append(key, serializer, items.asList()) else remove(key, serializer, items.asList())
+    }
+
+    /** See Released.kt. */
+    @Suppress("UNUSED_PARAMETER")
+    internal companion object {
+        @JvmStatic
+        @JvmSynthetic
+        @JvmName("changes\$default")
+        fun changesByMask(store: ConclaveStore, prefix: String?, mask: Int, marker: Any?): Flow<Change> =
+            store.changes(mask.argument(0, prefix, "").orEmpty())
+
+        @JvmStatic
+        @JvmSynthetic
+        @JvmName("set-FHKeTTw\$default")
+        fun <T> setByMask(
+            store: ConclaveStore,
+            key: String,
+            serializer: KSerializer<T>,
+            value: T,
+            ttl: Duration?,
+            bind: Boolean,
+            caller: Continuation<Unit>,
+            mask: Int,
+            marker: Any?,
+        ): Any? = caller.call {
+            store.set(key, serializer, value, mask.argument(3, ttl, null), mask.argument(4, bind, false))
+        }
     }
 }
 
