@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -57,8 +58,14 @@ func Parse(text []byte) (*Policy, error) {
 		case "keep":
 			p.keptMessages = cmp.Or(p.keptMessages, "keep")
 			p.keep, err = parseKeep(m.value)
+		case "profile":
+			p.appRule = cmp.Or(p.appRule, m.name)
+			p.profile, err = parseProfile(m.value)
+		case "reserve":
+			p.appRule = cmp.Or(p.appRule, m.name)
+			p.reserve, err = parseReserve(m.value)
 		default:
-			err = errorAt(m.name, "no such member; there are version, roles, limits and keep")
+			err = errorAt(m.name, "no such member; there are version, roles, limits, keep, profile and reserve")
 		}
 		if err != nil {
 			return nil, err
@@ -66,6 +73,9 @@ func Parse(text []byte) (*Policy, error) {
 	}
 	if p.roles == nil {
 		return nil, errorAt("roles", "missing: nobody could do anything")
+	}
+	if err := p.checkGates(); err != nil {
+		return nil, err
 	}
 	if !versioned {
 		document.members = append(document.members, member{"version", node{token: json.Number("1")}})
@@ -125,6 +135,7 @@ func (p *Policy) parseRole(at string, n node, r *role) error {
 		if err != nil {
 			return err
 		}
+		r.all = r.all || m.name == "all"
 		if lines += len(rules); lines > maxLines {
 			return errorAt(at, "the role has more than %d lines", maxLines)
 		}
@@ -194,14 +205,18 @@ func (p *Policy) parseRule(at string, do Action, n node) (rule, error) {
 		case m.name == "while":
 			r.while, err = parseConditions(at, m.value)
 		case m.name == "min_changes":
-			r.minChanges, err = parseMinChanges(at, do, m.value)
+			r.minChanges, err = parseMinimum(at, m.name, do, m.value)
+		case slices.Contains(appMembers, m.name), m.name == "value" && do == Send:
+			p.appRule = cmp.Or(p.appRule, at)
+			err = p.parseAppMember(at, do, m, &r)
 		case m.name == "value" && do != Create && do != Change && do != Claim:
-			return r, errorAt(at, "%s takes no value; create, change, write and claim do", do)
+			return r, errorAt(at, "%s takes no value; create, change, write, claim and send do", do)
 		case m.name == "value":
 			p.claimOrValue = cmp.Or(p.claimOrValue, at)
 			r.value, err = parseValue(at, m.value)
 		case m.name != "store" && m.name != "key" && m.name != "topic":
-			return r, errorAt(at, "no such member; there are store, key, topic, value, while and min_changes")
+			return r, errorAt(at, "no such member; there are store, key, topic, value, while, min_changes, %s",
+				strings.Join(appMembers, ", "))
 		case (m.name == "topic") != (do.subject() == aboutTopic):
 			return r, errorAt(at, "%s has no %s", do, m.name)
 		case !isText:
@@ -215,7 +230,34 @@ func (p *Policy) parseRule(at string, do Action, n node) (rule, error) {
 			return r, err
 		}
 	}
-	return r, nil
+	return r, cmp.Or(r.checkPrefix(), r.checkTopic(), r.checkGate())
+}
+
+// appMembers are the members of a line that came with the feature "app_rules". So did the value of a message.
+var appMembers = []string{MemberExists, MemberMaxKeys, MemberEvery, MemberOwn, "by", "min_users"}
+
+func (p *Policy) parseAppMember(at string, do Action, m member, r *rule) (err error) {
+	switch m.name {
+	case MemberExists:
+		p.hasExists = true
+		r.exists, err = parseExists(at, do, m.value)
+	case MemberMaxKeys:
+		p.hasMaxKeys = true
+		r.maxKeys, err = parseMaxKeys(at, do, m.value)
+	case MemberValue:
+		p.checksMessages = true
+		r.value, err = parseValue(at, m.value)
+	case MemberEvery:
+		p.checksMessages = true
+		r.every, err = parseEvery(at, do, m.value)
+	case MemberOwn:
+		r.own, err = parseOwn(at, do, m.value)
+	case "by":
+		r.byItem, err = parseBy(at, do, m.value)
+	case "min_users":
+		r.minUsers, err = parseMinimum(at, m.name, do, m.value)
+	}
+	return err
 }
 
 func patternAt(at, text string) (pattern, error) {

@@ -49,6 +49,7 @@ var Whatever State = whatever{}
 type whatever struct{}
 
 func (whatever) Is(string, string, []byte) bool { return true }
+func (whatever) Exists(string, string) bool     { return true }
 
 // Policy says what each role may do. The nil *Policy is the one of a room for which nobody has set any: see Default.
 type Policy struct {
@@ -57,11 +58,17 @@ type Policy struct {
 	roles map[string]*role
 	text  []byte // see JSON
 
-	keep []Keep
+	keep    []Keep
+	profile string
+	reserve int // percent
+
+	// These spare a room the checks for members that its policy does not have.
+	hasExists, hasMaxKeys, checksMessages bool
 
 	claimOrValue string // see ClaimOrValue
 	keptMessages string // see KeptMessages
 	tallyLine    string // see TallyLine
+	appRule      string // see AppRule
 }
 
 // Limits are bounds of all rooms under a policy together; 0: no bound.
@@ -72,7 +79,10 @@ type Limits struct {
 }
 
 // role has the rules of each action. Any one of them is enough.
-type role struct{ rules [actions][]rule }
+type role struct {
+	rules [actions][]rule
+	all   bool // it has the line "all"
+}
 
 // rule allows an action for the names that fit it, while its conditions hold.
 type rule struct {
@@ -82,6 +92,12 @@ type rule struct {
 	while       []condition
 	value       *valueRule // nil: any value. It does not count for Delete
 	minChanges  int        // of Tally; 0: every change may be shown
+	minUsers    int        // of Tally; likewise
+	byItem      bool       // of Tally
+	exists      *pattern   // a prefix, or nil. Like maxKeys, it does not count for Delete
+	maxKeys     int        // of Create; 0: no limit
+	every       int64      // of Send, in ms; 0: no wait
+	own         bool       // of DeleteMessage
 }
 
 // condition is that an entry of the same store has a value.
@@ -143,20 +159,8 @@ func (p *Policy) MayStore(who Who, do Action, store, key string, data []byte, st
 
 // LineToStore returns the line by which MayStore allows a value, "" if there is none. Built-in roles have no lines.
 func (p *Policy) LineToStore(who Who, do Action, store, key string, data []byte, state State) string {
-	var v *value
-	for i, rules := 0, p.rulesFor(who.Role, do); i < len(rules); i++ {
-		switch r := &rules[i]; {
-		case !r.allows(&who, store, key, state):
-		case r.value == nil:
-			return r.line
-		case data != nil:
-			if v == nil {
-				v = new(readValue(data))
-			}
-			if r.value.fits(&who, v) {
-				return r.line
-			}
-		}
+	if v := p.JudgeWrite(who, do, store, key, data, state); v.OK() {
+		return v.Line
 	}
 	return ""
 }
@@ -171,7 +175,8 @@ func (p *Policy) ClaimOrValue() (line string) {
 
 func (r *rule) allows(who *Who, store, name string, state State) bool {
 	// Names differ more often than stores.
-	return r.everywhere || r.name.fits(who, name) && r.store.fits(who, store) && r.holds(who, store, state)
+	return r.everywhere || r.name.fits(who, name) && r.store.fits(who, store) &&
+		(who.User != "" || r.every == 0 && !r.own) && r.holds(who, store, state)
 }
 
 // ask looks at the conditions of the rule.
@@ -236,7 +241,9 @@ func (p *Policy) Conditions(role string) (most int) {
 	for _, do := range [...]Action{Create, Change, Delete, Claim} {
 		n := 0
 		for _, rule := range p.rulesFor(role, do) {
-			n += len(rule.while)
+			if n += len(rule.while); rule.exists != nil {
+				n++
+			}
 		}
 		most = max(most, n)
 	}

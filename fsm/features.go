@@ -32,6 +32,7 @@ var features = []feature{
 	{"large_stores", storesAreLarger, manyKeysIn},
 	{"presence", nodesRememberPresence, func(*Command) string { return "" }},
 	{"leaked_keys", keysCanLeak, leakedKeyIn},
+	{"app_rules", appsHaveRules, appRuleIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.
@@ -68,6 +69,14 @@ func claimOrValueIn(cmd *Command) string {
 	}
 	policy, _ := access.Parse(cmd.Policy.Text) // what it refuses, older programs refuse, too
 	return policy.ClaimOrValue()
+}
+
+func appRuleIn(cmd *Command) string {
+	if cmd.Policy == nil {
+		return ""
+	}
+	policy, _ := access.Parse(cmd.Policy.Text)
+	return policy.AppRule()
 }
 
 func lifetimeIn(cmd *Command) string {

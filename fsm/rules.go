@@ -68,6 +68,8 @@ const (
 	keptCountsForSender = 5 // also if it takes the place of another sender's message
 
 	peersKnowTheirHello = 5 // see Peer.Hello
+
+	appsHaveRules = 5 // in policies: see access.Policy.AppRule
 )
 
 // has reports whether a rule is in force.

@@ -12,6 +12,14 @@ func (r *Rights) TallyMinimums(store, prefix string, state access.State) []int {
 	return r.policy.TallyMinimums(r.Who, store, prefix, state)
 }
 
+// TallyRights is access.Policy.TallyRights. Like TallyMinimums, it is empty for a caller that no policy binds.
+func (r *Rights) TallyRights(store, prefix string, state access.State) []access.TallyRight {
+	if !r.bound {
+		return nil
+	}
+	return r.policy.TallyRights(r.Who, store, prefix, state)
+}
+
 // AsState returns the session's entries for the conditions of a policy. s may be nil.
 func (s *Session) AsState() access.State { return asOf{s} }
 

@@ -1,0 +1,59 @@
+package access
+
+import (
+	"strconv"
+	"strings"
+)
+
+const maxReserve = 50 // percent
+
+// Profile returns the name of the limits that new sessions get, "" if the policy leaves the choice to others.
+func (p *Policy) Profile() string {
+	if p == nil {
+		return ""
+	}
+	return p.profile
+}
+
+// Reserve returns the percentage of a session's keys, stores, bytes and peers that a role may not take. It is 0 for the
+// built-in roles and for those with "all".
+func (p *Policy) Reserve(role string) int {
+	if p == nil || p.reserve == 0 || role == Server || role == Operator {
+		return 0
+	}
+	if r := p.roles[role]; r != nil && r.all {
+		return 0
+	}
+	return p.reserve
+}
+
+// AppRule returns the first line that needs the feature "app_rules", "" if there is none. Older releases refuse it.
+func (p *Policy) AppRule() (line string) {
+	if p == nil {
+		return ""
+	}
+	return p.appRule
+}
+
+func parseProfile(n node) (string, error) {
+	name, _ := n.token.(string)
+	if !IsRole(name) { // profiles have the same names as roles
+		return "", errorAt("profile", "want the name of a profile, such as large")
+	}
+	return name, nil
+}
+
+func parseReserve(n node) (int, error) {
+	percent, ok := n.countOf("%", maxReserve)
+	if !ok {
+		return 0, errorAt("reserve", "want a percentage from 1%% to %d%%, such as 10%%", maxReserve)
+	}
+	return percent, nil
+}
+
+// countOf reads a string that is a whole number from 1 to most, followed by a unit.
+func (n node) countOf(unit string, most int) (count int, ok bool) {
+	text, ok := strings.CutSuffix(n.scalar(), unit)
+	count, err := strconv.Atoi(text)
+	return count, ok && err == nil && count >= 1 && count <= most
+}

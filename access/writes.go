@@ -1,0 +1,169 @@
+package access
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const maxMaxKeys = 1000
+
+// The members of a line that can refuse a request although the line matches its name and its conditions hold.
+const (
+	MemberExists  = "exists"
+	MemberValue   = "value"
+	MemberMaxKeys = "max_keys"
+	MemberEvery   = "every"
+	MemberOwn     = "own"
+)
+
+// Keys is a State that also knows which entries exist. With any other State, a line with "exists" allows no write.
+type Keys interface {
+	State
+	// Exists reports whether the store had this key before the request.
+	Exists(store, key string) bool
+}
+
+// Verdict is what the lines of a policy say about a request.
+type Verdict struct {
+	// Line allows the request if Member is "". Otherwise it is the line that came closest. It is "" if no line matches.
+	Line string
+	// Member is the member of Line that refuses. It does not depend on the order of lines.
+	Member string
+}
+
+// OK reports whether a line allows the request.
+func (v Verdict) OK() bool { return v.Line != "" && v.Member == "" }
+
+// ChecksWrites reports whether a write can be refused although May allows it.
+func (p *Policy) ChecksWrites() bool { return p != nil && (p.claimOrValue != "" || p.hasExists) }
+
+// JudgeWrite is LineToStore, and also tells why it refuses. It does not count keys: see KeyLimits.
+func (p *Policy) JudgeWrite(who Who, do Action, store, key string, data []byte, state State) (v Verdict) {
+	given := lazyValue{data: data}
+	for i, rules := 0, p.rulesFor(who.Role, do); i < len(rules); i++ {
+		switch r := &rules[i]; {
+		case !r.allows(&who, store, key, state):
+		case !r.counterpartExists(&who, store, key, state):
+			v = cmp.Or(v, Verdict{r.line, MemberExists})
+		case given.fits(&who, r.value):
+			return Verdict{Line: r.line}
+		case v.Member != MemberValue:
+			v = Verdict{r.line, MemberValue}
+		}
+	}
+	return v
+}
+
+// KeyLimit is the max_keys of a line, for one caller.
+type KeyLimit struct {
+	Prefix string
+	Most   int
+	Line   string
+}
+
+// LimitsKeys reports whether any line has max_keys.
+func (p *Policy) LimitsKeys() bool { return p != nil && p.hasMaxKeys }
+
+// KeyLimits returns the limits of the lines that allow a caller to create an entry. One of them must hold afterwards.
+// There are none if one of these lines has no max_keys. They are sorted, the highest first, so that nothing depends on
+// the order of lines.
+func (p *Policy) KeyLimits(who Who, store, key string, data []byte, state State) (limits []KeyLimit) {
+	given := lazyValue{data: data}
+	for i, rules := 0, p.rulesFor(who.Role, Create); i < len(rules); i++ {
+		r := &rules[i]
+		if !r.allows(&who, store, key, state) || !r.counterpartExists(&who, store, key, state) ||
+			!given.fits(&who, r.value) {
+			continue
+		}
+		if r.maxKeys == 0 {
+			return nil
+		}
+		limits = append(limits, KeyLimit{key[:r.name.length(&who)], r.maxKeys, r.line})
+	}
+	slices.SortFunc(limits, func(a, b KeyLimit) int {
+		return cmp.Or(b.Most-a.Most, strings.Compare(a.Prefix, b.Prefix), strings.Compare(a.Line, b.Line))
+	})
+	return limits
+}
+
+// counterpartExists checks the member "exists" for a key that matches the rule.
+func (r *rule) counterpartExists(who *Who, store, key string, state State) bool {
+	if r.exists == nil {
+		return true
+	}
+	keys, knows := state.(Keys)
+	prefix, ok := r.exists.fill(who)
+	return knows && ok && keys.Exists(store, prefix+key[r.name.length(who):])
+}
+
+// length returns how many bytes of a matching name come before what the "*" matches.
+func (p *pattern) length(who *Who) (n int) {
+	for _, part := range p.parts {
+		if n += len(part.text); part.variable != "" {
+			n += len(who.value(part.variable))
+		}
+	}
+	return n
+}
+
+// lazyValue is compact JSON that is read when the first line asks for it. Nil data stands for every value.
+type lazyValue struct {
+	data []byte
+	read *value
+}
+
+// fits reports whether a rule, which may be nil, allows the value.
+func (v *lazyValue) fits(who *Who, r *valueRule) bool {
+	if r == nil || v.data == nil {
+		return r == nil
+	}
+	if v.read == nil {
+		v.read = new(readValue(v.data))
+	}
+	return r.fits(who, v.read)
+}
+
+func parseExists(at string, do Action, n node) (*pattern, error) {
+	if do != Create && do != Change {
+		return nil, errorAt(at, "%s takes no exists; create, change and write do", do)
+	}
+	text, _ := n.token.(string)
+	if !strings.HasSuffix(text, "*") {
+		return nil, errorAt(at, `want a prefix followed by "*", such as "q/*"; for one key, use while`)
+	}
+	p, err := patternAt(at, text)
+	return &p, err
+}
+
+func parseMaxKeys(at string, do Action, n node) (int, error) {
+	if do != Create {
+		return 0, errorAt(at, "%s takes no max_keys; create and write do", do)
+	}
+	text, _ := n.token.(json.Number)
+	count, err := strconv.Atoi(string(text))
+	if err != nil || count < 1 || count > maxMaxKeys {
+		return 0, errorAt(at, "want a whole number from 1 to %d", maxMaxKeys)
+	}
+	return count, nil
+}
+
+// checkPrefix checks that a line with exists or max_keys is about one prefix of one store.
+func (r *rule) checkPrefix() error {
+	member := MemberMaxKeys
+	switch {
+	case r.exists != nil:
+		member = MemberExists
+	case r.maxKeys == 0:
+		return nil
+	}
+	switch at := join(r.line, member); {
+	case !r.name.prefix:
+		return errorAt(at, `needs a key that ends with "*", such as "up/$user/*"`)
+	case r.store.prefix:
+		return errorAt(at, `needs one store, without "*"`)
+	}
+	return nil
+}
