@@ -67,7 +67,7 @@ type batcher struct {
 }
 
 func newBatcher(n *Node) *batcher {
-	return &batcher{n: n, wake: newSignal(), nextSeq: 1, epoch: 1, delay: batchDelay{many: manyInBatch}}
+	return &batcher{n: n, wake: newSignal(), nextSeq: 1, epoch: 1, delay: n.newDelay(manyInBatch)}
 }
 
 // run sends what is due, and ends commands whose deadline has passed.
@@ -406,7 +406,7 @@ func (b *batcher) observeRestored(p *fsm.Published) {
 	known = known && info.Incarnation == b.n.incarnation && info.Process == b.n.process
 	waiting := append([]*sentBatch(nil), b.inflight...)
 	if !known && b.registered { // a backup was restored: the numbers start again
-		b.registered, b.nextSeq, b.inflight, b.delay = false, 1, nil, batchDelay{many: manyInBatch}
+		b.registered, b.nextSeq, b.inflight, b.delay = false, 1, nil, b.n.newDelay(manyInBatch)
 	} else {
 		b.registered = b.registered || known
 	}

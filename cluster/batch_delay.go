@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"time"
+
+	"conclave/fsm"
 )
 
 const (
@@ -33,6 +35,9 @@ const (
 // in flight. Their number doubles with each useless delay in a row, up to 64; the entry that has just waited is the
 // first of them.
 //
+// Between distant nodes, most of an entry's time is travel, and other entries can travel meanwhile. There an entry
+// waits for no clients, and only for the part of the previous entry's time that is work: see spacing.
+//
 // The mutex of its owner, leadership or batcher, guards it.
 type batchDelay struct {
 	many             int       // manyInEntry or manyInBatch
@@ -42,11 +47,37 @@ type batchDelay struct {
 	deadline         time.Time // when it stops waiting for them
 	skip             int       // the next entries that go without delay
 	lastSkip         int       // what skip was set to after the last useless delay
+
+	roundTrip func() time.Duration // see Node.roundTrip; nil means no distance
+	took      time.Duration        // by an entry, smoothed
+	lastSent  time.Time
+}
+
+func (n *Node) newDelay(many int) batchDelay { return batchDelay{many: many, roundTrip: n.roundTrip} }
+
+// spacing reports whether much of an entry's time is distance, and if so, how long after one entry the next may go.
+func (d *batchDelay) spacing() (gap time.Duration, distant bool) {
+	if d.roundTrip == nil {
+		return 0, false
+	}
+	trip := d.roundTrip()
+	if d.many == manyInEntry {
+		return max(d.took-trip, d.took/perRoundTrip), trip >= minDistance && 3*trip >= d.took
+	}
+	// A batch costs no write to a disk, so only the window limits it. Its time includes the wait for an entry.
+	return d.took / (fsm.BatchWindow - 1), trip >= minDistance && 4*trip >= d.took
+}
+
+// isFull reports whether the leader has so many entries in flight that even an urgent one must wait.
+func (d *batchDelay) isFull() bool {
+	_, distant := d.spacing()
+	return !distant && d.inFlight >= maxEntriesInFlight
 }
 
 // sent records that an entry was sent.
 func (d *batchDelay) sent(commands int) {
 	d.inFlight++
+	d.lastSent = time.Now()
 	d.inFlightCommands += commands
 	d.skip = max(d.skip-1, 0)
 }
@@ -54,6 +85,10 @@ func (d *batchDelay) sent(commands int) {
 // done records that an entry is committed, or has failed. queued is how many commands wait now.
 func (d *batchDelay) done(now time.Time, commands, queued int, took time.Duration) {
 	d.inFlight--
+	if d.took == 0 {
+		d.took = took
+	}
+	d.took += (min(took, 4*d.took) - d.took) / 4 // one stall, or an election, changes it little
 	d.expected = d.inFlightCommands + queued
 	d.inFlightCommands -= commands
 	delay := min(2*took, maxFewDelay)
@@ -66,7 +101,8 @@ func (d *batchDelay) done(now time.Time, commands, queued int, took time.Duratio
 // wait returns how long an entry with the queued commands should wait. A negative time means: until an entry in flight
 // is done.
 func (d *batchDelay) wait(now time.Time, queued int) time.Duration {
-	if wait := d.peek(now, queued); wait != 0 || d.skip > 0 {
+	_, distant := d.spacing()
+	if wait := d.peek(now, queued); wait != 0 || d.skip > 0 || distant {
 		return wait
 	}
 	if d.enough(queued) {
@@ -82,7 +118,11 @@ func (d *batchDelay) wait(now time.Time, queued int) time.Duration {
 
 // peek returns what wait would return, and changes nothing.
 func (d *batchDelay) peek(now time.Time, queued int) time.Duration {
-	switch {
+	switch gap, distant := d.spacing(); {
+	case distant && d.inFlight == 0:
+		return 0
+	case distant:
+		return max(d.lastSent.Add(gap).Sub(now), 0)
 	case d.skip > 0:
 		return 0
 	case d.inFlight > 0:

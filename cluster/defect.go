@@ -6,5 +6,6 @@ package cluster
 const (
 	skipReadRound      = false // a leader serves reads without asking a majority whether it still leads
 	keepOldLeadership  = false // a leader keeps its timers after its term, and uses them when it leads again
+	skipReadTerm       = false // a leader serves a follower's read without a round, whatever that follower's term is
 	skipLeaseExtension = false // a new leader does not give leases their full TTL again
 )

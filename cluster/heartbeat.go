@@ -38,8 +38,12 @@ func (n *Node) sendHeartbeats() {
 		changed := n.leaderChanged()
 		if id := n.leaderID(); id != "" && id != n.self.ServerID() {
 			ctx, cancel := context.WithTimeout(n.ctx, n.timeout)
-			n.channel.Send(ctx, id, methodHeartbeat, encode(n.heartbeat()), func(data []byte, err error) {
+			beat, sent := encode(n.heartbeat()), time.Now()
+			n.channel.Send(ctx, id, methodHeartbeat, beat, func(data []byte, err error) {
 				cancel()
+				if err == nil || isNotLeader(err) { // a new leader refuses until its barrier is applied
+					n.toLeader.Add(time.Since(sent))
+				}
 				var a heartbeatAnswer
 				if err == nil && decode(data, &a) == nil && a.Removed {
 					n.handleRemoved(a.Successor)

@@ -10,10 +10,13 @@ import (
 	"conclave/fsm"
 )
 
-// maxEntriesInFlight is how many log entries may be in flight. With 2, raft always has the next entry to write. With
-// more, entries would be smaller under load, and each costs some 30 wake-ups and six fsyncs on three nodes, whatever
-// its size.
+// maxEntriesInFlight is how many log entries may be in flight between near nodes. With 2, raft always has the next
+// entry to write. With more, entries would be smaller under load, and each costs some 30 wake-ups and six fsyncs on
+// three nodes, whatever its size.
 const maxEntriesInFlight = 2
+
+// maxDistantEntries is that limit between distant nodes, where entries mostly travel: see batchDelay.spacing.
+const maxDistantEntries = perRoundTrip + maxEntriesInFlight
 
 // leadership is the state of a leader during one term. It is dropped with the term. A node that loses leadership and
 // gets it back has a new term, and starts from the log.
@@ -65,9 +68,9 @@ func (n *Node) lead(term uint64) *leadership {
 	l := &leadership{
 		n: n, term: term, start: time.Now(), base: view.Now(),
 		barrier: future.(raft.IndexFuture).Index(), barrierApplied: view.Index(),
-		entrySlots: make(chan struct{}, maxEntriesInFlight), adding: make(chan struct{}, 1), wake: newSignal(),
+		entrySlots: make(chan struct{}, maxDistantEntries), adding: make(chan struct{}, 1), wake: newSignal(),
 		underWay: map[batchID]*queuedBatch{}, nodes: map[raft.ServerID]*nodeStatus{},
-		delay: batchDelay{many: manyInEntry}, rules: view.Rules(),
+		delay: n.newDelay(manyInEntry), rules: view.Rules(),
 	}
 	l.ctx, l.cancel = context.WithCancel(n.ctx)
 	l.reads = newReadRounds(l)
@@ -141,7 +144,10 @@ func (l *leadership) run() {
 			case <-l.ctx.Done():
 				return
 			}
-			l.waitForCommands()
+			if !l.waitForCommands() {
+				<-l.entrySlots
+				break
+			}
 			entry, taken := l.nextEntry()
 			if entry == nil {
 				<-l.entrySlots

@@ -81,12 +81,13 @@ func (l *leadership) replyAll(done []*queuedBatch, proposed bool) {
 	}
 }
 
-// waitForCommands returns when the next log entry should be proposed, or when the term is over.
-func (l *leadership) waitForCommands() {
+// waitForCommands returns true when the next log entry should be proposed. It returns false if nothing waits for one,
+// or the term is over.
+func (l *leadership) waitForCommands() bool {
 	for {
-		wait := l.entryDelay()
+		wait, due := l.entryDelay()
 		if wait == 0 {
-			return
+			return due
 		}
 		var timer <-chan time.Time
 		if wait > 0 {
@@ -96,21 +97,26 @@ func (l *leadership) waitForCommands() {
 		case <-l.wake:
 		case <-timer:
 		case <-l.ctx.Done():
-			return
+			return false
 		}
 	}
 }
 
 // entryDelay returns how long the next log entry should wait (see batchDelay.wait). An entry that is full, or that has
-// commands of the leader itself, does not wait.
-func (l *leadership) entryDelay() time.Duration {
+// commands of the leader itself, waits only for room among the entries in flight. due is false if nothing waits.
+func (l *leadership) entryDelay() (wait time.Duration, due bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	commands, size := sizeOf(l.queue)
-	if len(l.queue) == 0 || len(l.controls) > 0 || l.timeDue || size >= fsm.MaxLogEntryBytes {
-		return 0
+	switch urgent := len(l.controls) > 0 || l.timeDue || size >= fsm.MaxLogEntryBytes; {
+	case len(l.queue) == 0 && !urgent:
+		return 0, false
+	case l.delay.isFull():
+		return -1, true
+	case urgent:
+		return 0, true
 	}
-	return l.delay.wait(time.Now(), commands)
+	return l.delay.wait(time.Now(), commands), true
 }
 
 // sizeOf counts the commands and bytes in batches. The caller holds mu.

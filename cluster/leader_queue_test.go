@@ -136,11 +136,11 @@ func testLeadership_whatEndsTogetherLeavesRoomForWrites(t *testing.T) {
 
 // holdEntries keeps what is enqueued out of the log until resume is called.
 func holdEntries(l *leadership) (resume func()) {
-	for range maxEntriesInFlight {
+	for range maxDistantEntries {
 		l.entrySlots <- struct{}{}
 	}
 	return func() {
-		for range maxEntriesInFlight {
+		for range maxDistantEntries {
 			<-l.entrySlots
 		}
 	}

@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"conclave/fsm"
@@ -35,9 +37,9 @@ func (n *Node) TimeLeft(ctx context.Context, refs []fsm.LeaseRef) map[fsm.LeaseR
 	defer cancel()
 	var answer timeLeftAnswer
 	request := timeLeftRequest{refs}
-	err := n.askLeader(ctx, methodTimeLeft, request, &answer, func(l *leadership) error {
-		answer = l.timeLeft(request)
-		return nil
+	err := n.askLeader(ctx, methodTimeLeft, request, &answer, func(l *leadership) (err error) {
+		answer, err = l.timeLeft(ctx, request)
+		return err
 	})
 	if err != nil || len(answer.LeftMs) != len(refs) {
 		return nil
@@ -55,13 +57,15 @@ func (n *Node) TimeLeft(ctx context.Context, refs []fsm.LeaseRef) map[fsm.LeaseR
 // end of the lease is proposed, it waits for the result.
 func (l *leadership) renew(ctx context.Context, ref fsm.LeaseRef) (time.Duration, error) {
 	// The holder may know of the lock before this node has applied the entry that granted it.
-	if err := l.n.indexes.wait(ctx, l.readIndex()); err != nil {
-		return 0, errNotLeader
+	if err := l.awaitAcknowledged(ctx); err != nil {
+		return 0, err
 	}
 	for ctx.Err() == nil {
-		d, ok := l.n.machine.View().Lease(ref)
+		view := l.n.machine.View()
+		d, ok := view.Lease(ref)
 		if !ok || d.Timer.Kind == fsm.ControlDelayEnd { // a delay has no holder
-			return 0, refuseLease(l.n.machine.View(), ref)
+			// A refusal is final, and a newer leader may have granted the lease.
+			return 0, cmp.Or[error](l.confirmLeading(ctx), refuseLease(view, ref))
 		}
 		if d.TTL == 0 { // it lasts as long as its peer or the peer's socket: nothing to extend
 			return 0, l.confirmLeading(ctx)
@@ -98,8 +102,15 @@ func refuseLease(v *fsm.View, ref fsm.LeaseRef) *fsm.Refusal {
 	}
 }
 
-func (l *leadership) timeLeft(r timeLeftRequest) timeLeftAnswer {
+func (l *leadership) timeLeft(ctx context.Context, r timeLeftRequest) (timeLeftAnswer, error) {
+	// The node that asks may have applied a grant before this one.
 	view := l.n.machine.View()
+	if slices.ContainsFunc(r.Leases, func(ref fsm.LeaseRef) bool { _, ok := view.Lease(ref); return !ok }) {
+		if err := l.awaitAcknowledged(ctx); err != nil {
+			return timeLeftAnswer{}, err
+		}
+		view = l.n.machine.View()
+	}
 	answer := timeLeftAnswer{LeftMs: make([]int64, len(r.Leases))}
 	for i, ref := range r.Leases {
 		answer.LeftMs[i] = -1
@@ -107,5 +118,5 @@ func (l *leadership) timeLeft(r timeLeftRequest) timeLeftAnswer {
 			answer.LeftMs[i] = l.timers.timeLeft(d).Milliseconds()
 		}
 	}
-	return answer
+	return answer, nil
 }

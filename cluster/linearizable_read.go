@@ -14,12 +14,14 @@ import (
 // readRounds runs the leader's read-index rounds, which make reads linearizable (Ongaro's thesis, section 6.4).
 //
 // In a round the leader asks every voter for its term. If a majority answers with the leader's own term, no newer
-// leader had been elected when the round began. Then everything that was acknowledged before the round is at or below
-// this leader's commit index: a node acknowledges a write after it has applied it, and it applies only what a leader
-// has told it is committed. That commit index is the read index. A node that has applied it may serve the read.
+// leader had been elected when the round began. A node acknowledges a write after it has applied it, and it applies
+// only what a leader has told it is committed, or has promised it (consensus.Raft.Promised). So everything that was
+// acknowledged before the round is at or below this leader's commit index, or the index that it had promised when the
+// round began. The round waits until the latter is committed too. Then the commit index is the read index. A node that
+// has applied it may serve the read.
 //
-// A read may use only a round that begins after the read. So reads that arrive during a round share the next one.
-// Rounds are numbered, and an answer counts only for its own round.
+// A read may use only a round that begins after the read. So reads that arrive after a round has begun share the next
+// one. Rounds may overlap. They are numbered, and an answer counts only for its own round.
 //
 // raft.VerifyLeader is not used: it also counts earlier answers, and those of non-voters.
 type readRounds struct {
@@ -53,8 +55,12 @@ func (r *readRounds) join(done func(index uint64, err error)) {
 	r.wake.send()
 }
 
-// run holds rounds, one after the other, while somebody waits.
+// run holds rounds while somebody waits.
 func (r *readRounds) run() {
+	rounds := newOverlapper(r.l.n, func(f func()) bool {
+		r.l.running.Go(f)
+		return true
+	})
 	for {
 		select {
 		case <-r.l.ctx.Done():
@@ -78,10 +84,12 @@ func (r *readRounds) run() {
 		if len(callers) == 0 {
 			continue
 		}
-		index, err := r.runRound(number)
-		for _, done := range callers {
-			done(index, err)
-		}
+		rounds.run(func() {
+			index, err := r.runRound(number)
+			for _, done := range callers {
+				done(index, err)
+			}
+		})
 	}
 }
 
@@ -90,6 +98,7 @@ func (r *readRounds) runRound(number uint64) (uint64, error) {
 	n := r.l.n
 	ctx, cancel := context.WithTimeout(r.l.ctx, n.timeout)
 	defer cancel()
+	acknowledged := r.l.acknowledgedIndex()
 	voters, acks, asked := 0, 0, 0
 	servers := n.configuration().Servers
 	answers := make(chan bool, len(servers)) // never full: Send calls back once for each
@@ -123,7 +132,7 @@ func (r *readRounds) runRound(number uint64) (uint64, error) {
 			return 0, errNotLeader
 		}
 	}
-	if !n.leadsTerm(r.l.term) {
+	if acknowledged > r.l.readIndex() && n.indexes.wait(ctx, acknowledged) != nil || !n.leadsTerm(r.l.term) {
 		return 0, errNotLeader
 	}
 	return r.l.readIndex(), nil
@@ -152,11 +161,41 @@ func (l *leadership) readIndex() uint64 {
 	return l.barrierApplied
 }
 
-func (n *Node) serveReadIndex(reply func([]byte, error)) {
+// acknowledgedIndex is like readIndex, but it also covers what this leader has promised. So it covers all that any node
+// has acknowledged up to this term. If the term ends, the log may not reach it for a long time.
+func (l *leadership) acknowledgedIndex() uint64 {
+	if promised := l.n.raft.Promised(l.term); promised > l.barrier {
+		return max(promised, l.readIndex())
+	}
+	return l.readIndex()
+}
+
+// awaitAcknowledged waits until this leader's state has all that any node has acknowledged up to this term.
+func (l *leadership) awaitAcknowledged(ctx context.Context) error {
+	if l.n.indexes.waitUnless(ctx, l.ctx.Done(), l.acknowledgedIndex()) != nil || !l.n.leadsTerm(l.term) {
+		return errNotLeader
+	}
+	return nil
+}
+
+// serveReadIndex answers a follower's question for a read index.
+//
+// It needs no round if the follower was in this leader's term after its reads began, and the two are a majority. This
+// node is in that term now, which is also after the reads began. A newer leader needs the vote of one of the two, and a
+// node raises its term before it votes. So none had been elected when the reads began, which is all that a round shows.
+// The index is taken after the question has arrived, so it covers everything that was acknowledged before the reads.
+func (n *Node) serveReadIndex(from Identity, req []byte, reply func([]byte, error)) {
 	l := n.leads()
 	if l == nil {
 		reply(nil, errNotLeader)
 		return
+	}
+	var r readIndexRequest
+	if decode(req, &r) == nil && (r.Term == l.term || skipReadTerm) && !n.playsEarlierRelease() {
+		if index := l.acknowledgedIndex(); n.raft.IsMajorityWith(from.ServerID(), l.term) {
+			reply(encode(readIndexAnswer{Index: index}), nil)
+			return
+		}
 	}
 	l.reads.join(func(index uint64, err error) {
 		if err != nil {
@@ -167,10 +206,11 @@ func (n *Node) serveReadIndex(reply func([]byte, error)) {
 	})
 }
 
-// reader collects this node's linearizable reads. Reads that arrive while the node asks the leader share the next
-// question.
+// reader collects this node's linearizable reads. Reads that arrive after a question to the leader has begun share
+// the next one.
 type reader struct {
-	n *Node
+	n         *Node
+	questions overlapper
 
 	mu      sync.Mutex
 	running bool
@@ -188,22 +228,28 @@ type readCall struct {
 func (n *Node) Read(ctx context.Context) (*fsm.View, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.deadline)
 	defer cancel()
-	call := n.reader.join()
-	select {
-	case <-call.done:
-	case <-ctx.Done():
-		return nil, &UnavailableError{"no leader confirmed the read in time"}
+	for {
+		changed := n.leaderChanged()
+		call := n.reader.join()
+		select {
+		case <-call.done:
+		case <-ctx.Done():
+			return nil, &UnavailableError{"no leader confirmed the read in time"}
+		}
+		if call.err != nil {
+			return nil, &UnavailableError{"no leader confirmed the read in time"}
+		}
+		if err := n.settings.await(ctx); err != nil {
+			return nil, err
+		}
+		// The index may be only promised. Another leader may never reach it, so that one is asked again.
+		if n.indexes.waitUnless(ctx, changed, call.index) == nil {
+			return n.machine.View(), nil
+		}
+		if ctx.Err() != nil {
+			return nil, &UnavailableError{"this node did not catch up with the leader in time"}
+		}
 	}
-	if call.err != nil {
-		return nil, &UnavailableError{"no leader confirmed the read in time"}
-	}
-	if err := n.settings.await(ctx); err != nil {
-		return nil, err
-	}
-	if err := n.indexes.wait(ctx, call.index); err != nil {
-		return nil, &UnavailableError{"this node did not catch up with the leader in time"}
-	}
-	return n.machine.View(), nil
 }
 
 // join returns the call that the next question to the leader answers.
@@ -236,8 +282,10 @@ func (r *reader) run() {
 		if call == nil {
 			return
 		}
-		call.index, call.err = r.n.askIndex()
-		close(call.done)
+		r.questions.run(func() {
+			call.index, call.err = r.n.askIndex()
+			close(call.done)
+		})
 	}
 }
 
@@ -246,7 +294,11 @@ func (n *Node) askIndex() (uint64, error) {
 	ctx, cancel := context.WithTimeout(n.ctx, n.deadline)
 	defer cancel()
 	var answer readIndexAnswer
-	err := n.askLeader(ctx, methodReadIndex, struct{}{}, &answer, func(l *leadership) error {
+	var request readIndexRequest
+	if !n.playsEarlierRelease() {
+		request.Term = n.raft.CurrentTerm() // only now: all reads that share the question have begun
+	}
+	err := n.askLeader(ctx, methodReadIndex, request, &answer, func(l *leadership) error {
 		type outcome struct {
 			index uint64
 			err   error

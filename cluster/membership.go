@@ -25,8 +25,9 @@ const (
 	memberFinishUpgrade memberOp = 6
 )
 
-// caughtUpLag is how many entries a non-voter may lack and still count as caught up.
-const caughtUpLag = 64
+// caughtUpLag is how many entries a non-voter may lack and still count as caught up. A busy leader makes
+// hundreds in a second, and the count includes those of one round trip.
+const caughtUpLag = 256
 
 // configuration returns the latest configuration in this node's log, committed or not. Raft counts votes by the same
 // one.

@@ -106,7 +106,7 @@ func testG15_aReplicaStaysANonVoter(t *testing.T) {
 	marked := func(id string, f func(context.Context) error) {
 		t.Helper()
 		dying := g.leader().leads()
-		for range maxEntriesInFlight {
+		for range maxDistantEntries {
 			dying.entrySlots <- struct{}{}
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*dying.n.timeout)
@@ -115,7 +115,7 @@ func testG15_aReplicaStaysANonVoter(t *testing.T) {
 		if s, ok := dying.n.memberNamed(id); ok && s.Suffrage == raft.Nonvoter && !dying.n.View().Replica(id) {
 			t.Errorf("%s is a non-voter before it is marked as a replica", id)
 		}
-		for range maxEntriesInFlight {
+		for range maxDistantEntries {
 			<-dying.entrySlots
 		}
 		eventually(t, id+" is a replica", func() bool {

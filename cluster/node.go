@@ -51,8 +51,9 @@ type Node struct {
 	relay       *relay
 	reader      reader
 	lateness    lateness
-	stopping    atomic.Bool   // see WillStop
-	intent      atomic.Uint32 // see AwaitTurnToStop
+	toLeader    consensus.RoundTrip // of this node's heartbeats
+	stopping    atomic.Bool         // see WillStop
+	intent      atomic.Uint32       // see AwaitTurnToStop
 	beatNow     signal
 	settings    *settingsExchange
 	losses      *lossRecord
@@ -150,7 +151,7 @@ func Open(cfg Config) (*Node, error) {
 	n.divergence = newDivergence(n)
 	n.relay = newRelay(n)
 	n.settings = newSettingsExchange(n)
-	n.reader.n = n
+	n.reader.n, n.reader.questions = n, newOverlapper(n, n.spawn)
 
 	inner, channel, err := cfg.Network.Open(n.self, n.resolve)
 	if err != nil {
@@ -177,7 +178,7 @@ func Open(cfg Config) (*Node, error) {
 	n.channel.Handle(n.serve)
 	for _, run := range []func(){
 		func() { n.watchRaft(events) }, n.batcher.run, n.relay.run, n.sendHeartbeats, n.settings.run,
-		n.joinCluster, n.catchUp, n.replaceDeadLeader, n.divergence.run, n.callSilentMembers,
+		n.joinCluster, n.catchUp, n.replaceDeadLeader, n.watchSilence, n.divergence.run, n.callSilentMembers,
 		func() { n.raft.BoundLog(n.done) }, func() { n.watchUpgrade(old) }, func() { n.lateness.run(n.done) },
 	} {
 		n.spawn(run)
@@ -234,6 +235,7 @@ func (n *Node) raftConfig() consensus.Config {
 		Timeout: n.timeout, DiskLimit: cfg.DiskLimit, SnapshotInterval: cfg.SnapshotInterval,
 		SnapshotThreshold: cfg.SnapshotThreshold, TrailingLogs: cfg.TrailingLogs, SnapshotBytes: cfg.SnapshotBytes,
 		WriteFirst: cfg.WriteFirst, DiskWrote: cfg.DiskWrote, Fatal: n.fatal, Logger: n.log,
+		OneAtATime: n.playsEarlierRelease(),
 	}
 	if cfg.Traced != nil {
 		c.Applying = func() { n.applying = time.Now() }

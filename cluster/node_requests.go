@@ -75,6 +75,12 @@ type forwardAnswer struct {
 	Proposed bool `cbor:"1,keyasint,omitempty"`
 }
 
+// readIndexRequest has the term that the sender was in after its reads began. Releases up to 0.4.0 neither send nor
+// read it.
+type readIndexRequest struct {
+	Term uint64 `cbor:"1,keyasint,omitempty"`
+}
+
 type readIndexAnswer struct {
 	Index uint64 `cbor:"1,keyasint"`
 }
@@ -162,13 +168,25 @@ func encode(v any) []byte {
 
 // ask sends a request to a member and waits for the answer.
 func (n *Node) ask(ctx context.Context, to raft.ServerID, m Method, req, answer any) error {
+	return n.askUnless(ctx, nil, to, m, req, answer)
+}
+
+// askUnless is like ask, but fails with errNotLeader when changed is closed.
+func (n *Node) askUnless(
+	ctx context.Context, changed <-chan struct{}, to raft.ServerID, m Method, req, answer any,
+) error {
 	type outcome struct {
 		data []byte
 		err  error
 	}
 	ch := make(chan outcome, 1)
 	n.channel.Send(ctx, to, m, encode(req), func(data []byte, err error) { ch <- outcome{data, err} })
-	out := <-ch
+	var out outcome
+	select {
+	case out = <-ch:
+	case <-changed:
+		return errNotLeader
+	}
 	if out.err != nil {
 		return out.err
 	}
@@ -187,7 +205,11 @@ func (n *Node) askLeader(ctx context.Context, m Method, req, answer any, serve f
 			err = serve(l)
 		} else if id := n.leaderID(); id != "" && id != n.self.ServerID() {
 			attempt, cancel := context.WithTimeout(ctx, 2*n.timeout)
-			err = n.ask(attempt, id, m, req, answer)
+			if m == methodMember { // it may itself change the leader, and must not be repeated without need
+				err = n.ask(attempt, id, m, req, answer)
+			} else { // a silent leader would never answer
+				err = n.askUnless(attempt, changed, id, m, req, answer)
+			}
 			cancel()
 		}
 		if err == nil || terminal(err) || n.longWithoutLeader() {
@@ -244,7 +266,7 @@ func (n *Node) serve(from Identity, m Method, req []byte, reply func([]byte, err
 	case methodForward:
 		n.serveForward(from, req, reply)
 	case methodReadIndex:
-		n.serveReadIndex(reply)
+		n.serveReadIndex(from, req, reply)
 	case methodRound:
 		var r roundMessage
 		if err := decode(req, &r); err != nil {
@@ -265,12 +287,12 @@ func (n *Node) serve(from Identity, m Method, req []byte, reply func([]byte, err
 			return renewAnswer{LeftMs: left.Milliseconds()}, err
 		})
 	case methodTimeLeft:
-		serveAsync(n, req, reply, func(_ context.Context, r timeLeftRequest) (any, error) {
+		serveAsync(n, req, reply, func(ctx context.Context, r timeLeftRequest) (any, error) {
 			l := n.leads()
 			if l == nil {
 				return nil, errNotLeader
 			}
-			return l.timeLeft(r), nil
+			return l.timeLeft(ctx, r)
 		})
 	case methodHeartbeat:
 		n.serveHeartbeat(from, req, reply)

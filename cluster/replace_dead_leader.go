@@ -36,18 +36,24 @@ const candidateDelay = 150 * time.Millisecond
 // with a better log.
 const moreAnswersWait = 20 * time.Millisecond
 
-// leaderLoss says that the process of the leader that this node follows is gone.
+// leaderLoss says that the process of the leader that this node follows is gone, or silent (silent_leader.go).
 type leaderLoss struct {
 	leader  raft.ServerID
 	term    uint64    // this node's term at that time
 	contact time.Time // raft's last contact at that time; if raft reports a later one, the leader lives
 	at      time.Time
+	heard   time.Time // when the last request of a silent leader arrived; zero if its process is gone
 }
+
+func (l leaderLoss) isSilence() bool { return !l.heard.IsZero() }
 
 // lossRecord holds the latest loss of a leader.
 type lossRecord struct {
 	wake     signal        // has capacity 1; wakes replaceDeadLeader
 	standing atomic.Uint64 // the term of the lost leader in whose place this node has stood last
+
+	support         atomic.Pointer[support] // the latest, until watchSilence has counted it
+	silentElections atomic.Uint64           // how often this node has stood in a silent leader's place
 
 	mu       sync.Mutex
 	latest   leaderLoss
@@ -75,6 +81,13 @@ func (s *lossRecord) record(l leaderLoss) {
 	s.latest = l
 	close(s.changed)
 	s.changed = make(chan struct{})
+}
+
+// supports notes that this node helps to replace a lost leader.
+func (s *lossRecord) supports(l leaderLoss) {
+	if l.isSilence() {
+		s.support.Store(&support{l.term, time.Now()})
+	}
 }
 
 // previousLoss returns when the loss before the latest one was, of another leader or in another term.
@@ -115,7 +128,7 @@ func (n *Node) memberLost(id raft.ServerID) {
 // since the loss.
 func (n *Node) stillLost(l leaderLoss) bool {
 	return n.raft.State() == raft.Follower && n.leaderID() == l.leader && n.raft.LastContact().Equal(l.contact) &&
-		n.raft.CurrentTerm() == l.term
+		n.raft.CurrentTerm() == l.term && (!l.isSilence() || n.raft.Heard().Equal(l.heard))
 }
 
 // serveLeaderLost answers another voter that has lost the leader. It waits up to a quarter of the timeout for this
@@ -127,6 +140,9 @@ func (n *Node) serveLeaderLost(ctx context.Context, r leaderLostRequest) (any, e
 		l, changed := n.losses.get()
 		a := leaderLostAnswer{Lost: string(l.leader) == r.Leader && l.term == r.Term && n.stillLost(l)}
 		a.Stands = n.losses.standing.Load() == r.Term
+		if a.Lost {
+			n.losses.supports(l)
+		}
 		if a.Lost || a.Stands || n.raft.CurrentTerm() > r.Term {
 			a.LogTerm, a.LogLast = n.lastEntry()
 			return a, nil
@@ -188,7 +204,13 @@ func (n *Node) standForElection(l leaderLoss) bool {
 		n.losses.standing.Store(0)
 		return false
 	}
-	n.log.Info("the leader's process is gone: standing for election",
+	message := "the leader's process is gone: standing for election"
+	if l.isSilence() {
+		message = "the leader is silent: standing for election"
+		n.losses.supports(l)
+		n.losses.silentElections.Add(1)
+	}
+	n.log.Info(message,
 		"leader", l.leader, "term", l.term, "better", others.better, "after", time.Since(l.at).Round(time.Microsecond))
 	return true
 }

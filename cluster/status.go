@@ -28,6 +28,8 @@ type Status struct {
 	Upgrade *Upgrade `cbor:"-"`
 	// AwaitsOperator says that this node is in no cluster, and will neither found nor join one by itself.
 	AwaitsOperator bool `cbor:"-"`
+	// SilentElections is how often this process has stood for election because the leader was silent.
+	SilentElections uint64 `cbor:"-"`
 }
 
 // Member is one node of the configuration.
@@ -98,6 +100,7 @@ func (n *Node) ownStatus() Status {
 		Applied: view.Index(), Commit: n.raft.CommitIndex(), Rev: view.Rev(), Upgrade: n.upgrade(),
 	}
 	s.Agreed, s.Differing = n.divergence.counts()
+	s.SilentElections = n.losses.silentElections.Load()
 	for _, server := range n.configuration().Servers {
 		m := Member{
 			ID: nodeOf(server.ID), PeerAddr: string(server.Address),

@@ -83,7 +83,7 @@ func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
 	// flight cannot end; then it is enough that none can follow.
 	look := time.NewTicker(l.n.timeout / 20)
 	defer look.Stop()
-	for taken := 0; taken < maxEntriesInFlight; {
+	for taken := 0; taken < cap(l.entrySlots); {
 		select {
 		case l.entrySlots <- struct{}{}:
 			taken++

@@ -21,6 +21,11 @@ type waiter struct {
 
 // wait returns nil when the number is at least target.
 func (w *waitList) wait(ctx context.Context, target uint64) error {
+	return w.waitUnless(ctx, nil, target)
+}
+
+// waitUnless is like wait, but also fails when giveUp is closed.
+func (w *waitList) waitUnless(ctx context.Context, giveUp <-chan struct{}, target uint64) error {
 	w.mu.Lock()
 	if w.reached >= target {
 		w.mu.Unlock()
@@ -35,6 +40,9 @@ func (w *waitList) wait(ctx context.Context, target uint64) error {
 	case <-ctx.Done():
 		w.remove(me.ready)
 		return ctx.Err()
+	case <-giveUp:
+		w.remove(me.ready)
+		return context.Canceled
 	}
 }
 
@@ -48,7 +56,7 @@ func (w *waitList) advance(to uint64) {
 	}
 }
 
-// remove removes a waiter whose ctx has ended.
+// remove removes a waiter that has given up.
 func (w *waitList) remove(ready chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

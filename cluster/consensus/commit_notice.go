@@ -22,7 +22,7 @@ import (
 //
 // The term is that of the last AppendEntries that raft sent. What was learnt in another term is dropped. Each
 // follower has at most one goroutine, which runs only while a notice is due. It tells of the newest entry only, and
-// only once.
+// only once. While a follower has a pipeline, that sends the notices instead.
 type commitNotifier struct {
 	send sendEntries
 
@@ -47,6 +47,8 @@ type followerProgress struct {
 	underWay  uint64 // commit index that raft's request under way will tell it; 0 if there is none
 	notified  uint64 // newest entry that a notice told of, also if the notice failed
 	notifying bool   // the goroutine notify runs
+
+	pipeline *pipeline // sends the notices; nil if notify does
 }
 
 // sendEntries is AppendEntries of a raft.Transport.
@@ -88,8 +90,8 @@ func (n *commitNotifier) answered(
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	// Apart from heartbeats, which carry no commit index, raft sends a follower one request at a time. If two
-	// overlap, underWay is reset too early. The result is one needless notice.
+	// If two requests with the same commit index overlap, underWay is reset too early. The result is at most one
+	// needless notice.
 	if c := commitAfter(req); c != 0 && c == f.underWay {
 		f.underWay = 0
 	}
@@ -105,8 +107,53 @@ func (n *commitNotifier) committed(index, term uint64) {
 		return
 	}
 	n.newest = index
+	n.pokePipelines()
 	for _, f := range n.followers {
 		n.startIfDue(f)
+	}
+}
+
+// newestOf returns the newest entry of a term that this leader knows to be committed, 0 if there is none.
+func (n *commitNotifier) newestOf(term uint64) uint64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if term != n.term {
+		return 0
+	}
+	return n.newest
+}
+
+// handTo leaves the notices for a follower to its pipeline, which has sent a request in that term.
+func (n *commitNotifier) handTo(p *pipeline, term uint64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if f := n.followers[p.id]; f != nil && f.term == term && !p.hasEnded() {
+		f.pipeline = p
+	}
+}
+
+// takeBack undoes handTo for a pipeline that has ended.
+func (n *commitNotifier) takeBack(p *pipeline) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if f := n.followers[p.id]; f != nil && f.pipeline == p {
+		f.pipeline, f.underWay = nil, 0
+		n.startIfDue(f)
+	}
+}
+
+// synced says that more entries are on this node's disk, so that the pipelines can promise them.
+func (n *commitNotifier) synced() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.pokePipelines()
+}
+
+func (n *commitNotifier) pokePipelines() {
+	for _, f := range n.followers {
+		if f.pipeline != nil {
+			poke(f.pipeline.wake)
+		}
 	}
 }
 
@@ -143,7 +190,7 @@ func (n *commitNotifier) wait() { n.running.Wait() }
 // entry is committed, and no request under way will tell it.
 func (n *commitNotifier) due(f *followerProgress) bool {
 	i := n.newest
-	return !n.stopped && f.term == n.term && i > 0 &&
+	return !n.stopped && f.term == n.term && i > 0 && f.pipeline == nil &&
 		f.match >= i && f.commit < i && f.underWay < i && f.notified < i
 }
 

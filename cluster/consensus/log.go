@@ -29,7 +29,8 @@ const keptEntries = 64
 // it on the disk. Nobody may act on that before the leader's own copy is on the disk too. Therefore:
 //
 //   - the leader's state machine waits for the disk before it applies an entry (durableMachine);
-//   - the leader tells its followers of no commit beyond its own disk (transport.AppendEntries).
+//   - the leader tells its followers of no commit beyond its own disk (transport.limitCommit), and promises none
+//     (transport.promise).
 //
 // So an entry has an effect only when a majority has it on the disk. An entry that was sent, and is lost with the
 // leader, is like any other entry that was not committed.
@@ -42,6 +43,7 @@ type raftLog struct {
 	store   raft.LogStore
 	dog     *watchdog
 	leads   func() bool
+	synced  func()        // called after each write in the background, with mu held; may be nil
 	applied func() uint64 // the index up to which the log was applied
 
 	mu      sync.Mutex
@@ -198,6 +200,9 @@ func (l *raftLog) write() {
 			l.pending = 0
 		}
 		l.changed.Broadcast()
+		if l.synced != nil {
+			l.synced()
+		}
 	}
 }
 

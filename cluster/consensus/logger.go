@@ -9,9 +9,12 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/errno"
 )
 
 // Logger returns a logger for raft, its transport and its stores that writes to to.
@@ -28,7 +31,7 @@ type raftLogSink struct{ to *slog.Logger }
 // majority. The leader logs once that a member is silent, and a node without a leader logs once who is missing.
 var repeated = []string{
 	"failed to make requestVote", "failed to appendEntries", "failed to heartbeat", "failed to contact",
-	"failed to pipeline",
+	"failed to pipeline", "failed to start pipeline",
 	"heartbeat timeout reached", "Election timeout reached", "entering candidate state", "pre-vote", "aborting pipeline",
 	"pipelining replication",
 }
@@ -40,10 +43,18 @@ func closedHere(arg any) bool {
 	return ok && (errors.Is(err, net.ErrClosed) || errors.Is(err, raft.ErrTransportShutdown))
 }
 
+// closedThere reports whether an argument is the error of a connection that the other node has closed with responses
+// unread, as a leader does when it ends a pipeline.
+func closedThere(arg any) bool {
+	err, ok := arg.(error)
+	return ok && (errno.Is(err, syscall.ECONNRESET) || errno.Is(err, syscall.EPIPE))
+}
+
 func (s raftLogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	l := slog.LevelDebug
 	if slices.ContainsFunc(repeated, func(begin string) bool { return strings.HasPrefix(msg, begin) }) ||
-		slices.ContainsFunc(args, closedHere) {
+		slices.ContainsFunc(args, closedHere) || msg == "failed to flush response" ||
+		msg == "failed to decode incoming command" && slices.ContainsFunc(args, closedThere) {
 		level = hclog.Debug
 	}
 	switch level {

@@ -38,6 +38,7 @@ type Config struct {
 	SnapshotThreshold, TrailingLogs      uint64
 	SnapshotBytes                        int64
 	WriteFirst                           bool
+	OneAtATime                           bool // no pipelines, and so no promises: like releases up to 0.4.0
 
 	Applying  func() // called before committed entries are applied; may be nil
 	DiskWrote func(kind string, took time.Duration)
@@ -97,11 +98,12 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 	if r.transport, err = newTransport(network, self, r.cfg.Incoming, r.cfg.Logger); err != nil {
 		return err
 	}
-	r.transport.log = r.log
+	r.transport.log, r.transport.oneAtATime = r.log, r.cfg.OneAtATime
+	r.log.synced = r.transport.notifier.synced
 	c := raft.DefaultConfig()
 	c.LocalID = self
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = r.cfg.Timeout, r.cfg.Timeout, r.cfg.Timeout
-	c.MaxAppendEntries = 16
+	c.MaxAppendEntries = maxAppendEntries
 	c.SnapshotThreshold, c.TrailingLogs = r.cfg.SnapshotThreshold, r.cfg.TrailingLogs
 	c.SnapshotInterval = r.cfg.SnapshotInterval
 	c.NoLegacyTelemetry = true
@@ -144,6 +146,15 @@ func (r *Raft) DiskHangs(limit time.Duration) bool { return r.watchdog.hangs(lim
 // Match returns the index up to which a server has confirmed in this term that it has the leader's log.
 func (r *Raft) Match(id raft.ServerID, term uint64) uint64 {
 	return r.transport.notifier.match(id, term)
+}
+
+// Heard returns when the latest request of a leader arrived, the zero time if none has. Unlike LastContact, it does not
+// stand still while this node's disk does.
+func (r *Raft) Heard() time.Time {
+	if at := r.transport.heard.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
 }
 
 // Campaign makes raft stand for election now, if may returns true. may must return false on a leader and a non-voter.

@@ -3,7 +3,9 @@ package consensus
 import (
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -38,19 +40,39 @@ func TestRegression_raft695_HeartbeatsTakeNoShortCut(t *testing.T) {
 	}
 }
 
-// hashicorp/raft#612: a pipeline can wedge, and its follower with it, for ever.
-func TestRegression_raft612_NothingIsPipelined(t *testing.T) {
-	_, inner := raft.NewInmemTransport("")
-	trans, err := newTransport(&heartbeatSpy{LoopbackTransport: inner}, "a.1", "", slog.New(slog.DiscardHandler))
+// hashicorp/raft#612: after a refusal raft reads no more responses. Its sender must not wait for ever for room.
+func TestRegression_raft612_ARefusalEndsEveryWait(t *testing.T) {
+	a, b := newEndpoint(t, "a.1", time.Minute), newEndpoint(t, "b.2", time.Minute)
+	a.addrs.Store(b.id, b.at)
+	trans, err := newTransport(a.inner, a.id, "", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer trans.Close()
-	if _, err := trans.AppendEntriesPipeline("b.1", "b"); !errors.Is(err, raft.ErrPipelineReplicationNotSupported) {
-		t.Errorf("a pipeline was made: %v", err)
+	p, err := trans.AppendEntriesPipeline(b.id, raft.ServerAddress(b.at))
+	if err != nil {
+		t.Fatal(err)
 	}
-	a := newEndpoint(t, "a.1", 0)
-	if _, err := a.inner.AppendEntriesPipeline("b.2", "b"); !errors.Is(err, raft.ErrPipelineReplicationNotSupported) {
-		t.Errorf("the TCP transport makes one: %v", err)
+	defer p.Close()
+	var sent atomic.Int64
+	ended := make(chan error, 1)
+	go func() {
+		for ; ; sent.Add(1) {
+			req := &raft.AppendEntriesRequest{RPCHeader: trans.header(), Term: 1, PrevLogEntry: 1, PrevLogTerm: 1}
+			if _, err := p.AppendEntries(req, new(raft.AppendEntriesResponse)); err != nil {
+				ended <- err
+				return
+			}
+		}
+	}()
+	pollUntil(t, "the window is full", func() bool { return sent.Load() == pipelineWindow })
+	rpc := <-b.inner.Consumer()
+	rpc.Respond(&raft.AppendEntriesResponse{Term: 1}, nil)
+	pollUntil(t, "the sender has ended", func() bool { return len(ended) > 0 })
+	if err := <-ended; !errors.Is(err, errPipelineEnded) || sent.Load() != pipelineWindow {
+		t.Errorf("the sender ended after %d requests: %v", sent.Load(), err)
+	}
+	if future := <-p.Consumer(); future.Response().Success {
+		t.Error("raft is not told of the refusal")
 	}
 }

@@ -23,8 +23,9 @@ import (
 //   - A peer is encoded as its server id, never as its address. Raft records votes under what EncodePeer returns,
 //     and addresses may change. LocalAddr and DecodePeer do the same, so what raft calls a leader's address is its
 //     id.
-//   - Entries are not pipelined: with pipelining a follower can hang for ever (hashicorp/raft#612).
-//   - Followers learn of a commit at once (commitNotifier).
+//   - Entries go through a pipeline that cannot hang, unlike raft's own (pipeline).
+//   - A follower that is behind gets more entries in each request (extend).
+//   - Followers learn of a commit at once (commitNotifier), and with three voters in advance (promise.go).
 //   - Raft receives a snapshot when it has arrived completely, and never an outdated one (incoming.go).
 //   - Terms that no election can have reached are refused (requests.go).
 //   - Only the leader that this node follows can make it stand for election (check).
@@ -49,6 +50,11 @@ type transport struct {
 	folder   string        // for arriving snapshots; "" is the folder of temporary files
 	incoming chan struct{} // holds one for each snapshot that is arriving
 	timeout  time.Duration // raft's heartbeat timeout
+
+	oneAtATime bool // see Config
+	distances  distances
+	promises   promises
+	heard      atomic.Pointer[time.Time] // see Raft.Heard
 
 	done    chan struct{} // closed by Close
 	closing sync.Once
@@ -100,6 +106,9 @@ func (t *transport) receive() {
 			return
 		}
 		refused := t.check(rpc.Command)
+		if refused == nil && t.isFromLeader(rpc.Command) {
+			t.heard.Store(new(time.Now()))
+		}
 		if req, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
 			t.running.Go(func() { t.receiveSnapshot(rpc, req, refused) })
 			continue
@@ -117,6 +126,13 @@ func (t *transport) receive() {
 			t.running.Go(func() { t.waitForRaft(rpc, asked) })
 		}
 	}
+}
+
+// isFromLeader reports whether a request comes from the leader of this node's term, or of a later one.
+func (t *transport) isFromLeader(command any) bool {
+	term, _, leads := requestTerms(command)
+	r := t.raft.Load()
+	return leads && r != nil && term >= r.CurrentTerm()
 }
 
 // errBusy is the answer to a request that raft did not take in time.
@@ -203,6 +219,12 @@ func (t *transport) check(command any) error {
 func (t *transport) leads() bool {
 	r := t.raft.Load()
 	return r != nil && r.State() == raft.Leader
+}
+
+// leadsTerm reports whether this node's raft leads in that term.
+func (t *transport) leadsTerm(term uint64) bool {
+	r := t.raft.Load()
+	return r != nil && r.CurrentTerm() == term && r.State() == raft.Leader && r.CurrentTerm() == term
 }
 
 // acceptCandidate changes a request for a vote so that raft does not ask whether its own latest configuration has the
@@ -318,19 +340,24 @@ func (t *transport) published(index uint64) {
 func (t *transport) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
-	if t.log != nil && !skipDiskWait {
-		req.LeaderCommitIndex = min(req.LeaderCommitIndex, t.log.durableIndex())
-	}
+	t.extend(req)
+	t.limitCommit(req)
 	f := t.notifier.sending(id, target, req)
+	began := time.Now()
 	err := t.Transport.AppendEntries(id, target, req, resp)
+	if r := t.raft.Load(); r != nil && lastCovered(req) == 0 { // a heartbeat
+		t.distances.record(t.self, id, r.GetConfiguration().Configuration().Servers, time.Since(began), err)
+	}
 	err = t.checkAnswer(id, resp.Term, err)
 	t.notifier.answered(f, req, resp, err)
 	return err
 }
 
-// AppendEntriesPipeline tells raft to send one request at a time.
-func (t *transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
-	return nil, raft.ErrPipelineReplicationNotSupported
+// limitCommit keeps the commit index of a request within this node's disk: see raftLog.
+func (t *transport) limitCommit(req *raft.AppendEntriesRequest) {
+	if t.log != nil && !skipDiskWait {
+		req.LeaderCommitIndex = min(req.LeaderCommitIndex, t.log.durableIndex())
+	}
 }
 
 // RequestVote asks a server for its vote.

@@ -84,6 +84,28 @@ func TestBroken(t *testing.T) {
 			t.Errorf("%d seeds without %s, and every node started", most, test.guards)
 		})
 	}
+	for _, schedule := range promiseSchedules {
+		t.Run(schedule.defect, func(t *testing.T) {
+			breaks := consensus.Break
+			if schedule.defect == "skipReadTerm" {
+				breaks = cluster.Break
+			}
+			defer breaks(schedule.defect)()
+			var h *History
+			wrong := Try(t, Storm{Calm: true}, func(t testing.TB) {
+				opts := promiseOptions(schedule.nodes)
+				h = NewHistory()
+				opts.History = h
+				schedule.run(t, Start(t, opts), h)
+			})
+			wrong = append(wrong, h.Check()...)
+			i := slices.IndexFunc(wrong, func(err error) bool { return strings.Contains(err.Error(), schedule.wants) })
+			if i < 0 {
+				t.Fatalf("without %s, nobody complained of %q: %v", schedule.guards, schedule.wants, wrong)
+			}
+			t.Logf("caught without %s: %s", schedule.guards, strings.SplitN(wrong[i].Error(), "\n", 2)[0])
+		})
+	}
 	t.Run("skipDiskWait", func(t *testing.T) { // storms seldom meet it: this is the way to
 		defer consensus.SkipDiskWait()()
 		for range 20 { // the two may have elected one that has the entry

@@ -24,6 +24,8 @@ type Options struct {
 	Folders bool          // nodes have real data folders, with the disks' delays and faults
 	Old     bool          // nodes begin with the rules of the last release; see withUpgrade
 	History *History      // records what the nodes publish, if set
+	// RoundTrip is the mean distance between nodes, in addition to Net. Each link has its own, in each direction.
+	RoundTrip time.Duration
 	// Configure may change a node's configuration at each start.
 	Configure func(*cluster.Config)
 	// Fatal is called when a node stops itself; nil fails the test.
@@ -80,6 +82,7 @@ func launch(t testing.TB, opts Options) *Cluster {
 		t: t, opts: opts, rng: rng, closing: newTasks(), over: make(chan struct{}),
 		Net: NewNetwork(rand.New(rand.NewPCG(opts.Seed, 2)), opts.Net),
 	}
+	c.Net.roundTrip = opts.RoundTrip
 	c.programs.rng = rand.New(rand.NewPCG(opts.Seed, 7))
 	if opts.Folders {
 		root, err := os.MkdirTemp(folderRoot(), "conclave-sim-")

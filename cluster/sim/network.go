@@ -59,6 +59,9 @@ type Network struct {
 	// severed are the links on which new connections are refused. The first host of the link is the one that dials.
 	severed map[link]bool
 	half    chan link // see Midway; nil if no test waits
+
+	roundTrip time.Duration          // see Options.RoundTrip
+	distances map[link]time.Duration // drawn when a link is first used
 }
 
 type link struct{ from, to string }
@@ -82,6 +85,7 @@ func NewNetwork(rng *rand.Rand, cond Conditions) *Network {
 	return &Network{
 		done: make(chan struct{}), wg: newTasks(), rng: rng, cond: cond,
 		hosts: map[string]*host{}, addrs: map[string]*host{}, cuts: map[link]chan struct{}{}, severed: map[link]bool{},
+		distances: map[link]time.Duration{},
 	}
 }
 
@@ -374,7 +378,7 @@ func (n *Network) at(addr string) *host {
 // travel carries a message from one host to another. It returns false if the message is lost: stop has closed, or the
 // link is cut and loseAtCut is set.
 func (n *Network) travel(from, to *host, delay time.Duration, loseAtCut bool, stop <-chan struct{}) bool {
-	if !n.sleep(delay, stop) {
+	if !n.sleep(delay+n.distance(from, to), stop) {
 		return false
 	}
 	for {
@@ -393,6 +397,17 @@ func (n *Network) travel(from, to *host, delay time.Duration, loseAtCut bool, st
 			return false
 		}
 	}
+}
+
+// distance returns the delay that a link adds to each message: between a quarter and three quarters of the round trip.
+func (n *Network) distance(from, to *host) time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l := link{from.name, to.name}
+	if n.roundTrip > 0 && n.distances[l] == 0 {
+		n.distances[l] = n.roundTrip/4 + time.Duration(n.rng.Int64N(int64(n.roundTrip/2)))
+	}
+	return n.distances[l]
 }
 
 // sleep waits. It returns false if stop closes first.

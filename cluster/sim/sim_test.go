@@ -25,6 +25,9 @@ const (
 // alone, FAULTS=2,5 with these faults of its schedule only.
 func TestSim(t *testing.T) { manyStorms(t, CompactStorm, ordinarySeeds) }
 
+// TestSim_Distant_NoRace runs storms with distance between the nodes. It takes the same variables.
+func TestSim_Distant_NoRace(t *testing.T) { manyStorms(t, DistantStorm, ordinarySeeds) }
+
 // TestSim_Folders_Both runs storms on real data folders, which have to open again whatever a
 // crash has left. It takes the same variables.
 func TestSim_Folders_Both(t *testing.T) {

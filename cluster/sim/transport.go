@@ -12,9 +12,9 @@ import (
 	"conclave/cluster"
 )
 
-// transport is the raft.Transport of a process. RPCs are independent: they may overtake each other, get lost, or
-// arrive twice. As over TCP, the identity of the other side is verified, and the death of its process is noticed at
-// once.
+// transport is the raft.Transport of a process. RPCs outside a pipeline are independent: they may overtake each other,
+// get lost, or arrive twice. As over TCP, the identity of the other side is verified, and the death of its process is
+// noticed at once.
 type transport struct {
 	host    *host
 	self    cluster.Identity
@@ -56,11 +56,6 @@ func (t *transport) EncodePeer(id raft.ServerID, _ raft.ServerAddress) []byte { 
 func (t *transport) DecodePeer(b []byte) raft.ServerAddress                   { return raft.ServerAddress(b) }
 func (t *transport) SetHeartbeatHandler(func(raft.RPC))                       {}
 
-// AppendEntriesPipeline is not supported: nodes send one request at a time.
-func (t *transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
-	return nil, raft.ErrPipelineReplicationNotSupported
-}
-
 // Close ends the transport. All its requests, in both directions, fail at once.
 func (t *transport) Close() error {
 	t.once.Do(func() {
@@ -88,14 +83,19 @@ func (t *transport) closed() bool {
 func (t *transport) AppendEntries(
 	id raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
-	// Raft uses the request again for the next call, and the other node's log must not share entries with this one's.
+	return call(t, id, copyRequest(args), resp, nil)
+}
+
+// copyRequest returns a copy to send. Raft uses the request again for the next call, and the other node's log must not
+// share entries with this one's.
+func copyRequest(args *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	sent := *args
 	sent.Entries = make([]*raft.Log, len(args.Entries))
 	for i, entry := range args.Entries {
 		log := *entry
 		sent.Entries[i] = &log
 	}
-	return call(t, id, &sent, resp, nil)
+	return &sent
 }
 
 func (t *transport) RequestVote(

@@ -158,6 +158,20 @@ func CompactStorm(seed uint64) (Storm, Options) {
 	return s, opts
 }
 
+// DistantStorm is like CompactStorm, but the nodes are about 10 or 40 ms apart, and the clients are busier, so that
+// entries and reads overlap.
+func DistantStorm(seed uint64) (Storm, Options) {
+	s, opts := CompactStorm(seed)
+	s.Think = 60 * time.Millisecond
+	opts.RoundTrip = []time.Duration{10 * time.Millisecond, 40 * time.Millisecond}[seed/4%2]
+	configure := opts.Configure
+	opts.Configure = func(cfg *cluster.Config) {
+		configure(cfg)
+		cfg.Timeout += 4 * opts.RoundTrip
+	}
+	return s, opts
+}
+
 // FolderStorm is like CompactStorm, but the nodes have real data folders. Snapshots are taken, sent and deleted all
 // the time. Nodes miss more entries than the logs of the others still have; they are killed or stopped cleanly. At
 // the end all nodes start once more.

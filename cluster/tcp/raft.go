@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"conclave/cluster"
+	"conclave/cluster/consensus"
 )
 
 // raftIdleConns is how many idle connections raft keeps to each server: for entries, heartbeats, commit notices and
@@ -66,7 +67,7 @@ func (s *raftStreams) transport(over raft.StreamLayer) *raft.NetworkTransport {
 		ServerAddressProvider: s,
 		Stream:                over,
 		MaxPool:               raftIdleConns,
-		MaxRPCsInFlight:       1, // no pipelining: 0 would mean two
+		MaxRPCsInFlight:       consensus.PipelineDepth + 2, // its buffers have two places less
 		Timeout:               s.network.opts.Timeout,
 		Logger:                cluster.RaftLogger(s.network.opts.Logger),
 	})

@@ -54,12 +54,18 @@ func (c *sendingConn) SetDeadline(t time.Time) error {
 	return c.Conn.SetDeadline(t)
 }
 
+// SetWriteDeadline is what a pipeline calls. Without it, the deadline of the last single request would still apply.
+func (c *sendingConn) SetWriteDeadline(t time.Time) error {
+	c.deadline = t
+	return nil
+}
+
 func (c *sendingConn) Write(b []byte) (int, error) {
 	deadline := time.Now().Add(c.patience)
 	if !c.deadline.IsZero() && c.deadline.Before(deadline) {
 		deadline = c.deadline
 	}
-	if err := c.SetWriteDeadline(deadline); err != nil {
+	if err := c.Conn.SetWriteDeadline(deadline); err != nil {
 		return 0, err
 	}
 	return c.Conn.Write(b)

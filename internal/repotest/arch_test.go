@@ -46,10 +46,10 @@ var allowed = map[string][]string{
 	"conclave/fsm":               {"conclave/fsm/jsontext", "conclave/lock", "conclave/access", "conclave/internal/ledger"},
 	// The core opens no sockets and no stores, so that a whole cluster runs in virtual time.
 	"conclave/cluster":           {"conclave/fsm", "conclave/lock", "conclave/cluster/consensus", "conclave/internal/errno"},
-	"conclave/cluster/consensus": {"conclave/fsm"},
+	"conclave/cluster/consensus": {"conclave/fsm", "conclave/internal/errno"},
 	"conclave/cluster/disk":      {},
 	"conclave/cluster/cert":      {"conclave/access/usertext"},
-	"conclave/cluster/tcp":       {"conclave/cluster", "conclave/cluster/cert", "conclave/internal/errno"},
+	"conclave/cluster/tcp":       {"conclave/cluster", "conclave/cluster/cert", "conclave/cluster/consensus", "conclave/internal/errno"},
 	"conclave/client/wire":       {},
 	"conclave/client":            {"conclave/client/wire"},
 	"conclave/api/webhook":       {"conclave/fsm"},
@@ -122,7 +122,7 @@ var allowed = map[string][]string{
 	"conclave/docs/guides":        {"conclave/client", "conclave/client/wire"},
 	"conclave/docs/guides/result": {"conclave/client/wire"},
 	// Support for tests, never part of a binary (see testSupport).
-	"conclave/cluster/sim":     {"conclave/cluster", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
+	"conclave/cluster/sim":     {"conclave/cluster", "conclave/cluster/consensus", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
 	"conclave/internal/memnet": {},
 	"conclave/internal/stack": {
 		"conclave/internal/memnet", "conclave/cluster/sim", "conclave/cluster", "conclave/api", "conclave/client",

@@ -41,7 +41,9 @@ var (
 	descAgreed = newDesc("conclave_state_agreed_index",
 		"The newest log entry at which this node's state was compared and equal to that of the majority.")
 	descDiffers = newDesc("conclave_state_divergence_total", "How often this node saw replicas with different states.")
-	descRelay   = newDesc("conclave_ephemeral_relay_dropped_total",
+	descSilent  = newDesc("conclave_raft_silent_leader_elections_total",
+		"How often this node stood for election because the leader was silent.")
+	descRelay = newDesc("conclave_ephemeral_relay_dropped_total",
 		"Ephemeral messages not relayed to a slow or absent member: replaced by a newer one, or its queue was full.",
 		"reason")
 	descRooms      = newDesc("conclave_rooms", "Rooms with a session.")
@@ -67,7 +69,7 @@ func newDesc(name, help string, labels ...string) *prometheus.Desc {
 // Describe implements prometheus.Collector.
 func (s statusCollector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		descTerm, descApplied, descCommit, descConfig, descLeader, descHas, descRev,
+		descTerm, descApplied, descCommit, descConfig, descLeader, descHas, descRev, descSilent,
 		descDisk, descLate, descReady, descAgreed, descDiffers, descMembers, descRelay,
 		descHealthy, descLag, descContact, descTolerate, descSettings,
 		descRooms, descPeers, descBytes, descRoomsLimit, descPeersLimit, descBytesLimit,
@@ -91,6 +93,7 @@ func (s statusCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descRev, float64(st.Rev))
 	gauge(descAgreed, float64(st.Agreed))
 	ch <- prometheus.MustNewConstMetric(descDiffers, prometheus.CounterValue, float64(st.Differing))
+	ch <- prometheus.MustNewConstMetric(descSilent, prometheus.CounterValue, float64(st.SilentElections))
 	gauge(descReady, boolToFloat(len(s.node.WhyNotReady()) == 0))
 	superseded, lost := s.node.Relayed()
 	ch <- prometheus.MustNewConstMetric(descRelay, prometheus.CounterValue, float64(superseded), "superseded")

@@ -1,0 +1,106 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A leader that falls silent, because its machine is frozen or its network is gone, closes no connection. It is
+// replaced after about a third of the timeout, where raft would take one to three timeouts.
+//
+//  1. A follower normally hears from its leader at least every tenth of the timeout. After a fifth without a request,
+//     it asks the leader on the node channel, which needs neither the leader's disk nor its raft.
+//  2. If nothing arrives for another 3/20 of the timeout, the leader counts as lost, unless this node was late itself.
+//     Both limits grow with the round trip.
+//  3. The rest is as for a leader whose process has ended (replace_dead_leader.go): a majority must confirm the loss.
+//  4. Each such election doubles both limits of the voters that took part, for strikeMemory. After maxStrikes, a voter
+//     leaves silent leaders to raft. Each election takes two of three voters, so these hold at most three needless ones
+//     in that time.
+//
+// The clock only chooses when raft holds an election, so no guarantee depends on it.
+
+const (
+	strikeMemory = 600 // timeouts: ten minutes by default
+	maxStrikes   = 2
+)
+
+// support says that this node has stood for election in a silent leader's place, or has confirmed that leader's
+// silence to another voter.
+type support struct {
+	term uint64 // of the silent leader
+	at   time.Time
+}
+
+// silenceWatch is the state of watchSilence.
+type silenceWatch struct {
+	n       *Node
+	strikes []time.Time // of the elections in which this node took part
+	struck  uint64      // the term that the latest of them ended
+}
+
+// watchSilence records the loss of a leader that has fallen silent.
+func (n *Node) watchSilence() {
+	if n.playsEarlierRelease() {
+		return
+	}
+	w := silenceWatch{n: n}
+	for wait := n.timeout / 5; n.sleep(wait); {
+		w.countStrikes()
+		wait = min(w.check(), n.timeout/5)
+	}
+}
+
+// countStrikes adds a strike if an election has followed this node's support, and forgets old ones.
+func (w *silenceWatch) countStrikes() {
+	n := w.n
+	if s := n.losses.support.Load(); s != nil {
+		switch {
+		case time.Since(s.at) > 2*n.timeout:
+			n.losses.support.CompareAndSwap(s, nil)
+		case n.raft.CurrentTerm() > s.term:
+			n.losses.support.CompareAndSwap(s, nil)
+			if s.term > w.struck { // it may have both confirmed and stood
+				w.strikes, w.struck = append(w.strikes, time.Now()), s.term
+			}
+		}
+	}
+	w.strikes = slices.DeleteFunc(w.strikes, func(at time.Time) bool { return time.Since(at) > strikeMemory*n.timeout })
+}
+
+// check asks the leader if it has been silent, and returns when to check again.
+func (w *silenceWatch) check() (wait time.Duration) {
+	n, trip := w.n, w.n.toLeader.Get()
+	quiet, patience := n.timeout/5<<len(w.strikes)+trip, n.timeout*3/20<<len(w.strikes)+2*trip
+	l := leaderLoss{leader: n.leaderID(), term: n.raft.CurrentTerm(), heard: n.raft.Heard()}
+	if len(w.strikes) >= maxStrikes || l.leader == "" || l.heard.IsZero() || n.raft.State() != raft.Follower {
+		return n.timeout
+	}
+	if left := quiet - time.Since(l.heard); left > 0 {
+		return left
+	}
+	self, _ := n.member(n.self.ServerID())
+	if known, _ := n.losses.get(); self.Suffrage != raft.Voter || n.stillLost(known) || !n.staysSilent(l, patience) {
+		return n.timeout / 20
+	}
+	if l.contact, l.at = n.raft.LastContact(), time.Now(); n.stillLost(l) {
+		n.losses.record(l)
+		n.losses.wake.send()
+	}
+	return n.timeout / 20
+}
+
+// staysSilent asks the leader for its term, and reports whether no answer has come in time.
+func (n *Node) staysSilent(l leaderLoss, patience time.Duration) bool {
+	asked := time.Now()
+	ctx, cancel := context.WithTimeout(n.ctx, patience)
+	defer cancel()
+	if n.ask(ctx, l.leader, methodRound, roundMessage{Term: l.term}, new(roundMessage)) == nil {
+		return false
+	}
+	<-ctx.Done() // after a quick failure, the leader's own requests may still arrive
+	// If this node has stood still itself, the answer may wait unread.
+	return n.ctx.Err() == nil && time.Since(asked) <= patience*3/2
+}
