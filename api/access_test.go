@@ -270,6 +270,7 @@ var verbRules = map[string]struct {
 	"validate":    {`"key":"k","fence":1`, everybody},
 	"peers":       {"", everybody},
 	"send":        {`"topic":"t","data":1`, participants},
+	"messages":    {`"topic":"t"`, participants},
 	"set_self":    {`"data":1`, peersOnly},
 	"remove_peer": {`"peer":"PEER"`, hosts},
 	"set_role":    {`"peer":"PEER","role":"guest"`, hosts},

@@ -47,7 +47,7 @@ func testG12_AnAddressReadsAtItsRate(t *testing.T) {
 		t.Errorf("hello that watches: %s", f.raw)
 	}
 	c.sendHello("")
-	for do, members := range map[string]string{"list": "", "watch": `"watch":[{}]`} {
+	for do, members := range map[string]string{"list": "", "watch": `"watch":[{}]`, "messages": `"topic":"t"`} {
 		if d := c.fails("rate_limited", do, members).Details; d["limit"] != "bytes_out_per_s" {
 			t.Errorf("%s: %v", do, d)
 		}

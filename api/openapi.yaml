@@ -1006,6 +1006,10 @@ paths:
       summary: List the kept messages of a topic, oldest first
       description: Needs the `receive` permission for the topic. `after` is the id of a message.
       parameters:
+        - name: before
+          in: query
+          description: Pages backwards, from the id of a message or from `end`. `next` is then the `before` of the older page.
+          schema: {type: string}
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/after"}
         - {$ref: "#/components/parameters/consistency"}
@@ -1072,6 +1076,10 @@ paths:
           in: query
           schema: {$ref: "#/components/schemas/Store"}
         - {name: kept, in: query, description: Also send the kept messages of these topics., schema: {type: boolean}}
+        - name: kept_last
+          in: query
+          description: Like `kept`, but the snapshot has only the last so many messages of each topic.
+          schema: {type: integer, minimum: 1, maximum: 10000}
         - name: Last-Event-ID
           in: header
           description: >-
@@ -2819,13 +2827,16 @@ components:
       type: object
       properties:
         counts:
-          description: The 64 most frequent values, a string as itself and another scalar as its JSON text. Null if withheld.
+          description: >-
+            The 64 most frequent values, a string as itself and another scalar as its JSON text. By item, the most
+            frequent items that fit into 16 KiB. Null if withheld.
           type: [object, "null"]
           additionalProperties: {type: integer, minimum: 1}
-        other: {type: integer, minimum: 0, description: How many keys have a value that is not in `counts`.}
+        other: {type: integer, minimum: 0, description: How many keys are not in `counts`.}
         total: {type: integer, minimum: 0}
+        users: {type: integer, minimum: 0, description: "By item, how many different authors the keys have."}
         rev: {$ref: "#/components/schemas/Rev", description: The revision at which the counts are exact. A stream cannot be resumed from it.}
-        withheld: {enum: [while, min_changes, forbidden], description: Why `counts` is null.}
+        withheld: {enum: [while, min_changes, min_users, forbidden], description: Why `counts` is null.}
       required: [counts]
     Snapshot:
       description: One page of the state that the filters of a watch match.
@@ -2879,6 +2890,7 @@ components:
         - {$ref: "#/components/schemas/ValidateRequest"}
         - {$ref: "#/components/schemas/PeersRequest"}
         - {$ref: "#/components/schemas/SendRequest"}
+        - {$ref: "#/components/schemas/MessagesRequest"}
         - {$ref: "#/components/schemas/DeleteMessageRequest"}
         - {$ref: "#/components/schemas/SetSelfRequest"}
         - {$ref: "#/components/schemas/RemovePeerRequest"}
@@ -2953,6 +2965,7 @@ components:
         validate: {$ref: "#/components/schemas/ValidateResult"}
         peers: {$ref: "#/components/schemas/PeersResult"}
         send: {$ref: "#/components/schemas/Done"}
+        messages: {$ref: "#/components/schemas/KeptMessages"}
         delete_message: {$ref: "#/components/schemas/Deleted"}
         set_self: {$ref: "#/components/schemas/Done"}
         remove_peer: {$ref: "#/components/schemas/Done"}
@@ -3014,6 +3027,7 @@ components:
         resume: {$ref: "#/components/schemas/Resume"}
         watch: {type: array, maxItems: 64, items: {$ref: "#/components/schemas/Filter"}}
         kept: &kept {type: boolean, description: Also send the kept messages of the topics that `watch` selects.}
+        kept_last: &keptLast {type: integer, minimum: 1, maximum: 10000, description: "Like `kept`, but snapshots have only the last so many messages of each topic."}
         keep: {$ref: "#/components/schemas/Keep"}
         deltas: {type: boolean, description: A put of a large value may have `delta` in place of `value`.}
         interval_ms: {type: integer, minimum: 10, maximum: 10000, description: "At most one frame of events per interval, with only the last change of each key."}
@@ -3150,6 +3164,7 @@ components:
         do: {const: watch}
         watch: {type: array, minItems: 1, maxItems: 64, items: {$ref: "#/components/schemas/Filter"}}
         kept: *kept
+        kept_last: *keptLast
       required: [id, do, watch]
       additionalProperties: false
     TallyRequest:
@@ -3160,6 +3175,7 @@ components:
         do: {const: tally}
         store: {$ref: "#/components/schemas/Store"}
         prefix: {type: string, maxLength: 256, description: Without a `*`.}
+        by: {const: item, description: "Count by what follows the prefix and one segment, instead of by value."}
       required: [id, do, prefix]
       additionalProperties: false
     UnwatchRequest:
@@ -3246,6 +3262,19 @@ components:
         id: {$ref: "#/components/schemas/RequestID"}
         ephemeral: {type: boolean, description: "Deliver the message at most once, without logging it."}
       required: [id, do, topic, data]
+      additionalProperties: false
+    MessagesRequest:
+      description: Reads the last kept messages of a topic that precede an id, oldest first.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: messages}
+        topic: {$ref: "#/components/schemas/Key"}
+        before: {type: string, description: "The id of a message, such as the `next` of the previous page. Default: `end`."}
+        limit: {type: integer, minimum: 1, maximum: 1000}
+        consistency: *consistency
+        min_rev: {$ref: "#/components/schemas/Rev"}
+      required: [id, do, topic]
       additionalProperties: false
     DeleteMessageRequest:
       description: Deletes a kept message.

@@ -41,10 +41,17 @@ type (
 	watched struct {
 		Watch []wire.Filter `json:"watch"`
 		Kept  bool          `json:"kept,omitempty"`
+		Last  int           `json:"kept_last,omitempty"`
+	}
+	paged struct {
+		Topic  string `json:"topic"`
+		Before string `json:"before,omitempty"`
+		Limit  int    `json:"limit,omitempty"`
 	}
 	tallied struct {
 		Store  string `json:"store,omitempty"`
 		Prefix string `json:"prefix"`
+		By     string `json:"by,omitempty"`
 	}
 	unwatched struct {
 		Watch uint64 `json:"watch"`
@@ -113,6 +120,7 @@ var verbShapes = map[string]verbShape{
 	"validate":    shapeOf[wire.Op, wire.Valid](),
 	"peers":       shapeOf[listed, wire.Peers](),
 	"send":        shapeOf[wire.Op, wire.Done](),
+	"messages":    shapeOf[paged, wire.Messages](),
 	"set_self":    shapeOf[self, wire.Done](),
 	"remove_peer": shapeOf[removed, wire.Done](),
 	"set_role":    shapeOf[promoted, wire.Done](),

@@ -163,7 +163,7 @@ var smallestRequests = map[string][]string{
 	"patch": {`"key":"k","merge":1`, `"key":"k","ops":[]`}, "delete": {`"key":"k"`, `"prefix":"k"`},
 	"merge": {`"set":{}`}, "replace": {`"data":{}`}, "txn": {`"then":[]`}, "send": {`"topic":"t","data":1`},
 	"watch": {`"watch":[{}]`}, "unwatch": {`"watch":1`}, "tally": {`"prefix":"k"`},
-	"cancel": {`"request":1`}, "acquire": {`"key":"k"`},
+	"cancel": {`"request":1`}, "acquire": {`"key":"k"`}, "messages": {`"topic":"t"`},
 	"renew": {`"key":"k","fence":1`}, "release": {`"key":"k","fence":1`}, "validate": {`"key":"k","fence":1`},
 	"locks": {``, `"key":"k"`}, "set_self": {`"name":"n"`}, "remove_peer": {`"peer":"p9","bar":true`},
 	"auth": {`"token":"t"`}, "list": {``}, "peers": {``}, "leave": {``}, "ping": {``},

@@ -17,6 +17,9 @@ type feature struct {
 // nodesRememberPresence changes nothing in the state. Its rules only show that all nodes are new enough.
 const nodesRememberPresence = 4
 
+// nodesPageMessages is of the same kind.
+const nodesPageMessages = 5
+
 // features are all additions since the second release. A program that does not know their rules cannot read them.
 var features = []feature{
 	{"claims_and_values", claimsAndValues, claimOrValueIn},
@@ -33,6 +36,7 @@ var features = []feature{
 	{"presence", nodesRememberPresence, func(*Command) string { return "" }},
 	{"leaked_keys", keysCanLeak, leakedKeyIn},
 	{"app_rules", appsHaveRules, appRuleIn},
+	{"message_pages", nodesPageMessages, func(*Command) string { return "" }},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

@@ -19,6 +19,8 @@ type Hello struct {
 	Watch   []Filter        `json:"watch,omitempty"`
 	Kept    bool            `json:"kept,omitempty"`
 
+	KeptLast int `json:"kept_last,omitempty"` // the snapshot has only so many kept messages of each topic
+
 	// Options that make the stream cheaper (docs/api.md, "Large rooms").
 	Deltas     bool  `json:"deltas,omitempty"`
 	IntervalMs int64 `json:"interval_ms,omitempty"`
@@ -82,14 +84,15 @@ type Frame struct {
 	Rev       *uint64         `json:"rev,omitempty"`
 }
 
-// Tally counts the keys under a prefix by their values.
+// Tally counts the keys under a prefix by their values or their items.
 type Tally struct {
 	// Counts has the most frequent values: a string as itself, any other scalar as its JSON text. It is nil if the
 	// counts are withheld.
 	Counts map[string]int `json:"counts"`
 	Other  *int           `json:"other,omitempty"` // the keys whose values are not in Counts
 	Total  *int           `json:"total,omitempty"`
-	Rev    uint64         `json:"rev,omitempty"` // at which the counts are exact
-	// Withheld says why there are no counts: while, min_changes or forbidden.
+	Users  *int           `json:"users,omitempty"` // by item: how many different authors the keys have
+	Rev    uint64         `json:"rev,omitempty"`   // at which the counts are exact
+	// Withheld says why there are no counts: while, min_changes, min_users or forbidden.
 	Withheld string `json:"withheld,omitempty"`
 }

@@ -144,6 +144,8 @@ type Filter struct {
 
 	// Kept asks for the kept messages of the topics. On the wire it is a field of the request.
 	Kept bool `json:"-"`
+	// KeptLast limits the snapshot to the last so many kept messages of each topic. It is a field of the request too.
+	KeptLast int `json:"-"`
 }
 
 // Messages is a page of the kept messages of a topic, the oldest first.

@@ -33,9 +33,9 @@ func shuffled(step int) string {
 	return "[" + joined(12_007, func(i int) string { return fmt.Sprint(i * (step + 2) % 12_007) }) + "]"
 }
 
-// thousandKeys are the fields of an object with different values, under a prefix of 32 bytes.
+// thousandKeys are the fields of an object with different values and items, under a prefix of 32 bytes.
 func thousandKeys(round int) string {
-	return joined(1000, func(i int) string { return fmt.Sprintf(`"%s%d":"%d.%d"`, strings.Repeat("v", 32), i, round, i) })
+	return joined(1000, func(i int) string { return fmt.Sprintf(`"%s/%d":"%d.%d"`, strings.Repeat("v", 32), i, round, i) })
 }
 
 func always(fields string) func(int) string { return func(int) string { return fields } }
@@ -63,7 +63,9 @@ var verbLoads = map[string]loadEntry{
 	}},
 	"watch":   {request: always(`"watch":[{}],"kept":true`)},
 	"unwatch": {request: func(i int) string { return fmt.Sprintf(`"watch":%d`, i+1) }, hello: mostPatterns},
-	"tally":   {request: func(i int) string { return `"store":"s0","prefix":"` + strings.Repeat("v", i%32) + `"` }},
+	"tally": {request: func(i int) string {
+		return []string{``, `"by":"item",`}[i%2] + `"store":"s0","prefix":"` + strings.Repeat("v", i%32) + `"`
+	}},
 
 	"acquire":  {request: func(i int) string { return fmt.Sprintf(`"key":"l%d","wait_ms":60000,"data":%s`, i, quotedText(1024)) }},
 	"renew":    {request: always(`"key":"l0","fence":1`)},
@@ -75,6 +77,7 @@ var verbLoads = map[string]loadEntry{
 	"send": {hello: `"watch":[{"types":["message"]}]`, request: func(i int) string {
 		return fmt.Sprintf(`"topic":%q,"ephemeral":%t,"data":%s`, []string{"chat", "~presence"}[i%2], i%2 == 1, quotedText(4096))
 	}},
+	"messages":       {request: always(`"topic":"chat","limit":1000`)},
 	"delete_message": {request: always(`"topic":"chat","message":"m1"`)},
 	"set_self":       {request: func(i int) string { return `"data":` + quotedText(4096-i) }},
 	"remove_peer":    {request: always(`"peer":"p1"`)},
@@ -101,6 +104,7 @@ var helloLoads = map[string]loadEntry{
 	"deltas":  {hello: `"watch":[{"keys":["list"]}],"deltas":true`},
 
 	"interval_ms": {hello: `"watch":[{"types":["delete"]},{"keys":["list"]}],"deltas":true,"interval_ms":INTERVAL`},
+	"kept_last":   {hello: `"watch":[` + joined(64, always(`{"topics":["*"]}`)) + `],"kept_last":499`},
 	"peer_count":  {hello: `"watch":[{}],"peer_count":true`},
 	"own_locks":   {hello: `"watch":[{}],"own_locks":true`},
 	"lasting":     {hello: `"lasting":true`},

@@ -61,6 +61,7 @@ type Filter struct {
 	Topics   []string // likewise, for topics
 	Snapshot bool     // send a snapshot even if the stream resumes
 	Kept     bool     // also the kept messages of these topics
+	KeptLast int      // a snapshot has only so many of each topic; 0: all
 }
 
 // Filters are all filters of a watcher. An event passes if it passes any of them: see matcher.
@@ -117,7 +118,7 @@ func (o *Object) Filters(watch uint64) Filters {
 		fs = append(fs, item.filter(watch))
 		item.Done()
 	}
-	return fs.AskForKept(o.Flag("kept"))
+	return fs.AskForKept(o.Flag("kept"), o.Number)
 }
 
 // filter takes one item of `watch`.

@@ -101,12 +101,86 @@ func (fs Filters) keptMatcher() KeptMatcher {
 	return sortPatterns(topics)
 }
 
-// AskForKept marks all filters of a request that has `kept`.
-func (fs Filters) AskForKept(asked bool) Filters {
+// AskForKept marks all filters of a request that has `kept`, or `kept_last`, which it takes with number.
+func (fs Filters) AskForKept(asked bool, number func(string, int64, int64) (int64, bool)) Filters {
+	last, _ := number("kept_last", 1, access.MaxKeptMessages)
 	for i := range fs {
-		fs[i].Kept = asked
+		fs[i].Kept, fs[i].KeptLast = asked || last > 0, int(last)
 	}
 	return fs
+}
+
+// KeptCuts says how many of a topic's kept messages belong into a snapshot. It is sorted, the most generous first.
+type KeptCuts []keptCut
+
+type keptCut struct {
+	last   int
+	topics KeptMatcher
+}
+
+// KeptCuts returns the cuts of the filters, nil if none has `kept_last`.
+func (fs Filters) KeptCuts() (cuts KeptCuts) {
+	if !slices.ContainsFunc(fs, func(f Filter) bool { return f.KeptLast > 0 }) {
+		return nil
+	}
+	for i, f := range fs {
+		cuts = append(cuts, keptCut{cmp.Or(f.KeptLast, access.MaxKeptMessages), fs[i : i+1].keptMatcher()})
+	}
+	slices.SortFunc(cuts, func(a, b keptCut) int { return cmp.Compare(b.last, a.last) })
+	return cuts
+}
+
+// After returns the id of the newest message of a topic that a snapshot leaves out, 0 if it has them all.
+func (cuts KeptCuts) After(s *fsm.Session, topic string) (id fsm.MessageID) {
+	i := slices.IndexFunc(cuts, func(c keptCut) bool { return matchesAny(c.topics, topic) })
+	if i < 0 {
+		return 0
+	}
+	left := cuts[i].last
+	s.KeptBefore(topic, fsm.AfterAllMessages, func(m *fsm.KeptMessage) bool {
+		if left--; left < 0 {
+			id = m.ID
+		}
+		return id == 0
+	})
+	return id
+}
+
+// ParseBefore reads `before`: the id of a message, or "end" for the newest ones. It returns 0 after a refusal.
+func ParseBefore(text string, refuse func(field, format string, args ...any)) fsm.MessageID {
+	if text == "end" {
+		return fsm.AfterAllMessages
+	}
+	id := fsm.ParseMessageID(text)
+	if id == 0 {
+		refuse("before", `must be the id of a kept message, or "end"`)
+	}
+	return id
+}
+
+// AppendKeptBefore appends the response with the last messages of a topic that precede an id, the oldest first. If there
+// are older ones, `next` is the `before` of their page.
+func AppendKeptBefore(b []byte, s *fsm.Session, topic string, before fsm.MessageID, limit int, rev uint64) []byte {
+	const envelope = 200 // a message's fields besides these strings
+	var page []*fsm.KeptMessage
+	bytes, more := 0, false
+	s.KeptBefore(topic, before, func(m *fsm.KeptMessage) bool {
+		if more = len(page) == limit || bytes > MaxPageBytes; !more {
+			page = append(page, m)
+			bytes += envelope + len(m.Data) + len(topic) + len(m.Name) + len(m.By.Ref) + len(m.By.User) + len(m.By.Role)
+		}
+		return !more
+	})
+	b = append(slices.Grow(b, bytes), `{"messages":[`...)
+	for i, m := range slices.Backward(page) {
+		if b = AppendKept(b, m); i > 0 {
+			b = append(b, ',')
+		}
+	}
+	if b = append(b, ']'); more {
+		b = AppendText(b, "next", page[len(page)-1].ID.String())
+	}
+	return append(AppendNumber(b, "rev", rev), '}')
 }
 
 // Passes reports whether an event is about a kept message that the watcher has asked for.

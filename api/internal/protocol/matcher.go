@@ -17,6 +17,7 @@ type Matcher struct {
 	keys   map[typeInStore][]string
 	topics []string // of messages
 	Kept   KeptMatcher
+	Cuts   KeptCuts
 }
 
 // typeInStore is put, delete or lock in one store. Its patterns are sorted: see sortPatterns.
@@ -29,7 +30,7 @@ type typeInStore struct {
 var everyName = []string{"*"}
 
 func (fs Filters) Matcher() *Matcher {
-	m := &Matcher{any: len(fs) > 0, Kept: fs.keptMatcher()}
+	m := &Matcher{any: len(fs) > 0, Kept: fs.keptMatcher(), Cuts: fs.KeptCuts()}
 	for _, f := range fs {
 		if f.Store != "" {
 			f.Types &^= TypesOfKeys

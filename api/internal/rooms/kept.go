@@ -17,11 +17,20 @@ func (s *Handlers) ListMessages(c *gin.Context, in *web.Input) error {
 	if wrong := protocol.BadMessageID(p.After); p.After != "" && wrong != "" {
 		in.Refuse("after", "%s", wrong)
 	}
+	var before fsm.MessageID
+	if text, ok := in.Text("before"); ok {
+		if before = protocol.ParseBefore(text, in.Refuse); p.After != "" {
+			in.Refuse("before", "cannot be combined with after")
+		}
+	}
 	x, err := s.front.SessionForRead(in, service.ReceiveTopic(topic))
 	if err != nil {
 		return err
 	}
 	return in.AnswerLarge(x.View.Rev(), min(x.KeptBytes(), protocol.MaxPageBytes), func(b []byte) []byte {
+		if before != 0 {
+			return protocol.AppendKeptBefore(b, x.Session, topic, before, p.Limit, x.View.Rev())
+		}
 		page := p.Begin(append(b, `{"messages":`...))
 		x.KeptMessages(topic, fsm.ParseMessageID(p.After), func(m *fsm.KeptMessage) bool {
 			return page.Add(m.ID.String(), func(b []byte) []byte { return protocol.AppendKept(b, m) })

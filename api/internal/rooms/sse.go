@@ -143,7 +143,7 @@ func filters(in *web.Input) protocol.Filters {
 	}
 	f.Complete()
 	f.Check(in.Refuse, "key", "topic")
-	fs := protocol.Filters{f}.AskForKept(in.Flag("kept"))
+	fs := protocol.Filters{f}.AskForKept(in.Flag("kept"), in.Number)
 	if bad := fs.Fits(); bad != nil && in.Fault.Err == nil {
 		in.Fault.Err = bad
 	}

@@ -60,6 +60,7 @@ var Verbs = withComputingVerbs(map[string]func(*Socket, *Request){
 	"validate":    (*Socket).validate,
 	"peers":       (*Socket).peers,
 	"send":        (*Socket).sendVerb,
+	"messages":    (*Socket).messages,
 	"set_self":    (*Socket).setSelf,
 	"remove_peer": (*Socket).removePeer,
 	"set_role":    (*Socket).setRole,

@@ -20,7 +20,11 @@ func (k *Socket) tally(r *Request) {
 	case !protocol.ValidPattern(prefix + "*"):
 		r.O.Refuse("prefix", `must be the beginning of keys, such as "vote/", without a *`)
 	}
-	scope := tally.Scope{Store: r.O.Store(), Prefix: prefix}
+	by, byItem := r.O.Str("by")
+	if byItem && by != "item" {
+		r.O.Refuse("by", `must be "item"; leave it out to count by value`)
+	}
+	scope := tally.Scope{Store: r.O.Store(), Prefix: prefix, ByItem: byItem}
 	k.read(r, read{run: func(*fsm.View) {
 		k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error {
 			refusal, err := k.stream.AddTally(r.ID, scope)

@@ -1,39 +1,42 @@
 package tally
 
-// gate releases results that are at least a minimum number of changes apart. That must hold for all results that a
-// client can collect, on any node and however often it reconnects, although nodes begin to count at different times
-// and never tell each other what they have released.
+// Minimum says how far apart the results of a gate are. One of its fields is set.
+type Minimum struct {
+	Changes int // puts and deletes
+	Users   int // different users who have put a key
+}
+
+// gate releases results that are at least a minimum apart. That must hold for all results that a client can collect, on
+// any node and however often it reconnects, although nodes begin to count at different times and never tell each other
+// what they have released.
 //
 // So the revisions that may be released are a function of the log alone. A *candidate* is a revision at which the sum
-// of the keys' versions passes a multiple of the minimum. Deletes lower that sum, and transactions make it jump, so
-// candidates can be too close together. A gate therefore releases a candidate only if it has itself seen the minimum
-// number of changes without another candidate. Whatever any node has released before was a candidate, and so lies at
-// least that far back.
+// of the keys' versions, or the number of users among their authors, passes a multiple of the minimum. Deletes lower
+// these numbers, and transactions make them jump, so candidates can be too close together. A gate therefore releases a
+// candidate only if it has itself seen the minimum without another candidate. Whatever any node has released before was
+// a candidate, and so lies at least that far back.
 type gate struct {
-	changes  int     // since the last candidate, or since the gate began to count
+	// Since the last candidate, or since the gate began to count.
+	changes   int
+	users     map[string]struct{} // at most the minimum
+	userBytes int
+
 	released *Result // nil until the first release
 }
 
-// Gate makes the counter keep results that are at least minChanges apart, from now on.
-func (c *Counter) Gate(minChanges int) {
-	if c.gates[minChanges] == nil {
-		c.gates[minChanges] = new(gate)
-	}
-}
-
-// Released returns the latest result of each gate that has one, by its minimum. rev is the revision that the counter
-// has reached. An empty tally reveals no value, so it is always released.
-func (c *Counter) Released(rev uint64) map[int]Result {
+// Released returns the latest result of each gate that has one. rev is the revision that the counter has reached. An
+// empty tally reveals no value, so it is always released.
+func (c *Counter) Released(rev uint64) map[Minimum]Result {
 	if len(c.gates) == 0 {
 		return nil
 	}
-	results := make(map[int]Result, len(c.gates))
-	for minChanges, g := range c.gates {
+	results := make(map[Minimum]Result, len(c.gates))
+	for minimum, g := range c.gates {
 		if c.total == 0 {
 			g.released = new(c.Result(rev))
 		}
 		if g.released != nil {
-			results[minChanges] = *g.released
+			results[minimum] = *g.released
 		}
 	}
 	return results
@@ -47,17 +50,34 @@ func (c *Counter) forgetReleased() {
 	}
 }
 
-// passGates notes the changes of one revision. before is the sum of versions before them.
-func (c *Counter) passGates(before uint64, changes int, rev uint64) {
-	for minChanges, g := range c.gates {
-		if g.changes += changes; c.total == 0 {
+// notePut tells the gates that a user has put a key.
+func (c *Counter) notePut(user string) {
+	for minimum, g := range c.gates {
+		if _, seen := g.users[user]; seen || len(g.users) >= minimum.Users {
+			continue
+		}
+		if g.users == nil {
+			g.users = map[string]struct{}{}
+		}
+		g.users[user], g.userBytes = struct{}{}, g.userBytes+bytesPerName+len(user)
+	}
+}
+
+// passGates is called after the changes of one revision.
+func (c *Counter) passGates(rev uint64) {
+	for minimum, g := range c.gates {
+		if g.changes += c.changes; c.total == 0 {
 			g.released = new(c.Result(rev))
 		}
-		if step := uint64(minChanges); c.versions/step > before/step {
-			if g.changes >= minChanges {
+		before, now, step := c.versionsBefore, c.versions, uint64(minimum.Changes)
+		if minimum.Users > 0 {
+			before, now, step = uint64(c.usersBefore), uint64(c.users), uint64(minimum.Users)
+		}
+		if now/step > before/step {
+			if g.changes >= minimum.Changes && len(g.users) >= minimum.Users {
 				g.released = new(c.Result(rev))
 			}
-			g.changes = 0
+			*g = gate{released: g.released}
 		}
 	}
 }

@@ -17,11 +17,24 @@ func (s *Set) Add(scope Scope) *Counter {
 	if s.counters == nil {
 		s.counters, s.lengths = map[Scope]*Counter{}, map[int]int{}
 	}
-	c := &Counter{scope: scope, gates: map[int]*gate{}}
+	c := &Counter{scope: scope, gates: map[Minimum]*gate{}}
 	c.recount(s.base)
 	s.counters[scope] = c
 	s.lengths[len(scope.Prefix)]++
 	return c
+}
+
+// Gate makes a counter keep results that are at least a minimum apart, from now on. It returns how many keys it had to
+// count again for that.
+func (s *Set) Gate(c *Counter, minimum Minimum) (counted int) {
+	if c.gates[minimum] != nil {
+		return 0
+	}
+	if c.gates[minimum] = new(gate); minimum.Users == 0 || c.authors != nil {
+		return 0
+	}
+	c.count(s.base, true)
+	return c.total
 }
 
 // Remove ends the counting of a scope.
@@ -53,16 +66,19 @@ func (s *Set) Apply(f *fsm.Frame) (changed []*Counter) {
 		old, now := s.replace(e)
 		for _, c := range counting {
 			if c.changes++; c.changes == 1 {
-				c.versionsBefore, changed = c.versions, append(changed, c)
+				c.versionsBefore, c.usersBefore, changed = c.versions, c.users, append(changed, c)
 			}
 			c.add(old, -1)
 			if c.add(now, 1); c.total == 0 {
 				c.forgetReleased()
 			}
+			if c.authors != nil && now.entry != nil && now.entry.By.User != "" {
+				c.notePut(now.entry.By.User)
+			}
 		}
 	}
 	for _, c := range changed {
-		c.passGates(c.versionsBefore, c.changes, f.Rev)
+		c.passGates(f.Rev)
 		c.changes = 0
 		c.shrink()
 	}
@@ -78,8 +94,10 @@ func (s *Set) appendCounting(list []*Counter, e *fsm.Event) []*Counter {
 		if n > len(e.Key) {
 			continue
 		}
-		if c := s.counters[Scope{Store: e.Store, Prefix: e.Key[:n]}]; c != nil {
-			list = append(list, c)
+		for _, byItem := range [...]bool{false, true} {
+			if c := s.counters[Scope{e.Store, e.Key[:n], byItem}]; c != nil {
+				list = append(list, c)
+			}
 		}
 	}
 	return list

@@ -1,4 +1,5 @@
-// Package tally counts the values of the keys under a prefix, and keeps the counts current as the keys change.
+// Package tally counts the keys under a prefix by their values or their items, and keeps the counts current as the keys
+// change.
 //
 // It guarantees that a Result is exact at its revision and depends only on the keys, not on the order in which they
 // were written. After the first count, a change costs constant work. Package watch calls it, under its own lock. It
@@ -7,9 +8,9 @@ package tally
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"conclave/access"
 	"conclave/fsm"
@@ -23,12 +24,18 @@ const (
 	MaxValueBytes = access.MaxTallyValueBytes
 )
 
-// Scope names the keys that are counted.
-type Scope struct{ Store, Prefix string }
+// MaxItemsBytes bounds the JSON text of the items that a Result lists.
+const MaxItemsBytes = 16 << 10
+
+// Scope names the keys that are counted, and how.
+type Scope struct {
+	Store, Prefix string
+	ByItem        bool // by what follows the prefix and one segment, instead of by value
+}
 
 // Result is a tally at one revision.
 type Result struct {
-	Fields string // "counts", "other" and "total" as JSON fields, without braces
+	Fields string // "counts", "other", "total" and, by item, "users" as JSON fields, without braces
 	Rev    uint64
 }
 
@@ -36,31 +43,38 @@ type Result struct {
 type Counter struct {
 	scope Scope
 
-	counts    map[string]int
-	mostNames int // that counts has had; a map keeps that size
-	nameBytes int
+	names     histogram
+	authors   *histogram // by authorOf; nil unless the scope or a gate needs them
+	users     int        // the authors that are users
 	total     int
 	versions  uint64 // the sum of all entries' versions; each put adds one
 	fields    string // of the current counts; "" if they have changed
 	fieldsLen int    // of the last ones
-	gates     map[int]*gate
+	gates     map[Minimum]*gate
 
 	// Of the revision that is being applied.
-	changes        int
-	versionsBefore uint64
+	changes, usersBefore int
+	versionsBefore       uint64
 }
 
 // recount starts again from a session, which is nil if the room has none.
 func (c *Counter) recount(session *fsm.Session) {
-	*c = Counter{scope: c.scope, gates: c.gates, counts: map[string]int{}}
+	c.count(session, c.authors != nil || c.scope.ByItem)
+	for _, g := range c.gates {
+		*g = gate{} // the keys of its result may have been deleted in a missed frame
+	}
+}
+
+// count replaces all but the gates.
+func (c *Counter) count(session *fsm.Session, authors bool) {
+	if *c = (Counter{scope: c.scope, gates: c.gates}); authors {
+		c.authors = new(histogram)
+	}
 	if session != nil {
 		session.Entries(c.scope.Store, c.scope.Prefix, "", func(e *fsm.Entry) bool {
 			c.add(voteOf(e), 1)
 			return true
 		})
-	}
-	for _, g := range c.gates {
-		*g = gate{} // the keys of its result may have been deleted in a missed frame
 	}
 }
 
@@ -72,23 +86,32 @@ func (c *Counter) Keys() int { return c.total }
 
 // Bytes returns about how much memory the counter takes.
 func (c *Counter) Bytes() int {
-	const fixed, perName = 512, 80
-	return fixed + perName*c.mostNames + c.nameBytes + (1+len(c.gates))*c.fieldsLen
+	const fixed = 512
+	bytes := fixed + c.names.bytes() + c.fieldsLen
+	if c.authors != nil {
+		bytes += c.authors.bytes()
+	}
+	for _, g := range c.gates {
+		if bytes += g.userBytes; g.released != nil {
+			bytes += len(g.released.Fields)
+		}
+	}
+	return bytes
 }
 
-// Unranked returns how many values the next Result has to rank. It is 0 if no key has changed since the last one.
+// Unranked returns how many names the next Result has to rank. It is 0 if no key has changed since the last one.
 func (c *Counter) Unranked() int {
 	if c.fields != "" {
 		return 0
 	}
-	return len(c.counts)
+	return len(c.names.counts)
 }
 
 // vote is an entry as a counter sees it. The zero value is no entry.
 type vote struct {
-	version uint64
-	name    string
-	named   bool // otherwise it counts as other
+	entry *fsm.Entry
+	value string
+	named bool // otherwise its value counts as other
 }
 
 // voteOf reads an entry, which may be nil.
@@ -97,59 +120,80 @@ func voteOf(e *fsm.Entry) vote {
 		return vote{}
 	}
 	const longestEscape = len(`\u0000`)
-	v, text := vote{version: e.Version}, e.Value
+	v, text := vote{entry: e}, e.Value
 	v.named = len(text) <= longestEscape*MaxValueBytes+2 && text[0] != '{' && text[0] != '['
 	if v.named && text[0] == '"' {
 		text, v.named = jsontext.Unquote(text)
 	}
 	if v.named = v.named && len(text) <= MaxValueBytes; v.named {
-		v.name = string(text)
+		v.value = string(text)
 	}
 	return v
 }
 
+// authorOf tells authors apart: by user, and without one, as in a cluster without tokens, by ref or else by peer. No
+// name has a control character.
+func authorOf(by *fsm.By) string {
+	switch {
+	case by.User != "":
+		return by.User
+	case by.Ref != "":
+		return "\x00" + by.Ref
+	}
+	return "\x01" + by.Peer
+}
+
 // add counts a vote n times.
 func (c *Counter) add(v vote, n int) {
-	if v.version == 0 {
+	e := v.entry
+	if e == nil {
 		return
 	}
-	c.total, c.fields = c.total+n, ""
-	if c.versions += uint64(n) * v.version; !v.named {
-		return
+	c.total, c.versions, c.fields = c.total+n, c.versions+uint64(n)*e.Version, ""
+	if c.scope.ByItem {
+		if _, item, _ := strings.Cut(e.Key[len(c.scope.Prefix):], "/"); item != "" {
+			c.names.add(strings.Clone(item), n) // or the map would keep the rest of a deleted key
+		}
+	} else if v.named {
+		c.names.add(v.value, n)
 	}
-	switch count := c.counts[v.name] + n; count {
-	case 0:
-		delete(c.counts, v.name)
-		c.nameBytes -= len(v.name)
-	case n:
-		c.nameBytes, c.mostNames = c.nameBytes+len(v.name), max(c.mostNames, len(c.counts)+1)
-		fallthrough
-	default:
-		c.counts[v.name] = count
+	if c.authors != nil {
+		if grown := c.authors.add(authorOf(&e.By), n); e.By.User != "" {
+			c.users += grown
+		}
 	}
 }
 
-// shrink gives back the memory of a map that has lost most of its names.
 func (c *Counter) shrink() {
-	if c.mostNames > 4*len(c.counts)+8 {
-		c.counts, c.mostNames = maps.Collect(maps.All(c.counts)), len(c.counts)
+	if c.names.shrink(); c.authors != nil {
+		c.authors.shrink()
 	}
 }
 
 // Result returns the current counts. rev is the revision that the counter has reached.
 func (c *Counter) Result(rev uint64) Result {
-	if c.fields == "" {
-		b, other := []byte(`"counts":{`), c.total
-		for i, v := range c.mostFrequent() {
-			if i > 0 {
-				b = append(b, ',')
-			}
-			b = strconv.AppendInt(append(jsontext.AppendString(b, v.name), ':'), int64(v.count), 10)
-			other -= v.count
-		}
-		c.fields = string(b) + `},"other":` + strconv.Itoa(other) + `,"total":` + strconv.Itoa(c.total)
-		c.fieldsLen = len(c.fields)
+	if c.fields != "" {
+		return Result{c.fields, rev}
 	}
+	const head = `"counts":{`
+	b, other := []byte(head), c.total
+	for i, v := range c.mostFrequent() {
+		fitting := len(b)
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = strconv.AppendInt(append(jsontext.AppendString(b, v.name), ':'), int64(v.count), 10)
+		if c.scope.ByItem && len(b)-len(head) > MaxItemsBytes {
+			b = b[:fitting]
+			break
+		}
+		other -= v.count
+	}
+	c.fields = string(b) + `},"other":` + strconv.Itoa(other) + `,"total":` + strconv.Itoa(c.total)
+	if c.scope.ByItem {
+		c.fields += `,"users":` + strconv.Itoa(len(c.authors.counts))
+	}
+	c.fieldsLen = len(c.fields)
 	return Result{c.fields, rev}
 }
 
@@ -158,10 +202,18 @@ type valueCount struct {
 	count int
 }
 
-// mostFrequent returns up to MaxValues values, sorted by count and then by name.
+// mostFrequent returns all items, or up to MaxValues values, sorted by count and then by name.
 func (c *Counter) mostFrequent() (top []valueCount) {
 	order := func(a, b valueCount) int { return cmp.Or(cmp.Compare(b.count, a.count), cmp.Compare(a.name, b.name)) }
-	for name, count := range c.counts {
+	if c.scope.ByItem {
+		top = make([]valueCount, 0, len(c.names.counts))
+		for name, count := range c.names.counts {
+			top = append(top, valueCount{name, count})
+		}
+		slices.SortFunc(top, order)
+		return top
+	}
+	for name, count := range c.names.counts {
 		v := valueCount{name, count}
 		if len(top) == MaxValues {
 			if order(v, top[MaxValues-1]) > 0 {

@@ -11,7 +11,7 @@ import (
 	"conclave/fsm"
 )
 
-var votes = Scope{fsm.DefaultStore, "vote/"}
+var votes = Scope{Store: fsm.DefaultStore, Prefix: "vote/"}
 
 // counter is a Counter with a Set of its own.
 type counter struct {
@@ -30,6 +30,7 @@ func (c counter) Apply(f *fsm.Frame) { c.set.Apply(f) }
 type room struct {
 	entries map[string]*fsm.Entry
 	rev     uint64
+	by      fsm.By // the author of the next writes
 }
 
 // write returns the frame of one revision that puts the values of keys, or deletes those whose value is "".
@@ -40,7 +41,7 @@ func (r *room) write(keysAndValues ...string) *fsm.Frame {
 		e := &fsm.Event{Type: fsm.EventDelete, Store: votes.Store, Key: votes.Prefix + pair[0]}
 		old := r.entries[e.Key]
 		if pair[1] != "" {
-			e.Type, e.Entry = fsm.EventPut, &fsm.Entry{Key: e.Key, Value: []byte(pair[1]), Version: 1}
+			e.Type, e.Entry = fsm.EventPut, &fsm.Entry{Key: e.Key, Value: []byte(pair[1]), Version: 1, By: r.by}
 			if old != nil {
 				e.Entry.Version += old.Version
 			}
@@ -84,7 +85,7 @@ func TestGate_keepsTheResultsOfAllNodesApart(t *testing.T) {
 				for _, f := range frames { // in place of counting a session
 					c.Apply(f)
 				}
-				c.Gate(minChanges)
+				c.set.Gate(c.Counter, Minimum{Changes: minChanges})
 				nodes = append(nodes, c)
 			}
 			var writes []string
@@ -96,7 +97,7 @@ func TestGate_keepsTheResultsOfAllNodesApart(t *testing.T) {
 			frames, changes = append(frames, f), append(changes, changes[f.Rev-1]+len(f.Events))
 			for _, c := range nodes {
 				c.Apply(f)
-				if result := c.Released(f.Rev)[minChanges]; result.Rev == f.Rev && c.Keys() > 0 {
+				if result := c.Released(f.Rev)[Minimum{Changes: minChanges}]; result.Rev == f.Rev && c.Keys() > 0 {
 					if want := c.Result(f.Rev); result != want {
 						t.Fatalf("released %v, want %v", result, want)
 					}
@@ -129,13 +130,13 @@ func TestGate_forgetsAResultWhoseKeysAreGone(t *testing.T) {
 		},
 	} {
 		r, c := &room{entries: map[string]*fsm.Entry{}}, newCounter()
-		c.Gate(5)
+		c.set.Gate(c.Counter, Minimum{Changes: 5})
 		c.Apply(r.write("a", `"old"`, "b", `"old"`, "c", `"old"`, "d", `"old"`, "e", `"old"`))
-		if got := c.Released(r.rev)[5].Fields; !strings.Contains(got, `"old":5`) {
+		if got := c.Released(r.rev)[Minimum{Changes: 5}].Fields; !strings.Contains(got, `"old":5`) {
 			t.Fatalf("got %s, want the first poll's result", got)
 		}
 		next(r, c)
-		if got := c.Released(r.rev)[5].Fields; strings.Contains(got, "old") || strings.Contains(got, "new") {
+		if got := c.Released(r.rev)[Minimum{Changes: 5}].Fields; strings.Contains(got, "old") || strings.Contains(got, "new") {
 			t.Errorf("deleted %s: got %s, want no votes", name, got)
 		}
 	}

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"hash/maphash"
 	"maps"
 	"math"
@@ -23,6 +24,9 @@ const tallyKeyBytes = 512
 // tallyValueBytes is what a request pays for each value that has to be ranked for it.
 const tallyValueBytes = 16
 
+// restPerItemByte is how long a watcher gets no new counts by item, for each byte of the last ones: a second for 2 KiB.
+const restPerItemByte = time.Second / (2 << 10)
+
 // After ranking its tallies, a feed rests for so many times as long as that has taken.
 const (
 	restFactor          = 16
@@ -42,7 +46,7 @@ type counts struct {
 
 type tallyResults struct {
 	exact    tally.Result
-	released map[int]tally.Result // by the minimum number of changes
+	released map[tally.Minimum]tally.Result
 }
 
 // count returns the current counts with the given tallies, and how many values it had to rank. Callers hold mu.
@@ -146,9 +150,13 @@ func (s *Stream) AddTally(request uint64, scope tally.Scope) (refusal *wire.Erro
 		return nil, err
 	}
 	sight := s.Rights.sight()
-	minimums := sight.May.TallyMinimums(scope.Store, scope.Prefix, access.Whatever)
+	minimums := minimumsOf(&sight.May, scope, access.Whatever)
 	if len(minimums) == 0 && !sight.May.MayAll(access.Read, scope.Store, scope.Prefix, nil) {
-		return protocol.WireError(fsm.ForbiddenTally(scope.Store, scope.Prefix)), nil
+		no := fsm.ForbiddenTally(scope.Store, scope.Prefix)
+		if len(sight.May.TallyRights(scope.Store, scope.Prefix, access.Whatever)) > 0 {
+			no.Message += `; "by" must be the same in the request and in the rule`
+		}
+		return protocol.WireError(no), nil
 	}
 	s.joinFeed()
 	t := &watchedTally{stream: s, request: request, scope: scope}
@@ -156,10 +164,12 @@ func (s *Stream) AddTally(request uint64, scope tally.Scope) (refusal *wire.Erro
 	if s.remote.Charge(counted * tallyKeyBytes); refusal != nil {
 		return refusal, nil
 	}
-	s.follower.feed.addGates(scope, minimums)
+	s.remote.Charge(s.follower.feed.addGates(scope, minimums) * tallyKeyBytes)
 	s.tallies = append(s.tallies, t)
 	now, ranked := s.follower.startCounts(scope)
-	s.remote.Charge(ranked * tallyValueBytes)
+	if s.remote.Charge(ranked * tallyValueBytes); scope.ByItem {
+		s.remote.Charge(len(now.tallies[scope].exact.Fields)) // or asking again would get around the rest
+	}
 	if _, _, err := s.Follow(); err != nil { // the rights must not be older than the counts
 		return nil, err
 	}
@@ -237,13 +247,34 @@ func (s *Stream) sendTally(t *watchedTally, now *counts) error {
 	if !counted || now.rev <= t.rev && t.sent != 0 || s.isOver(now) {
 		return nil // the stream has already looked at these counts, or at newer ones
 	}
+	result := s.visibleResult(t.scope, results, now.session, s.Rights.sight())
+	if t.scope.ByItem && result.Rev > 0 && hashOf(result) != t.sent {
+		// Each watcher rests by itself. A result that the feed held back would be older than the state in which the
+		// conditions of a right are evaluated, and might have been hidden.
+		at := time.Now()
+		if at.Before(t.restUntil) {
+			s.follower.askAgain()
+			return nil
+		}
+		t.restUntil = at.Add(time.Duration(len(result.Fields)) * restPerItemByte)
+	}
 	t.rev = now.rev
-	return s.sendResult(t, s.visibleResult(t.scope, results, now.session, s.Rights.sight()))
+	return s.sendResult(t, result)
 }
+
+// askAgain asks for another round of counts, even if the room does not change.
+func (w *follower) askAgain() {
+	w.feed.mu.Lock()
+	defer w.feed.mu.Unlock()
+	w.cadence.requestCounts()
+}
+
+// hashOf is never 0.
+func hashOf(result tally.Result) uint64 { return maphash.String(fieldsSeed, result.Fields) | 1 }
 
 // sendResult sends a result unless it is the last one again.
 func (s *Stream) sendResult(t *watchedTally, result tally.Result) error {
-	hash := maphash.String(fieldsSeed, result.Fields) | 1
+	hash := hashOf(result)
 	if hash == t.sent {
 		return nil
 	}
@@ -269,20 +300,26 @@ func (s *Stream) visibleResult(
 	if sight.May.MayAll(access.Read, scope.Store, scope.Prefix, nil) {
 		return results.exact
 	}
-	minimums := sight.May.TallyMinimums(scope.Store, scope.Prefix, session.AsState())
+	minimums := minimumsOf(&sight.May, scope, session.AsState())
 	if len(minimums) == 0 {
-		if len(sight.May.TallyMinimums(scope.Store, scope.Prefix, access.Whatever)) == 0 {
+		if len(minimumsOf(&sight.May, scope, access.Whatever)) == 0 {
 			return withheld("forbidden")
 		}
 		return withheld("while")
 	}
-	least := slices.Min(minimums)
-	if least == 0 {
+	// A policy cannot have both kinds of minimum for one prefix.
+	least := slices.MinFunc(minimums, func(a, b tally.Minimum) int {
+		return cmp.Compare(a.Changes+a.Users, b.Changes+b.Users)
+	})
+	if least == (tally.Minimum{}) {
 		return results.exact
 	}
 	if result, ok := results.released[least]; ok {
 		return result
 	}
-	s.follower.feed.addGates(scope, minimums) // the watcher's right may be newer than its request
+	// The watcher's right may be newer than its request.
+	if s.remote.Charge(s.follower.feed.addGates(scope, minimums) * tallyKeyBytes); least.Users > 0 {
+		return withheld("min_users")
+	}
 	return withheld("min_changes")
 }

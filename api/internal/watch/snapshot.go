@@ -126,7 +126,7 @@ func (s *Snapshot) keptMessages() (err error) {
 	s.Match.Kept.Topics(s.Session, func(topic string) bool {
 		if s.sight.Receives(topic) {
 			s.openSection(sectionMessages)
-			s.Session.KeptMessages(topic, 0, func(m *fsm.KeptMessage) bool {
+			s.Session.KeptMessages(topic, s.Match.Cuts.After(s.Session, topic), func(m *fsm.KeptMessage) bool {
 				err = s.item(func(b []byte) []byte { return protocol.AppendKept(b, m) })
 				return err == nil
 			})

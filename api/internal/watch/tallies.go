@@ -2,7 +2,9 @@ package watch
 
 import (
 	"sync"
+	"time"
 
+	"conclave/access"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/tally"
 	"conclave/client/wire"
@@ -42,6 +44,8 @@ type watchedTally struct {
 	scope   tally.Scope
 	rev     uint64 // of the counts at which the stream has last looked
 	sent    uint64 // a hash of the fields of the last frame; 0 before the first
+
+	restUntil time.Time // no other counts are sent before
 }
 
 // updateTallies counts new frames, which lead to session. If they are not complete, it counts the session again.
@@ -140,15 +144,31 @@ func (f *feed) makeRoomFor(caller string) bool {
 	return true
 }
 
-// addGates makes a tally keep the results for these minimum numbers of changes.
-func (f *feed) addGates(scope tally.Scope, minimums []int) {
+// addGates makes a tally keep the results for these minimums. It returns how many keys had to be counted.
+func (f *feed) addGates(scope tally.Scope, minimums []tally.Minimum) (counted int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, n := range minimums {
-		if t := f.tallies[scope]; t != nil && n > 0 {
-			t.Gate(n)
+	t := f.tallies[scope]
+	if t == nil {
+		return 0
+	}
+	for _, minimum := range minimums {
+		if minimum != (tally.Minimum{}) {
+			counted += f.counters.Gate(t.Counter, minimum)
 		}
 	}
+	f.chargeTally(t)
+	return counted
+}
+
+// minimumsOf returns the minimum of each rule that allows a tally in a state. It is zero for a rule without one.
+func minimumsOf(may *fsm.Rights, scope tally.Scope, state access.State) (minimums []tally.Minimum) {
+	for _, right := range may.TallyRights(scope.Store, scope.Prefix, state) {
+		if right.ByItem == scope.ByItem {
+			minimums = append(minimums, tally.Minimum{Changes: right.MinChanges, Users: right.MinUsers})
+		}
+	}
+	return minimums
 }
 
 func (f *feed) dropTally(user *watchedTally) {

@@ -11,7 +11,7 @@ type WithoutId<R> = R extends unknown ? Omit<R, "id"> : never;
 export interface components {
     schemas: {
         /** @description A frame that a client sends. */
-        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["TallyRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["DeleteMessageRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["SetRoleRequest"] | components["schemas"]["EndRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
+        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["TallyRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["MessagesRequest"] | components["schemas"]["DeleteMessageRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["SetRoleRequest"] | components["schemas"]["EndRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
         /** @description The first request on a socket. The server ignores unknown fields and lists them in `ignored`. */
         HelloRequest: {
             id: components["schemas"]["RequestID"];
@@ -38,6 +38,8 @@ export interface components {
             watch?: components["schemas"]["Filter"][];
             /** @description Also send the kept messages of the topics that `watch` selects. */
             kept?: boolean;
+            /** @description Like `kept`, but snapshots have only the last so many messages of each topic. */
+            kept_last?: number;
             keep?: components["schemas"]["Keep"];
             /** @description A put of a large value may have `delta` in place of `value`. */
             deltas?: boolean;
@@ -462,6 +464,8 @@ export interface components {
             watch: components["schemas"]["Filter"][];
             /** @description Also send the kept messages of the topics that `watch` selects. */
             kept?: boolean;
+            /** @description Like `kept`, but snapshots have only the last so many messages of each topic. */
+            kept_last?: number;
         };
         /** @description Removes the filters of an earlier `watch` or `hello`, or ends a `tally`. */
         UnwatchRequest: {
@@ -478,6 +482,11 @@ export interface components {
             store?: components["schemas"]["Store"];
             /** @description Without a `*`. */
             prefix: string;
+            /**
+             * @description Count by what follows the prefix and one segment, instead of by value.
+             * @constant
+             */
+            by?: "item";
         };
         /** @description Acquires a lock. While it waits, `SocketWaiting` frames report its position. */
         AcquireRequest: {
@@ -570,6 +579,19 @@ export interface components {
             id: components["schemas"]["RequestID"];
             /** @description Deliver the message at most once, without logging it. */
             ephemeral?: boolean;
+        };
+        /** @description Reads the last kept messages of a topic that precede an id, oldest first. */
+        MessagesRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "messages";
+            topic: components["schemas"]["Key"];
+            /** @description The id of a message, such as the `next` of the previous page. Default: `end`. */
+            before?: string;
+            limit?: number;
+            /** @enum {unknown} */
+            consistency?: "linearizable" | "stale";
+            min_rev?: components["schemas"]["Rev"];
         };
         /** @description Deletes a kept message. */
         DeleteMessageRequest: {
@@ -954,20 +976,22 @@ export interface components {
             from: components["schemas"]["By"];
         };
         Tally: {
-            /** @description The 64 most frequent values, a string as itself and another scalar as its JSON text. Null if withheld. */
+            /** @description The 64 most frequent values, a string as itself and another scalar as its JSON text. By item, the most frequent items that fit into 16 KiB. Null if withheld. */
             counts: {
                 [key: string]: number;
             } | null;
-            /** @description How many keys have a value that is not in `counts`. */
+            /** @description How many keys are not in `counts`. */
             other?: number;
             total?: number;
+            /** @description By item, how many different authors the keys have. */
+            users?: number;
             /** @description The revision at which the counts are exact. A stream cannot be resumed from it. */
             rev?: components["schemas"]["Rev"];
             /**
              * @description Why `counts` is null.
              * @enum {unknown}
              */
-            withheld?: "while" | "min_changes" | "forbidden";
+            withheld?: "while" | "min_changes" | "min_users" | "forbidden";
         };
         /** @description Not a frame, but a table. Each field is a verb, and its schema is that of `ok` in the response. */
         SocketResults: {
@@ -995,6 +1019,7 @@ export interface components {
             validate?: components["schemas"]["ValidateResult"];
             peers?: components["schemas"]["PeersResult"];
             send?: components["schemas"]["Done"];
+            messages?: components["schemas"]["KeptMessages"];
             delete_message?: components["schemas"]["Deleted"];
             set_self?: components["schemas"]["Done"];
             remove_peer?: components["schemas"]["Done"];
@@ -1105,6 +1130,11 @@ export interface components {
         };
         PeersResult: {
             peers: components["schemas"]["Peer"][];
+            next?: string;
+            rev: components["schemas"]["Rev"];
+        };
+        KeptMessages: {
+            messages: components["schemas"]["MessageEvent"][];
             next?: string;
             rev: components["schemas"]["Rev"];
         };

@@ -230,20 +230,20 @@ async function probe(url, servers, signal) {
 // src/requests.ts
 var Requests = class {
   constructor(line) {
-    this.D = line;
-    this.jc = 0;
+    this.C = line;
+    this.ic = 0;
     this.o = /* @__PURE__ */ new Set();
   }
-  Qa() {
-    return ++this.jc;
+  Pa() {
+    return ++this.ic;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
-      const r = { ...options, body, H: 0, resolve, reject };
+      const r = { ...options, body, G: 0, resolve, reject };
       const { stop } = options;
       this.o.add(r);
-      if (this.D.Ra()) this.X(r);
+      if (this.C.Qa()) this.W(r);
       const abandon = () => {
         if (!this.o.delete(r)) return;
         reject(stop.error);
@@ -254,60 +254,60 @@ var Requests = class {
     });
   }
   /** Sends something that is lost if there is no connection. */
-  Sa(body) {
-    if (this.D.Ra()) this.w(JSON.stringify({ id: this.Qa(), ...body }), (e) => this.D.n(e));
+  Ra(body) {
+    if (this.C.Qa()) this.w(JSON.stringify({ id: this.Pa(), ...body }), (e) => this.C.n(e));
   }
   /** Sends all open requests over a new socket. */
-  kc() {
-    for (const r of [...this.o]) this.X(r);
+  jc() {
+    for (const r of [...this.o]) this.W(r);
   }
-  X(r) {
+  W(r) {
     if (r.m) r.m.repeats++;
     else {
-      const id = this.Qa();
+      const id = this.Pa();
       r.m = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
       r.numbered?.(id);
     }
-    r.H = now();
+    r.G = now();
     this.w(r.m.text, (e) => this.o.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
   w(text, refuse) {
     if (byteLength(text) > 2 << 20) refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB"));
-    else this.D.send(text);
+    else this.C.send(text);
   }
   /** Takes a frame that has an id. */
-  lc(frame) {
+  kc(frame) {
     const r = [...this.o].find((r2) => r2.m?.id === frame.id);
     if (!r) {
-      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.D.n(fromWire(frame.error));
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.C.n(fromWire(frame.error));
     } else if (frame.waiting) {
-      r.H = Infinity;
+      r.G = Infinity;
       r.waiting?.();
     } else if (frame.error) {
-      this.Y(r, fromWire(frame.error));
+      this.X(r, fromWire(frame.error));
     } else {
       this.o.delete(r);
       r.resolve(frame.ok);
     }
   }
-  Y(r, e) {
+  X(r, e) {
     const { repeats } = r.m;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.D.mc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.C.lc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
       r.m = void 0;
-      r.H = Infinity;
-      const again = () => this.D.Ra() && this.o.has(r) && !r.m && this.X(r);
-      return this.D.Z(again, (50 + wait) * (1 + Math.random()));
+      r.G = Infinity;
+      const again = () => this.C.Qa() && this.o.has(r) && !r.m && this.W(r);
+      return this.C.Y(again, (50 + wait) * (1 + Math.random()));
     }
     this.o.delete(r);
     r.reject(repeats && r.body.do === "txn" && e.code === "forbidden" ? mayBeApplied(e) : e);
   }
   /** Reports whether a request that was sent before this time still waits for its response. */
-  nc(time) {
-    return [...this.o].some((r) => r.H < time);
+  mc(time) {
+    return [...this.o].some((r) => r.G < time);
   }
   p(which, e) {
     for (const r of this.o) {
@@ -322,46 +322,46 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.qa = source;
+    this.pa = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    this._ = true;
+    this.Z = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.Ta = false;
+    this.Sa = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.zb = false;
+    this.yb = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { qa: source } = this;
+    const { pa: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this._) return void 0;
+      if (resumes && !this.Z) return void 0;
       try {
-        token = await (this.I = Promise.race(this.I ? [this.I, source()] : [source()]));
+        token = await (this.H = Promise.race(this.H ? [this.H, source()] : [source()]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.I = void 0;
+        this.H = void 0;
       }
-      this[_a = "zb"] || (this[_a] = token != null);
+      this[_a = "yb"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  oc() {
-    this._ = this.Ta = false;
+  nc() {
+    this.Z = this.Sa = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  Y(e) {
-    if (typeof this.qa !== "function") return e;
-    if (this._ && this.zb && /^(missing|malformed)$/.test(String(e.details.reason))) {
+  X(e) {
+    if (typeof this.pa !== "function") return e;
+    if (this.Z && this.yb && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.Ta) return e;
-    this.Ta = this._;
-    this._ = true;
+    if (this.Sa) return e;
+    this.Sa = this.Z;
+    this.Z = true;
   }
 };
 function tokenUser(token = "") {
@@ -384,82 +384,82 @@ var helloTimeout = 1e4;
 var Connection = class {
   constructor(options, handler) {
     this.options = options;
-    this.E = handler;
+    this.D = handler;
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.Ua = 0;
+    this.Ta = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.ra = Date.now() - now();
+    this.qa = Date.now() - now();
     /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
-    this.Va = Infinity;
-    this.sa = 0;
+    this.Ua = Infinity;
+    this.ra = 0;
     /** The attempts since a socket has last opened. */
-    this.aa = 0;
+    this.$ = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.Bb = true;
-    this.ta = 2e4;
-    this.ua = 0;
-    this.Cb = now();
-    this.Wa = /* @__PURE__ */ new Set();
-    this.Xa = false;
+    this.Ab = true;
+    this.sa = 2e4;
+    this.ta = 0;
+    this.Bb = now();
+    this.Va = /* @__PURE__ */ new Set();
+    this.Wa = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.vc = () => {
-      if (this.status === "connected") this.wa(1006, "the browser is offline");
+    this.uc = () => {
+      if (this.status === "connected") this.va(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       if (this.status === "connected" && !this.ping) {
         this.ping = { until: now() + pingTimeout };
-        this.Fb(0);
-        this.Z(() => this.s(), pingTimeout + 50);
-      } else if (this.status === "reconnecting" ? !this.J : this.status === "connecting" && this.xc) {
-        this._a();
+        this.Eb(0);
+        this.Y(() => this.s(), pingTimeout + 50);
+      } else if (this.status === "reconnecting" ? !this.I : this.status === "connecting" && this.wc) {
+        this.Za();
       }
     };
-    this.$ = new Tokens(options.token);
+    this._ = new Tokens(options.token);
     this.r = new Requests({
-      Ra: () => this.status === "connected",
+      Qa: () => this.status === "connected",
       send: (text) => this.send(text),
-      mc: (e, pause) => this.Xa || this.retry(e, pause),
-      Z: (f, ms) => this.Z(f, ms),
+      lc: (e, pause) => this.Wa || this.retry(e, pause),
+      Y: (f, ms) => this.Y(f, ms),
       n: (e) => handler.n(e)
     });
-    this.Ab = Math.floor(Math.random() * options.servers.length);
-    this.Db = setInterval(() => this.s(), 1e3);
-    queueMicrotask(() => void this.Ya());
+    this.zb = Math.floor(Math.random() * options.servers.length);
+    this.Cb = setInterval(() => this.s(), 1e3);
+    queueMicrotask(() => void this.Xa());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
-      return Promise.reject(this.K ?? roomLeft);
+      return Promise.reject(this.J ?? roomLeft);
     return this.r.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  Sa(body) {
-    this.r.Sa(body);
+  Ra(body) {
+    this.r.Ra(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get pc() {
-    return this.status === "connected" && now() - this.ua < 1.25 * this.ta;
+  get oc() {
+    return this.status === "connected" && now() - this.ta < 1.25 * this.sa;
   }
   send(text) {
-    const { J: socket } = this;
+    const { I: socket } = this;
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.J === socket && this.wa());
+      queueMicrotask(() => this.I === socket && this.va());
     }
   }
-  async Ya() {
+  async Xa() {
     if (this.status === "closed") return;
     const { options } = this;
     const { room, servers } = options;
-    const url = `${servers[this.Ab++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
+    const url = `${servers[this.zb++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
     this.i = new AbortController();
     const { signal } = this.i;
     let found = { answers: true, error: unreachable(servers) };
-    if (this.aa >= 3) {
+    if (this.$ >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -467,16 +467,16 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.aa;
-    if (!found.answers && this.Bb && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.$;
+    if (!found.answers && this.Ab && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.aa--;
+      this.$--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not answered")));
     try {
-      token = await this.$.get(!!this.resume?.key);
+      token = await this._.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
@@ -494,28 +494,28 @@ var Connection = class {
     } catch (e) {
       return this.close(badRequest(`cannot connect to ${url}: ${e}`));
     }
-    this.J = socket;
-    const isCurrent = () => this.J === socket;
-    const end = (code, reason) => this.aa ? this.retry(failure) : this.wa(code, reason);
+    this.I = socket;
+    const isCurrent = () => this.I === socket;
+    const end = (code, reason) => this.$ ? this.retry(failure) : this.va(code, reason);
     this.after(helloTimeout, () => end());
     socket.onopen = () => {
       if (!isCurrent()) return socket.close(givenUp);
-      this.aa = 0;
+      this.$ = 0;
       const { resume } = this;
-      this.hello ?? (this.hello = { id: this.r.Qa(), ...resume && { resume: { ...resume, rev: this.E.rev() } } });
-      this.Ua = now();
+      this.hello ?? (this.hello = { id: this.r.Pa(), ...resume && { resume: { ...resume, rev: this.D.rev() } } });
+      this.Ta = now();
       this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
     };
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.E.Za();
-      this.ua = now();
+      this.D.Ya();
+      this.ta = now();
       this.ping = void 0;
       try {
         const frame = parse(String(e.data));
-        if (frame.id === void 0) this.E.qc(frame);
-        else if (frame.id === this.hello?.id) this.rc(frame);
-        else this.r.lc(frame);
+        if (frame.id === void 0) this.D.pc(frame);
+        else if (frame.id === this.hello?.id) this.qc(frame);
+        else this.r.kc(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
@@ -525,14 +525,14 @@ var Connection = class {
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.va);
-    this.va = setTimeout(f, ms);
+    clearTimeout(this.ua);
+    this.ua = setTimeout(f, ms);
   }
-  rc(frame) {
-    clearTimeout(this.va);
-    if (frame.error) return this.sc(fromWire(frame.error));
+  qc(frame) {
+    clearTimeout(this.ua);
+    if (frame.error) return this.rc(fromWire(frame.error));
     this.hello = void 0;
-    this.$.oc();
+    this._.nc();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
@@ -540,50 +540,50 @@ var Connection = class {
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.ta = ok.ping_ms ?? this.ta;
-    this.sa = 0;
-    this.K = void 0;
+    this.sa = ok.ping_ms ?? this.sa;
+    this.ra = 0;
+    this.J = void 0;
     this.status = "connected";
-    this.r.kc();
-    this.Eb(ok.now, this.Ua, 5);
-    this.E.tc(ok, anew);
-    this.E.status("connected");
+    this.r.jc();
+    this.Db(ok.now, this.Ta, 5);
+    this.D.sc(ok, anew);
+    this.D.status("connected");
   }
   /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
-  Eb(time, sentAt, more) {
+  Db(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    if (most - took > this.ra || most < this.ra || took < this.Va) {
-      this.Va = took;
-      this.ra = most - took / 2;
+    if (most - took > this.qa || most < this.qa || took < this.Ua) {
+      this.Ua = took;
+      this.qa = most - took / 2;
     }
-    if (more && this.Va > 250) this.Fb(more - 1);
+    if (more && this.Ua > 250) this.Eb(more - 1);
   }
-  Fb(more) {
+  Eb(more) {
     const sentAt = now();
     this.request({ do: "ping" }, { once: true }).then(
-      (ok) => this.Eb(ok.now, sentAt, more),
+      (ok) => this.Db(ok.now, sentAt, more),
       () => void 0
     );
   }
-  sc(e) {
+  rc(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
       this.r.p(() => true, sessionEnded);
-      this.E.uc(sessionEnded);
-      return this._a();
+      this.D.tc(sessionEnded);
+      return this.Za();
     }
-    const error = e.code === "unauthenticated" ? this.$.Y(e) : e;
-    if (!error) return this._a();
-    const mayBeBack = e.details.action === "call" && !resume && this.sa < 7;
+    const error = e.code === "unauthenticated" ? this._.X(e) : e;
+    if (!error) return this.Za();
+    const mayBeBack = e.details.action === "call" && !resume && this.ra < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  wa(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Xa) return;
+  va(code = 1006, reason = "") {
+    if (this.status === "closed" || this.Wa) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -598,57 +598,57 @@ var Connection = class {
   retry(e, atLeast = 0) {
     this.p();
     if (this.status === "closed") return;
-    const pause = this.sa++ ? Math.min(3300, 50 * 2 ** this.sa) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Ya());
-    this.wc(e);
+    const pause = this.ra++ ? Math.min(3300, 50 * 2 ** this.ra) * (0.5 + Math.random()) : Math.random() * 50;
+    this.after(Math.max(pause, atLeast), () => void this.Xa());
+    this.vc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  wc(e) {
-    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.K?.message;
-    this.K = e;
+  vc(e) {
+    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.J?.message;
+    this.J = e;
     if (this.status === "connected") this.status = "reconnecting";
     this.r.p((r) => r.once, unavailable(e.message));
-    if (isNew) this.E.status(this.status, e);
+    if (isNew) this.D.status(this.status, e);
   }
   p(code = givenUp) {
-    const { J: socket } = this;
-    this.J = void 0;
+    const { I: socket } = this;
+    this.I = void 0;
     this.ping = void 0;
     this.i?.abort();
-    clearTimeout(this.va);
+    clearTimeout(this.ua);
     socket?.close(code);
   }
-  _a() {
+  Za() {
     this.p();
-    void this.Ya();
+    void this.Xa();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get xc() {
+  get wc() {
     return !!this.i?.signal.aborted;
   }
   s() {
     const time = now();
-    const slept2 = time > this.Cb + answerTimeout;
-    this.Cb = time;
+    const slept2 = time > this.Bb + answerTimeout;
+    this.Bb = time;
     if (this.status !== "connected") return;
-    if (this.ping && time > this.ping.until || time - this.ua > 2 * this.ta + 1e3) return this.wa();
+    if (this.ping && time > this.ping.until || time - this.ta > 2 * this.sa + 1e3) return this.va();
     const late = time - answerTimeout;
-    if (slept2 || this.ua < late && this.r.nc(late)) this.wake();
+    if (slept2 || this.ta < late && this.r.mc(late)) this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  Z(f, ms) {
+  Y(f, ms) {
     const timer = setTimeout(() => {
-      this.Wa.delete(timer);
+      this.Va.delete(timer);
       f();
     }, ms);
-    this.Wa.add(timer);
+    this.Va.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Xa = true;
+    this.Wa = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this.Z(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this.Y(done, 1e3))]);
     }
     this.close();
   }
@@ -656,12 +656,12 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.Db);
-    this.Wa.forEach(clearTimeout);
+    clearInterval(this.Cb);
+    this.Va.forEach(clearTimeout);
     this.p(1e3);
-    this.K = error;
+    this.J = error;
     this.r.p(() => true, error ?? roomLeft);
-    this.E.status("closed", error);
+    this.D.status("closed", error);
   }
 };
 var closeCodes = {
@@ -676,18 +676,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    this.ba = /* @__PURE__ */ new Map();
+    this.aa = /* @__PURE__ */ new Map();
   }
   b(topic, f) {
-    const set = getOrMake(this.ba, topic, () => /* @__PURE__ */ new Set());
+    const set = getOrMake(this.aa, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.ba.get(topic) === set) this.ba.delete(topic);
+      if (!set.size && this.aa.get(topic) === set) this.aa.delete(topic);
     };
   }
   g(topic, ...args) {
-    for (const f of [...this.ba.get(topic) ?? []]) {
+    for (const f of [...this.aa.get(topic) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -704,59 +704,59 @@ var Lease = class {
   constructor(connection, changed, isDetached) {
     this.e = connection;
     this.t = changed;
-    this.Ac = isDetached;
+    this.zc = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
-    this.P = false;
+    this.O = false;
     this.grace = 15e3;
     this.until = 0;
-    this.xa = -Infinity;
-    this.$a = -Infinity;
-    this.ca = Infinity;
-    this.Q = /* @__PURE__ */ new Map();
+    this.wa = -Infinity;
+    this._a = -Infinity;
+    this.ba = Infinity;
+    this.P = /* @__PURE__ */ new Map();
     this.x = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
-  get ya() {
+  get xa() {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
-  get da() {
-    return this.P || now() >= this.until && !this.yc;
+  get ca() {
+    return this.O || now() >= this.until && !this.xc;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get yc() {
-    return this.$a <= this.xa && this.e.pc;
+  get xc() {
+    return this._a <= this.wa && this.e.oc;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  zc(sentAt) {
-    return now() - sentAt < this.ya / 2;
+  yc(sentAt) {
+    return now() - sentAt < this.xa / 2;
   }
-  za(name, probe2) {
-    this.Q.set(name, probe2);
+  ya(name, probe2) {
+    this.P.set(name, probe2);
     this.s();
   }
   p(name) {
-    if (this.Q.delete(name)) this.s();
+    if (this.P.delete(name)) this.s();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  ea(sentAt) {
-    if (this.x || sentAt <= this.xa || this.Ac()) return;
-    this.xa = sentAt;
-    this.until = Math.max(this.until, sentAt + this.ya);
-    this.ab(this.P && now() >= this.until);
+  da(sentAt) {
+    if (this.x || sentAt <= this.wa || this.zc()) return;
+    this.wa = sentAt;
+    this.until = Math.max(this.until, sentAt + this.xa);
+    this.$a(this.O && now() >= this.until);
     this.s();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  Bc(helloSentAt, grace = this.grace) {
+  Ac(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.P || !this.Q.size) this.ea(helloSentAt);
-    this.Gb();
+    if (!this.O || !this.P.size) this.da(helloSentAt);
+    this.Fb();
     this.s();
   }
-  Cc() {
+  Bc() {
     this.until = Math.min(this.until, now() + this.grace);
     this.s();
   }
@@ -765,43 +765,43 @@ var Lease = class {
     var _a;
     this[_a = "x"] || (this[_a] = forGood);
     this.until = 0;
-    this.ab(true);
+    this.$a(true);
     this.s();
   }
   /** Frames arrive on time even where timers do not. */
-  Za() {
-    if (now() >= this.ca) this.s();
+  Ya() {
+    if (now() >= this.ba) this.s();
   }
   s() {
     clearTimeout(this.z);
-    this.ca = Infinity;
-    if (this.x || !this.Q.size) return;
+    this.ba = Infinity;
+    if (this.x || !this.P.size) return;
     const time = now();
-    if (this.da) this.ab(true);
-    else if (time >= this.until) this.until = time + Math.min(2e3, this.ya);
-    const askAt = () => Math.max(this.$a, this.xa) + this.ya / 3;
-    if (time >= askAt()) this.Gb();
-    this.ca = Math.min(this.P ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
+    if (this.ca) this.$a(true);
+    else if (time >= this.until) this.until = time + Math.min(2e3, this.xa);
+    const askAt = () => Math.max(this._a, this.wa) + this.xa / 3;
+    if (time >= askAt()) this.Fb();
+    this.ba = Math.min(this.O ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
     clearTimeout(this.z);
-    if (this.ca < Infinity && !this.x) this.z = setTimeout(() => this.s(), this.ca - time);
+    if (this.ba < Infinity && !this.x) this.z = setTimeout(() => this.s(), this.ba - time);
   }
-  Gb() {
-    if (this.e.status !== "connected" || !this.Q.size) return;
-    const sentAt = this.$a = now();
-    for (const probe2 of this.Q.values()) {
+  Fb() {
+    if (this.e.status !== "connected" || !this.P.size) return;
+    const sentAt = this._a = now();
+    for (const probe2 of this.P.values()) {
       this.e.request(probe2.body, { once: true }).then(
         (ok) => {
           if ("valid" in ok && !ok.valid) probe2.invalid?.();
-          this.ea(sentAt);
+          this.da(sentAt);
         },
         // A peer may hold a key that it may not read. The servers decide that on their present state, too.
-        (e) => e.code === "forbidden" && this.ea(sentAt)
+        (e) => e.code === "forbidden" && this.da(sentAt)
       );
     }
   }
-  ab(lapsed) {
-    if (lapsed === this.P) return;
-    this.P = lapsed;
+  $a(lapsed) {
+    if (lapsed === this.O) return;
+    this.O = lapsed;
     this.t();
   }
 };
@@ -832,12 +832,12 @@ var Replica = class {
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
-    this.fa = /* @__PURE__ */ new Map();
+    this.ea = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.Hb = (a, b) => {
+    this.Gb = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -849,7 +849,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.fa, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.ea, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -858,21 +858,21 @@ var Replica = class {
       });
     }
   }
-  bb(e) {
+  ab(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.Dc(at, e);
+        return this.Cc(at, e);
       case "message":
-        return void (e.id && this.fa.set(e.topic, [...this.cb(e.topic), keptMessage(e)]));
+        return void (e.id && this.ea.set(e.topic, [...this.bb(e.topic), keptMessage(e)]));
       case "message_deleted":
-        return void this.fa.set(e.topic, this.cb(e.topic).filter((m) => m.id !== e.id));
+        return void this.ea.set(e.topic, this.bb(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.Ec(at, e);
+        return this.Dc(at, e);
       case "session":
-        this.fa.clear();
+        this.ea.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
         if (e.state === "left") this.peers.delete(e.peer.peer);
@@ -880,17 +880,17 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  Dc(at, e) {
+  Cc(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
     }
     this.entries.set(at, e);
   }
-  cb(topic) {
-    return this.fa.get(topic) ?? none;
+  bb(topic) {
+    return this.ea.get(topic) ?? none;
   }
-  Ec(at, e) {
+  Dc(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -906,17 +906,17 @@ var Assigned = class {
     this.y = own;
     this.name = name;
     this.value = copy(own, name);
-    this.A = copy(own, name);
+    this.before = copy(own, name);
   }
   /** The function is over: what it has changed counts, and what it still holds is cut off. */
-  B() {
+  A() {
     const own = copy(this.y, this.name);
-    const changed = !equal(own, this.A);
-    if (changed && !equal(this.value, this.A)) {
+    const changed = !equal(own, this.before);
+    if (changed && !equal(this.value, this.before)) {
       throw badRequest(`${this.name} was changed both in the draft and outside`);
     }
     this.value = changed ? own : copy(this.value, this.name);
-    this.y = this.A = 0;
+    this.y = this.before = 0;
   }
 };
 function refuseInexact(o, member) {
@@ -930,11 +930,11 @@ var Draft = class _Draft {
     /** What was assigned; `undefined` if the member was deleted. */
     this.f = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
-    this.ga = /* @__PURE__ */ new Map();
-    this.eb = /* @__PURE__ */ new Map();
+    this.fa = /* @__PURE__ */ new Map();
+    this.db = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    this.ha = false;
-    this.db = new Proxy(
+    this.ga = false;
+    this.cb = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -954,15 +954,15 @@ var Draft = class _Draft {
     if (this.f.has(k)) return this.f.get(k)?.value;
     if (!has(this.h, k)) {
       if (k in Object.prototype) return Object.prototype[k];
-      this.ha = true;
+      this.ga = true;
       return void 0;
     }
     const v = this.h[k];
-    if (isObject(v)) return getOrMake(this.ga, k, () => new _Draft(v)).db;
+    if (isObject(v)) return getOrMake(this.fa, k, () => new _Draft(v)).cb;
     refuseInexact(this.h, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.eb, k, () => {
+    return getOrMake(this.db, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -978,64 +978,64 @@ var Draft = class _Draft {
     if (has(this.h, k)) this.f.set(k, void 0);
     else {
       this.f.delete(k);
-      this.ha = true;
+      this.ga = true;
     }
     return true;
   }
   keys() {
     refuseInexact(this.h);
-    this.ha = true;
+    this.ga = true;
     const all = /* @__PURE__ */ new Set([...Object.keys(this.h), ...this.f.keys()]);
     return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  fb() {
+  eb() {
     const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.eb) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
+    for (const [k, { value }] of this.db) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
-  B() {
-    for (const part of [this.ga, this.eb, this.f]) part.forEach((v) => v?.B());
+  A() {
+    for (const part of [this.fa, this.db, this.f]) part.forEach((v) => v?.A());
   }
   get t() {
-    return this.fb().size > 0 || [...this.ga].some(([k, d]) => !this.f.has(k) && d.t);
+    return this.eb().size > 0 || [...this.fa].some(([k, d]) => !this.f.has(k) && d.t);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
     if (!this.t) return this.h;
     const result = { ...this.h };
-    for (const [k, d] of this.ga) put(result, k, d.value());
-    for (const [k, v] of this.fb()) {
+    for (const [k, d] of this.fa) put(result, k, d.value());
+    for (const [k, v] of this.eb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  Ib(patch, path, tested = false) {
+  Hb(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
-        patch.Aa = true;
-      else patch.Ba.push({ op: "test", path: path2, value });
+        patch.za = true;
+      else patch.Aa.push({ op: "test", path: path2, value });
     };
-    if (this.ha) {
+    if (this.ga) {
       test(path, this.h);
       tested = true;
     }
     for (const k of this.read) test(pointer(path, k), this.h[k]);
-    for (const [k, d] of this.ga) {
-      const { length } = patch.ia;
-      const size = () => patch.Ba.length + patch.ia.length + Number(patch.Aa);
+    for (const [k, d] of this.fa) {
+      const { length } = patch.ha;
+      const size = () => patch.Aa.length + patch.ha.length + Number(patch.za);
       const before2 = size();
-      d.Ib(patch, pointer(path, k), tested);
+      d.Hb(patch, pointer(path, k), tested);
       if (size() === before2) test(pointer(path, k), this.h[k]);
-      if (this.f.has(k)) patch.ia.length = length;
+      if (this.f.has(k)) patch.ha.length = length;
     }
-    for (const [k, v] of this.fb()) {
+    for (const [k, v] of this.eb()) {
       const at = pointer(path, k);
-      patch.ia.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
+      patch.ha.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
   }
 };
@@ -1059,19 +1059,19 @@ var KeyDraft = class {
     this.options = {};
     this.read = false;
     /** A function has read the key through the room, not through its draft. */
-    this.ja = false;
+    this.ia = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.Ca = false;
+    this.Ba = false;
   }
   /** The value before the transaction. */
-  get Jb() {
+  get Ib() {
     return this.entry ? this.entry.value : this.absent;
   }
   get() {
     var _a;
-    const { entry, Jb: old } = this;
+    const { entry, Ib: old } = this;
     if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "L"] ?? (this[_a] = new Draft(old))).db;
+      if (entry && isObject(old)) return (this[_a = "K"] ?? (this[_a] = new Draft(old))).cb;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
@@ -1080,8 +1080,8 @@ var KeyDraft = class {
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  Fc() {
-    if (this.entry && !this.f) this.Ca = true;
+  Ec() {
+    if (this.entry && !this.f) this.Ba = true;
     return this.exists;
   }
   set(value, options) {
@@ -1105,49 +1105,49 @@ var KeyDraft = class {
     this.value = void 0;
   }
   /** The function is over: see `Assigned`. */
-  B() {
-    this.L?.B();
-    this.value?.B();
+  A() {
+    this.K?.A();
+    this.value?.A();
   }
   get exists() {
-    return this.F() !== void 0;
+    return this.E() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  gb(peer, self = peer) {
+  fb(peer, self = peer) {
     this.read = true;
     const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get Kb() {
+  get Jb() {
     if (this.f) return false;
-    return this.L ? this.L.t : !!this.value && !equal(this.value.value, this.Jb);
+    return this.K ? this.K.t : !!this.value && !equal(this.value.value, this.Ib);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
-  F() {
-    if (this.L && !this.f) return this.L.value();
-    const value = this.f || this.Kb ? this.value?.value : this.entry?.value;
+  E() {
+    if (this.K && !this.f) return this.K.value();
+    const value = this.f || this.Jb ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  hb(ifs, then, peeks) {
-    const { entry, L: draft, options, fence, f: written, Kb: changedInPlace } = this;
+  gb(ifs, then, peeks) {
+    const { entry, K: draft, options, fence, f: written, Jb: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { Ba: [], ia: [], Aa: this.read || this.ja || !!draft?.ha };
-    draft?.Ib(patch, "", patch.Aa);
+    const patch = { Aa: [], ha: [], za: this.read || this.ia || !!draft?.ga };
+    draft?.Hb(patch, "", patch.za);
     if (!written && !changedInPlace) {
       if (this.read || draft) ifs.push({ ...this.l, ...unchanged });
-      else if (this.Ca && !this.ja) ifs.push({ ...this.l, exists: true });
-      else if (this.ja) (this.Ca ? ifs : peeks).push({ ...this.l, ...unchanged });
+      else if (this.Ba && !this.ia) ifs.push({ ...this.l, exists: true });
+      else if (this.ia) (this.Ba ? ifs : peeks).push({ ...this.l, ...unchanged });
       return;
     }
-    if (this.Ca) ifs.push({ ...this.l, exists: true });
+    if (this.Ba) ifs.push({ ...this.l, exists: true });
     const patches = !written && draft;
-    const depends = patch.Aa || !patches && patch.Ba.length;
+    const depends = patch.za || !patches && patch.Aa.length;
     const rest = { ...this.l, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.Ba, ...patch.ia], ...rest });
+      then.push({ do: "patch", ops: [...patch.Aa, ...patch.ha], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1173,50 +1173,50 @@ var _Transaction = class _Transaction {
     this.h = base;
     this.keys = /* @__PURE__ */ new Map();
     /** The keys that were used by the last function. */
-    this.M = /* @__PURE__ */ new Set();
+    this.L = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.Da = /* @__PURE__ */ new Map();
+    this.Ca = /* @__PURE__ */ new Map();
     /** The prefixes that the functions have deleted, each with its operation. */
-    this.Ea = /* @__PURE__ */ new Map();
+    this.Da = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
-    this.A = /* @__PURE__ */ new Map();
+    this.before = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.Gc = /* @__PURE__ */ new Map();
+    this.Fc = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.ib = false;
+    this.hb = false;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.M.has(id)) this.A.set(id, this.Fa(at));
-    this.M.add(id);
+    if (!this.L.has(id)) this.before.set(id, this.Ea(at));
+    this.L.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.entry(at), this.h.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  Fa(at) {
+  Ea(at) {
     const id = placeId(at);
-    return this.M.has(id) ? this.A.get(id) : this.Lb(at);
+    return this.L.has(id) ? this.before.get(id) : this.Kb(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  Lb(at) {
+  Kb(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.F() : this.h.entry(at)?.value;
+    return key ? key.E() : this.h.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  Mb(at) {
-    this.key(at).ja = true;
-    return freeze(this.Fa(at));
+  Lb(at) {
+    this.key(at).ia = true;
+    return freeze(this.Ea(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  Hc(at) {
+  Gc(at) {
     const entries = this.h.entriesUnder(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.Da.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.Ca.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
@@ -1225,28 +1225,28 @@ var _Transaction = class _Transaction {
     for (const { key } of this.h.entriesUnder(at)) this.key({ store: store2, key });
     for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.l).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.Ea.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.Da.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
-  R(call) {
-    this.M.clear();
-    this.A.clear();
+  Q(call) {
+    this.L.clear();
+    this.before.clear();
     _Transaction.q = true;
     try {
       const result = call(this);
-      for (const id of this.M) this.keys.get(id).B();
-      this.Ic();
+      for (const id of this.L) this.keys.get(id).A();
+      this.Hc();
       return result;
     } finally {
       _Transaction.q = false;
     }
   }
-  Ic() {
+  Hc() {
     var _a;
-    const { Gc: created } = this;
-    const made = [...this.M].filter((id) => this.A.get(id) === void 0).map((id) => this.keys.get(id));
+    const { Fc: created } = this;
+    const made = [...this.L].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "ib"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
+    this[_a = "hb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
     for (const { l: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
@@ -1254,7 +1254,7 @@ var _Transaction = class _Transaction {
     this.others.push(op);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  Jc() {
+  Ic() {
     const { h: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
@@ -1263,25 +1263,25 @@ var _Transaction = class _Transaction {
       entry: (at) => {
         const key = keys.get(placeId(at));
         if (!key) return base.entry(at);
-        const value = key.F();
+        const value = key.E();
         return value === void 0 ? void 0 : { value };
       }
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.Da.size + this.Ea.size;
+    return this.keys.size + this.others.length + this.Ca.size + this.Da.size;
   }
-  hb() {
-    const ifs = [...this.Da.values()];
-    const then = [...this.Ea.values()];
+  gb() {
+    const ifs = [...this.Ca.values()];
+    const then = [...this.Da.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.Da) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.Ca) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.hb(ownIfs, ops, ownPeeks);
+      k.gb(ownIfs, ops, ownPeeks);
       for (const op of ops) {
-        if (isUnder(this.Ea)) {
+        if (isUnder(this.Da)) {
           if (op.if) ownIfs.push({ ...k.l, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
@@ -1302,21 +1302,21 @@ var Transaction = _Transaction;
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.Nb = false;
+    this.Mb = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.Nb = true;
+    this.Mb = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.Nb || report(e));
+      setTimeout(() => answer.Mb || report(e));
     });
     return answer;
   }
@@ -1329,32 +1329,32 @@ var maxSplits = 10;
 var Writer = class {
   constructor(base, link) {
     this.h = base;
-    this.O = link;
+    this.N = link;
     this.waiting = [];
     /** They end together, when the last answer is there. */
-    this.Ga = [];
-    this.Ha = false;
-    this.N = false;
+    this.Fa = [];
+    this.Ga = false;
+    this.M = false;
     /** So many calls are sent one by one, because one of them was refused. */
+    this.R = 0;
     this.S = 0;
-    this.T = 0;
-    this.jb = 0;
-    this.Ob = [];
+    this.ib = 0;
+    this.Nb = [];
     this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get Pb() {
-    return this.N;
+  get Ob() {
+    return this.M;
   }
   /** Reports whether any write has no answer yet. */
-  get I() {
-    return this.N || this.waiting.length > 0;
+  get H() {
+    return this.M || this.waiting.length > 0;
   }
   get m() {
-    return this.Ga.flatMap((f) => f.kb);
+    return this.Fa.flatMap((f) => f.jb);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  Qb(place) {
+  Pb(place) {
     return this.j.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}, request) {
@@ -1363,102 +1363,102 @@ var Writer = class {
         const refused = Transaction.q ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.x;
         if (refused) return reject(refused);
         const call = {
-          R: run,
+          Q: run,
           request,
           optimistic,
-          ka: false,
+          ja: false,
           until: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.z = setTimeout(() => this.Kc(), deadline);
-        if (!this.I) this.jb = 0;
+        if (deadline < 2 ** 31) call.z = setTimeout(() => this.Jc(), deadline);
+        if (!this.H) this.ib = 0;
         this.waiting.push(call);
-        if (optimistic) this.lb(call);
-        if (!call.ka) this.V();
+        if (optimistic) this.kb(call);
+        if (!call.ja) this.U();
       },
-      (e) => this.O.n(e)
+      (e) => this.N.n(e)
     );
   }
-  R(tx, call) {
+  Q(tx, call) {
     this.q = tx;
     try {
-      return tx.R(call.R);
+      return tx.Q(call.Q);
     } finally {
       this.q = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  lb(call) {
+  kb(call) {
     try {
-      this.R(this.j, call);
+      this.Q(this.j, call);
     } catch (e) {
-      this.C([call], e);
-      return this.W();
+      this.B([call], e);
+      return this.V();
     }
-    this.O.t(this.j.M);
+    this.N.t(this.j.L);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
-  W() {
+  V() {
     const before2 = this.j;
-    this.j = this.Rb([...this.m, ...this.waiting].filter((c) => c.optimistic)).tx;
-    this.O.t(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
+    this.j = this.Qb([...this.m, ...this.waiting].filter((c) => c.optimistic)).tx;
+    this.N.t(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  Rb(calls, enough = Infinity, base = this.h) {
+  Qb(calls, enough = Infinity, base = this.h) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       try {
-        const splits = enough < Infinity && this.jb < maxSplits;
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.ib))
-          results.push(this.R(tx, calls[results.length]));
+        const splits = enough < Infinity && this.ib < maxSplits;
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.hb))
+          results.push(this.Q(tx, calls[results.length]));
         calls.length = results.length;
-        if (!splits || !tx.ib || calls.length < 2) return { tx, results };
-        this.jb++;
+        if (!splits || !tx.hb || calls.length < 2) return { tx, results };
+        this.ib++;
         calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
-        if (!this.m.includes(bad)) this.C([bad], e);
+        if (!this.m.includes(bad)) this.B([bad], e);
       }
     }
   }
   /** Sends what waits, if nothing is under way. */
-  V() {
-    if (!this.O.Sb() || !this.waiting.length) return;
-    if (this.Ha) return queueMicrotask(() => this.mb(this.Ha));
-    if (this.N || this.U) return;
-    this.N = true;
-    queueMicrotask(() => this.Ga.length || this.Tb());
+  U() {
+    if (!this.N.Rb() || !this.waiting.length) return;
+    if (this.Ga) return queueMicrotask(() => this.lb(this.Ga));
+    if (this.M || this.T) return;
+    this.M = true;
+    queueMicrotask(() => this.Fa.length || this.Sb());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  mb(on) {
-    this.Ha = on;
-    while (on && this.O.Sb() && this.waiting.length) void this.Tb();
-    this.Ia();
-    this.V();
+  lb(on) {
+    this.Ga = on;
+    while (on && this.N.Rb() && this.waiting.length) void this.Sb();
+    this.Ha();
+    this.U();
   }
-  async Tb() {
-    const { Ga: flights } = this;
-    const base = flights[flights.length - 1]?.tx.Jc();
-    let calls = this.waiting.slice(0, this.S > flights.length ? 1 : void 0);
+  async Sb() {
+    const { Fa: flights } = this;
+    const base = flights[flights.length - 1]?.tx.Ic();
+    let calls = this.waiting.slice(0, this.R > flights.length ? 1 : void 0);
     const requestAt = calls.findIndex((c) => c.request);
     if (requestAt >= 0) calls.length = requestAt || 1;
     let body;
     let flight;
     for (; ; ) {
-      flight = { kb: calls, ...this.Rb(calls, maxOperations, base) };
-      body = flight.tx.hb();
+      flight = { jb: calls, ...this.Qb(calls, maxOperations, base) };
+      body = flight.tx.gb();
       if (calls.length < 2 || flight.tx.size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
       calls = calls.slice(0, calls.length >> 1);
     }
-    this.N = true;
+    this.M = true;
     flights.push(flight);
     const sent = new Set(calls);
     this.waiting = this.waiting.filter((c) => !sent.has(c));
@@ -1468,105 +1468,105 @@ var Writer = class {
         const writesTooMuch = body.then.length > maxConditions;
         if (writesTooMuch || (body.if ?? []).length > maxConditions)
           throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most ${maxConditions} keys`);
-        const answer = await this.O.send({ do: "txn", ...body });
+        const answer = await this.N.send({ do: "txn", ...body });
         if (answer.applied === false)
           throw new ConclaveError("conflict", "others have changed what this write depends on");
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.nb = true;
-    if (flights.every((f) => f.nb)) this.Lc();
+    flight.mb = true;
+    if (flights.every((f) => f.mb)) this.Kc();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  Lc() {
-    const flights = this.Ga.splice(0);
-    for (const { kb: calls, results } of flights.filter((f) => !f.error)) {
-      this.T = 0;
-      this.S = Math.max(0, this.S - 1);
-      for (const [i, c] of calls.entries()) this.B(c, () => c.resolve(results[i]));
+  Kc() {
+    const flights = this.Fa.splice(0);
+    for (const { jb: calls, results } of flights.filter((f) => !f.error)) {
+      this.S = 0;
+      this.R = Math.max(0, this.R - 1);
+      for (const [i, c] of calls.entries()) this.A(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
-    for (const { kb: calls, error } of flights.reverse()) {
-      if (error && overtaken) this.C(calls, error);
-      else if (error) this.Y(calls, error);
+    for (const { jb: calls, error } of flights.reverse()) {
+      if (error && overtaken) this.B(calls, error);
+      else if (error) this.X(calls, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
-    this.N = false;
-    this.O.nb();
-    this.V();
-    this.Ia();
+    this.M = false;
+    this.N.mb();
+    this.U();
+    this.Ha();
   }
-  Y(calls, e) {
-    const open = calls.filter((c) => !c.ka);
-    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.T < 3) {
+  X(calls, e) {
+    const open = calls.filter((c) => !c.ja);
+    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.S < 3) {
       this.waiting.unshift(...open);
-      this.T++;
+      this.S++;
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.T > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.T) : 0;
+      const more = this.S > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.S) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.U);
-      this.U = setTimeout(() => {
-        this.U = void 0;
-        this.V();
+      clearTimeout(this.T);
+      this.T = setTimeout(() => {
+        this.T = void 0;
+        this.U();
       }, wait + more);
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
-      this.S = open.length;
+      this.R = open.length;
     } else {
-      this.S = Math.max(0, this.S - 1);
-      this.C(open, e);
+      this.R = Math.max(0, this.R - 1);
+      this.B(open, e);
     }
   }
-  B(call, how) {
-    if (call.ka) return;
-    call.ka = true;
+  A(call, how) {
+    if (call.ja) return;
+    call.ja = true;
     clearTimeout(call.z);
     how();
   }
-  C(calls, e) {
-    for (const c of calls) this.B(c, () => c.reject(e));
-    this.waiting = this.waiting.filter((c) => !c.ka);
-    this.Ia();
+  B(calls, e) {
+    for (const c of calls) this.A(c, () => c.reject(e));
+    this.waiting = this.waiting.filter((c) => !c.ja);
+    this.Ha();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  Kc() {
+  Jc() {
     const due = (c) => performance.now() + 5 >= c.until;
-    this.C(
+    this.B(
       this.m.filter(due),
       new ConclaveError("unknown_outcome", "no server has answered in time; the write may be applied", "unknown")
     );
     const waiting = this.waiting.filter(due);
     if (!waiting.length) return;
-    this.C(
+    this.B(
       waiting,
-      this.T > 3 ? new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe") : new ConclaveError("unavailable", "no server has answered in time; the write was not sent", "safe")
+      this.S > 3 ? new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe") : new ConclaveError("unavailable", "no server has answered in time; the write was not sent", "safe")
     );
-    this.W();
+    this.V();
   }
   /** Rejects the writes that were not sent. */
   p(e) {
-    this.C(this.waiting, e);
-    this.W();
+    this.B(this.waiting, e);
+    this.V();
   }
   /** Rejects everything that has no answer, also in the future. */
   end(e) {
     this.x = e;
-    clearTimeout(this.U);
-    this.U = void 0;
-    this.C(this.m, e.code === "session_ended" ? e : mayBeApplied(e));
-    this.C(this.waiting, e);
-    this.W();
+    clearTimeout(this.T);
+    this.T = void 0;
+    this.B(this.m, e.code === "session_ended" ? e : mayBeApplied(e));
+    this.B(this.waiting, e);
+    this.V();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  Mc() {
+  Lc() {
     return new Promise((done) => {
-      this.Ob.push(done);
-      this.Ia();
+      this.Nb.push(done);
+      this.Ha();
     });
   }
-  Ia() {
-    if ((this.Ha || !this.N) && !this.waiting.length) this.Ob.splice(0).forEach((done) => done());
+  Ha() {
+    if ((this.Ga || !this.M) && !this.waiting.length) this.Nb.splice(0).forEach((done) => done());
   }
 };
 
@@ -1580,50 +1580,50 @@ var Core = class extends Emitter {
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this.Ja = /* @__PURE__ */ new Map();
+    this.Ia = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.Ka = 0;
+    this.Ja = 0;
     /** What the unanswered writes show. */
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
-    this.la = /* @__PURE__ */ new Map();
-    this.Ub = 0;
+    this.ka = /* @__PURE__ */ new Map();
+    this.Tb = 0;
     /** Frames that wait for the answer of the transaction under way. */
-    this.ma = [];
-    this.La = false;
+    this.la = [];
+    this.Ka = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    this.G = false;
+    this.F = false;
     this.detail = {};
     this.d = new Writer(this, {
       send: async (body) => {
         try {
           const sentAt = now();
           const ok = await this.e.request(body);
-          this.k.ea(sentAt);
+          this.k.da(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
-          throw lists ? this.Vb(e, "prefix_conditions") : e;
+          throw lists ? this.Ub(e, "prefix_conditions") : e;
         } finally {
-          if (!this.G) {
+          if (!this.F) {
             await new Promise((done) => {
               const stop = this.b("complete", () => done(stop()));
             });
           }
         }
       },
-      Sb: () => this.e?.status === "connected" && this.G,
+      Rb: () => this.e?.status === "connected" && this.F,
       n: (e) => this.n(e),
       t: (places) => this.update(() => {
-        for (const p of places) this.lb(p);
+        for (const p of places) this.kb(p);
       }),
-      nb: () => this.update(() => {
-        this.La = false;
-        this.Wb();
-        this.d.W();
+      mb: () => this.update(() => {
+        this.Ka = false;
+        this.Vb();
+        this.d.V();
       })
     });
     this.e = new Connection(options, this);
@@ -1645,38 +1645,38 @@ var Core = class extends Emitter {
     return this.j.has(place) ? this.j.get(place) : this.c.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  Xb(peer) {
+  Wb(peer) {
     const self = this.c.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  lb(place) {
-    this.pb(place);
-    const written = this.d.Qb(place);
-    if (written) this.j.set(place, written.F());
+  kb(place) {
+    this.ob(place);
+    const written = this.d.Pb(place);
+    if (written) this.j.set(place, written.E());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  pb(place) {
-    if (!this.la.has(place)) this.la.set(place, [this.value(place), this.c.entries.get(place)]);
-    this.Yb(place);
+  ob(place) {
+    if (!this.ka.has(place)) this.ka.set(place, [this.value(place), this.c.entries.get(place)]);
+    this.Xb(place);
   }
-  Yb(place) {
+  Xb(place) {
     const store2 = storeOf(place);
-    this.Ja.set(store2, (this.Ja.get(store2) ?? 0) + 1);
+    this.Ia.set(store2, (this.Ia.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.Ub++;
+    this.Tb++;
     try {
       change();
     } finally {
-      if (!--this.Ub) this.Nc();
+      if (!--this.Tb) this.Mc();
     }
   }
-  Nc() {
+  Mc() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
-    for (const [place, [old, entry]] of this.la) {
+    for (const [place, [old, entry]] of this.ka) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       if (value !== fresh) {
@@ -1686,10 +1686,10 @@ var Core = class extends Emitter {
       freeze(value);
       if (value !== old) changed.push(place);
       else if (entry?.rev !== this.c.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Yb(place);
+      this.Xb(place);
     }
-    const touched = [...this.la.keys()];
-    this.la.clear();
+    const touched = [...this.ka.keys()];
+    this.ka.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of changed) this.g(`key ${p}`);
     for (const p of touched) this.g(`entry ${p}`);
@@ -1697,70 +1697,70 @@ var Core = class extends Emitter {
     for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Zb(what) {
+  Yb(what) {
     if (this.e.status !== "connected") return Promise.resolve();
     let stop;
     const disconnected = new Promise((done) => stop = this.b("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  Vb(e, feature) {
-    return e.code === "bad_request" && !this.features.includes(feature) ? this.Ma(feature) : e;
+  Ub(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this.La(feature) : e;
   }
   /** The error for a feature that the node lacks. */
-  Ma(feature) {
+  La(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   n(e) {
-    if (this.ba.has("error")) this.g("error", e);
+    if (this.aa.has("error")) this.g("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.G ? this.ob : void 0;
+    return this.F ? this.nb : void 0;
   }
-  tc(ok, anew) {
+  sc(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.Ka++;
+    this.Ja++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.n(this.Ma("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.n(this.La("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.n(this.Ma("lasting, grace and linger"));
+      this.n(this.La("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.g("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.G = false;
-      this.ma.push({ reset: "reconnected" });
+      this.F = false;
+      this.la.push({ reset: "reconnected" });
     }
-    this.La = this.d.Pb;
-    this.k.Bc(this.e.Ua, ok.grace_ms);
+    this.Ka = this.d.Ob;
+    this.k.Ac(this.e.Ta, ok.grace_ms);
   }
-  Za() {
-    this.k.Za();
+  Ya() {
+    this.k.Ya();
   }
-  uc(e) {
+  tc(e) {
     this.detail.newSession = true;
     this.k.end();
     this.d.p(e);
-    this.G = false;
-    this.ma = [];
-    this.La = false;
+    this.F = false;
+    this.la = [];
+    this.Ka = false;
   }
   status(status, error) {
     if (status === "closed" || !this.e.resume?.peer) this.k.end(status === "closed");
-    else if (status === "reconnecting") this.k.Cc();
+    else if (status === "reconnecting") this.k.Bc();
     if (status === "closed") this.d.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.g("status", status, { ...detail, ...error && { error } });
-    this.d.V();
+    this.d.U();
   }
-  qc(frame) {
+  pc(frame) {
     if (frame.tally) return this.g("tally", frame);
     if (frame.peer_count !== void 0) {
       if (frame.peer_count === null && this.peerCount !== null)
@@ -1769,35 +1769,35 @@ var Core = class extends Emitter {
       return this.g("peers");
     }
     for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
-    this.ma.push(frame);
-    if (frame.reset) this.G = false;
+    this.la.push(frame);
+    if (frame.reset) this.F = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.ob = frame.rev;
-      if (frame.snapshot) this.G = true;
+      this.nb = frame.rev;
+      if (frame.snapshot) this.F = true;
     }
-    this.update(() => this.Wb());
-    if (frame.snapshot && this.G) {
+    this.update(() => this.Vb());
+    if (frame.snapshot && this.F) {
       this.g("complete");
-      this.d.V();
+      this.d.U();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  Oc(frame) {
-    if (!this.d.Pb) return false;
-    return this.La || this.watch._b || // somebody else's later write may stand for this client's
+  Nc(frame) {
+    if (!this.d.Ob) return false;
+    return this.Ka || this.watch.Zb || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  Wb() {
+  Vb() {
     let frame;
     let below = false;
-    while ((frame = this.ma[0]) && !this.Oc(frame)) {
-      this.ma.shift();
-      below = this.bb(frame) || below;
+    while ((frame = this.la[0]) && !this.Nc(frame)) {
+      this.la.shift();
+      below = this.ab(frame) || below;
     }
-    if (below) this.d.W();
+    if (below) this.d.V();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  bb(frame) {
+  ab(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -1805,9 +1805,9 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.c.entries.keys(), ...next.entries.keys()]) this.pb(at);
+      for (const at of [...this.c.entries.keys(), ...next.entries.keys()]) this.ob(at);
       this.c = next;
-      this.Ka++;
+      this.Ja++;
       this.g("replaced", frame.rev);
       this.g("peers");
       this.g("locks");
@@ -1823,11 +1823,11 @@ var Core = class extends Emitter {
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
         before2 = this.c.entries.get(at);
-        this.pb(at);
-        below || (below = !!this.d.Qb(at));
+        this.ob(at);
+        below || (below = !!this.d.Pb(at));
       }
-      if (e.type === "peer") this.Ka++;
-      this.c.bb(e);
+      if (e.type === "peer") this.Ja++;
+      this.c.ab(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
@@ -1858,53 +1858,53 @@ var longest2 = 24 * 60 * 60 * 1e3;
 var Locks = class {
   constructor(core) {
     this.a = core;
+    this.ma = /* @__PURE__ */ new Map();
     this.na = /* @__PURE__ */ new Map();
-    this.oa = /* @__PURE__ */ new Map();
-    core.b("locks lost", () => this.$b(notInRoom));
+    core.b("locks lost", () => this._b(notInRoom));
     core.b("lease", () => {
       const { status } = core.e;
-      if (core.k.da) this.$b(status === "closed" || core.d.x ? notInRoom : unconfirmed);
+      if (core.k.ca) this._b(status === "closed" || core.d.x ? notInRoom : unconfirmed);
     });
     core.b("lock received", (e) => {
-      const held = this.oa.get(placeId(e));
+      const held = this.na.get(placeId(e));
       if (e.state !== "acquired" && e.state !== "queue" && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
     core.b("replaced", (rev) => {
-      for (const [place, held] of this.oa) {
-        if (held.visible && held.fence <= rev && !this.ac(place, held.fence)) held.lose(gone);
+      for (const [place, held] of this.na) {
+        if (held.visible && held.fence <= rev && !this.$b(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.c.locks.keys()) this.qb(place);
+      for (const place of core.c.locks.keys()) this.pb(place);
     });
-    core.b("locks", (e) => e && this.qb(placeId(e)));
+    core.b("locks", (e) => e && this.pb(placeId(e)));
   }
-  ac(place, fence) {
+  $b(place, fence) {
     return !!this.a.c.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  $b(why) {
-    for (const h of this.oa.values()) h.lose(why);
+  _b(why) {
+    for (const h of this.na.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  qb(place) {
+  pb(place) {
     const { c: replica, self } = this.a;
-    const stray = !this.na.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.bc(place, this.release(place, stray.fence));
+    const stray = !this.ma.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    if (stray) void this.ac(place, this.release(place, stray.fence));
   }
-  async bc(place, turn) {
-    this.na.set(place, turn);
+  async ac(place, turn) {
+    this.ma.set(place, turn);
     await turn;
-    if (this.na.get(place) === turn) this.na.delete(place);
+    if (this.ma.get(place) === turn) this.ma.delete(place);
   }
   release(place, fence) {
     const [store2, key] = place.split("\0");
     return this.a.d.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
   }
-  async Pc(at, work, { wait = longest2, signal }) {
+  async Oc(at, work, { wait = longest2, signal }) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.na.get(place);
+    const before2 = this.ma.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.bc(
+    const turnOver = this.ac(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -1919,7 +1919,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) await Promise.race([before2, aborted]);
       clearTimeout(timer);
-      if (writer.I && !signal?.aborted) {
+      if (writer.H && !signal?.aborted) {
         await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
       }
       const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
@@ -1930,13 +1930,13 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.qb(place));
+      void turnOver.then(() => this.pb(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.za(at, grant, stop, work, release);
+    return this.ya(at, grant, stop, work, release);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
@@ -1947,8 +1947,8 @@ var Locks = class {
     let unsure = false;
     const waiting = () => unsure = true;
     const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
-    unsure || (unsure = !this.ac(placeId(at), fence));
-    while (unsure || !lease.zc(sentAt)) {
+    unsure || (unsure = !this.$b(placeId(at), fence));
+    while (unsure || !lease.yc(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
       try {
@@ -1959,17 +1959,17 @@ var Locks = class {
       }
       unsure = false;
     }
-    lease.ea(sentAt);
+    lease.da(sentAt);
     return { fence, visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async za(at, grant, stop, work, endTurn) {
+  async ya(at, grant, stop, work, endTurn) {
     const { a: core } = this;
     const { fence } = grant;
     const place = placeId(at);
     let released;
     const release = () => {
-      this.oa.delete(place);
+      this.na.delete(place);
       core.k.p(place);
       return released ?? (released = this.release(place, fence));
     };
@@ -1980,16 +1980,16 @@ var Locks = class {
       stop.abort(reason);
       void release();
     };
-    this.oa.set(place, { ...grant, lose });
+    this.na.set(place, { ...grant, lose });
     core.fences.set(place, fence);
-    core.k.za(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
-    if (core.k.da) lose(unconfirmed);
+    core.k.ya(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
+    if (core.k.ca) lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       return await work({ fence, signal: stop.signal });
     } finally {
       core.fences.delete(place);
-      await core.Zb(release().then(endTurn));
+      await core.Yb(release().then(endTurn));
     }
   }
 };
@@ -2062,24 +2062,24 @@ function watchPage(room, core, self) {
     if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.x);
   };
   const hide = () => {
-    writer.mb(true);
+    writer.lb(true);
     save();
   };
   const back = () => {
-    writer.mb(false);
+    writer.lb(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.Bb = false;
+    if (e.effectiveDirective === "connect-src") connection.Ab = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.vc, { signal });
+  addEventListener("offline", connection.uc, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2095,11 +2095,11 @@ var Presence = class {
   constructor(core) {
     this.a = core;
     this.values = /* @__PURE__ */ new Map();
-    this.H = -Infinity;
+    this.G = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
-    this.pa = [];
+    this.oa = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.Na = false;
+    this.Ma = false;
     core.b(`message ${presenceTopic}`, (data, { peer }) => {
       if (!peer || !core.c.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
@@ -2126,7 +2126,7 @@ var Presence = class {
     return this.list ?? (this.list = this.j());
   }
   j() {
-    return new Map([...this.values].filter(([peer]) => this.a.Xb(this.a.c.peers.get(peer))));
+    return new Map([...this.values].filter(([peer]) => this.a.Wb(this.a.c.peers.get(peer))));
   }
   t() {
     this.list = void 0;
@@ -2139,35 +2139,35 @@ var Presence = class {
     this.send("all");
   }
   retry() {
-    if (this.Na) this.send("all");
+    if (this.Ma) this.send("all");
   }
-  send(to, pause = this.H + interval - now()) {
+  send(to, pause = this.G + interval - now()) {
     var _a;
     if (this.y === void 0 || this.a.e.status !== "connected") return;
-    this.pa = to === "all" || this.pa === "all" ? "all" : [...this.pa, ...to];
-    this[_a = "z"] ?? (this[_a] = setTimeout(() => this.X(), Math.max(0, pause)));
+    this.oa = to === "all" || this.oa === "all" ? "all" : [...this.oa, ...to];
+    this[_a = "z"] ?? (this[_a] = setTimeout(() => this.W(), Math.max(0, pause)));
   }
-  X() {
-    const { pa: audience, a: core } = this;
+  W() {
+    const { oa: audience, a: core } = this;
     this.stop();
-    this.H = now();
+    this.G = now();
     const to = audience === "all" ? void 0 : { peers: audience };
     const body = { do: "send", topic: presenceTopic, data: this.y, to, ephemeral: true };
     core.e.request(body, { once: true }).then(
-      () => this.Na = false,
+      () => this.Ma = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
         if (core.e.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.Na) core.n(e);
-        this[_a = "Na"] || (this[_a] = e.code === "forbidden");
+        if (e.code !== "forbidden" || !this.Ma) core.n(e);
+        this[_a = "Ma"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
   stop() {
     clearTimeout(this.z);
     this.z = void 0;
-    this.pa = [];
+    this.oa = [];
   }
 };
 
@@ -2179,15 +2179,15 @@ var Claim = class {
     this.a = core;
     this.at = at;
     this.i = attempt;
-    this.rb = free;
-    this.cc = false;
+    this.qb = free;
+    this.bc = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.dc(this.a.entry(this.at));
+      const holder = this.cc(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
-      const now2 = mine && this.a.k.da ? free : { mine, holder };
-      if (!equal(now2, this.rb)) this.rb = now2;
-      return this.rb;
+      const now2 = mine && this.a.k.ca ? free : { mine, holder };
+      if (!equal(now2, this.qb)) this.qb = now2;
+      return this.qb;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
@@ -2199,26 +2199,26 @@ var Claim = class {
       const taken = await this.w((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.gb(self.peer);
-        const holder = this.dc(key.entry);
+        const mine = key.fb(self.peer);
+        const holder = this.cc(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
-        else if (!mine) key.set(key.exists ? key.F() : self.user ?? true, { bind: true });
+        else if (!mine) key.set(key.exists ? key.E() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       });
-      const lost = taken.mine && (this.a.k.da || taken.holder?.peer !== this.a.self);
+      const lost = taken.mine && (this.a.k.ca || taken.holder?.peer !== this.a.self);
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
     this.release = () => this.w((key) => {
-      if (key.gb(this.a.self)) key.delete();
+      if (key.fb(this.a.self)) key.delete();
     });
     /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
     this.subscribe = (listener) => {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.Qc();
+        this.Pc();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
@@ -2231,7 +2231,7 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.k.za(name, { body: { do: "locks", ...at } });
+      if (core.self && core.entry(at)?.bound_to === core.self) core.k.ya(name, { body: { do: "locks", ...at } });
       else core.k.p(name);
     };
     core.b(`entry ${placeId(at)}`, follow);
@@ -2247,12 +2247,12 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  Qc() {
-    if (this.cc || !this.self) return;
-    this.cc = true;
+  Pc() {
+    if (this.bc || !this.self) return;
+    this.bc = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.w((key) => key.gb(holder.peer, this.a.self) && key.set(key.F(), { bind: true }));
+    void this.w((key) => key.fb(holder.peer, this.a.self) && key.set(key.E(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   w(run) {
@@ -2262,7 +2262,7 @@ var Claim = class {
   get self() {
     return this.a.c.peers.get(this.a.self ?? "");
   }
-  dc(entry) {
+  cc(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
@@ -2322,7 +2322,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.sb(draft.l);
+    core.watch.rb(draft.l);
     return draft;
   };
   const under = (prefix) => {
@@ -2331,7 +2331,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.Hc(under(prefix));
+    tx.Gc(under(prefix));
     return freeze(list(prefix));
   };
   const state = new Proxy(
@@ -2355,7 +2355,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       ownKeys: () => [.../* @__PURE__ */ new Set([...Object.keys(defaults), ...entries("").map((item2) => item2.key)])],
       getOwnPropertyDescriptor: (_, k) => {
         const draft = toRead(k);
-        draft.ja = true;
+        draft.ia = true;
         const field = { get: () => draft.get(), enumerable: true, configurable: true };
         return draft.exists || has(defaults, k) ? field : void 0;
       }
@@ -2385,17 +2385,17 @@ var Store = class {
     this.locks = locks;
     this.u = storeName;
     this.defaults = defaults;
-    this.tb = /* @__PURE__ */ new Map();
-    this.Rc = /* @__PURE__ */ new Map();
+    this.sb = /* @__PURE__ */ new Map();
+    this.Qc = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.sb(placeOf(this.u, key));
+    return this.a.watch.rb(placeOf(this.u, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
     const { q: running } = this.a.d;
-    const value = running ? running.Mb(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const value = running ? running.Lb(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2417,12 +2417,12 @@ var Store = class {
    */
   getState() {
     const { q: running } = this.a.d;
-    const version = this.a.Ja.get(this.u) ?? 0;
+    const version = this.a.Ia.get(this.u) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.ec(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.dc(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2439,10 +2439,10 @@ var Store = class {
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
     if (this.a.d.q) {
-      return this.list(prefix).map((item2) => this.ec(item2, "value", item2.key));
+      return this.list(prefix).map((item2) => this.dc(item2, "value", item2.key));
     }
-    const version = this.a.Ja.get(this.u) ?? 0;
-    const old = this.tb.get(prefix);
+    const version = this.a.Ia.get(this.u) ?? 0;
+    const old = this.sb.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2450,31 +2450,31 @@ var Store = class {
       return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.tb.set(prefix, { version, items: same ? old.items : items });
+    this.sb.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
     const { a: core, u: store2 } = this;
-    core.watch.sb({ store: store2, key: `${prefix}*` });
-    const { entries, Hb: byAge } = core.c;
+    core.watch.rb({ store: store2, key: `${prefix}*` });
+    const { entries, Gb: byAge } = core.c;
     const { q: running } = core.d;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.Lb({ store: store2, key }) : running?.Fa({ store: store2, key });
+      const pending = withOwnWrites ? running?.Kb({ store: store2, key }) : running?.Ea({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  ec(holder, field, key) {
+  dc(holder, field, key) {
     const { d: writer } = this.a;
     const tx = writer.q;
     const at = { store: this.u, key };
-    const value = tx.Fa(at);
+    const value = tx.Ea(at);
     const get = () => {
-      if (writer.q === tx) tx.Mb(at);
+      if (writer.q === tx) tx.Lb(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2482,7 +2482,7 @@ var Store = class {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.fc(`key ${place}`, () => listener(this.get(key)));
+    return this.ec(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2490,8 +2490,8 @@ var Store = class {
    */
   subscribeAll(listener) {
     const stops = [
-      this.fc(`store ${this.u}`, listener),
-      this.a.b(`metadata ${this.u}`, () => this.tb.size && listener())
+      this.ec(`store ${this.u}`, listener),
+      this.a.b(`metadata ${this.u}`, () => this.sb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -2507,7 +2507,7 @@ var Store = class {
   onTally(prefix, listener) {
     return watchTally(this.a, this.u, prefix, listener);
   }
-  fc(topic, listener) {
+  ec(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
@@ -2526,7 +2526,7 @@ var Store = class {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const taken = await this.w(key, (tx) => options.absent && tx.Fc() || tx.set(own, options), options);
+      const taken = await this.w(key, (tx) => options.absent && tx.Ec() || tx.set(own, options), options);
       if (taken) throw keyExists(key);
     });
   }
@@ -2544,12 +2544,12 @@ var Store = class {
       key,
       (tx) => {
         this.at(key);
-        const before2 = tx.F();
+        const before2 = tx.E();
         const old = tx.get();
         const returned = refusePromise(change(old));
         if (returned === DELETE) return tx.delete(true);
         if (returned === void 0 || returned === old) return;
-        if (!equal(before2, tx.F()))
+        if (!equal(before2, tx.E()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (old != null && returned !== null && kind(old) !== kind(returned)) {
           throw badRequest(
@@ -2593,7 +2593,7 @@ var Store = class {
   }
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
-    return getOrMake(this.Rc, key, () => new Claim(this.a, this.at(key), (make) => this.i(make)));
+    return getOrMake(this.Qc, key, () => new Claim(this.a, this.at(key), (make) => this.i(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. Nobody else can write the key meanwhile. The
@@ -2601,7 +2601,7 @@ var Store = class {
    * itself.
    */
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Pc(this.at(key), work, options));
+    return this.i(() => this.locks.Oc(this.at(key), work, options));
   }
   /** Who holds the lock of a key, and how many wait. */
   lockOf(key) {
@@ -2618,8 +2618,8 @@ function refusePromise(returned) {
 var matches = (patterns, name) => patterns?.some((p) => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
 var Watch = class {
   constructor(options = {}) {
-    this.Oa = copy(options, "watch");
-    const { keys, stores, topics, peers, locks, interval: interval2, ...unknown } = this.Oa;
+    this.Na = copy(options, "watch");
+    const { keys, stores, topics, peers, locks, interval: interval2, ...unknown } = this.Na;
     const lists = [keys ?? [], topics ?? [], ...Object.values(stores ?? {})];
     const valid = lists.every(Array.isArray) && (peers ?? "count") === "count" && (locks ?? "own") === "own";
     if (!valid || Object.keys(unknown).length) {
@@ -2631,8 +2631,8 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.ub = patterns;
-    this._b = !!interval2;
+    this.tb = patterns;
+    this.Zb = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
@@ -2643,21 +2643,21 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  sb(at) {
-    if (!this.ub || matches(this.ub[at.store], at.key)) return at;
+  rb(at) {
+    if (!this.tb || matches(this.tb[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  Pa(topic) {
-    if (!matches(this.Oa.topics ?? ["*"], topic))
+  Oa(topic) {
+    if (!matches(this.Na.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  gc() {
-    if (this.Oa.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  fc() {
+    if (this.Na.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Sc() {
-    this.gc();
-    this.Pa(presenceTopic);
+  Rc() {
+    this.fc();
+    this.Oa(presenceTopic);
   }
 };
 
@@ -2696,15 +2696,15 @@ var Room = class extends Store {
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
     this.y = self;
-    this.yb = copy({ name: options.name, ref, data });
-    this.wb = new Presence(core);
+    this.xb = copy({ name: options.name, ref, data });
+    this.vb = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
       core.b("complete", () => resolve(this));
       core.b("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.xb = watchPage(name, core, self);
-    core.b("self differs", () => this.hc({ name: "", data: null, ...this.yb }).catch(() => void 0));
+    this.wb = watchPage(name, core, self);
+    core.b("self differs", () => this.gc({ name: "", data: null, ...this.xb }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
@@ -2712,7 +2712,7 @@ var Room = class extends Store {
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.e.K;
+    return this.a.e.J;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
@@ -2720,11 +2720,11 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.ob ?? 0;
+    return this.a.nb ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.e.ra);
+    return Math.round(now() + this.a.e.qa);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
@@ -2744,24 +2744,24 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.ic().peers;
+    return this.hc().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.gc();
-    return this.ic().others;
+    this.a.watch.fc();
+    return this.hc().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
     return this.a.peerCount ?? this.a.c.peers.size;
   }
-  ic() {
-    const { Ka: version, c: replica } = this.a;
-    if (this.vb?.version !== version) {
+  hc() {
+    const { Ja: version, c: replica } = this.a;
+    if (this.ub?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.vb = { version, peers, others: peers.filter((p) => this.a.Xb(p)) };
+      this.ub = { version, peers, others: peers.filter((p) => this.a.Wb(p)) };
     }
-    return this.vb;
+    return this.ub;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -2781,7 +2781,7 @@ var Room = class extends Store {
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, Hb: byAge } = this.a.c;
+    const { entries, Gb: byAge } = this.a.c;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
@@ -2794,11 +2794,11 @@ var Room = class extends Store {
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.i(() => this.hc(self));
+    return this.i(() => this.gc(self));
   }
-  async hc(self) {
+  async gc(self) {
     const own = copy(self, "self");
-    Object.assign(this.yb, own);
+    Object.assign(this.xb, own);
     await ask(this.a, { ...own, do: "set_self" });
     Object.assign(this.y, own);
   }
@@ -2810,8 +2810,8 @@ var Room = class extends Store {
     return this.i(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
-      const { $: tokens2 } = this.a.e;
-      if (typeof tokens2.qa === "string") tokens2.qa = token;
+      const { _: tokens2 } = this.a.e;
+      if (typeof tokens2.pa === "string") tokens2.pa = token;
       return role;
     });
   }
@@ -2852,12 +2852,12 @@ var Room = class extends Store {
     return this.i(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.e.Sa({ ...op, ephemeral });
+      if (ephemeral) this.a.e.Ra({ ...op, ephemeral });
       else await this.a.d.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    this.a.watch.Pa(topic);
+    this.a.watch.Oa(topic);
     return this.a.b(`message ${topic}`, listener);
   }
   /**
@@ -2865,15 +2865,15 @@ var Room = class extends Store {
    * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
    */
   messages(topic) {
-    this.a.watch.Pa(topic);
-    return this.a.c.cb(topic);
+    this.a.watch.Oa(topic);
+    return this.a.c.bb(topic);
   }
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
     const { a: core } = this;
-    core.watch.Pa(topic);
+    core.watch.Oa(topic);
     const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.b(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.n(core.Ma("kept_messages"));
+    const check = () => core.features.includes("kept_messages") || core.n(core.La("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -2885,18 +2885,18 @@ var Room = class extends Store {
     return this.i(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
       await this.a.d.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.Vb(e, "kept_messages");
+        throw this.a.Ub(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.wb.set(value);
+    this.vb.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.Sc();
-    return this.wb.others;
+    this.a.watch.Rc();
+    return this.vb.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
@@ -2905,15 +2905,15 @@ var Room = class extends Store {
   /** @internal Stops trying to join. */
   giveUp() {
     const { e: connection } = this.a;
-    connection.close(connection.K ?? unreachable(connection.options.servers));
-    this.xb();
+    connection.close(connection.J ?? unreachable(connection.options.servers));
+    this.wb();
   }
   /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
   async leave() {
     this.a.d.x = roomLeft;
-    await this.a.Zb(this.a.d.Mc());
+    await this.a.Yb(this.a.d.Lc());
     this.a.k.end(true);
-    this.xb();
+    this.wb();
     await this.a.e.leave();
   }
 };
