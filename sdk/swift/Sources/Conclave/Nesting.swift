@@ -5,8 +5,11 @@ struct Nesting: Sendable {
   private struct Scope: Sendable {
     let core: Core
     let turn: Locks.Turn
-    /// The task that the closure certainly waits for. Swift does not tell whether it waits for other tasks.
+    /// The task that the closure certainly waits for, together with its child tasks. Swift does not tell whether it
+    /// waits for an unstructured one.
     var task: Int?
+    /// Reports whether the current task is the closure's own, or a child of it.
+    var isFamily: @Sendable () -> Bool = { false }
   }
 
   /// How long a task that a lock's closure has started may wait for the same lock without a warning.
@@ -17,7 +20,9 @@ struct Nesting: Sendable {
   private let own: Scope
 
   /// Call it in the task that asks for the lock.
-  init(_ turn: Locks.Turn, in core: Core) { own = Scope(core: core, turn: turn, task: Self.currentTask) }
+  init(_ turn: Locks.Turn, in core: Core) {
+    own = Scope(core: core, turn: turn, task: Self.scopes.last { $0.isFamily() }?.task ?? Self.currentTask)
+  }
 
   /// Throws if the wait could never end. If it only may not, returns the timer of a warning.
   func check(wait: TimeInterval) throws -> Monitor.Timer? {
@@ -35,6 +40,26 @@ struct Nesting: Sendable {
   func enter<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
     var scopes = Self.scopes.filter { scope in scope.core.sync { scope.turn.isInScope } } + [own]
     for index in scopes.indices where scopes[index].task == own.task { scopes[index].task = Self.currentTask }
-    return try await Self.$scopes.withValue(scopes) { try await body() }
+    guard #available(macOS 15, iOS 18, tvOS 18, watchOS 11, visionOS 2, *) else {
+      return try await Self.$scopes.withValue(scopes) { try await body() }
+    }
+    let family = FamilyExecutor()
+    scopes[scopes.count - 1].isFamily = { @Sendable in family.isCurrent }
+    return try await Self.$scopes.withValue(scopes) {
+      try await withTaskExecutorPreference(family) { try await body() }
+    }
+  }
+}
+
+/// Tells child tasks from unstructured ones. Both inherit task-local values, but only children inherit an executor.
+@available(macOS 15, iOS 18, tvOS 18, watchOS 11, visionOS 2, *)
+private final class FamilyExecutor: TaskExecutor {
+  var isCurrent: Bool { withUnsafeCurrentTask { $0?.unownedTaskExecutor == asUnownedTaskExecutor() } }
+
+  func enqueue(_ job: consuming ExecutorJob) {
+    let priority = TaskPriority(job.priority) ?? .medium
+    let qos: DispatchQoS.QoSClass = priority > .medium ? .userInitiated : priority < .medium ? .utility : .default
+    let job = UnownedJob(job)
+    DispatchQueue.global(qos: qos).async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
   }
 }

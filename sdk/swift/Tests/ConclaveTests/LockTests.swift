@@ -41,6 +41,34 @@ final class LockTests: XCTestCase, @unchecked Sendable {
     await room.leave()
   }
 
+  @MainActor
+  func testANestedLockFailsInAChildTask() async throws {
+    guard #available(macOS 15, iOS 18, *) else { throw XCTSkip("older runtimes cannot tell a child task") }
+    let room = try await join()
+    let queued = try await room.withFencedLock("k") { _ in
+      await assertThrows(.badRequest, "not reentrant") { @Sendable in
+        async let child: Void = room.withFencedLock("k") { _ in }
+        try await child
+      }
+      await assertThrows(.badRequest, "not reentrant") { @Sendable in
+        try await withThrowingTaskGroup(of: Void.self) { group in
+          group.addTask { try await room.withLock("other") { _ in try await room.withLock("k") { _ in } } }
+          try await group.waitForAll()
+        }
+      }
+      // The child of an unstructured task is none of the closure.
+      let queued = Task {
+        async let child: Void = room.withFencedLock("k") { try await $0.store.set("k", 1) }
+        try await child
+      }
+      _ = try await room.errors().next()
+      return queued
+    }
+    try await queued.value
+    XCTAssertEqual(room["k"], 1)
+    await room.leave()
+  }
+
   func testTheSameUserCanTakeAClaimBack() async throws {
     let name = UUID().uuidString
     let old = try await join(name) { $0.ref = "ada" }
