@@ -20,6 +20,8 @@ const (
 	dialLimit    = 5 * time.Second
 	helloLimit   = 10 * time.Second
 	goodbyeLimit = time.Second
+	// firstHelloLimit is shorter, so that a join has time for a second server.
+	firstHelloLimit = 5 * time.Second
 )
 
 // Client joins rooms of a cluster. Each Room has a connection of its own.

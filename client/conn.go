@@ -48,23 +48,10 @@ type conn struct {
 
 	silence time.Duration // how long the server may be silent; guarded by mu
 	heardAt time.Time     // when the last frame came; guarded by mu
-	askedAt time.Time     // when the last request was queued; guarded by mu
 	large   time.Time     // when the last large frame was queued, zero once it is answered; guarded by mu
 	largeID uint64        // of that frame; guarded by mu
-	doubt   *time.Timer   // runs since a request was queued; nil before hello is answered. Guarded by mu
-	doubted bool          // doubt runs; guarded by mu
+	live    *liveness     // nil before hello is answered; guarded by mu
 }
-
-// A server answers requests within seconds, and pings at once. If it is silent for answerLimit after a request, it gets
-// a ping. If it stays silent for pingLimit, the connection is lost: a node that hangs would otherwise be noticed only
-// after the grace of the peer.
-const (
-	answerLimit = 5 * time.Second
-	pingLimit   = 5 * time.Second
-	// A frame of more than largeFrame may keep the link busy for uploadLimit. Until it is answered there are no pings.
-	largeFrame  = 32 << 10
-	uploadLimit = time.Minute
-)
 
 // outgoing is a frame to be written.
 type outgoing struct {
@@ -110,9 +97,8 @@ func (c *conn) put(f outgoing) {
 	if len(f.payload) > largeFrame {
 		c.large, c.largeID = time.Now(), f.id
 	}
-	if c.doubt != nil && f.opcode == websocket.TextMessage {
-		c.askedAt = time.Now()
-		c.doubtIn(answerLimit)
+	if c.live != nil && f.opcode == websocket.TextMessage {
+		c.live.asked(c.heardAt)
 	}
 	if c.closing = f.opcode == websocket.CloseMessage; c.closing {
 		_ = c.ws.NetConn().SetDeadline(time.Now().Add(goodbyeLimit))
@@ -127,42 +113,6 @@ func (c *conn) put(f outgoing) {
 	select {
 	case c.wake <- struct{}{}:
 	default:
-	}
-}
-
-// expectAnswers begins to notice that the server does not answer requests.
-func (c *conn) expectAnswers() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.doubt = time.AfterFunc(time.Hour, c.probe)
-	c.doubt.Stop()
-}
-
-// doubtIn calls probe after d, unless it will be called anyway. The caller holds mu.
-func (c *conn) doubtIn(d time.Duration) {
-	if !c.doubted {
-		c.doubted = true
-		c.doubt.Reset(d)
-	}
-}
-
-// probe pings the server if it was silent since a request.
-func (c *conn) probe() {
-	c.mu.Lock()
-	c.doubted = false
-	now := time.Now()
-	left := answerLimit - now.Sub(c.heardAt)
-	silent := left <= 0 && !c.closing && now.Sub(c.large) > uploadLimit
-	if left > 0 && c.askedAt.After(c.heardAt) {
-		c.doubtIn(left)
-	}
-	if silent {
-		c.moved = time.Time{} // the next frame moves the deadline at once
-		_ = c.ws.SetReadDeadline(now.Add(pingLimit))
-	}
-	c.mu.Unlock()
-	if silent {
-		c.put(outgoing{opcode: websocket.PingMessage})
 	}
 }
 
@@ -254,6 +204,9 @@ func (c *conn) heard(id uint64) {
 		c.large = time.Time{}
 	}
 	c.move(c.silence / 10)
+	if c.live != nil {
+		c.live.heard(c.heardAt)
+	}
 }
 
 // move moves the deadline, unless it was moved less than ago before. The caller holds mu.
@@ -300,11 +253,6 @@ func (c *conn) read() (*wire.Frame, error) {
 // close closes the connection and waits for its goroutine.
 func (c *conn) close() {
 	close(c.stop)
-	c.mu.Lock()
-	if c.doubt != nil {
-		c.doubt.Stop()
-	}
-	c.mu.Unlock()
 	c.ws.Close()
 	if !c.stopWaiting() {
 		<-c.left

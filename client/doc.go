@@ -12,7 +12,7 @@
 //   - Read, decide and write, without losing what others write: Transact.
 //   - Show the state of the room and follow it: Room.Mirror. Only its changes: Room.Watch.
 //   - Count votes, or keep traffic low in a large room: Room.Tally, StreamOptions.
-//   - Let one program at a time do something: Room.Lock, Room.WithLock.
+//   - Let one program at a time do something: Room.WithFencedLock, Room.Lock.
 //   - Tell others something that is not state: Room.Send.
 //   - Do all this from a server or a script, which is not a peer: NewHTTP. HTTP has the same methods,
 //     with the same options.

@@ -5,23 +5,24 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"conclave/client/wire"
 )
 
 // sayHello says hello until the servers take the caller's token. A peer that comes back needs none, so
 // that the TokenSource is not asked by all clients of a node that has failed.
-func (r *Room) sayHello(c *conn) (w *wire.Welcome, err error) {
+func (r *Room) sayHello(c *conn, limit time.Duration) (w *wire.Welcome, err error) {
 	r.mu.Lock()
 	returns := r.peer != "" && r.session != ""
 	r.mu.Unlock()
 	if returns {
-		if w, err = r.tryHello(c, ""); r.c.cfg.Token == nil || !errors.Is(err, ErrUnauthenticated) {
+		if w, err = r.tryHello(c, "", limit); r.c.cfg.Token == nil || !errors.Is(err, ErrUnauthenticated) {
 			return w, err
 		}
 	}
 	err = r.c.cfg.withToken(r.ctx, func(token string) error {
-		w, err = r.tryHello(c, token)
+		w, err = r.tryHello(c, token, limit)
 		return err
 	})
 	return w, err
@@ -29,13 +30,13 @@ func (r *Room) sayHello(c *conn) (w *wire.Welcome, err error) {
 
 // tryHello sends a hello and waits for its answer. After a refusal with ErrUnauthenticated, the
 // connection is still open for another one.
-func (r *Room) tryHello(c *conn, token string) (*wire.Welcome, error) {
+func (r *Room) tryHello(c *conn, token string, limit time.Duration) (*wire.Welcome, error) {
 	h := r.newHello(token)
 	data, err := marshalRequest(h)
 	if err != nil {
 		return nil, fmt.Errorf("encode hello: %w", err)
 	}
-	c.setSilence(helloLimit)
+	c.setSilence(limit)
 	c.send(data)
 	for {
 		f, err := c.read()

@@ -292,7 +292,7 @@ func TestLock_excludes_within_the_room(t *testing.T) {
 		if _, err := r.TryLock(t.Context(), "stage"); !errors.Is(err, ErrLocked) {
 			t.Errorf("TryLock of what the room holds: %v", err)
 		}
-		if _, err := r.Lock(t.Context(), "stage", Wait(time.Second)); !errors.Is(err, ErrLockTimeout) {
+		if _, err := r.Lock(t.Context(), "stage", Wait(watchLossAfter/2)); !errors.Is(err, ErrLockTimeout) {
 			t.Errorf("Lock of what the room holds: %v", err)
 		}
 		second := async(func() (*Lock, error) { return r.Lock(t.Context(), "stage", TTL(time.Hour)) })

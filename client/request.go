@@ -178,6 +178,9 @@ func (r *Room) answered(f *wire.Frame) {
 		req.waited = true
 		r.leaveWindow(req)
 	case f.Error == nil:
+		if !req.once && req.do != "ping" {
+			r.unavailableUpTo = 0
+		}
 		r.finish(req, f.OK, nil)
 	case !req.read && !req.once && (unknown(f.Error) || req.unsure && f.Error.Retry == wire.RetrySafe):
 		// This is like no answer: this copy of the request, or an earlier one, may have been
@@ -187,7 +190,32 @@ func (r *Room) answered(f *wire.Frame) {
 		r.conn.hangUp()
 	default:
 		r.finish(req, nil, refusalError(f.Error))
+		if f.Error.Code == wire.Unavailable && !req.once {
+			r.noteUnavailable(f.ID)
+		}
 	}
+}
+
+// noteUnavailable changes the server if it is unavailable twice in a row: it may be cut off from the leader. The
+// caller holds mu.
+func (r *Room) noteUnavailable(id uint64) {
+	if r.unavailableUpTo == 0 {
+		r.unavailableUpTo = r.lastID
+	} else if id > r.unavailableUpTo && !r.needsConnection() {
+		r.conn.hangUp()
+	}
+}
+
+// waits reports whether a request should have had its response.
+func (r *Room) waits() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, req := range r.pending {
+		if req.sent && !req.waited {
+			return true
+		}
+	}
+	return false
 }
 
 // unknown reports whether sending the same request again will tell its outcome. After a fault in

@@ -73,6 +73,8 @@ type Room struct {
 	seen    uint64              // the highest revision that an answer has shown
 	pending map[uint64]*request // unanswered, by id
 
+	unavailableUpTo uint64 // the last id that was sent before the server was unavailable; 0 after a success
+
 	// Who this room is, as the last hello said.
 	node, session, peer, key string
 	features                 []string

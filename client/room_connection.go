@@ -4,28 +4,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/gorilla/websocket"
 
 	"conclave/client/wire"
 )
 
+var errSilent = errors.New("connection: the server has stopped responding")
+
 // connect keeps the room connected, on a goroutine of its own: it connects, serves the connection
 // until it breaks, waits, and starts again with the next server, until the room ends.
 func (r *Room) connect() {
-	server := r.c.firstServer()
+	to := route{server: r.c.firstServer()}
 	var err error
-	for n := 0; r.ctx.Err() == nil; server++ {
+	for n := 0; r.ctx.Err() == nil; to.server++ {
 		r.setStatus(Status{State: Connecting, Err: err})
 		var lasted time.Duration
 		// The pause grows as long as connections break soon.
-		if lasted, err = r.serve(r.c.bases[server%len(r.c.bases)]); lasted > backoffCap {
+		if lasted, err = r.serve(&to, n); lasted > backoffCap {
 			n = 0
 		}
 		if isFinal(err) && !r.goesOn(err) {
@@ -34,10 +31,15 @@ func (r *Room) connect() {
 		if r.ctx.Err() != nil {
 			break
 		}
-		r.log.Info("connection lost", "server", r.c.bases[server%len(r.c.bases)].url, "err", err)
+		r.log.Info("connection lost", "server", r.c.bases[to.server%len(r.c.bases)].url, "err", err)
 		r.setStatus(Status{State: Backoff, Err: err})
-		_ = sleep(r.ctx, retryAfter(err)+backoff(n))
+		if to.next == nil {
+			_ = sleep(r.ctx, retryAfter(err)+backoff(n))
+		}
 		n++
+	}
+	if to.next != nil {
+		to.next.ws.Close()
 	}
 	r.end(context.Cause(r.ctx))
 }
@@ -82,18 +84,37 @@ func retryAfter(err error) time.Duration {
 
 // serve opens a connection, says hello, and reads frames until the connection ends. It returns how
 // long the room was attached, and why the connection ended.
-func (r *Room) serve(base serverURL) (lasted time.Duration, err error) {
-	ws, err := r.dial(base)
-	if err != nil {
-		return 0, err
+func (r *Room) serve(to *route, failures int) (lasted time.Duration, err error) {
+	o := to.next
+	if o == nil {
+		if o, err = r.race(r.ctx, to.server); err != nil {
+			return 0, err
+		}
 	}
-	c := newConn(r.ctx, ws)
+	to.server, to.next = o.server, nil
+	c := newConn(r.ctx, o.ws)
 	defer c.close()
-	w, err := r.sayHello(c)
+	limit := helloLimit
+	if failures == 0 {
+		limit = firstHelloLimit
+	}
+	w, err := r.sayHello(c, limit)
 	if err != nil {
 		return 0, err
 	}
 	begun := time.Now()
+	c.watch(&liveness{
+		patience: to.patience(o), pingEvery: time.Duration(w.PingMs) * time.Millisecond, waits: r.waits,
+		search: func(ctx context.Context) *opened { return r.search(ctx, o.server) },
+	})
+	defer func() {
+		if next := c.unwatch(); next != nil {
+			to.moveTo(next)
+			if !isFinal(err) {
+				err = errSilent
+			}
+		}
+	}()
 	r.attach(c, w)
 	bases, deltas := deltaBases{}, r.StreamOptions().Deltas
 	for {
@@ -113,35 +134,11 @@ func (r *Room) serve(base serverURL) (lasted time.Duration, err error) {
 	}
 }
 
-// dial opens a WebSocket to the room.
-func (r *Room) dial(base serverURL) (*websocket.Conn, error) {
-	ctx, cancel := context.WithTimeout(r.ctx, dialLimit)
-	defer cancel()
-	header := http.Header{"User-Agent": {r.c.cfg.agent()}}
-	base.logIn(header)
-	target := "ws" + strings.TrimPrefix(base.url, "http") + roomPath(r.name, "socket")
-	ws, resp, err := r.c.dialer.DialContext(ctx, target, header)
-	if err == nil {
-		return ws, nil
-	}
-	if resp != nil {
-		defer resp.Body.Close()
-		body, _ := io.ReadAll(resp.Body) // at most 1 KiB: the dialer keeps no more
-		if refused := problemError(body); refused != nil {
-			return nil, refused // its retry class says whether to come back
-		}
-		// Something else than a Conclave server, a proxy say. Another server may do better.
-		return nil, fmt.Errorf("dial %s: %s", target, resp.Status)
-	}
-	return nil, fmt.Errorf("dial %s: %w", target, err)
-}
-
 // attach begins to use a connection: it adopts the answer to hello, and sends all requests that
 // have no answer yet, in the order of their ids.
 func (r *Room) attach(c *conn, w *wire.Welcome) {
 	status := r.adopt(w)
 	c.setSilence(2 * time.Duration(w.PingMs) * time.Millisecond)
-	c.expectAnswers()
 	r.window.resize(w.Window)
 	r.setStatus(status)
 
@@ -149,7 +146,7 @@ func (r *Room) attach(c *conn, w *wire.Welcome) {
 	// lock, so that all are sent in the order of their ids.
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.conn = c
+	r.conn, r.unavailableUpTo = c, 0
 	r.resend(w.PeerResumed)
 	select {
 	case <-r.first:

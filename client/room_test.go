@@ -265,23 +265,6 @@ func TestRoom_honours_close_codes(t *testing.T) {
 	}
 }
 
-func TestRoom_notices_a_dead_link_by_two_missed_pings(t *testing.T) {
-	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
-		r, k := s.join(c, JoinOptions{})
-		time.Sleep(39 * time.Second)
-		k.send(`{"rev":11}`)
-		heard := time.Now()
-		k.closed()
-		if d := time.Since(heard); d != 40*time.Second {
-			t.Errorf("hung up %v after the last frame, want 40 s", d)
-		}
-		k.drop()
-		k = s.connection()
-		k.welcome("p1", true)
-		k.leave(r)
-	})
-}
-
 func TestRoom_backs_off_and_goes_round_the_servers(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
 		var states []State

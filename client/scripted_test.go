@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -113,6 +114,13 @@ func (s *scripted) serve(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	s.all = append(s.all, k)
 	s.mu.Unlock()
+	pong := ws.PingHandler()
+	ws.SetPingHandler(func(data string) error {
+		if k.ignoresPings.Load() {
+			return nil
+		}
+		return pong(data)
+	})
 	go k.read()
 	select {
 	case s.joined <- k:
@@ -152,6 +160,7 @@ type script struct {
 	ended chan struct{} // closed by drop
 	once  sync.Once
 
+	ignoresPings atomic.Bool
 	watchingLoss map[string]bool // watches of the ends of locks, by id
 }
 

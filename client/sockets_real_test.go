@@ -156,7 +156,7 @@ func TestServerURL_has_a_password_only_for_the_proxy(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	_, ofSocket := (&Room{c: c, ctx: ctx, name: "r"}).dial(c.bases[0])
+	_, ofSocket := (&Room{c: c, ctx: ctx, name: "r"}).dial(t.Context(), c.bases[0])
 	if !strings.Contains(fmt.Sprint(ofSocket), "200 OK") {
 		t.Errorf("the socket has not reached the proxy: %v", ofSocket)
 	}

@@ -41,6 +41,13 @@ type Tx struct {
 // say) fails, nothing is written, and the error is ErrConflict. At most 128 keys or lists can be read,
 // and at most 128 writes made. A transaction that reads a list gives up with ErrConflict after 20 attempts.
 func Transact(ctx context.Context, room *Room, f func(tx *Tx) error) (rev uint64, err error) {
+	return transact(ctx, room, room.Txn, f)
+}
+
+// txnFunc is Room.Txn or Fenced.Txn.
+type txnFunc func(context.Context, Txn) (*TxnResult, error)
+
+func transact(ctx context.Context, room *Room, txn txnFunc, f func(tx *Tx) error) (rev uint64, err error) {
 	var known map[lockName]*Entry
 	for conflicts := 1; ; conflicts++ {
 		begun := time.Now()
@@ -58,7 +65,7 @@ func Transact(ctx context.Context, room *Room, f func(tx *Tx) error) (rev uint64
 			// time. If so, the error may be wrong: check it without writing.
 			tx.ops = nil
 		}
-		rev, known, err = tx.commit(ctx)
+		rev, known, err = tx.commit(ctx, txn)
 		switch {
 		case given != nil && (err != nil || known == nil):
 			return 0, given
@@ -90,7 +97,7 @@ func conflictPause(n int, took time.Duration) time.Duration {
 
 // commit applies the writes if everything that was read is as it was; then now is nil. Otherwise
 // now has the keys that were read as they are now, all at one revision.
-func (tx *Tx) commit(ctx context.Context) (rev uint64, now map[lockName]*Entry, err error) {
+func (tx *Tx) commit(ctx context.Context, txn txnFunc) (rev uint64, now map[lockName]*Entry, err error) {
 	t := Txn{Then: tx.ops}
 	for _, k := range tx.order {
 		rev := uint64(0)
@@ -107,7 +114,7 @@ func (tx *Tx) commit(ctx context.Context) (rev uint64, now map[lockName]*Entry, 
 		unchanged.Store = l.store
 		t.If = append(t.If, unchanged)
 	}
-	result, err := tx.room.Txn(ctx, t)
+	result, err := txn(ctx, t)
 	if err != nil || result.Applied {
 		if err == nil {
 			rev = result.Rev

@@ -30,11 +30,8 @@ func Lead(
 // Decide writes a key as the leader. The servers refuse the write if the term is over, even if this leader does not
 // know that yet.
 func Decide(ctx context.Context, room *client.Room, term *client.Lock, key string, value any) error {
-	result, err := room.Txn(ctx, client.Txn{
-		If:   []client.Cond{term.Cond()},
-		Then: []client.Op{client.PutOp(key, value)},
-	})
-	if err == nil && !result.Applied {
+	_, err := room.Fenced(term).Put(ctx, key, value)
+	if errors.Is(err, client.ErrStaleFence) {
 		err = ErrDeposed
 	}
 	return err

@@ -62,7 +62,7 @@ func Claim(ctx context.Context, room *client.Room) (job *Claimed, rev uint64, er
 		// Count the attempt before it begins. Otherwise a job that kills its workers would be tried for ever.
 		job := &Claimed{*decode[Job](entry.Value), strings.TrimPrefix(entry.Key, "job/"), lock}
 		job.Attempts++
-		_, err = room.Update(ctx, entry.Key, map[string]int{"attempts": job.Attempts}, client.Under(lock),
+		_, err = room.Fenced(lock).Update(ctx, entry.Key, map[string]int{"attempts": job.Attempts},
 			client.IfRev(entry.Rev))
 		if err == nil {
 			return job, page.Rev, nil
@@ -79,9 +79,8 @@ func Claim(ctx context.Context, room *client.Room) (job *Claimed, rev uint64, er
 // Finish deletes the job and stores its result under prefix (result/ or failed/), in one step. If the worker has lost
 // the job, nothing changes and the error is ErrStaleFence.
 func (job *Claimed) Finish(ctx context.Context, room *client.Room, prefix string, result any) error {
-	gone, fence := client.DeleteOp("job/"+job.ID), job.Lock.Fence()
-	gone.Fence = &fence
-	_, err := room.Txn(ctx, client.Txn{Then: []client.Op{gone, client.PutOp(prefix+job.ID, result)}})
+	ops := []client.Op{client.DeleteOp("job/" + job.ID), client.PutOp(prefix+job.ID, result)}
+	_, err := room.Fenced(job.Lock).Txn(ctx, client.Txn{Then: ops})
 	return err
 }
 

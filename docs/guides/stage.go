@@ -21,7 +21,7 @@ func OnStage(ctx context.Context, room *client.Room, act func(ctx context.Contex
 	if _, err = stage.Put(mine, room.Peer(), client.Bound()); err == nil {
 		err = act(mine, stage)
 	}
-	if _, deleted := room.Delete(mine, "stage", client.Under(stage)); err == nil {
+	if _, deleted := room.Fenced(stage).Delete(mine, "stage"); err == nil {
 		err = deleted
 	}
 	if unlocked := stage.Unlock(ctx); err == nil {

@@ -20,10 +20,12 @@ const (
 	warmUpEvents   = 10_000
 	benchEvents    = 100_000
 	slowestWrite   = time.Second
+	slowestMove    = 1500 * time.Millisecond
 )
 
 // TestBenchClients measures the drivers that DRIVERS selects, and prints a Markdown table. The Go driver is always
-// among them, because it is the baseline. It fails if a write on the slow link takes longer than slowestWrite.
+// among them, because it is the baseline. It fails if a write takes longer than slowestWrite on the slow link, or
+// than slowestMove on a silent node.
 func TestBenchClients(t *testing.T) {
 	if os.Getenv("BENCH_CLIENTS") == "" {
 		t.Skip("this is a benchmark; run it with make bench-clients")
@@ -56,15 +58,17 @@ func TestBenchClients(t *testing.T) {
 		b.measureMemory()
 	}
 	for _, b := range all {
-		b.timeSlowLink()
+		b.slowLink = b.timeScenario("W9-slow-link", slowestWrite)
+		b.silentNode = b.timeScenario("C5-silent-node-write", slowestMove)[0]
 	}
 	fmt.Printf("\n| client | first join | later joins | write, p50 | ratio to Go | memory before | after %d events "+
-		"| slow link, p50 | slowest |\n", benchEvents)
-	fmt.Println("| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |")
+		"| slow link, p50 | slowest | silent node |\n", benchEvents)
+	fmt.Println("| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |")
 	for _, b := range all {
-		fmt.Printf("| %s | %.1f ms | %.1f ms | %.2f ms | %.2f | %.2f MB | %.2f MB | %d ms | %d ms |\n", b.driver.spec.Name,
-			b.joins[0]/1e3, median(b.joins[1:])/1e3, median(b.writes)/1e3, b.ratioTo(all[0]), b.before/1e6, b.after/1e6,
-			b.slowLink[len(b.slowLink)/2].Milliseconds(), slices.Max(b.slowLink).Milliseconds())
+		fmt.Printf("| %s | %.1f ms | %.1f ms | %.2f ms | %.2f | %.2f MB | %.2f MB | %d ms | %d ms | %d ms |\n",
+			b.driver.spec.Name, b.joins[0]/1e3, median(b.joins[1:])/1e3, median(b.writes)/1e3, b.ratioTo(all[0]),
+			b.before/1e6, b.after/1e6,
+			b.slowLink[len(b.slowLink)/2].Milliseconds(), slices.Max(b.slowLink).Milliseconds(), b.silentNode.Milliseconds())
 	}
 	fmt.Println()
 }
@@ -94,6 +98,7 @@ type contender struct {
 	joins, writes []float64       // in microseconds
 	before, after float64         // in bytes
 	slowLink      []time.Duration // sorted
+	silentNode    time.Duration
 }
 
 func (b *contender) room() string { return "bench-" + b.driver.spec.Name }
@@ -147,19 +152,19 @@ func (b *contender) timeJoins() {
 	}
 }
 
-// timeSlowLink runs the scenario that writes 50 times a second for 10 s at phoneRoundTrip.
-func (b *contender) timeSlowLink() {
+// timeScenario runs a scenario, and returns how long its paced writes took.
+func (b *contender) timeScenario(name string, limit time.Duration) []time.Duration {
 	scenarios, err := loadScenarios()
 	must(b.t, err)
-	at := slices.IndexFunc(scenarios, func(s *scenario) bool { return s.Name == "W9-slow-link" })
+	at := slices.IndexFunc(scenarios, func(s *scenario) bool { return s.Name == name })
 	r := newRun(scenarios[at], b.cluster)
 	if err := r.execute(b.t.Context(), []*driver{b.driver}); err != nil {
 		b.t.Fatalf("%s: %v", b.driver.spec.Name, err)
 	}
-	b.slowLink = r.took
-	if slowest := slices.Max(r.took); slowest > slowestWrite {
-		b.t.Errorf("%s: a write on the slow link took %v, want at most %v", b.driver.spec.Name, slowest, slowestWrite)
+	if slowest := slices.Max(r.took); slowest > limit {
+		b.t.Errorf("%s: a write of %s took %v, want at most %v", b.driver.spec.Name, name, slowest, limit)
 	}
+	return r.took
 }
 
 // measureMemory overwrites the same keys again and again, so the room's size stays the same.

@@ -35,14 +35,18 @@ type proxy struct {
 	sockets []*socket          // in the order in which they were opened
 	faults  map[string][]fault // by kind of frame; each frame takes the first one
 	down    bool               // new connections fail
+	silent  int                // the node whose new connections get no response, or nobody, or whoeverIsNext
+	hanging int                // how many such connections the client has open
 	pingMs  int                // replaces ping_ms in the responses to hellos, unless it is 0
 	stopped bool
 	peer    string // from the last response to a hello
 	audit   audit
 }
 
+const nobody, whoeverIsNext = -1, -2
+
 func startProxy(nodes []string, roomID string, j *journal, roundTrip time.Duration) (*proxy, error) {
-	p := &proxy{journal: j, roomID: roomID, faults: map[string][]fault{}, ended: make(chan struct{})}
+	p := &proxy{journal: j, roomID: roomID, faults: map[string][]fault{}, silent: nobody, ended: make(chan struct{})}
 	for i, node := range nodes {
 		l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 		if err != nil {
@@ -69,12 +73,17 @@ func (p *proxy) handler(node int, address string) http.HandlerFunc {
 		}
 		upgrade := websocket.IsWebSocketUpgrade(r)
 		p.mu.Lock()
-		down := p.down
+		if p.silent == whoeverIsNext {
+			p.silent = node
+		}
+		down, silent, open := p.down, p.silent == node, p.openConnections()
 		p.mu.Unlock()
-		if upgrade || down {
-			p.note("attempt", map[string]any{"node": node})
+		if upgrade || down || open > 0 {
+			p.note("attempt", map[string]any{"node": node, "open": open})
 		}
 		switch {
+		case silent:
+			p.hang(r, node)
 		case down:
 			panic(http.ErrAbortHandler) // closes the connection without a response
 		case upgrade:
@@ -83,6 +92,29 @@ func (p *proxy) handler(node int, address string) http.HandlerFunc {
 			plain.ServeHTTP(w, r)
 		}
 	}
+}
+
+// openConnections counts the sockets and unanswered attempts that the client has not ended. The caller holds mu.
+func (p *proxy) openConnections() int {
+	open := p.hanging
+	for _, s := range p.sockets {
+		if !s.client.closed {
+			open++
+		}
+	}
+	return open
+}
+
+// hang gives a request no response, until the client gives it up.
+func (p *proxy) hang(r *http.Request, node int) {
+	p.mu.Lock()
+	p.hanging++
+	p.mu.Unlock()
+	<-r.Context().Done()
+	p.mu.Lock()
+	p.hanging--
+	p.mu.Unlock()
+	p.note("given_up", map[string]any{"node": node})
 }
 
 // relay connects to the node, accepts the client's WebSocket, and starts the goroutines of both ends.
@@ -135,6 +167,8 @@ var socketActions = map[string]func(*socket){
 	"down":              (*socket).cut,
 	"up":                func(*socket) {},
 	"silence":           func(s *socket) { s.silent = true },
+	"silence_node":      func(s *socket) { s.silent = true },
+	"stall":             func(s *socket) { s.stalled = true },
 	"cut_node_side":     func(s *socket) { s.silent = true; s.node.hangUp() },
 	"skip_to_reset":     func(s *socket) { s.skipping, s.heldStream, s.holdsStream = true, nil, false },
 	"release":           (*socket).release,
@@ -168,6 +202,11 @@ func (p *proxy) apply(c command) error {
 	p.faults[c.On] = append(p.faults[c.On], c.Faults...)
 	p.pingMs = cmp.Or(c.PingMs, p.pingMs)
 	p.down = c.Do == "down" || c.Do == "refuse_new" || p.down && c.Do != "up"
+	if c.Do == "silence_node" {
+		if p.silent = whoeverIsNext; len(p.sockets) > 0 {
+			p.silent = p.sockets[len(p.sockets)-1].nodeIndex
+		}
+	}
 	for _, s := range p.sockets {
 		action(s)
 	}

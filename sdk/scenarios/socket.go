@@ -22,6 +22,7 @@ type socket struct {
 
 	silent   bool // nothing passes in either direction, not even the end of the connection
 	mute     bool // nothing reaches the client any more
+	stalled  bool // what is for the client waits for a release
 	skipping bool // the stream is dropped until the next reset
 
 	// unwelcome means that the response to hello was masked. Pings and pongs no longer pass, because the node takes a
@@ -61,7 +62,7 @@ func (s *socket) read(who string, from, to *end, handle func([]byte)) {
 	control := func(opcode int) func(string) error {
 		return func(data string) error {
 			locked(func() {
-				if !s.silent && !s.unwelcome {
+				if !s.silent && !s.stalled && !s.unwelcome {
 					to.send(opcode, []byte(data))
 				}
 			})
@@ -221,7 +222,9 @@ func (s *socket) respond(id int, data []byte) {
 }
 
 func (s *socket) deliver(data []byte) {
-	if !s.silent && !s.mute {
+	if s.stalled {
+		s.heldResponses = append(s.heldResponses, data)
+	} else if !s.silent && !s.mute {
 		s.client.send(websocket.TextMessage, data)
 	}
 }
@@ -240,6 +243,7 @@ func (s *socket) release() {
 
 // releaseResponses forwards the responses that are held, and stops waiting to hold those that have not come yet.
 func (s *socket) releaseResponses() {
+	s.stalled = false
 	for id, request := range s.pending {
 		if request.fault.name == "hold_response" {
 			s.pending[id] = pendingRequest{kind: request.kind}

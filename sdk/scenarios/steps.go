@@ -41,7 +41,12 @@ func (r *run) step(ctx context.Context, s *step, language string) error {
 	case "count":
 		return r.count(s)
 	case "server":
-		return r.server(ctx, s)
+		for i := 0; i < max(s.Times, 1); i++ {
+			if err := r.server(ctx, s.numbered(i)); err != nil {
+				return err
+			}
+		}
+		return nil
 	case "nodes":
 		return r.nodes(ctx, s)
 	case "sleep": // only to let time pass on a client's clock, or to give something a chance to go wrong

@@ -14,6 +14,14 @@ import (
 	"time"
 )
 
+// numbered returns the step with the variables of its i-th run.
+func (s *step) numbered(i int) *step {
+	variables := strings.NewReplacer("$index", strconv.Itoa(i), "$pair", strconv.Itoa(i/2), "$odd", strconv.Itoa(i%2))
+	one := new(step)
+	_ = json.Unmarshal([]byte(variables.Replace(s.text)), one) // it was decoded before
+	return one
+}
+
 // paced makes a call "times" times, one every "every_ms", without waiting for responses in between. Each outcome must
 // match "expect". It returns how long the calls took, sorted.
 func (r *run) paced(ctx context.Context, s *step, c *client) ([]time.Duration, error) {
@@ -22,8 +30,7 @@ func (r *run) paced(ctx context.Context, s *step, c *client) ([]time.Duration, e
 	begun := time.Now()
 	for i := range s.Times {
 		time.Sleep(time.Until(begun.Add(time.Duration(i*s.Every) * time.Millisecond)))
-		one := new(step)
-		_ = json.Unmarshal([]byte(strings.ReplaceAll(s.text, "$index", strconv.Itoa(i))), one) // it was decoded before
+		one := s.numbered(i)
 		sentAt, wait := time.Now(), r.send(one, c)
 		all.Go(func() {
 			errs[i] = r.check(ctx, one, c, func() (outcome, error) { return wait(ctx) })

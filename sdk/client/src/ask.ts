@@ -29,6 +29,6 @@ export async function askAsWrite(core: Core, body: RequestOf) {
   let response: Promise<unknown> | undefined
   // The queue must not see the request's error, because it would send the request again.
   const request = () => (response = ask(core, body)).catch(() => undefined)
-  await core.writer.call(() => undefined, {}, request)
+  await core.writer.call(() => undefined, {}, { request })
   await response
 }

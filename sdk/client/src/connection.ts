@@ -1,7 +1,9 @@
 import { now } from './clock.js'
 import { badRequest, ConclaveError, fromWire, roomLeft, sessionEnded } from './errors.js'
 import { type Obj, parse } from './json.js'
+import { Liveness } from './liveness.js'
 import type { RequestOf, ResultOf, Schemas, Verb } from './protocol.js'
+import { givenUp, race } from './race.js'
 import { probe, unavailable, unreachable } from './reach.js'
 import { type RequestOptions, Requests } from './requests.js'
 import { type Token, Tokens } from './token.js'
@@ -50,11 +52,12 @@ export interface Handler {
 
 /** Names this client in `hello`. Servers treat the agent `js` of earlier releases differently. */
 const agent = 'js/0.5.0'
-/** The code for a socket that is given up. React Native's default is 1000, which makes the peer leave. */
-const givenUp = 4000
-const answerTimeout = 3_000
+/** A timer that is later than this has stood still. */
+const sleepGap = 3_000
 const pingTimeout = 2_000
 const helloTimeout = 10_000
+/** Shorter, so that a join has time for a second server. */
+const firstHelloTimeout = 5_000
 
 /** One client of a room over all its connections: `connecting → connected → reconnecting → connected | closed`. */
 export class Connection {
@@ -70,8 +73,12 @@ export class Connection {
   /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
   private roundTrip = Infinity
   private socket?: WebSocketLike
+  /** Set while sockets are being opened. */
+  private endRace?: () => void
+  private readonly liveness: Liveness
   /** The `hello` without an answer. It is sent again under its id, so that it joins only once. */
   private hello?: Obj & { id: number }
+  /** The server of the present attempt. It counts on through the list. */
   private server: number
   private failures = 0
   /** The attempts since a socket has last opened. */
@@ -80,10 +87,7 @@ export class Connection {
   private attempt?: AbortController
   /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
   trustsProbe = true
-  private pingEvery = 20_000
-  private heardAt = 0
   private checkedAt = now()
-  private ping?: { until: number }
   private readonly timers = new Set<ReturnType<typeof setTimeout>>()
   private stepTimer?: ReturnType<typeof setTimeout>
   private leaving = false
@@ -102,6 +106,13 @@ export class Connection {
       redial: (e, pause) => this.leaving || this.retry(e, pause),
       later: (f, ms) => this.later(f, ms),
       report: e => handler.report(e),
+    })
+    this.liveness = new Liveness({
+      roundTrip: () => this.roundTrip,
+      dueSince: () => this.requests.dueSince(),
+      sendPing: () => this.askTime(0),
+      startSearch: () => this.race(this.server + 1, socket => this.move(socket)),
+      giveUp: () => this.lost(),
     })
     this.server = Math.floor(Math.random() * options.servers.length)
     this.ticker = setInterval(() => this.check(), 1_000)
@@ -122,11 +133,12 @@ export class Connection {
 
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
   get isLively() {
-    return this.status === 'connected' && now() - this.heardAt < 1.25 * this.pingEvery
+    return this.status === 'connected' && this.liveness.isLively
   }
 
   private send(text: string) {
     const { socket } = this
+    this.liveness.expect()
     try {
       socket?.send(text)
     } catch {
@@ -134,11 +146,19 @@ export class Connection {
     }
   }
 
-  private async connect() {
+  private urlOf(server: number) {
+    const { room, servers } = this.options
+    return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`
+  }
+
+  /** Makes an attempt with the next server, or with a socket that is already open. */
+  private async connect(opened?: WebSocketLike) {
     if (this.status === 'closed') return
     const { options } = this
-    const { room, servers } = options
-    const url = `${servers[this.server++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`
+    const { servers } = options
+    if (opened) this.adopt(opened)
+    else this.server++
+    const url = this.urlOf(this.server)
     this.attempt = new AbortController()
     const { signal } = this.attempt
     let found = { answers: true, error: unreachable(servers) }
@@ -168,35 +188,55 @@ export class Connection {
     if (signal.aborted) return
     this.resume ??= options.recall?.(token)
     options.recall = undefined
-    this.open(url, token, found.error)
+    if (opened) return this.sayHello(token)
+    this.after(helloTimeout, () => this.retry(found.error))
+    const endRace = this.race(
+      this.server,
+      socket => {
+        this.adopt(socket)
+        this.sayHello(token)
+      },
+      e => (e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error)),
+    )
+    if (!signal.aborted) this.endRace = endRace
   }
 
-  /** Opens a socket and says hello. `failure` is the error if it does not open. */
-  private open(url: string, token: string | undefined, failure: ConclaveError) {
-    const { options, client } = this
-    let socket: WebSocketLike
-    try {
-      socket = new options.WebSocket(url.replace(/^http/, 'ws'))
-    } catch (e) {
-      return this.close(badRequest(`cannot connect to ${url}: ${e}`))
+  /** Opens a socket to this server or a later one, which becomes the present server. */
+  private race(first: number, won: (socket: WebSocketLike) => void, failed = (_?: unknown) => {}) {
+    const { servers, WebSocket } = this.options
+    const open = (index: number) => new WebSocket(this.urlOf(first + index).replace(/^http/, 'ws'))
+    const opened = (socket: WebSocketLike, index: number) => {
+      this.server = first + index
+      won(socket)
     }
+    return race(servers.length, open, opened, failed)
+  }
+
+  /** Goes on with a socket that has opened while the present one was silent. */
+  private move(socket: WebSocketLike) {
+    if (this.leaving) return socket.close(givenUp)
+    this.liveness.moved()
+    this.drop()
+    void this.connect(socket)
+    this.tell(unavailable('the server has stopped responding'))
+  }
+
+  private sayHello(token: string | undefined) {
+    const { options, client, resume } = this
+    this.after(this.failures ? helloTimeout : firstHelloTimeout, () => this.lost())
+    this.unopened = 0
+    this.hello ??= { id: this.requests.nextId(), ...(resume && { resume: { ...resume, rev: this.handler.rev() } }) }
+    this.helloSentAt = now()
+    this.send(JSON.stringify({ do: 'hello', v: 1, agent, client, ...options.hello(), ...this.hello, token }))
+  }
+
+  private adopt(socket: WebSocketLike) {
     this.socket = socket
     const isCurrent = () => this.socket === socket
-    const end = (code?: number, reason?: string) => (this.unopened ? this.retry(failure) : this.lost(code, reason))
-    this.after(helloTimeout, () => end())
-    socket.onopen = () => {
-      if (!isCurrent()) return socket.close(givenUp)
-      this.unopened = 0
-      const { resume } = this
-      this.hello ??= { id: this.requests.nextId(), ...(resume && { resume: { ...resume, rev: this.handler.rev() } }) }
-      this.helloSentAt = now()
-      this.send(JSON.stringify({ do: 'hello', v: 1, agent, client, ...options.hello(), ...this.hello, token }))
-    }
     socket.onmessage = e => {
       if (!isCurrent()) return
       this.handler.tick()
-      this.heardAt = now()
-      this.ping = undefined
+      this.liveness.heard()
       try {
         const frame = parse(String(e.data)) as Frame & Reply
         if (frame.id === undefined) this.handler.frame(frame)
@@ -206,8 +246,7 @@ export class Connection {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e}`))
       }
     }
-    socket.onerror = () => undefined // `onclose` follows
-    socket.onclose = e => isCurrent() && end(e.code, e.reason)
+    socket.onclose = e => isCurrent() && this.lost(e.code, e.reason)
   }
 
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
@@ -228,7 +267,7 @@ export class Connection {
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key }
     this.resume = ok.session ? { session: ok.session, ...asPeer } : undefined // an observer's room may have no session
-    this.pingEvery = ok.ping_ms ?? this.pingEvery
+    this.liveness.connected(ok.ping_ms ?? 20_000)
     this.failures = 0
     this.lastError = undefined
     this.status = 'connected'
@@ -320,7 +359,9 @@ export class Connection {
   private drop(code = givenUp) {
     const { socket } = this
     this.socket = undefined
-    this.ping = undefined
+    this.liveness.disconnected()
+    this.endRace?.()
+    this.endRace = undefined
     this.attempt?.abort()
     clearTimeout(this.stepTimer)
     socket?.close(code)
@@ -333,13 +374,10 @@ export class Connection {
 
   /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
   wake = () => {
-    if (this.status === 'connected' && !this.ping) {
-      this.ping = { until: now() + pingTimeout }
-      this.askTime(0)
-      this.later(() => this.check(), pingTimeout + 50)
-    } else if (this.status === 'reconnecting' ? !this.socket : this.status === 'connecting' && this.isPausing) {
+    const { status } = this
+    if (status === 'connected') this.liveness.probe(pingTimeout)
+    else if (status === 'reconnecting' ? !this.socket && !this.endRace : status === 'connecting' && this.isPausing)
       this.reconnect()
-    }
   }
 
   /** One attempt to connect has failed, and the next has not begun. */
@@ -350,12 +388,9 @@ export class Connection {
   private check() {
     const time = now()
     // Timers stand still while a laptop sleeps, or an app is in the background.
-    const slept = time > this.checkedAt + answerTimeout
+    const slept = time > this.checkedAt + sleepGap
     this.checkedAt = time
-    if (this.status !== 'connected') return
-    if ((this.ping && time > this.ping.until) || time - this.heardAt > 2 * this.pingEvery + 1_000) return this.lost()
-    const late = time - answerTimeout
-    if (slept || (this.heardAt < late && this.requests.waitsSince(late))) this.wake()
+    if (slept && this.status === 'connected') this.wake()
   }
 
   /** Calls a function later, unless the connection is closed before. */

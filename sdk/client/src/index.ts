@@ -33,7 +33,7 @@ export type {
   TopicOf,
   UntypedTopicOf,
 } from './room-type.js'
-export { type Changer, DELETE, type Store } from './store.js'
+export { type Changer, DELETE, type FencedLock, type Store } from './store.js'
 export type { Tally } from './tally.js'
 export { type Token, tokenUser } from './token.js'
 export type { Tx } from './tx.js'

@@ -19,6 +19,18 @@ export interface LockOptions {
   signal?: AbortSignal
 }
 
+/** A lock that the writes of a handle depend on. @inMemory */
+export interface Guard {
+  at: Place
+  fence: number
+  /** Set when the lock is lost. Writes that still wait fail with it. */
+  loss?: ConclaveError
+  /** The function of the lock has ended, so the handle takes no more writes. */
+  hasEnded?: boolean
+}
+
+type Work<T> = (lock: HeldLock, guard: Guard) => T | Promise<T>
+
 interface Grant {
   fence: number
   /** False if this peer may not read the key. Then neither events nor snapshots have its lock. */
@@ -84,11 +96,8 @@ export class Locks {
       .catch(() => undefined) // it was lost before
   }
 
-  async use<T>(
-    at: Place,
-    work: (lock: HeldLock) => T | Promise<T>,
-    { wait = longest, signal }: LockOptions,
-  ): Promise<T> {
+  /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
+  async use<T>(at: Place, work: Work<T>, { wait = longest, signal }: LockOptions, lends: boolean): Promise<T> {
     const place = placeId(at)
     const begun = now()
     const before = this.turns.get(place)
@@ -127,7 +136,7 @@ export class Locks {
       clearTimeout(timer)
       signal?.removeEventListener('abort', abort)
     }
-    return this.hold(at, grant, stop, work, release)
+    return this.hold(at, grant, stop, work, release, lends)
   }
 
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
@@ -161,12 +170,14 @@ export class Locks {
     at: Place,
     grant: Grant,
     stop: AbortController,
-    work: (lock: HeldLock) => T | Promise<T>,
+    work: Work<T>,
     endTurn: () => void,
+    lends: boolean,
   ): Promise<T> {
     const { core } = this
     const { fence } = grant
     const place = placeId(at)
+    const guard: Guard = { at, fence }
     let released: Promise<void> | undefined
     const release = () => {
       this.held.delete(place)
@@ -176,18 +187,25 @@ export class Locks {
     const lose = (why: string) => {
       if (released) return
       const reason = new ConclaveError('stale_fence', why)
+      guard.loss = reason
       if (!('reason' in stop.signal)) Object.assign(stop.signal, { reason }) // React Native would drop it
       stop.abort(reason)
       void release() // the servers may still have it, if only the lease has run out
     }
     this.held.set(place, { ...grant, lose })
-    core.fences.set(place, fence)
+    if (lends) core.fences.set(place, fence)
     core.lease.hold(place, { body: { do: 'validate', ...at, fence }, invalid: () => lose(gone) })
     if (core.lease.over) lose(unconfirmed)
     try {
       if (stop.signal.aborted) throw stop.signal.reason
-      return await work({ fence, signal: stop.signal })
+      const result = await work({ fence, signal: stop.signal }, guard)
+      if (!lends && core.lease.over) lose(unconfirmed)
+      if (!lends && guard.loss) throw guard.loss
+      return result
+    } catch (e) {
+      throw (!lends && guard.loss) || e
     } finally {
+      guard.hasEnded = true
       // From here on, writes carry no fence any more. The release comes after those that were made before.
       core.fences.delete(place)
       // Without a connection, the release comes later, and nobody waits for it.

@@ -42,6 +42,8 @@ export interface Line {
 export class Requests {
   private lastId = 0
   private readonly open = new Set<Request>()
+  /** The last id that was sent before the server was unavailable. */
+  private unavailableUpTo?: number
 
   constructor(private readonly line: Line) {}
 
@@ -74,6 +76,7 @@ export class Requests {
 
   /** Sends all open requests over a new socket. */
   resend() {
+    this.unavailableUpTo = undefined
     for (const r of [...this.open]) this.transmit(r)
   }
 
@@ -104,8 +107,14 @@ export class Requests {
       r.sentAt = Infinity
       r.waiting?.()
     } else if (frame.error) {
-      this.refused(r, fromWire(frame.error))
+      const e = fromWire(frame.error)
+      this.refused(r, e)
+      if (e.code !== 'unavailable' || r.once || !this.line.isConnected()) return
+      // A server that is unavailable twice in a row may be cut off from the leader.
+      this.unavailableUpTo ??= this.lastId
+      if (frame.id! > this.unavailableUpTo) this.line.redial(e, 0)
     } else {
+      if (!r.once) this.unavailableUpTo = undefined
       this.open.delete(r)
       r.resolve(frame.ok)
     }
@@ -130,9 +139,9 @@ export class Requests {
     r.reject(repeats && r.body.do === 'txn' && e.code === 'forbidden' ? mayBeApplied(e) : e)
   }
 
-  /** Reports whether a request that was sent before this time still waits for its response. */
-  waitsSince(time: number) {
-    return [...this.open].some(r => r.sentAt < time)
+  /** Returns when the oldest request that should have a response was sent. */
+  dueSince() {
+    return [...this.open].reduce((oldest, r) => Math.min(oldest, r.sentAt), Infinity)
   }
 
   drop(which: (r: RequestOptions) => unknown, e: ConclaveError) {

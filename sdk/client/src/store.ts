@@ -2,14 +2,14 @@ import { Answer } from './answer.js'
 import { askInOrder } from './ask.js'
 import { Claim } from './claim.js'
 import type { Core } from './core.js'
-import { badRequest, type ConclaveError } from './errors.js'
+import { badRequest, ConclaveError } from './errors.js'
 import type { Item, Items } from './items.js'
 import { checkOptions, copy, equal, freeze, getOrMake, kind, type Obj, put } from './json.js'
 import { type KeyDraft, keyExists, type SetOptions } from './key-draft.js'
-import type { HeldLock, LockOptions, Locks } from './lock.js'
+import type { Guard, HeldLock, LockOptions, Locks } from './lock.js'
 import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
 import { type Tally, watchTally } from './tally.js'
-import { type Place, placeId, placeOf } from './transaction.js'
+import { type Place, placeId, placeOf, type Transaction } from './transaction.js'
 import { type Tx, txArguments } from './tx.js'
 import type { CallOptions } from './writer.js'
 
@@ -19,6 +19,14 @@ export const DELETE: unique symbol = Symbol.for('conclave.delete')
 /** What the function of `change` gets: a draft that it may change, or a value like a number that it replaces. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a function that changes its draft returns nothing
 export type Changer<V> = (value: V) => V | typeof DELETE | void
+
+/** What the function of `fenced` gets. */
+export interface FencedLock<S extends object> extends HeldLock {
+  /** The store as the lock's holder. It has no claims. After a loss, all its writes reject with `stale_fence`. */
+  readonly store: Store<S>
+  /** Returns another store of the room, whose writes also carry the fence. */
+  storeNamed<T extends object = Record<string, any>>(name: string): Store<T>
+}
 
 /** One store of a room: named values that everybody in the room shares. */
 export class Store<S extends object> {
@@ -32,6 +40,7 @@ export class Store<S extends object> {
     protected readonly locks: Locks,
     private readonly storeName: string,
     private readonly defaults?: Partial<S>,
+    private readonly guards?: Guard[],
   ) {}
 
   /** Returns the place of a key that the local copy knows about. */
@@ -188,14 +197,15 @@ export class Store<S extends object> {
       const own = copy(value, key)
       checkOptions(options)
       if (options.absent) this.at(key)
-      const taken = await this.write(key, tx => (options.absent && tx.isTaken()) || tx.set(own, options), options)
+      const run = (tx: KeyDraft) => (options.absent && tx.isTaken()) || tx.set(own, options)
+      const taken = await this.write(key, run, options, !options.absent)
       if (taken) throw keyExists(key)
     })
   }
 
   /** Deletes a key. */
   delete<K extends KeyOf<S>>(key: K, options?: CallOptions): Promise<void> {
-    return this.write(key, tx => tx.delete(), options)
+    return this.write(key, tx => tx.delete(), options, true)
   }
 
   /**
@@ -227,12 +237,24 @@ export class Store<S extends object> {
     )
   }
 
-  private write<T>(key: string, run: (key: KeyDraft) => T, options?: CallOptions): Promise<T> {
+  private write<T>(key: string, run: (key: KeyDraft) => T, options?: CallOptions, isBlind?: boolean): Promise<T> {
     return this.attempt(() => {
       const at = placeOf(this.storeName, key)
-      const fence = this.core.fences.get(placeId(at))
-      return this.core.writer.call(tx => run(tx.key(at, fence)), options)
+      const place = placeId(at)
+      const fence = this.heldFences().get(place)
+      const traits = { guards: this.guards, overwrites: isBlind ? place : undefined }
+      return this.core.writer.call(tx => run(tx.key(at, fence)), options, traits)
     })
+  }
+
+  /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
+  private heldFences() {
+    const fences = new Map(this.core.fences)
+    for (const { at, fence, loss, hasEnded } of this.guards ?? []) {
+      if (hasEnded) throw loss ?? new ConclaveError('stale_fence', `the lock of ${at.key} is no longer held`)
+      fences.set(placeId(at), fence)
+    }
+    return fences
   }
 
   /** Every promise that the app gets is an Answer. What is thrown at once becomes its error. */
@@ -249,33 +271,57 @@ export class Store<S extends object> {
    * the whole store. The second argument lists and deletes prefixes, and writes with `bind` or `ttl`.
    */
   transact<T>(change: (state: S, tx: Readonly<Tx<S>>) => T, options?: CallOptions): Promise<T> {
-    const fences = new Map(this.core.fences)
-    return this.attempt(() =>
-      this.core.writer.call(tx => {
+    return this.attempt(() => {
+      const fences = this.heldFences()
+      const run = (tx: Transaction) => {
         const list = (prefix: string) => this.list(prefix, true)
         const [state, more] = txArguments(this.core, tx, this.storeName, this.defaults ?? {}, fences, list)
         const result = refusePromise(change(state as S, more as Tx<S>))
         return typeof result === 'object' && result !== null ? copy(result) : result
-      }, options),
-    )
+      }
+      return this.core.writer.call(run, options, { guards: this.guards })
+    })
   }
 
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key: ClaimOf<S>): Claim<S> {
+    if (this.guards) throw badRequest('the handle of a lock has no claims; use the room')
     return getOrMake(this.claims, key, () => new Claim(this.core, this.at(key), make => this.attempt(make)))
   }
 
   /**
-   * Waits for the lock of a key, runs the function, and releases the lock. Nobody else can write the key meanwhile. The
-   * servers keep the lock while this peer is in the room. Do not ask for it again inside of `work`: that would wait for
-   * itself.
+   * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
+   * any key are applied only while the lock is held. Nothing else can write the locked key, not even this room. If the
+   * lock is lost, `signal` aborts and the call rejects with `stale_fence`.
+   *
+   * The servers keep the lock while this peer is in the room. Locks are not reentrant: take further ones through the
+   * handle, which refuses a key that it already holds.
    */
-  lock<T>(
-    key: LockOf<S>,
-    work: (lock: HeldLock) => T | Promise<T>,
-    options: LockOptions = {},
-  ): Promise<T> {
-    return this.attempt(() => this.locks.use(this.at(key), work, options))
+  fenced<T>(key: LockOf<S>, work: (lock: FencedLock<S>) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
+    const { core, locks, storeName, defaults } = this
+    const run = (lock: HeldLock, guard: Guard) => {
+      const guards = [...(this.guards ?? []), guard]
+      const store = new Store(core, locks, storeName, defaults, guards)
+      const storeNamed = (name: string) =>
+        name === storeName ? store : new Store(core, locks, name, undefined, guards)
+      return work({ ...lock, store, storeNamed } as FencedLock<S>)
+    }
+    return this.attempt(() => locks.use(this.toLock(key), run, options, false))
+  }
+
+  /**
+   * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
+   * those of unrelated code, and writes of other keys do not.
+   */
+  lock<T>(key: LockOf<S>, work: (lock: HeldLock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
+    return this.attempt(() => this.locks.use(this.toLock(key), lock => work(lock), options, true))
+  }
+
+  private toLock(key: string): Place {
+    const at = this.at(key)
+    const isHeld = this.guards?.some(g => placeId(g.at) === placeId(at))
+    if (isHeld) throw badRequest(`the lock of ${key} is already held here`)
+    return at
   }
 
   /** Who holds the lock of a key, and how many wait. */

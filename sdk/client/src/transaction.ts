@@ -36,7 +36,7 @@ export class Transaction {
   readonly keys = new Map<string, KeyDraft>()
   /** The keys that were used by the last function. */
   readonly touched = new Set<string>()
-  private readonly others: Obj[] = []
+  readonly others: Obj[] = []
   /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
   private readonly listed = new Map<string, Obj>()
   /** The prefixes that the functions have deleted, each with its operation. */

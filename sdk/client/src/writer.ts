@@ -1,15 +1,25 @@
 import { Answer } from './answer.js'
 import { badRequest, ConclaveError } from './errors.js'
 import type { Obj } from './json.js'
+import type { Guard } from './lock.js'
 import { mayBeApplied } from './requests.js'
-import { type Base, maxConditions, Transaction } from './transaction.js'
+import { type Base, maxConditions, type Place, placeId, Transaction } from './transaction.js'
+
+/** What the queue knows about a write besides its function. @inMemory */
+export interface Traits {
+  /** Sends a request that is not a transaction. It goes alone, once, in this call's turn, and never rejects. */
+  request?: () => Promise<unknown>
+  /** The locks that must be held when it is applied. Only calls with the same list go together. */
+  guards?: Guard[]
+  /** The place that it writes, if it reads nothing. */
+  overwrites?: string
+}
 
 /** A write of the app: a function that makes its operations on the newest state, each time that this state changes. */
 /** @inMemory */
-interface Call {
+interface Call extends Traits {
   run(tx: Transaction): unknown
-  /** Sends a request that is not a transaction. It goes alone, once, in this call's turn, and never rejects. */
-  request?: () => Promise<unknown>
+  conflicts: number
   optimistic: boolean
   settled: boolean
   resolve(value: unknown): void
@@ -23,6 +33,9 @@ interface Flight {
   calls: Call[]
   tx: Transaction
   results: unknown[]
+  /** What each call has used: places, and operations that are not about an entry. */
+  uses: unknown[][]
+  operations?: Obj[]
   answered?: boolean
   error?: ConclaveError
 }
@@ -50,6 +63,8 @@ const maxOperations = 100
 const maxBytes = 1 << 20
 /** How many extra round trips a burst of writes may spend on creating its keys in the order of the calls. */
 const maxSplits = 10
+/** After a refusal, only so many calls are tried together, so that later refusals do not hold up all of them. */
+const waryCompany = 32
 
 /**
  * The queue of a room's writes. One transaction is under way at a time. What waits is run in order on the newest state,
@@ -66,6 +81,8 @@ export class Writer {
   private busy = false
   /** So many calls are sent one by one, because one of them was refused. */
   private alone = 0
+  /** How many calls the next transaction may have, if the last one was refused. */
+  private company?: number
   private attempts = 0
   private splits = 0
   /** The transaction in which a function of the app runs at this moment. */
@@ -104,7 +121,7 @@ export class Writer {
   call<T>(
     run: (tx: Transaction) => T,
     { deadline = 10_000, optimistic = true }: CallOptions = {},
-    request?: Call['request'],
+    traits?: Traits,
   ): Answer<T> {
     return Answer.of<T>(
       (resolve, reject) => {
@@ -113,8 +130,9 @@ export class Writer {
           : this.ended
         if (refused) return reject(refused)
         const call: Call = {
+          ...traits,
           run,
-          request,
+          conflicts: 0,
           optimistic,
           settled: false,
           until: performance.now() + deadline,
@@ -132,6 +150,7 @@ export class Writer {
   }
 
   private run(tx: Transaction, call: Call) {
+    for (const { loss } of call.guards ?? []) if (loss) throw loss
     this.running = tx
     try {
       return tx.run(call.run)
@@ -162,16 +181,20 @@ export class Writer {
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  private runAll(calls: Call[], enough = Infinity, base = this.base): { tx: Transaction; results: unknown[] } {
+  private runAll(calls: Call[], enough = Infinity, base = this.base): Omit<Flight, 'calls'> {
     for (;;) {
       const tx = new Transaction(base)
       const results: unknown[] = []
+      const uses: unknown[][] = []
       try {
         const splits = enough < Infinity && this.splits < maxSplits
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.reorders))
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.reorders)) {
+          const before = tx.others.length
           results.push(this.run(tx, calls[results.length]!))
+          uses.push([...tx.touched, ...tx.others.slice(before)])
+        }
         calls.length = results.length
-        if (!splits || !tx.reorders || calls.length < 2) return { tx, results }
+        if (!splits || !tx.reorders || calls.length < 2) return { tx, results, uses }
         this.splits++
         calls.pop() // it goes into the next transaction
       } catch (e) {
@@ -205,7 +228,10 @@ export class Writer {
   private async sendNext() {
     const { flights } = this
     const base = flights[flights.length - 1]?.tx.expected()
-    let calls = this.waiting.slice(0, this.alone > flights.length ? 1 : undefined)
+    let calls = this.waiting.slice(0, this.alone > flights.length ? 1 : this.company)
+    const guards = calls[0]?.guards
+    const otherAt = calls.findIndex(c => c.guards !== guards)
+    if (otherAt > 0) calls.length = otherAt
     const requestAt = calls.findIndex(c => c.request)
     if (requestAt >= 0) calls.length = requestAt || 1 // the writes before the request, or else the request alone
     let body: { if?: Obj[]; then: Obj[] }
@@ -213,22 +239,29 @@ export class Writer {
     for (;;) {
       flight = { calls, ...this.runAll(calls, maxOperations, base) }
       body = flight.tx.encode()
-      if (calls.length < 2 || (flight.tx.size <= maxConditions && JSON.stringify(body).length <= maxBytes)) break
+      const size = flight.tx.size + (guards?.length ?? 0)
+      if (calls.length < 2 || (size <= maxConditions && JSON.stringify(body).length <= maxBytes)) break
       calls = calls.slice(0, calls.length >> 1)
     }
     this.busy = true
+    flight.operations = body.then
     flights.push(flight)
     const sent = new Set(calls)
     this.waiting = this.waiting.filter(c => !sent.has(c))
     try {
       if (requestAt === 0) await calls[0]!.request!()
       else if (body.then.length || body.if) {
+        const hasRead = body.if
+        if (guards) body.if = [...guards.map(({ at, fence }) => ({ ...at, fence })), ...(hasRead ?? [])]
         const writesTooMuch = body.then.length > maxConditions
         if (writesTooMuch || (body.if ?? []).length > maxConditions)
           throw badRequest(`a transaction can ${writesTooMuch ? 'write' : 'read'} at most ${maxConditions} keys`)
         const answer = await this.link.send({ do: 'txn', ...body })
-        if (answer.applied === false)
-          throw new ConclaveError('conflict', 'others have changed what this write depends on')
+        if (answer.applied === false) {
+          throw guards && !hasRead
+            ? new ConclaveError('stale_fence', 'the servers have refused the fence of the lock')
+            : new ConclaveError('conflict', 'others have changed what this write depends on')
+        }
       }
     } catch (e) {
       flight.error = e as ConclaveError
@@ -240,16 +273,18 @@ export class Writer {
   /** Ends the transactions under way: what the servers have said before is applied first. */
   private done() {
     const flights = this.flights.splice(0)
+    if (flights.some(f => !f.error)) this.company = undefined
     for (const { calls, results } of flights.filter(f => !f.error)) {
       this.attempts = 0
       this.alone = Math.max(0, this.alone - 1)
       for (const [i, c] of calls.entries()) this.settle(c, () => c.resolve(results[i]))
     }
     let overtaken = false
-    for (const { calls, error } of flights.reverse()) {
+    for (const flight of flights.reverse()) {
+      const { calls, error } = flight
       // Another try would undo the later write.
       if (error && overtaken) this.fail(calls, error)
-      else if (error) this.refused(calls, error)
+      else if (error) this.refused(flight, error)
       overtaken ||= !error || error.retry === 'unknown' || error.code === 'unknown_outcome'
     }
     this.busy = false
@@ -258,11 +293,12 @@ export class Writer {
     this.checkIdle()
   }
 
-  private refused(calls: Call[], e: ConclaveError) {
-    const open = calls.filter(c => !c.settled)
+  private refused(flight: Flight, e: ConclaveError) {
+    const open = flight.calls.filter(c => !c.settled)
     if (e.code === 'conflict' || e.retry === 'safe' || (e.code === 'wrong_type' && this.attempts < 3)) {
       this.waiting.unshift(...open)
       this.attempts++
+      if (e.code === 'conflict') for (const c of open) if (!c.overwrites) c.conflicts++
       const wait = e.retry === 'safe' ? Number(e.details.retry_after_ms ?? 50) : 0
       const more = this.attempts > 3 || wait ? Math.random() * Math.min(1000, 5 * 2 ** this.attempts) : 0
       if (!(wait + more)) return
@@ -273,7 +309,11 @@ export class Writer {
       }, wait + more)
     } else if (open.length > 1 && e.retry === 'never' && e.code !== 'session_ended' && e.code !== 'unknown_outcome') {
       this.waiting.unshift(...open)
-      this.alone = open.length
+      const bad = condemned(flight, e).filter(c => !c.settled)
+      if (bad.length) this.company = Math.min(open.length - bad.length, waryCompany) || undefined
+      else this.alone = open.length
+      this.splits = maxSplits
+      this.fail(bad, e)
     } else {
       this.alone = Math.max(0, this.alone - 1)
       this.fail(open, e)
@@ -303,11 +343,10 @@ export class Writer {
     const waiting = this.waiting.filter(due)
     if (!waiting.length) return
     this.fail(
-      waiting,
-      this.attempts > 3
-        ? new ConclaveError('conflict', 'others have changed what this write depends on again and again', 'safe')
-        : new ConclaveError('unavailable', 'no server has answered in time; the write was not sent', 'safe'),
+      waiting.filter(c => c.conflicts > 3),
+      new ConclaveError('conflict', 'others have changed what this write depends on again and again', 'safe'),
     )
+    this.fail(waiting, new ConclaveError('unavailable', 'no server has applied the write in time', 'safe'))
     this.refresh()
   }
 
@@ -338,4 +377,21 @@ export class Writer {
   private checkIdle() {
     if ((this.hurried || !this.busy) && !this.waiting.length) this.idlers.splice(0).forEach(done => done())
   }
+}
+
+/**
+ * Returns the calls that would certainly have had this refusal alone. The servers run the operations in order, so most
+ * refusals of one are what it gets after the writes before it. An operation can stand for several calls, though.
+ */
+function condemned({ calls, uses, operations }: Flight, { code, details }: ConclaveError): Call[] {
+  const op = operations?.[details.index as number]
+  const isOfOneWrite =
+    code === 'limit_exceeded'
+      ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit as string)
+      : // The servers may judge a policy's condition without computing the values before it.
+        /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && details.reason !== 'condition'
+  if (!op || !isOfOneWrite) return []
+  const place = placeId(op as unknown as Place)
+  const users = calls.filter((_, i) => uses[i]!.some(used => used === op || used === place))
+  return users.length < 2 ? users : users.filter(c => code === 'locked' && c.overwrites)
 }

@@ -9,6 +9,9 @@ let hellos: Frame[]
 /** The responses to the next hellos. After them, everybody is welcome. */
 let refusals: Frame[]
 let room: Room
+/** The addresses that were tried, and the test of whether one's socket never opens. */
+let tried: string[]
+let hangs: (url: string) => boolean
 
 /** A server that grants every lock, and has the default grace of 15 s. */
 class Socket implements WebSocketLike {
@@ -17,7 +20,9 @@ class Socket implements WebSocketLike {
   onclose: WebSocketLike['onclose'] = null
   onerror: WebSocketLike['onerror'] = null
   silent = false
-  constructor() {
+  constructor(url: string) {
+    tried.push(url)
+    if (hangs(url)) return
     socket = this
     queueMicrotask(() => this.onopen?.({}))
   }
@@ -34,7 +39,8 @@ class Socket implements WebSocketLike {
       const details = { reason: frame.token ? 'malformed' : 'missing' }
       return this.say({ id, error: { code: 'unauthenticated', retry: 'never', details } })
     }
-    this.say({ id, ok: { session: 's1', peer: 'p1', resume_key: 'k', ping_ms: 20_000, grace_ms: 15_000 } })
+    const now = new Date().toISOString()
+    this.say({ id, ok: { session: 's1', peer: 'p1', resume_key: 'k', ping_ms: 20_000, grace_ms: 15_000, now } })
     this.say({ snapshot: { session: 's1', stores: {}, peers: [], locks: [] }, rev: 1, more: false })
   }
   close() {}
@@ -52,6 +58,8 @@ async function holdLock(): Promise<AbortSignal> {
 beforeEach(() => {
   vi.useFakeTimers()
   hellos = []
+  tried = []
+  hangs = () => false
   refusals = []
 })
 afterEach(async () => {
@@ -71,6 +79,52 @@ test('a healthy connection keeps a lock, and a silent one loses it within the gr
   refusals = Array(50).fill({ code: 'unavailable', retry: 'safe' })
   await pass(14)
   expect(signal.aborted).toBe(true)
+})
+
+const servers = 'http://n1,http://n2,http://n3'
+
+test('a join that begins with a silent node takes a second longer', async () => {
+  hangs = url => url === tried[0]
+  open({ servers })
+  await pass(1.01)
+  expect([room.status, tried.length, hellos.length]).toEqual(['connected', 2, 1])
+})
+
+test('a write on a silent node is sent to the next after 0.8 s, and after twice that if it happens again', async () => {
+  await open({ servers }).ready
+  for (const seconds of [0.8, 1.6]) {
+    socket.silent = true
+    const written = vi.fn()
+    void room.set('k', 1).then(written)
+    await pass(seconds - 0.01)
+    expect(written).not.toHaveBeenCalled()
+    await pass(0.02)
+    expect(written).toHaveBeenCalled()
+  }
+  expect(new Set(tried).size).toBe(3)
+})
+
+test('a client that only listens leaves a silent node after 22 s', async () => {
+  await open({ servers }).ready
+  socket.silent = true
+  await pass(21)
+  expect(hellos.length).toBe(1)
+  await pass(1)
+  expect(hellos.length).toBe(2)
+})
+
+test('a write that finds the servers unavailable does not fail with conflict', async () => {
+  const { send } = Socket.prototype
+  vi.spyOn(Socket.prototype, 'send').mockImplementation(function (this: Socket, text) {
+    const frame = JSON.parse(text)
+    if (frame.do === 'txn') this.say({ id: frame.id, error: { code: 'unavailable', retry: 'safe' } })
+    else send.call(this, text)
+  })
+  await open({ servers }).ready
+  const failed = room.set('k', 1).catch(e => [e.code, e.retry])
+  await pass(11)
+  expect(await failed).toEqual(['unavailable', 'safe'])
+  expect(new Set(tried).size).toBe(3)
 })
 
 test('a hidden tab whose timers run once a minute keeps its lock', async () => {

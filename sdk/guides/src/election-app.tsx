@@ -1,17 +1,23 @@
 'use client'
 import { createRoomHooks } from '@conclave/react'
-import { options, type State, showSlide } from './election'
+import { useState } from 'react'
+import { lead, options, type State, showSlide, type Term } from './election'
 
-const { RoomProvider, useLock, useRoom, useValue } = createRoomHooks<State>()
+const { RoomProvider, useRoom, useValue } = createRoomHooks<State>()
 
 function Election() {
   const room = useRoom()
-  const { mine, take } = useLock('leader')
+  const [term, setTerm] = useState<Term>()
+  const hold = (term: Term) => {
+    setTerm(term)
+    return new Promise(lost => term.signal.addEventListener('abort', lost))
+  }
+  const take = () => lead(room, hold).catch(() => setTerm(undefined))
   const [slide] = useValue('slide')
   return (
     <>
-      <button type="button" onClick={() => (mine ? showSlide(room, slide + 1) : take())}>
-        {mine ? 'Next' : 'Lead'}
+      <button type="button" onClick={() => (term ? showSlide(term, slide + 1) : take())}>
+        {term ? 'Next' : 'Lead'}
       </button>
       <p>Slide {slide}</p>
     </>

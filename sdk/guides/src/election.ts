@@ -1,5 +1,5 @@
 // election.ts
-import { joinRoom, type Room } from '@conclave/client'
+import { type FencedLock, joinRoom, type Room } from '@conclave/client'
 
 export interface State {
   leader?: string
@@ -9,11 +9,9 @@ export interface State {
 export const options = { servers: 'http://127.0.0.1:7400', defaults: { slide: 1 } }
 export const join = (name: string) => joinRoom<State>('standup', { ...options, name })
 
-export const lead = (room: Room<State>, work: (signal: AbortSignal) => Promise<void>) =>
-  room.lock('leader', lock => work(lock.signal)) // aborts if somebody else may lead
+// Its signal aborts if somebody else may lead, and from then on the servers refuse the writes of its store.
+export type Term = FencedLock<State>
 
-export const showSlide = (room: Room<State>, slide: number) =>
-  room.transact(state => {
-    state.leader = room.self!.peer // this key is locked, so both are written by the leader or not at all
-    state.slide = slide
-  })
+export const lead = (room: Room<State>, work: (term: Term) => Promise<unknown>) => room.fenced('leader', work)
+
+export const showSlide = (term: Term, slide: number) => term.store.set('slide', slide)

@@ -1,5 +1,5 @@
 // queue.ts
-import { joinRoom, type Room } from '@conclave/client'
+import { joinRoom, type Room, type Store } from '@conclave/client'
 
 export interface State {
   [job: `job/${string}`]: string | undefined
@@ -13,7 +13,7 @@ export const addJob = (room: Room<State>, id: string, task: string) => room.set(
 
 export const doNextJob = async (room: Room<State>, run: (task: string) => Promise<string>) => {
   for (const { key: job } of room.entries('job/')) {
-    const tried = room.lock(job, () => finish(room, job, run), { wait: 0 })
+    const tried = room.fenced(job, ({ store }) => finish(store, job, run), { wait: 0 })
     const done = await tried.catch(e => {
       if (e.code !== 'locked') throw e // otherwise another worker has this job
     })
@@ -22,12 +22,13 @@ export const doNextJob = async (room: Room<State>, run: (task: string) => Promis
   return false
 }
 
-const finish = async (room: Room<State>, job: `job/${string}`, run: (task: string) => Promise<string>) => {
-  const task = room.get(job)
+const finish = async (store: Store<State>, job: `job/${string}`, run: (task: string) => Promise<string>) => {
+  const task = store.get(job)
   if (task === undefined) return false // another worker has just done it
   const result = await run(task)
-  await room.transact(state => {
-    delete state[job] // refused with `stale_fence` if the lock was lost
+  // This is refused with `stale_fence` if the lock was lost.
+  await store.transact(state => {
+    delete state[job]
     state[`result/${job.slice('job/'.length)}`] = result
   })
   return true

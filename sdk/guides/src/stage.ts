@@ -9,8 +9,8 @@ export const options = { servers: 'http://127.0.0.1:7400', defaults: {} }
 export const join = (name: string) => joinRoom<State>('standup', { ...options, name })
 
 export const onStage = (room: Room<State>, act: (signal: AbortSignal) => Promise<void>) =>
-  room.lock('stage', async lock => {
-    await room.set('stage', room.self!.peer, { bind: true })
-    await act(lock.signal) // aborts if the stage is lost
-    await room.delete('stage')
+  room.fenced('stage', async ({ store, signal }) => {
+    await store.set('stage', room.self!.peer, { bind: true })
+    await act(signal) // aborts if the stage is lost
+    await store.delete('stage')
   })

@@ -115,20 +115,23 @@ test('one leads at a time, and a leader that was deposed writes nothing', async 
   let leaders = 0
   await Promise.all(
     rooms.map((r, i) =>
-      lead(r, async () => {
+      lead(r, async term => {
         expect(++leaders).toBe(1)
-        await showSlide(r, i)
+        await showSlide(term, i)
         leaders--
       }),
     ),
   )
-  await lead(rooms[0]!, async signal => {
+  let late: unknown
+  const deposed = lead(rooms[0]!, async term => {
     const fence = rooms[0]!.lockOf('leader')!.holders[0]!.fence
     const url = `${cluster.servers[0]}/v1/rooms/guides/locks/default/leader?break=true&fence=${fence}`
     expect((await fetch(url, { method: 'DELETE' })).ok).toBe(true)
-    while (!signal.aborted) await sleep(5)
-    await expect(showSlide(rooms[0]!, 99)).rejects.toMatchObject({ code: 'stale_fence' })
+    while (!term.signal.aborted) await sleep(5)
+    late = await showSlide(term, 99).catch(e => e.code)
   })
+  await expect(deposed).rejects.toMatchObject({ code: 'stale_fence' })
+  expect(late).toBe('stale_fence')
   expect(rooms[0]!.get('slide')).not.toBe(99)
 })
 

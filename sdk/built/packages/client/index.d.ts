@@ -545,9 +545,17 @@ declare class Store<S extends object> {
     /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
     claim(key: ClaimOf<S>): Claim<S>;
     /**
-     * Waits for the lock of a key, runs the function, and releases the lock. Nobody else can write the key meanwhile. The
-     * servers keep the lock while this peer is in the room. Do not ask for it again inside of `work`: that would wait for
-     * itself.
+     * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
+     * any key are applied only while the lock is held. Nothing else can write the locked key, not even this room. If the
+     * lock is lost, `signal` aborts and the call rejects with `stale_fence`.
+     *
+     * The servers keep the lock while this peer is in the room. Locks are not reentrant: take further ones through the
+     * handle, which refuses a key that it already holds.
+     */
+    fenced<T>(key: LockOf<S>, work: (lock: FencedLock<S>) => T | Promise<T>, options?: LockOptions): Promise<T>;
+    /**
+     * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
+     * those of unrelated code, and writes of other keys do not.
      */
     lock<T>(key: LockOf<S>, work: (lock: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T>;
     /** Who holds the lock of a key, and how many wait. */
@@ -591,6 +599,13 @@ export interface Tx<S> {
 }
 /** The keys that can be claimed: those of the state for a {@link RoomType}, and any string for a plain state type. */
 export type ClaimOf<S> = RoomParts<S>['claim'] & string;
+/** What the function of `fenced` gets. */
+export interface FencedLock<S extends object> extends HeldLock {
+    /** The store as the lock's holder. It has no claims. After a loss, all its writes reject with `stale_fence`. */
+    readonly store: Store<S>;
+    /** Returns another store of the room, whose writes also carry the fence. */
+    storeNamed<T extends object = Record<string, any>>(name: string): Store<T>;
+}
 /** The data of the messages with a topic. */
 export type MessageOf<S, T> = RoomParts<S, T>['message'];
 /** Any string if the room's type does not describe its messages, and otherwise `never`. */

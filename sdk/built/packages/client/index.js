@@ -163,7 +163,7 @@ async function askAsWrite(core, body) {
   checkOptions(body);
   let response;
   const request = () => (response = ask(core, body)).catch(() => void 0);
-  await core.d.call(() => void 0, {}, request);
+  await core.d.call(() => void 0, {}, { request });
   await response;
 }
 
@@ -177,6 +177,132 @@ function now() {
   if (gap > 1e3) slept += gap;
   last = { wall, steady };
   return steady + slept;
+}
+
+// src/liveness.ts
+var minPatience = 400;
+var maxPatience = 3e3;
+var pingTimeout = 5e3;
+var movesForgotten = 6e4;
+var Liveness = class {
+  constructor(watched) {
+    this.hb = watched;
+    /** The servers send a frame at least so often. */
+    this.cb = 0;
+    this.db = 0;
+    /** Finite from a ping until the next frame. */
+    this.E = Infinity;
+    this.R = Infinity;
+    /** Without a connection, no time is early enough to set the timer. */
+    this.ba = -Infinity;
+    this.Rb = 0;
+    this.Sb = -Infinity;
+  }
+  /** Reports whether frames have kept arriving. */
+  get fb() {
+    return now() - this.db < 1.25 * this.cb;
+  }
+  get Tb() {
+    return now() < this.Sb + movesForgotten ? this.Rb : 0;
+  }
+  /** It doubles with each move, because a large frame on a slow link looks like silence on every socket. */
+  get gb() {
+    return Math.min(maxPatience, Math.max(minPatience, 4 * this.hb.S()) * 2 ** this.Tb);
+  }
+  ib(pingEvery) {
+    this.cb = pingEvery;
+    this.ba = Infinity;
+    this.Ub();
+  }
+  jb() {
+    this.Vb();
+    this.ba = -Infinity;
+    clearTimeout(this.p);
+  }
+  Vb() {
+    this.db = now();
+    this.E = this.R = Infinity;
+    this.eb?.();
+    this.eb = void 0;
+  }
+  /** A request has been sent. */
+  Ub() {
+    this.ya(now() + this.gb);
+  }
+  /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
+  Wb(timeout2) {
+    if (this.E === Infinity) {
+      this.R = now() + this.gb;
+      this.hb.Qc();
+    }
+    this.E = Math.min(this.E, now() + timeout2);
+    this.ya(Math.min(this.R, this.E));
+  }
+  Rc() {
+    this.Rb = this.Tb + 1;
+    this.Sb = now();
+  }
+  ya(time) {
+    if (time >= this.ba) return;
+    clearTimeout(this.p);
+    this.ba = time;
+    this.p = setTimeout(() => this.q(), Math.ceil(time - now()));
+  }
+  q() {
+    const { db: heardAt, hb: watched } = this;
+    const time = now();
+    this.ba = Infinity;
+    if (time >= this.E) return watched.giveUp();
+    if (time >= this.R) {
+      this.R = Infinity;
+      this.eb = watched.Sc();
+    }
+    if (this.E < Infinity) return this.ya(Math.min(this.R, this.E));
+    const pingAt = Math.min(Math.max(heardAt, watched.kb()) + this.gb, heardAt + this.cb + 1e3);
+    if (time >= pingAt) this.Wb(pingTimeout);
+    else this.ya(pingAt);
+  }
+};
+
+// src/race.ts
+var givenUp = 4e3;
+var headStart = 1e3;
+function race(count, open, won, failed2) {
+  const opening = /* @__PURE__ */ new Set();
+  let tried = 0;
+  let timer;
+  const cancel = () => {
+    clearTimeout(timer);
+    for (const socket of opening) if (opening.delete(socket)) socket.close(givenUp);
+  };
+  const tryNext = () => {
+    clearTimeout(timer);
+    if (tried === count) return;
+    const index = tried++;
+    let socket;
+    try {
+      socket = open(index);
+    } catch (e) {
+      cancel();
+      return failed2(e);
+    }
+    opening.add(socket);
+    timer = setTimeout(tryNext, headStart);
+    socket.onerror = () => void 0;
+    socket.onopen = () => {
+      if (!opening.delete(socket)) return socket.close(givenUp);
+      cancel();
+      won(socket, index);
+    };
+    socket.onclose = () => {
+      if (!opening.delete(socket)) return;
+      if (opening.size) return tryNext();
+      cancel();
+      failed2();
+    };
+  };
+  tryNext();
+  return cancel;
 }
 
 // src/reach.ts
@@ -230,22 +356,22 @@ async function probe(url, servers, signal) {
 // src/requests.ts
 var Requests = class {
   constructor(line) {
-    this.C = line;
-    this.ic = 0;
-    this.o = /* @__PURE__ */ new Set();
+    this.z = line;
+    this.Xb = 0;
+    this.u = /* @__PURE__ */ new Set();
   }
-  Pa() {
-    return ++this.ic;
+  lb() {
+    return ++this.Xb;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
-      const r = { ...options, body, G: 0, resolve, reject };
+      const r = { ...options, body, K: 0, resolve, reject };
       const { stop } = options;
-      this.o.add(r);
-      if (this.C.Qa()) this.W(r);
+      this.u.add(r);
+      if (this.z.Aa()) this.ca(r);
       const abandon = () => {
-        if (!this.o.delete(r)) return;
+        if (!this.u.delete(r)) return;
         reject(stop.error);
         if (r.m && body.do === "acquire")
           this.add({ do: "cancel", request: r.m.id }, { ofPeer: true }).catch(() => void 0);
@@ -254,64 +380,71 @@ var Requests = class {
     });
   }
   /** Sends something that is lost if there is no connection. */
-  Ra(body) {
-    if (this.C.Qa()) this.w(JSON.stringify({ id: this.Pa(), ...body }), (e) => this.C.n(e));
+  mb(body) {
+    if (this.z.Aa()) this.A(JSON.stringify({ id: this.lb(), ...body }), (e) => this.z.n(e));
   }
   /** Sends all open requests over a new socket. */
-  jc() {
-    for (const r of [...this.o]) this.W(r);
+  Tc() {
+    this.za = void 0;
+    for (const r of [...this.u]) this.ca(r);
   }
-  W(r) {
+  ca(r) {
     if (r.m) r.m.repeats++;
     else {
-      const id = this.Pa();
+      const id = this.lb();
       r.m = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
       r.numbered?.(id);
     }
-    r.G = now();
-    this.w(r.m.text, (e) => this.o.delete(r) && r.reject(e));
+    r.K = now();
+    this.A(r.m.text, (e) => this.u.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
-  w(text, refuse) {
+  A(text, refuse) {
     if (byteLength(text) > 2 << 20) refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB"));
-    else this.C.send(text);
+    else this.z.send(text);
   }
   /** Takes a frame that has an id. */
-  kc(frame) {
-    const r = [...this.o].find((r2) => r2.m?.id === frame.id);
+  Uc(frame) {
+    var _a;
+    const r = [...this.u].find((r2) => r2.m?.id === frame.id);
     if (!r) {
-      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.C.n(fromWire(frame.error));
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.z.n(fromWire(frame.error));
     } else if (frame.waiting) {
-      r.G = Infinity;
+      r.K = Infinity;
       r.waiting?.();
     } else if (frame.error) {
-      this.X(r, fromWire(frame.error));
+      const e = fromWire(frame.error);
+      this.da(r, e);
+      if (e.code !== "unavailable" || r.once || !this.z.Aa()) return;
+      this[_a = "za"] ?? (this[_a] = this.Xb);
+      if (frame.id > this.za) this.z.Yb(e, 0);
     } else {
-      this.o.delete(r);
+      if (!r.once) this.za = void 0;
+      this.u.delete(r);
       r.resolve(frame.ok);
     }
   }
-  X(r, e) {
+  da(r, e) {
     const { repeats } = r.m;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.C.lc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.z.Yb(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
       r.m = void 0;
-      r.G = Infinity;
-      const again = () => this.C.Qa() && this.o.has(r) && !r.m && this.W(r);
-      return this.C.Y(again, (50 + wait) * (1 + Math.random()));
+      r.K = Infinity;
+      const again = () => this.z.Aa() && this.u.has(r) && !r.m && this.ca(r);
+      return this.z.Ba(again, (50 + wait) * (1 + Math.random()));
     }
-    this.o.delete(r);
+    this.u.delete(r);
     r.reject(repeats && r.body.do === "txn" && e.code === "forbidden" ? mayBeApplied(e) : e);
   }
-  /** Reports whether a request that was sent before this time still waits for its response. */
-  mc(time) {
-    return [...this.o].some((r) => r.G < time);
+  /** Returns when the oldest request that should have a response was sent. */
+  kb() {
+    return [...this.u].reduce((oldest, r) => Math.min(oldest, r.K), Infinity);
   }
-  p(which, e) {
-    for (const r of this.o) {
-      if (which(r) && this.o.delete(r)) r.reject(e);
+  o(which, e) {
+    for (const r of this.u) {
+      if (which(r) && this.u.delete(r)) r.reject(e);
     }
   }
 };
@@ -322,46 +455,46 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.pa = source;
+    this.Ca = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    this.Z = true;
+    this.ea = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.Sa = false;
+    this.nb = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.yb = false;
+    this.Zb = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { pa: source } = this;
+    const { Ca: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this.Z) return void 0;
+      if (resumes && !this.ea) return void 0;
       try {
-        token = await (this.H = Promise.race(this.H ? [this.H, source()] : [source()]));
+        token = await (this.L = Promise.race(this.L ? [this.L, source()] : [source()]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.H = void 0;
+        this.L = void 0;
       }
-      this[_a = "yb"] || (this[_a] = token != null);
+      this[_a = "Zb"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  nc() {
-    this.Z = this.Sa = false;
+  Vc() {
+    this.ea = this.nb = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  X(e) {
-    if (typeof this.pa !== "function") return e;
-    if (this.Z && this.yb && /^(missing|malformed)$/.test(String(e.details.reason))) {
+  da(e) {
+    if (typeof this.Ca !== "function") return e;
+    if (this.ea && this.Zb && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.Sa) return e;
-    this.Sa = this.Z;
-    this.Z = true;
+    if (this.nb) return e;
+    this.nb = this.ea;
+    this.ea = true;
   }
 };
 function tokenUser(token = "") {
@@ -377,89 +510,99 @@ var percentEncoded = (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, "
 
 // src/connection.ts
 var agent = "js/0.5.0";
-var givenUp = 4e3;
-var answerTimeout = 3e3;
-var pingTimeout = 2e3;
+var sleepGap = 3e3;
+var pingTimeout2 = 2e3;
 var helloTimeout = 1e4;
+var firstHelloTimeout = 5e3;
 var Connection = class {
   constructor(options, handler) {
     this.options = options;
-    this.D = handler;
+    this.G = handler;
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.Ta = 0;
+    this.ob = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.qa = Date.now() - now();
+    this.Da = Date.now() - now();
     /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
-    this.Ua = Infinity;
-    this.ra = 0;
+    this.S = Infinity;
+    this.ga = 0;
     /** The attempts since a socket has last opened. */
-    this.$ = 0;
+    this.Fa = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.Ab = true;
-    this.sa = 2e4;
-    this.ta = 0;
-    this.Bb = now();
-    this.Va = /* @__PURE__ */ new Set();
-    this.Wa = false;
+    this._b = true;
+    this.$b = now();
+    this.pb = /* @__PURE__ */ new Set();
+    this.Ha = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.uc = () => {
-      if (this.status === "connected") this.va(1006, "the browser is offline");
+    this.ad = () => {
+      if (this.status === "connected") this.ha(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
-      if (this.status === "connected" && !this.ping) {
-        this.ping = { until: now() + pingTimeout };
-        this.Eb(0);
-        this.Y(() => this.s(), pingTimeout + 50);
-      } else if (this.status === "reconnecting" ? !this.I : this.status === "connecting" && this.wc) {
-        this.Za();
-      }
+      const { status } = this;
+      if (status === "connected") this.F.Wb(pingTimeout2);
+      else if (status === "reconnecting" ? !this.M && !this.Ea : status === "connecting" && this.bd)
+        this.rb();
     };
-    this._ = new Tokens(options.token);
-    this.r = new Requests({
-      Qa: () => this.status === "connected",
+    this.fa = new Tokens(options.token);
+    this.w = new Requests({
+      Aa: () => this.status === "connected",
       send: (text) => this.send(text),
-      lc: (e, pause) => this.Wa || this.retry(e, pause),
-      Y: (f, ms) => this.Y(f, ms),
+      Yb: (e, pause) => this.Ha || this.retry(e, pause),
+      Ba: (f, ms) => this.Ba(f, ms),
       n: (e) => handler.n(e)
     });
-    this.zb = Math.floor(Math.random() * options.servers.length);
-    this.Cb = setInterval(() => this.s(), 1e3);
-    queueMicrotask(() => void this.Xa());
+    this.F = new Liveness({
+      S: () => this.S,
+      kb: () => this.w.kb(),
+      Qc: () => this.bc(0),
+      Sc: () => this.race(this.T + 1, (socket) => this.Wc(socket)),
+      giveUp: () => this.ha()
+    });
+    this.T = Math.floor(Math.random() * options.servers.length);
+    this.ac = setInterval(() => this.q(), 1e3);
+    queueMicrotask(() => void this.Ia());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
-      return Promise.reject(this.J ?? roomLeft);
-    return this.r.add(body, options);
+      return Promise.reject(this.N ?? roomLeft);
+    return this.w.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  Ra(body) {
-    this.r.Ra(body);
+  mb(body) {
+    this.w.mb(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get oc() {
-    return this.status === "connected" && now() - this.ta < 1.25 * this.sa;
+  get fb() {
+    return this.status === "connected" && this.F.fb;
   }
   send(text) {
-    const { I: socket } = this;
+    const { M: socket } = this;
+    this.F.Ub();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.I === socket && this.va());
+      queueMicrotask(() => this.M === socket && this.ha());
     }
   }
-  async Xa() {
+  cc(server) {
+    const { room, servers } = this.options;
+    return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
+  }
+  /** Makes an attempt with the next server, or with a socket that is already open. */
+  async Ia(opened) {
     if (this.status === "closed") return;
     const { options } = this;
-    const { room, servers } = options;
-    const url = `${servers[this.zb++ % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
-    this.i = new AbortController();
-    const { signal } = this.i;
+    const { servers } = options;
+    if (opened) this.dc(opened);
+    else this.T++;
+    const url = this.cc(this.T);
+    this.h = new AbortController();
+    const { signal } = this.h;
     let found = { answers: true, error: unreachable(servers) };
-    if (this.$ >= 3) {
+    if (this.Fa >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -467,123 +610,140 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.$;
-    if (!found.answers && this.Ab && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.Fa;
+    if (!found.answers && this._b && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.$--;
+      this.Fa--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not answered")));
     try {
-      token = await this._.get(!!this.resume?.key);
+      token = await this.fa.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
     this.resume ?? (this.resume = options.recall?.(token));
     options.recall = void 0;
-    this.o(url, token, found.error);
+    if (opened) return this.ec(token);
+    this.after(helloTimeout, () => this.retry(found.error));
+    const endRace = this.race(
+      this.T,
+      (socket) => {
+        this.dc(socket);
+        this.ec(token);
+      },
+      (e) => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error)
+    );
+    if (!signal.aborted) this.Ea = endRace;
   }
-  /** Opens a socket and says hello. `failure` is the error if it does not open. */
-  o(url, token, failure) {
-    const { options, client } = this;
-    let socket;
-    try {
-      socket = new options.WebSocket(url.replace(/^http/, "ws"));
-    } catch (e) {
-      return this.close(badRequest(`cannot connect to ${url}: ${e}`));
-    }
-    this.I = socket;
-    const isCurrent = () => this.I === socket;
-    const end = (code, reason) => this.$ ? this.retry(failure) : this.va(code, reason);
-    this.after(helloTimeout, () => end());
-    socket.onopen = () => {
-      if (!isCurrent()) return socket.close(givenUp);
-      this.$ = 0;
-      const { resume } = this;
-      this.hello ?? (this.hello = { id: this.r.Pa(), ...resume && { resume: { ...resume, rev: this.D.rev() } } });
-      this.Ta = now();
-      this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
+  /** Opens a socket to this server or a later one, which becomes the present server. */
+  race(first, won, failed2 = (_) => {
+  }) {
+    const { servers, WebSocket } = this.options;
+    const open = (index) => new WebSocket(this.cc(first + index).replace(/^http/, "ws"));
+    const opened = (socket, index) => {
+      this.T = first + index;
+      won(socket);
     };
+    return race(servers.length, open, opened, failed2);
+  }
+  /** Goes on with a socket that has opened while the present one was silent. */
+  Wc(socket) {
+    if (this.Ha) return socket.close(givenUp);
+    this.F.Rc();
+    this.o();
+    void this.Ia(socket);
+    this.fc(unavailable("the server has stopped responding"));
+  }
+  ec(token) {
+    const { options, client, resume } = this;
+    this.after(this.ga ? helloTimeout : firstHelloTimeout, () => this.ha());
+    this.Fa = 0;
+    this.hello ?? (this.hello = { id: this.w.lb(), ...resume && { resume: { ...resume, rev: this.G.rev() } } });
+    this.ob = now();
+    this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
+  }
+  dc(socket) {
+    this.M = socket;
+    const isCurrent = () => this.M === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.D.Ya();
-      this.ta = now();
-      this.ping = void 0;
+      this.G.qb();
+      this.F.Vb();
       try {
         const frame = parse(String(e.data));
-        if (frame.id === void 0) this.D.pc(frame);
-        else if (frame.id === this.hello?.id) this.qc(frame);
-        else this.r.kc(frame);
+        if (frame.id === void 0) this.G.Xc(frame);
+        else if (frame.id === this.hello?.id) this.Yc(frame);
+        else this.w.Uc(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
     };
-    socket.onerror = () => void 0;
-    socket.onclose = (e) => isCurrent() && end(e.code, e.reason);
+    socket.onclose = (e) => isCurrent() && this.ha(e.code, e.reason);
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.ua);
-    this.ua = setTimeout(f, ms);
+    clearTimeout(this.Ga);
+    this.Ga = setTimeout(f, ms);
   }
-  qc(frame) {
-    clearTimeout(this.ua);
-    if (frame.error) return this.rc(fromWire(frame.error));
+  Yc(frame) {
+    clearTimeout(this.Ga);
+    if (frame.error) return this.Zc(fromWire(frame.error));
     this.hello = void 0;
-    this._.nc();
+    this.fa.Vc();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
-      this.r.p((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
+      this.w.o((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.sa = ok.ping_ms ?? this.sa;
-    this.ra = 0;
-    this.J = void 0;
+    this.F.ib(ok.ping_ms ?? 2e4);
+    this.ga = 0;
+    this.N = void 0;
     this.status = "connected";
-    this.r.jc();
-    this.Db(ok.now, this.Ta, 5);
-    this.D.sc(ok, anew);
-    this.D.status("connected");
+    this.w.Tc();
+    this.gc(ok.now, this.ob, 5);
+    this.G._c(ok, anew);
+    this.G.status("connected");
   }
   /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
-  Db(time, sentAt, more) {
+  gc(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    if (most - took > this.qa || most < this.qa || took < this.Ua) {
-      this.Ua = took;
-      this.qa = most - took / 2;
+    if (most - took > this.Da || most < this.Da || took < this.S) {
+      this.S = took;
+      this.Da = most - took / 2;
     }
-    if (more && this.Ua > 250) this.Eb(more - 1);
+    if (more && this.S > 250) this.bc(more - 1);
   }
-  Eb(more) {
+  bc(more) {
     const sentAt = now();
     this.request({ do: "ping" }, { once: true }).then(
-      (ok) => this.Db(ok.now, sentAt, more),
+      (ok) => this.gc(ok.now, sentAt, more),
       () => void 0
     );
   }
-  rc(e) {
+  Zc(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
-      this.r.p(() => true, sessionEnded);
-      this.D.tc(sessionEnded);
-      return this.Za();
+      this.w.o(() => true, sessionEnded);
+      this.G.$c(sessionEnded);
+      return this.rb();
     }
-    const error = e.code === "unauthenticated" ? this._.X(e) : e;
-    if (!error) return this.Za();
-    const mayBeBack = e.details.action === "call" && !resume && this.ra < 7;
+    const error = e.code === "unauthenticated" ? this.fa.da(e) : e;
+    if (!error) return this.rb();
+    const mayBeBack = e.details.action === "call" && !resume && this.ga < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  va(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Wa) return;
+  ha(code = 1006, reason = "") {
+    if (this.status === "closed" || this.Ha) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -596,59 +756,58 @@ var Connection = class {
     this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
-    this.p();
+    this.o();
     if (this.status === "closed") return;
-    const pause = this.ra++ ? Math.min(3300, 50 * 2 ** this.ra) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Xa());
-    this.vc(e);
+    const pause = this.ga++ ? Math.min(3300, 50 * 2 ** this.ga) * (0.5 + Math.random()) : Math.random() * 50;
+    this.after(Math.max(pause, atLeast), () => void this.Ia());
+    this.fc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  vc(e) {
-    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.J?.message;
-    this.J = e;
+  fc(e) {
+    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.N?.message;
+    this.N = e;
     if (this.status === "connected") this.status = "reconnecting";
-    this.r.p((r) => r.once, unavailable(e.message));
-    if (isNew) this.D.status(this.status, e);
+    this.w.o((r) => r.once, unavailable(e.message));
+    if (isNew) this.G.status(this.status, e);
   }
-  p(code = givenUp) {
-    const { I: socket } = this;
-    this.I = void 0;
-    this.ping = void 0;
-    this.i?.abort();
-    clearTimeout(this.ua);
+  o(code = givenUp) {
+    const { M: socket } = this;
+    this.M = void 0;
+    this.F.jb();
+    this.Ea?.();
+    this.Ea = void 0;
+    this.h?.abort();
+    clearTimeout(this.Ga);
     socket?.close(code);
   }
-  Za() {
-    this.p();
-    void this.Xa();
+  rb() {
+    this.o();
+    void this.Ia();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get wc() {
-    return !!this.i?.signal.aborted;
+  get bd() {
+    return !!this.h?.signal.aborted;
   }
-  s() {
+  q() {
     const time = now();
-    const slept2 = time > this.Bb + answerTimeout;
-    this.Bb = time;
-    if (this.status !== "connected") return;
-    if (this.ping && time > this.ping.until || time - this.ta > 2 * this.sa + 1e3) return this.va();
-    const late = time - answerTimeout;
-    if (slept2 || this.ta < late && this.r.mc(late)) this.wake();
+    const slept2 = time > this.$b + sleepGap;
+    this.$b = time;
+    if (slept2 && this.status === "connected") this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  Y(f, ms) {
+  Ba(f, ms) {
     const timer = setTimeout(() => {
-      this.Va.delete(timer);
+      this.pb.delete(timer);
       f();
     }, ms);
-    this.Va.add(timer);
+    this.pb.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Wa = true;
+    this.Ha = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this.Y(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this.Ba(done, 1e3))]);
     }
     this.close();
   }
@@ -656,12 +815,12 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.Cb);
-    this.Va.forEach(clearTimeout);
-    this.p(1e3);
-    this.J = error;
-    this.r.p(() => true, error ?? roomLeft);
-    this.D.status("closed", error);
+    clearInterval(this.ac);
+    this.pb.forEach(clearTimeout);
+    this.o(1e3);
+    this.N = error;
+    this.w.o(() => true, error ?? roomLeft);
+    this.G.status("closed", error);
   }
 };
 var closeCodes = {
@@ -676,18 +835,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    this.aa = /* @__PURE__ */ new Map();
+    this.ia = /* @__PURE__ */ new Map();
   }
   b(topic, f) {
-    const set = getOrMake(this.aa, topic, () => /* @__PURE__ */ new Set());
+    const set = getOrMake(this.ia, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.aa.get(topic) === set) this.aa.delete(topic);
+      if (!set.size && this.ia.get(topic) === set) this.ia.delete(topic);
     };
   }
   g(topic, ...args) {
-    for (const f of [...this.aa.get(topic) ?? []]) {
+    for (const f of [...this.ia.get(topic) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -703,106 +862,106 @@ var Emitter = class {
 var Lease = class {
   constructor(connection, changed, isDetached) {
     this.e = connection;
-    this.t = changed;
-    this.zc = isDetached;
+    this.x = changed;
+    this.ed = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
-    this.O = false;
+    this.U = false;
     this.grace = 15e3;
-    this.until = 0;
-    this.wa = -Infinity;
-    this._a = -Infinity;
-    this.ba = Infinity;
-    this.P = /* @__PURE__ */ new Map();
-    this.x = false;
+    this.r = 0;
+    this.Ja = -Infinity;
+    this.sb = -Infinity;
+    this.ja = Infinity;
+    this.V = /* @__PURE__ */ new Map();
+    this.B = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
-  get xa() {
+  get Ka() {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
-  get ca() {
-    return this.O || now() >= this.until && !this.xc;
+  get W() {
+    return this.U || now() >= this.r && !this.cd;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get xc() {
-    return this._a <= this.wa && this.e.oc;
+  get cd() {
+    return this.sb <= this.Ja && this.e.fb;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  yc(sentAt) {
-    return now() - sentAt < this.xa / 2;
+  dd(sentAt) {
+    return now() - sentAt < this.Ka / 2;
   }
-  ya(name, probe2) {
-    this.P.set(name, probe2);
-    this.s();
+  La(name, probe2) {
+    this.V.set(name, probe2);
+    this.q();
   }
-  p(name) {
-    if (this.P.delete(name)) this.s();
+  o(name) {
+    if (this.V.delete(name)) this.q();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  da(sentAt) {
-    if (this.x || sentAt <= this.wa || this.zc()) return;
-    this.wa = sentAt;
-    this.until = Math.max(this.until, sentAt + this.xa);
-    this.$a(this.O && now() >= this.until);
-    this.s();
+  ka(sentAt) {
+    if (this.B || sentAt <= this.Ja || this.ed()) return;
+    this.Ja = sentAt;
+    this.r = Math.max(this.r, sentAt + this.Ka);
+    this.tb(this.U && now() >= this.r);
+    this.q();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  Ac(helloSentAt, grace = this.grace) {
+  ib(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.O || !this.P.size) this.da(helloSentAt);
-    this.Fb();
-    this.s();
+    if (!this.U || !this.V.size) this.ka(helloSentAt);
+    this.hc();
+    this.q();
   }
-  Bc() {
-    this.until = Math.min(this.until, now() + this.grace);
-    this.s();
+  jb() {
+    this.r = Math.min(this.r, now() + this.grace);
+    this.q();
   }
   /** Ends the lease now, because this client is no longer the peer that had it. With `forGood` it is never renewed. */
   end(forGood = false) {
     var _a;
-    this[_a = "x"] || (this[_a] = forGood);
-    this.until = 0;
-    this.$a(true);
-    this.s();
+    this[_a = "B"] || (this[_a] = forGood);
+    this.r = 0;
+    this.tb(true);
+    this.q();
   }
   /** Frames arrive on time even where timers do not. */
-  Ya() {
-    if (now() >= this.ba) this.s();
+  qb() {
+    if (now() >= this.ja) this.q();
   }
-  s() {
-    clearTimeout(this.z);
-    this.ba = Infinity;
-    if (this.x || !this.P.size) return;
+  q() {
+    clearTimeout(this.p);
+    this.ja = Infinity;
+    if (this.B || !this.V.size) return;
     const time = now();
-    if (this.ca) this.$a(true);
-    else if (time >= this.until) this.until = time + Math.min(2e3, this.xa);
-    const askAt = () => Math.max(this._a, this.wa) + this.xa / 3;
-    if (time >= askAt()) this.Fb();
-    this.ba = Math.min(this.O ? Infinity : this.until, askAt() > time ? askAt() : Infinity);
-    clearTimeout(this.z);
-    if (this.ba < Infinity && !this.x) this.z = setTimeout(() => this.s(), this.ba - time);
+    if (this.W) this.tb(true);
+    else if (time >= this.r) this.r = time + Math.min(2e3, this.Ka);
+    const askAt = () => Math.max(this.sb, this.Ja) + this.Ka / 3;
+    if (time >= askAt()) this.hc();
+    this.ja = Math.min(this.U ? Infinity : this.r, askAt() > time ? askAt() : Infinity);
+    clearTimeout(this.p);
+    if (this.ja < Infinity && !this.B) this.p = setTimeout(() => this.q(), this.ja - time);
   }
-  Fb() {
-    if (this.e.status !== "connected" || !this.P.size) return;
-    const sentAt = this._a = now();
-    for (const probe2 of this.P.values()) {
+  hc() {
+    if (this.e.status !== "connected" || !this.V.size) return;
+    const sentAt = this.sb = now();
+    for (const probe2 of this.V.values()) {
       this.e.request(probe2.body, { once: true }).then(
         (ok) => {
           if ("valid" in ok && !ok.valid) probe2.invalid?.();
-          this.da(sentAt);
+          this.ka(sentAt);
         },
         // A peer may hold a key that it may not read. The servers decide that on their present state, too.
-        (e) => e.code === "forbidden" && this.da(sentAt)
+        (e) => e.code === "forbidden" && this.ka(sentAt)
       );
     }
   }
-  $a(lapsed) {
-    if (lapsed === this.O) return;
-    this.O = lapsed;
-    this.t();
+  tb(lapsed) {
+    if (lapsed === this.U) return;
+    this.U = lapsed;
+    this.x();
   }
 };
 
@@ -832,12 +991,12 @@ var Replica = class {
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
-    this.ea = /* @__PURE__ */ new Map();
+    this.la = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.Gb = (a, b) => {
+    this.ic = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -849,7 +1008,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.ea, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.la, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -858,21 +1017,21 @@ var Replica = class {
       });
     }
   }
-  ab(e) {
+  ub(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.Cc(at, e);
+        return this.fd(at, e);
       case "message":
-        return void (e.id && this.ea.set(e.topic, [...this.bb(e.topic), keptMessage(e)]));
+        return void (e.id && this.la.set(e.topic, [...this.vb(e.topic), keptMessage(e)]));
       case "message_deleted":
-        return void this.ea.set(e.topic, this.bb(e.topic).filter((m) => m.id !== e.id));
+        return void this.la.set(e.topic, this.vb(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.Dc(at, e);
+        return this.gd(at, e);
       case "session":
-        this.ea.clear();
+        this.la.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
         if (e.state === "left") this.peers.delete(e.peer.peer);
@@ -880,17 +1039,17 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  Cc(at, e) {
+  fd(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
     }
     this.entries.set(at, e);
   }
-  bb(topic) {
-    return this.ea.get(topic) ?? none;
+  vb(topic) {
+    return this.la.get(topic) ?? none;
   }
-  Dc(at, e) {
+  gd(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -903,20 +1062,20 @@ var Replica = class {
 // src/draft.ts
 var Assigned = class {
   constructor(own, name) {
-    this.y = own;
+    this.C = own;
     this.name = name;
     this.value = copy(own, name);
     this.before = copy(own, name);
   }
   /** The function is over: what it has changed counts, and what it still holds is cut off. */
-  A() {
-    const own = copy(this.y, this.name);
+  D() {
+    const own = copy(this.C, this.name);
     const changed = !equal(own, this.before);
     if (changed && !equal(this.value, this.before)) {
       throw badRequest(`${this.name} was changed both in the draft and outside`);
     }
     this.value = changed ? own : copy(this.value, this.name);
-    this.y = this.before = 0;
+    this.C = this.before = 0;
   }
 };
 function refuseInexact(o, member) {
@@ -926,15 +1085,15 @@ function refuseInexact(o, member) {
 }
 var Draft = class _Draft {
   constructor(base) {
-    this.h = base;
+    this.i = base;
     /** What was assigned; `undefined` if the member was deleted. */
     this.f = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
-    this.fa = /* @__PURE__ */ new Map();
-    this.db = /* @__PURE__ */ new Map();
+    this.ma = /* @__PURE__ */ new Map();
+    this.xb = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    this.ga = false;
-    this.cb = new Proxy(
+    this.na = false;
+    this.wb = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -952,17 +1111,17 @@ var Draft = class _Draft {
   }
   get(k) {
     if (this.f.has(k)) return this.f.get(k)?.value;
-    if (!has(this.h, k)) {
+    if (!has(this.i, k)) {
       if (k in Object.prototype) return Object.prototype[k];
-      this.ga = true;
+      this.na = true;
       return void 0;
     }
-    const v = this.h[k];
-    if (isObject(v)) return getOrMake(this.fa, k, () => new _Draft(v)).cb;
-    refuseInexact(this.h, k);
+    const v = this.i[k];
+    if (isObject(v)) return getOrMake(this.ma, k, () => new _Draft(v)).wb;
+    refuseInexact(this.i, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.db, k, () => {
+    return getOrMake(this.xb, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -975,67 +1134,67 @@ var Draft = class _Draft {
   }
   delete(k) {
     if (typeof k === "symbol") return true;
-    if (has(this.h, k)) this.f.set(k, void 0);
+    if (has(this.i, k)) this.f.set(k, void 0);
     else {
       this.f.delete(k);
-      this.ga = true;
+      this.na = true;
     }
     return true;
   }
   keys() {
-    refuseInexact(this.h);
-    this.ga = true;
-    const all = /* @__PURE__ */ new Set([...Object.keys(this.h), ...this.f.keys()]);
+    refuseInexact(this.i);
+    this.na = true;
+    const all = /* @__PURE__ */ new Set([...Object.keys(this.i), ...this.f.keys()]);
     return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  eb() {
+  yb() {
     const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.db) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
+    for (const [k, { value }] of this.xb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
-  A() {
-    for (const part of [this.fa, this.db, this.f]) part.forEach((v) => v?.A());
+  D() {
+    for (const part of [this.ma, this.xb, this.f]) part.forEach((v) => v?.D());
   }
-  get t() {
-    return this.eb().size > 0 || [...this.fa].some(([k, d]) => !this.f.has(k) && d.t);
+  get x() {
+    return this.yb().size > 0 || [...this.ma].some(([k, d]) => !this.f.has(k) && d.x);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
-    if (!this.t) return this.h;
-    const result = { ...this.h };
-    for (const [k, d] of this.fa) put(result, k, d.value());
-    for (const [k, v] of this.eb()) {
+    if (!this.x) return this.i;
+    const result = { ...this.i };
+    for (const [k, d] of this.ma) put(result, k, d.value());
+    for (const [k, v] of this.yb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  Hb(patch, path, tested = false) {
+  jc(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
-        patch.za = true;
-      else patch.Aa.push({ op: "test", path: path2, value });
+        patch.Ma = true;
+      else patch.Na.push({ op: "test", path: path2, value });
     };
-    if (this.ga) {
-      test(path, this.h);
+    if (this.na) {
+      test(path, this.i);
       tested = true;
     }
-    for (const k of this.read) test(pointer(path, k), this.h[k]);
-    for (const [k, d] of this.fa) {
-      const { length } = patch.ha;
-      const size = () => patch.Aa.length + patch.ha.length + Number(patch.za);
+    for (const k of this.read) test(pointer(path, k), this.i[k]);
+    for (const [k, d] of this.ma) {
+      const { length } = patch.oa;
+      const size = () => patch.Na.length + patch.oa.length + Number(patch.Ma);
       const before2 = size();
-      d.Hb(patch, pointer(path, k), tested);
-      if (size() === before2) test(pointer(path, k), this.h[k]);
-      if (this.f.has(k)) patch.ha.length = length;
+      d.jc(patch, pointer(path, k), tested);
+      if (size() === before2) test(pointer(path, k), this.i[k]);
+      if (this.f.has(k)) patch.oa.length = length;
     }
-    for (const [k, v] of this.eb()) {
+    for (const [k, v] of this.yb()) {
       const at = pointer(path, k);
-      patch.ha.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
+      patch.oa.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
   }
 };
@@ -1059,19 +1218,19 @@ var KeyDraft = class {
     this.options = {};
     this.read = false;
     /** A function has read the key through the room, not through its draft. */
-    this.ia = false;
+    this.pa = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.Ba = false;
+    this.Oa = false;
   }
   /** The value before the transaction. */
-  get Ib() {
+  get kc() {
     return this.entry ? this.entry.value : this.absent;
   }
   get() {
     var _a;
-    const { entry, Ib: old } = this;
+    const { entry, kc: old } = this;
     if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "K"] ?? (this[_a] = new Draft(old))).cb;
+      if (entry && isObject(old)) return (this[_a = "O"] ?? (this[_a] = new Draft(old))).wb;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
@@ -1080,8 +1239,8 @@ var KeyDraft = class {
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  Ec() {
-    if (this.entry && !this.f) this.Ba = true;
+  hd() {
+    if (this.entry && !this.f) this.Oa = true;
     return this.exists;
   }
   set(value, options) {
@@ -1105,49 +1264,49 @@ var KeyDraft = class {
     this.value = void 0;
   }
   /** The function is over: see `Assigned`. */
-  A() {
-    this.K?.A();
-    this.value?.A();
+  D() {
+    this.O?.D();
+    this.value?.D();
   }
   get exists() {
-    return this.E() !== void 0;
+    return this.H() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  fb(peer, self = peer) {
+  zb(peer, self = peer) {
     this.read = true;
     const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get Jb() {
+  get lc() {
     if (this.f) return false;
-    return this.K ? this.K.t : !!this.value && !equal(this.value.value, this.Ib);
+    return this.O ? this.O.x : !!this.value && !equal(this.value.value, this.kc);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
-  E() {
-    if (this.K && !this.f) return this.K.value();
-    const value = this.f || this.Jb ? this.value?.value : this.entry?.value;
+  H() {
+    if (this.O && !this.f) return this.O.value();
+    const value = this.f || this.lc ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  gb(ifs, then, peeks) {
-    const { entry, K: draft, options, fence, f: written, Jb: changedInPlace } = this;
+  Ab(ifs, then, peeks) {
+    const { entry, O: draft, options, fence, f: written, lc: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { Aa: [], ha: [], za: this.read || this.ia || !!draft?.ga };
-    draft?.Hb(patch, "", patch.za);
+    const patch = { Na: [], oa: [], Ma: this.read || this.pa || !!draft?.na };
+    draft?.jc(patch, "", patch.Ma);
     if (!written && !changedInPlace) {
       if (this.read || draft) ifs.push({ ...this.l, ...unchanged });
-      else if (this.Ba && !this.ia) ifs.push({ ...this.l, exists: true });
-      else if (this.ia) (this.Ba ? ifs : peeks).push({ ...this.l, ...unchanged });
+      else if (this.Oa && !this.pa) ifs.push({ ...this.l, exists: true });
+      else if (this.pa) (this.Oa ? ifs : peeks).push({ ...this.l, ...unchanged });
       return;
     }
-    if (this.Ba) ifs.push({ ...this.l, exists: true });
+    if (this.Oa) ifs.push({ ...this.l, exists: true });
     const patches = !written && draft;
-    const depends = patch.za || !patches && patch.Aa.length;
+    const depends = patch.Ma || !patches && patch.Na.length;
     const rest = { ...this.l, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.Aa, ...patch.ha], ...rest });
+      then.push({ do: "patch", ops: [...patch.Na, ...patch.oa], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1170,83 +1329,83 @@ function placeOf(store2, key) {
 var maxConditions = 128;
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.h = base;
+    this.i = base;
     this.keys = /* @__PURE__ */ new Map();
     /** The keys that were used by the last function. */
-    this.L = /* @__PURE__ */ new Set();
+    this.I = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.Ca = /* @__PURE__ */ new Map();
+    this.Pa = /* @__PURE__ */ new Map();
     /** The prefixes that the functions have deleted, each with its operation. */
-    this.Da = /* @__PURE__ */ new Map();
+    this.Qa = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
     this.before = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.Fc = /* @__PURE__ */ new Map();
+    this.jd = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.hb = false;
+    this.Bb = false;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.L.has(id)) this.before.set(id, this.Ea(at));
-    this.L.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.entry(at), this.h.absent(at)));
+    if (!this.I.has(id)) this.before.set(id, this.Ra(at));
+    this.I.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.i.entry(at), this.i.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  Ea(at) {
+  Ra(at) {
     const id = placeId(at);
-    return this.L.has(id) ? this.before.get(id) : this.Kb(at);
+    return this.I.has(id) ? this.before.get(id) : this.mc(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  Kb(at) {
+  mc(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.E() : this.h.entry(at)?.value;
+    return key ? key.H() : this.i.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  Lb(at) {
-    this.key(at).ia = true;
-    return freeze(this.Ea(at));
+  nc(at) {
+    this.key(at).pa = true;
+    return freeze(this.Ra(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  Gc(at) {
-    const entries = this.h.entriesUnder(at);
+  kd(at) {
+    const entries = this.i.entriesUnder(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.Ca.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.Pa.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
     const { store: store2, key: prefix } = at;
     const start = placeId(at);
-    for (const { key } of this.h.entriesUnder(at)) this.key({ store: store2, key });
+    for (const { key } of this.i.entriesUnder(at)) this.key({ store: store2, key });
     for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.l).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.Da.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.Qa.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
-  Q(call) {
-    this.L.clear();
+  X(call) {
+    this.I.clear();
     this.before.clear();
-    _Transaction.q = true;
+    _Transaction.s = true;
     try {
       const result = call(this);
-      for (const id of this.L) this.keys.get(id).A();
-      this.Hc();
+      for (const id of this.I) this.keys.get(id).D();
+      this.ld();
       return result;
     } finally {
-      _Transaction.q = false;
+      _Transaction.s = false;
     }
   }
-  Hc() {
+  ld() {
     var _a;
-    const { Fc: created } = this;
-    const made = [...this.L].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
+    const { jd: created } = this;
+    const made = [...this.I].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "hb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
+    this[_a = "Bb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
     for (const { l: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
@@ -1254,8 +1413,8 @@ var _Transaction = class _Transaction {
     this.others.push(op);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  Ic() {
-    const { h: base, keys } = this;
+  md() {
+    const { i: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
       // What this transaction writes has no revision yet, so a condition on a prefix holds only if it is empty.
@@ -1263,25 +1422,25 @@ var _Transaction = class _Transaction {
       entry: (at) => {
         const key = keys.get(placeId(at));
         if (!key) return base.entry(at);
-        const value = key.E();
+        const value = key.H();
         return value === void 0 ? void 0 : { value };
       }
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.Ca.size + this.Da.size;
+    return this.keys.size + this.others.length + this.Pa.size + this.Qa.size;
   }
-  gb() {
-    const ifs = [...this.Ca.values()];
-    const then = [...this.Da.values()];
+  Ab() {
+    const ifs = [...this.Pa.values()];
+    const then = [...this.Qa.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.Ca) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.Pa) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.gb(ownIfs, ops, ownPeeks);
+      k.Ab(ownIfs, ops, ownPeeks);
       for (const op of ops) {
-        if (isUnder(this.Da)) {
+        if (isUnder(this.Qa)) {
           if (op.if) ownIfs.push({ ...k.l, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
@@ -1295,28 +1454,28 @@ var _Transaction = class _Transaction {
   }
 };
 /** A function of the app runs. It may run again, so it must not write in any other way. */
-_Transaction.q = false;
+_Transaction.s = false;
 var Transaction = _Transaction;
 
 // src/answer.ts
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.Mb = false;
+    this.oc = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.Mb = true;
+    this.oc = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.Mb || report(e));
+      setTimeout(() => answer.oc || report(e));
     });
     return answer;
   }
@@ -1326,249 +1485,285 @@ var Answer = class _Answer extends Promise {
 var maxOperations = 100;
 var maxBytes = 1 << 20;
 var maxSplits = 10;
+var waryCompany = 32;
 var Writer = class {
   constructor(base, link) {
-    this.h = base;
-    this.N = link;
+    this.i = base;
+    this.Q = link;
     this.waiting = [];
     /** They end together, when the last answer is there. */
-    this.Fa = [];
-    this.Ga = false;
-    this.M = false;
+    this.Sa = [];
+    this.Ta = false;
+    this.P = false;
     /** So many calls are sent one by one, because one of them was refused. */
-    this.R = 0;
-    this.S = 0;
-    this.ib = 0;
-    this.Nb = [];
+    this.Y = 0;
+    this.qa = 0;
+    this.Ua = 0;
+    this.pc = [];
     this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get Ob() {
-    return this.M;
+  get qc() {
+    return this.P;
   }
   /** Reports whether any write has no answer yet. */
-  get H() {
-    return this.M || this.waiting.length > 0;
+  get L() {
+    return this.P || this.waiting.length > 0;
   }
   get m() {
-    return this.Fa.flatMap((f) => f.jb);
+    return this.Sa.flatMap((f) => f.ra);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  Pb(place) {
+  rc(place) {
     return this.j.keys.get(place);
   }
-  call(run, { deadline = 1e4, optimistic = true } = {}, request) {
+  call(run, { deadline = 1e4, optimistic = true } = {}, traits) {
     return Answer.of(
       (resolve, reject) => {
-        const refused = Transaction.q ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.x;
+        const refused = Transaction.s ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.B;
         if (refused) return reject(refused);
         const call = {
-          Q: run,
-          request,
+          ...traits,
+          X: run,
+          sc: 0,
           optimistic,
-          ja: false,
-          until: performance.now() + deadline,
+          _: false,
+          r: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.z = setTimeout(() => this.Jc(), deadline);
-        if (!this.H) this.ib = 0;
+        if (deadline < 2 ** 31) call.p = setTimeout(() => this.nd(), deadline);
+        if (!this.L) this.Ua = 0;
         this.waiting.push(call);
-        if (optimistic) this.kb(call);
-        if (!call.ja) this.U();
+        if (optimistic) this.Db(call);
+        if (!call._) this.$();
       },
-      (e) => this.N.n(e)
+      (e) => this.Q.n(e)
     );
   }
-  Q(tx, call) {
-    this.q = tx;
+  X(tx, call) {
+    for (const { sa: loss } of call.guards ?? []) if (loss) throw loss;
+    this.s = tx;
     try {
-      return tx.Q(call.Q);
+      return tx.X(call.X);
     } finally {
-      this.q = void 0;
+      this.s = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  kb(call) {
+  Db(call) {
     try {
-      this.Q(this.j, call);
+      this.X(this.j, call);
     } catch (e) {
-      this.B([call], e);
-      return this.V();
+      this.y([call], e);
+      return this.aa();
     }
-    this.N.t(this.j.L);
+    this.Q.x(this.j.I);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
-  V() {
+  aa() {
     const before2 = this.j;
-    this.j = this.Qb([...this.m, ...this.waiting].filter((c) => c.optimistic)).tx;
-    this.N.t(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
+    this.j = this.tc([...this.m, ...this.waiting].filter((c) => c.optimistic)).Va;
+    this.Q.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  Qb(calls, enough = Infinity, base = this.h) {
+  tc(calls, enough = Infinity, base = this.i) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
+      const uses = [];
       try {
-        const splits = enough < Infinity && this.ib < maxSplits;
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.hb))
-          results.push(this.Q(tx, calls[results.length]));
+        const splits = enough < Infinity && this.Ua < maxSplits;
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.Bb)) {
+          const before2 = tx.others.length;
+          results.push(this.X(tx, calls[results.length]));
+          uses.push([...tx.I, ...tx.others.slice(before2)]);
+        }
         calls.length = results.length;
-        if (!splits || !tx.hb || calls.length < 2) return { tx, results };
-        this.ib++;
+        if (!splits || !tx.Bb || calls.length < 2) return { Va: tx, results, od: uses };
+        this.Ua++;
         calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
-        if (!this.m.includes(bad)) this.B([bad], e);
+        if (!this.m.includes(bad)) this.y([bad], e);
       }
     }
   }
   /** Sends what waits, if nothing is under way. */
-  U() {
-    if (!this.N.Rb() || !this.waiting.length) return;
-    if (this.Ga) return queueMicrotask(() => this.lb(this.Ga));
-    if (this.M || this.T) return;
-    this.M = true;
-    queueMicrotask(() => this.Fa.length || this.Sb());
+  $() {
+    if (!this.Q.uc() || !this.waiting.length) return;
+    if (this.Ta) return queueMicrotask(() => this.Eb(this.Ta));
+    if (this.P || this.Z) return;
+    this.P = true;
+    queueMicrotask(() => this.Sa.length || this.vc());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  lb(on) {
-    this.Ga = on;
-    while (on && this.N.Rb() && this.waiting.length) void this.Sb();
-    this.Ha();
-    this.U();
+  Eb(on) {
+    this.Ta = on;
+    while (on && this.Q.uc() && this.waiting.length) void this.vc();
+    this.Wa();
+    this.$();
   }
-  async Sb() {
-    const { Fa: flights } = this;
-    const base = flights[flights.length - 1]?.tx.Ic();
-    let calls = this.waiting.slice(0, this.R > flights.length ? 1 : void 0);
+  async vc() {
+    const { Sa: flights } = this;
+    const base = flights[flights.length - 1]?.Va.md();
+    let calls = this.waiting.slice(0, this.Y > flights.length ? 1 : this.Cb);
+    const guards = calls[0]?.guards;
+    const otherAt = calls.findIndex((c) => c.guards !== guards);
+    if (otherAt > 0) calls.length = otherAt;
     const requestAt = calls.findIndex((c) => c.request);
     if (requestAt >= 0) calls.length = requestAt || 1;
     let body;
     let flight;
     for (; ; ) {
-      flight = { jb: calls, ...this.Qb(calls, maxOperations, base) };
-      body = flight.tx.gb();
-      if (calls.length < 2 || flight.tx.size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
+      flight = { ra: calls, ...this.tc(calls, maxOperations, base) };
+      body = flight.Va.Ab();
+      const size = flight.Va.size + (guards?.length ?? 0);
+      if (calls.length < 2 || size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
       calls = calls.slice(0, calls.length >> 1);
     }
-    this.M = true;
+    this.P = true;
+    flight.pd = body.then;
     flights.push(flight);
     const sent = new Set(calls);
     this.waiting = this.waiting.filter((c) => !sent.has(c));
     try {
       if (requestAt === 0) await calls[0].request();
       else if (body.then.length || body.if) {
+        const hasRead = body.if;
+        if (guards) body.if = [...guards.map(({ at, fence }) => ({ ...at, fence })), ...hasRead ?? []];
         const writesTooMuch = body.then.length > maxConditions;
         if (writesTooMuch || (body.if ?? []).length > maxConditions)
           throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most ${maxConditions} keys`);
-        const answer = await this.N.send({ do: "txn", ...body });
-        if (answer.applied === false)
-          throw new ConclaveError("conflict", "others have changed what this write depends on");
+        const answer = await this.Q.send({ do: "txn", ...body });
+        if (answer.applied === false) {
+          throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
+        }
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.mb = true;
-    if (flights.every((f) => f.mb)) this.Kc();
+    flight.Fb = true;
+    if (flights.every((f) => f.Fb)) this.qd();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  Kc() {
-    const flights = this.Fa.splice(0);
-    for (const { jb: calls, results } of flights.filter((f) => !f.error)) {
-      this.S = 0;
-      this.R = Math.max(0, this.R - 1);
-      for (const [i, c] of calls.entries()) this.A(c, () => c.resolve(results[i]));
+  qd() {
+    const flights = this.Sa.splice(0);
+    if (flights.some((f) => !f.error)) this.Cb = void 0;
+    for (const { ra: calls, results } of flights.filter((f) => !f.error)) {
+      this.qa = 0;
+      this.Y = Math.max(0, this.Y - 1);
+      for (const [i, c] of calls.entries()) this.D(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
-    for (const { jb: calls, error } of flights.reverse()) {
-      if (error && overtaken) this.B(calls, error);
-      else if (error) this.X(calls, error);
+    for (const flight of flights.reverse()) {
+      const { ra: calls, error } = flight;
+      if (error && overtaken) this.y(calls, error);
+      else if (error) this.da(flight, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
-    this.M = false;
-    this.N.mb();
-    this.U();
-    this.Ha();
+    this.P = false;
+    this.Q.Fb();
+    this.$();
+    this.Wa();
   }
-  X(calls, e) {
-    const open = calls.filter((c) => !c.ja);
-    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.S < 3) {
+  da(flight, e) {
+    const open = flight.ra.filter((c) => !c._);
+    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.qa < 3) {
       this.waiting.unshift(...open);
-      this.S++;
+      this.qa++;
+      if (e.code === "conflict") {
+        for (const c of open) if (!c.overwrites) c.sc++;
+      }
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.S > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.S) : 0;
+      const more = this.qa > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.qa) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.T);
-      this.T = setTimeout(() => {
-        this.T = void 0;
-        this.U();
+      clearTimeout(this.Z);
+      this.Z = setTimeout(() => {
+        this.Z = void 0;
+        this.$();
       }, wait + more);
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
-      this.R = open.length;
+      const bad = condemned(flight, e).filter((c) => !c._);
+      if (bad.length) this.Cb = Math.min(open.length - bad.length, waryCompany) || void 0;
+      else this.Y = open.length;
+      this.Ua = maxSplits;
+      this.y(bad, e);
     } else {
-      this.R = Math.max(0, this.R - 1);
-      this.B(open, e);
+      this.Y = Math.max(0, this.Y - 1);
+      this.y(open, e);
     }
   }
-  A(call, how) {
-    if (call.ja) return;
-    call.ja = true;
-    clearTimeout(call.z);
+  D(call, how) {
+    if (call._) return;
+    call._ = true;
+    clearTimeout(call.p);
     how();
   }
-  B(calls, e) {
-    for (const c of calls) this.A(c, () => c.reject(e));
-    this.waiting = this.waiting.filter((c) => !c.ja);
-    this.Ha();
+  y(calls, e) {
+    for (const c of calls) this.D(c, () => c.reject(e));
+    this.waiting = this.waiting.filter((c) => !c._);
+    this.Wa();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  Jc() {
-    const due = (c) => performance.now() + 5 >= c.until;
-    this.B(
+  nd() {
+    const due = (c) => performance.now() + 5 >= c.r;
+    this.y(
       this.m.filter(due),
       new ConclaveError("unknown_outcome", "no server has answered in time; the write may be applied", "unknown")
     );
     const waiting = this.waiting.filter(due);
     if (!waiting.length) return;
-    this.B(
-      waiting,
-      this.S > 3 ? new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe") : new ConclaveError("unavailable", "no server has answered in time; the write was not sent", "safe")
+    this.y(
+      waiting.filter((c) => c.sc > 3),
+      new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe")
     );
-    this.V();
+    this.y(waiting, new ConclaveError("unavailable", "no server has applied the write in time", "safe"));
+    this.aa();
   }
   /** Rejects the writes that were not sent. */
-  p(e) {
-    this.B(this.waiting, e);
-    this.V();
+  o(e) {
+    this.y(this.waiting, e);
+    this.aa();
   }
   /** Rejects everything that has no answer, also in the future. */
   end(e) {
-    this.x = e;
-    clearTimeout(this.T);
-    this.T = void 0;
-    this.B(this.m, e.code === "session_ended" ? e : mayBeApplied(e));
-    this.B(this.waiting, e);
-    this.V();
+    this.B = e;
+    clearTimeout(this.Z);
+    this.Z = void 0;
+    this.y(this.m, e.code === "session_ended" ? e : mayBeApplied(e));
+    this.y(this.waiting, e);
+    this.aa();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  Lc() {
+  rd() {
     return new Promise((done) => {
-      this.Nb.push(done);
-      this.Ha();
+      this.pc.push(done);
+      this.Wa();
     });
   }
-  Ha() {
-    if ((this.Ga || !this.M) && !this.waiting.length) this.Nb.splice(0).forEach((done) => done());
+  Wa() {
+    if ((this.Ta || !this.P) && !this.waiting.length) this.pc.splice(0).forEach((done) => done());
   }
 };
+function condemned({ ra: calls, od: uses, pd: operations }, { code, details }) {
+  const op = operations?.[details.index];
+  const isOfOneWrite = code === "limit_exceeded" ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : (
+    // The servers may judge a policy's condition without computing the values before it.
+    /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && details.reason !== "condition"
+  );
+  if (!op || !isOfOneWrite) return [];
+  const place = placeId(op);
+  const users = calls.filter((_, i) => uses[i].some((used) => used === op || used === place));
+  return users.length < 2 ? users : users.filter((c) => code === "locked" && c.overwrites);
+}
 
 // src/core.ts
 var Core = class extends Emitter {
@@ -1580,50 +1775,50 @@ var Core = class extends Emitter {
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this.Ia = /* @__PURE__ */ new Map();
+    this.Xa = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.Ja = 0;
+    this.Ya = 0;
     /** What the unanswered writes show. */
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
-    this.ka = /* @__PURE__ */ new Map();
-    this.Tb = 0;
+    this.ta = /* @__PURE__ */ new Map();
+    this.wc = 0;
     /** Frames that wait for the answer of the transaction under way. */
-    this.la = [];
-    this.Ka = false;
+    this.ua = [];
+    this.Za = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    this.F = false;
+    this.J = false;
     this.detail = {};
     this.d = new Writer(this, {
       send: async (body) => {
         try {
           const sentAt = now();
           const ok = await this.e.request(body);
-          this.k.da(sentAt);
+          this.k.ka(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
-          throw lists ? this.Ub(e, "prefix_conditions") : e;
+          throw lists ? this.xc(e, "prefix_conditions") : e;
         } finally {
-          if (!this.F) {
+          if (!this.J) {
             await new Promise((done) => {
               const stop = this.b("complete", () => done(stop()));
             });
           }
         }
       },
-      Rb: () => this.e?.status === "connected" && this.F,
+      uc: () => this.e?.status === "connected" && this.J,
       n: (e) => this.n(e),
-      t: (places) => this.update(() => {
-        for (const p of places) this.kb(p);
+      x: (places) => this.update(() => {
+        for (const p of places) this.Db(p);
       }),
-      mb: () => this.update(() => {
-        this.Ka = false;
-        this.Vb();
-        this.d.V();
+      Fb: () => this.update(() => {
+        this.Za = false;
+        this.yc();
+        this.d.aa();
       })
     });
     this.e = new Connection(options, this);
@@ -1645,38 +1840,38 @@ var Core = class extends Emitter {
     return this.j.has(place) ? this.j.get(place) : this.c.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  Wb(peer) {
+  zc(peer) {
     const self = this.c.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  kb(place) {
-    this.ob(place);
-    const written = this.d.Pb(place);
-    if (written) this.j.set(place, written.E());
+  Db(place) {
+    this.Hb(place);
+    const written = this.d.rc(place);
+    if (written) this.j.set(place, written.H());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  ob(place) {
-    if (!this.ka.has(place)) this.ka.set(place, [this.value(place), this.c.entries.get(place)]);
-    this.Xb(place);
+  Hb(place) {
+    if (!this.ta.has(place)) this.ta.set(place, [this.value(place), this.c.entries.get(place)]);
+    this.Ac(place);
   }
-  Xb(place) {
+  Ac(place) {
     const store2 = storeOf(place);
-    this.Ia.set(store2, (this.Ia.get(store2) ?? 0) + 1);
+    this.Xa.set(store2, (this.Xa.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.Tb++;
+    this.wc++;
     try {
       change();
     } finally {
-      if (!--this.Tb) this.Mc();
+      if (!--this.wc) this.sd();
     }
   }
-  Mc() {
+  sd() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
-    for (const [place, [old, entry]] of this.ka) {
+    for (const [place, [old, entry]] of this.ta) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       if (value !== fresh) {
@@ -1686,10 +1881,10 @@ var Core = class extends Emitter {
       freeze(value);
       if (value !== old) changed.push(place);
       else if (entry?.rev !== this.c.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Xb(place);
+      this.Ac(place);
     }
-    const touched = [...this.ka.keys()];
-    this.ka.clear();
+    const touched = [...this.ta.keys()];
+    this.ta.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of changed) this.g(`key ${p}`);
     for (const p of touched) this.g(`entry ${p}`);
@@ -1697,70 +1892,70 @@ var Core = class extends Emitter {
     for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Yb(what) {
+  Bc(what) {
     if (this.e.status !== "connected") return Promise.resolve();
     let stop;
     const disconnected = new Promise((done) => stop = this.b("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  Ub(e, feature) {
-    return e.code === "bad_request" && !this.features.includes(feature) ? this.La(feature) : e;
+  xc(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this._a(feature) : e;
   }
   /** The error for a feature that the node lacks. */
-  La(feature) {
+  _a(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   n(e) {
-    if (this.aa.has("error")) this.g("error", e);
+    if (this.ia.has("error")) this.g("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.F ? this.nb : void 0;
+    return this.J ? this.Gb : void 0;
   }
-  sc(ok, anew) {
+  _c(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.Ja++;
+    this.Ya++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.n(this.La("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.n(this._a("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.n(this.La("lasting, grace and linger"));
+      this.n(this._a("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.g("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.F = false;
-      this.la.push({ reset: "reconnected" });
+      this.J = false;
+      this.ua.push({ reset: "reconnected" });
     }
-    this.Ka = this.d.Ob;
-    this.k.Ac(this.e.Ta, ok.grace_ms);
+    this.Za = this.d.qc;
+    this.k.ib(this.e.ob, ok.grace_ms);
   }
-  Ya() {
-    this.k.Ya();
+  qb() {
+    this.k.qb();
   }
-  tc(e) {
+  $c(e) {
     this.detail.newSession = true;
     this.k.end();
-    this.d.p(e);
-    this.F = false;
-    this.la = [];
-    this.Ka = false;
+    this.d.o(e);
+    this.J = false;
+    this.ua = [];
+    this.Za = false;
   }
   status(status, error) {
     if (status === "closed" || !this.e.resume?.peer) this.k.end(status === "closed");
-    else if (status === "reconnecting") this.k.Bc();
+    else if (status === "reconnecting") this.k.jb();
     if (status === "closed") this.d.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.g("status", status, { ...detail, ...error && { error } });
-    this.d.U();
+    this.d.$();
   }
-  pc(frame) {
+  Xc(frame) {
     if (frame.tally) return this.g("tally", frame);
     if (frame.peer_count !== void 0) {
       if (frame.peer_count === null && this.peerCount !== null)
@@ -1769,35 +1964,35 @@ var Core = class extends Emitter {
       return this.g("peers");
     }
     for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
-    this.la.push(frame);
-    if (frame.reset) this.F = false;
+    this.ua.push(frame);
+    if (frame.reset) this.J = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.nb = frame.rev;
-      if (frame.snapshot) this.F = true;
+      this.Gb = frame.rev;
+      if (frame.snapshot) this.J = true;
     }
-    this.update(() => this.Vb());
-    if (frame.snapshot && this.F) {
+    this.update(() => this.yc());
+    if (frame.snapshot && this.J) {
       this.g("complete");
-      this.d.U();
+      this.d.$();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  Nc(frame) {
-    if (!this.d.Ob) return false;
-    return this.Ka || this.watch.Zb || // somebody else's later write may stand for this client's
+  td(frame) {
+    if (!this.d.qc) return false;
+    return this.Za || this.watch.Cc || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  Vb() {
+  yc() {
     let frame;
     let below = false;
-    while ((frame = this.la[0]) && !this.Nc(frame)) {
-      this.la.shift();
-      below = this.ab(frame) || below;
+    while ((frame = this.ua[0]) && !this.td(frame)) {
+      this.ua.shift();
+      below = this.ub(frame) || below;
     }
-    if (below) this.d.V();
+    if (below) this.d.aa();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  ab(frame) {
+  ub(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -1805,9 +2000,9 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.c.entries.keys(), ...next.entries.keys()]) this.ob(at);
+      for (const at of [...this.c.entries.keys(), ...next.entries.keys()]) this.Hb(at);
       this.c = next;
-      this.Ja++;
+      this.Ya++;
       this.g("replaced", frame.rev);
       this.g("peers");
       this.g("locks");
@@ -1823,11 +2018,11 @@ var Core = class extends Emitter {
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
         before2 = this.c.entries.get(at);
-        this.ob(at);
-        below || (below = !!this.d.Pb(at));
+        this.Hb(at);
+        below || (below = !!this.d.rc(at));
       }
-      if (e.type === "peer") this.Ja++;
-      this.c.ab(e);
+      if (e.type === "peer") this.Ya++;
+      this.c.ub(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
@@ -1858,53 +2053,54 @@ var longest2 = 24 * 60 * 60 * 1e3;
 var Locks = class {
   constructor(core) {
     this.a = core;
-    this.ma = /* @__PURE__ */ new Map();
-    this.na = /* @__PURE__ */ new Map();
-    core.b("locks lost", () => this._b(notInRoom));
+    this.va = /* @__PURE__ */ new Map();
+    this.wa = /* @__PURE__ */ new Map();
+    core.b("locks lost", () => this.Dc(notInRoom));
     core.b("lease", () => {
       const { status } = core.e;
-      if (core.k.ca) this._b(status === "closed" || core.d.x ? notInRoom : unconfirmed);
+      if (core.k.W) this.Dc(status === "closed" || core.d.B ? notInRoom : unconfirmed);
     });
     core.b("lock received", (e) => {
-      const held = this.na.get(placeId(e));
+      const held = this.wa.get(placeId(e));
       if (e.state !== "acquired" && e.state !== "queue" && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
     core.b("replaced", (rev) => {
-      for (const [place, held] of this.na) {
-        if (held.visible && held.fence <= rev && !this.$b(place, held.fence)) held.lose(gone);
+      for (const [place, held] of this.wa) {
+        if (held.visible && held.fence <= rev && !this.Ec(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.c.locks.keys()) this.pb(place);
+      for (const place of core.c.locks.keys()) this.Ib(place);
     });
-    core.b("locks", (e) => e && this.pb(placeId(e)));
+    core.b("locks", (e) => e && this.Ib(placeId(e)));
   }
-  $b(place, fence) {
+  Ec(place, fence) {
     return !!this.a.c.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  _b(why) {
-    for (const h of this.na.values()) h.lose(why);
+  Dc(why) {
+    for (const h of this.wa.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  pb(place) {
+  Ib(place) {
     const { c: replica, self } = this.a;
-    const stray = !this.ma.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.ac(place, this.release(place, stray.fence));
+    const stray = !this.va.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    if (stray) void this.Fc(place, this.release(place, stray.fence));
   }
-  async ac(place, turn) {
-    this.ma.set(place, turn);
+  async Fc(place, turn) {
+    this.va.set(place, turn);
     await turn;
-    if (this.ma.get(place) === turn) this.ma.delete(place);
+    if (this.va.get(place) === turn) this.va.delete(place);
   }
   release(place, fence) {
     const [store2, key] = place.split("\0");
     return this.a.d.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
   }
-  async Oc(at, work, { wait = longest2, signal }) {
+  /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
+  async Gc(at, work, { wait = longest2, signal }, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.ma.get(place);
+    const before2 = this.va.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.ac(
+    const turnOver = this.Fc(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -1919,7 +2115,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) await Promise.race([before2, aborted]);
       clearTimeout(timer);
-      if (writer.H && !signal?.aborted) {
+      if (writer.L && !signal?.aborted) {
         await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
       }
       const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
@@ -1930,13 +2126,13 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.pb(place));
+      void turnOver.then(() => this.Ib(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.ya(at, grant, stop, work, release);
+    return this.La(at, grant, stop, work, release, lends);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
@@ -1947,8 +2143,8 @@ var Locks = class {
     let unsure = false;
     const waiting = () => unsure = true;
     const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
-    unsure || (unsure = !this.$b(placeId(at), fence));
-    while (unsure || !lease.yc(sentAt)) {
+    unsure || (unsure = !this.Ec(placeId(at), fence));
+    while (unsure || !lease.dd(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
       try {
@@ -1959,37 +2155,45 @@ var Locks = class {
       }
       unsure = false;
     }
-    lease.da(sentAt);
+    lease.ka(sentAt);
     return { fence, visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async ya(at, grant, stop, work, endTurn) {
+  async La(at, grant, stop, work, endTurn, lends) {
     const { a: core } = this;
     const { fence } = grant;
     const place = placeId(at);
+    const guard = { at, fence };
     let released;
     const release = () => {
-      this.na.delete(place);
-      core.k.p(place);
+      this.wa.delete(place);
+      core.k.o(place);
       return released ?? (released = this.release(place, fence));
     };
     const lose = (why) => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
+      guard.sa = reason;
       if (!("reason" in stop.signal)) Object.assign(stop.signal, { reason });
       stop.abort(reason);
       void release();
     };
-    this.na.set(place, { ...grant, lose });
-    core.fences.set(place, fence);
-    core.k.ya(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
-    if (core.k.ca) lose(unconfirmed);
+    this.wa.set(place, { ...grant, lose });
+    if (lends) core.fences.set(place, fence);
+    core.k.La(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
+    if (core.k.W) lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
-      return await work({ fence, signal: stop.signal });
+      const result = await work({ fence, signal: stop.signal }, guard);
+      if (!lends && core.k.W) lose(unconfirmed);
+      if (!lends && guard.sa) throw guard.sa;
+      return result;
+    } catch (e) {
+      throw !lends && guard.sa || e;
     } finally {
+      guard.ud = true;
       core.fences.delete(place);
-      await core.Yb(release().then(endTurn));
+      await core.Bc(release().then(endTurn));
     }
   }
 };
@@ -2059,27 +2263,27 @@ function watchPage(room, core, self) {
   const save = () => {
     const { resume } = connection;
     const user = core.c.peers.get(core.self)?.user;
-    if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.x);
+    if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.B);
   };
   const hide = () => {
-    writer.lb(true);
+    writer.Eb(true);
     save();
   };
   const back = () => {
-    writer.lb(false);
+    writer.Eb(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.Ab = false;
+    if (e.effectiveDirective === "connect-src") connection._b = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.uc, { signal });
+  addEventListener("offline", connection.ad, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2095,21 +2299,21 @@ var Presence = class {
   constructor(core) {
     this.a = core;
     this.values = /* @__PURE__ */ new Map();
-    this.G = -Infinity;
+    this.K = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
-    this.oa = [];
+    this.xa = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.Ma = false;
+    this.$a = false;
     core.b(`message ${presenceTopic}`, (data, { peer }) => {
       if (!peer || !core.c.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
-      this.t();
+      this.x();
     });
     core.b("peers", () => {
       for (const peer of this.values.keys()) if (!core.c.peers.has(peer)) this.values.delete(peer);
       const { list } = this;
       const shown = this.j();
-      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.t();
+      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.x();
     });
     core.b("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
     core.b("snapshot", () => this.retry());
@@ -2126,48 +2330,48 @@ var Presence = class {
     return this.list ?? (this.list = this.j());
   }
   j() {
-    return new Map([...this.values].filter(([peer]) => this.a.Wb(this.a.c.peers.get(peer))));
+    return new Map([...this.values].filter(([peer]) => this.a.zc(this.a.c.peers.get(peer))));
   }
-  t() {
+  x() {
     this.list = void 0;
     this.a.g("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    if (equal(own, this.y)) return;
-    this.y = own;
+    if (equal(own, this.C)) return;
+    this.C = own;
     this.send("all");
   }
   retry() {
-    if (this.Ma) this.send("all");
+    if (this.$a) this.send("all");
   }
-  send(to, pause = this.G + interval - now()) {
+  send(to, pause = this.K + interval - now()) {
     var _a;
-    if (this.y === void 0 || this.a.e.status !== "connected") return;
-    this.oa = to === "all" || this.oa === "all" ? "all" : [...this.oa, ...to];
-    this[_a = "z"] ?? (this[_a] = setTimeout(() => this.W(), Math.max(0, pause)));
+    if (this.C === void 0 || this.a.e.status !== "connected") return;
+    this.xa = to === "all" || this.xa === "all" ? "all" : [...this.xa, ...to];
+    this[_a = "p"] ?? (this[_a] = setTimeout(() => this.ca(), Math.max(0, pause)));
   }
-  W() {
-    const { oa: audience, a: core } = this;
+  ca() {
+    const { xa: audience, a: core } = this;
     this.stop();
-    this.G = now();
+    this.K = now();
     const to = audience === "all" ? void 0 : { peers: audience };
-    const body = { do: "send", topic: presenceTopic, data: this.y, to, ephemeral: true };
+    const body = { do: "send", topic: presenceTopic, data: this.C, to, ephemeral: true };
     core.e.request(body, { once: true }).then(
-      () => this.Ma = false,
+      () => this.$a = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
         if (core.e.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.Ma) core.n(e);
-        this[_a = "Ma"] || (this[_a] = e.code === "forbidden");
+        if (e.code !== "forbidden" || !this.$a) core.n(e);
+        this[_a = "$a"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
   stop() {
-    clearTimeout(this.z);
-    this.z = void 0;
-    this.oa = [];
+    clearTimeout(this.p);
+    this.p = void 0;
+    this.xa = [];
   }
 };
 
@@ -2178,47 +2382,47 @@ var Claim = class {
   constructor(core, at, attempt) {
     this.a = core;
     this.at = at;
-    this.i = attempt;
-    this.qb = free;
-    this.bc = false;
+    this.h = attempt;
+    this.Jb = free;
+    this.Hc = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.cc(this.a.entry(this.at));
+      const holder = this.Ic(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
-      const now2 = mine && this.a.k.ca ? free : { mine, holder };
-      if (!equal(now2, this.qb)) this.qb = now2;
-      return this.qb;
+      const now2 = mine && this.a.k.W ? free : { mine, holder };
+      if (!equal(now2, this.Jb)) this.Jb = now2;
+      return this.Jb;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
      * no error. `value` is stored under the key. Default: the token's user, or `true`.
      */
-    this.take = (value) => this.i(async () => {
+    this.take = (value) => this.h(async () => {
       const isEvent = typeof value?.preventDefault === "function";
       const own = value === void 0 || isEvent ? void 0 : copy(value, this.at.key);
-      const taken = await this.w((key) => {
+      const taken = await this.A((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.fb(self.peer);
-        const holder = this.cc(key.entry);
+        const mine = key.zb(self.peer);
+        const holder = this.Ic(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
-        else if (!mine) key.set(key.exists ? key.E() : self.user ?? true, { bind: true });
+        else if (!mine) key.set(key.exists ? key.H() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       });
-      const lost = taken.mine && (this.a.k.ca || taken.holder?.peer !== this.a.self);
+      const lost = taken.mine && (this.a.k.W || taken.holder?.peer !== this.a.self);
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
-    this.release = () => this.w((key) => {
-      if (key.fb(this.a.self)) key.delete();
+    this.release = () => this.A((key) => {
+      if (key.zb(this.a.self)) key.delete();
     });
     /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
     this.subscribe = (listener) => {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.Pc();
+        this.vd();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
@@ -2231,8 +2435,8 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.k.ya(name, { body: { do: "locks", ...at } });
-      else core.k.p(name);
+      if (core.self && core.entry(at)?.bound_to === core.self) core.k.La(name, { body: { do: "locks", ...at } });
+      else core.k.o(name);
     };
     core.b(`entry ${placeId(at)}`, follow);
     queueMicrotask(follow);
@@ -2247,22 +2451,22 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  Pc() {
-    if (this.bc || !this.self) return;
-    this.bc = true;
+  vd() {
+    if (this.Hc || !this.self) return;
+    this.Hc = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.w((key) => key.fb(holder.peer, this.a.self) && key.set(key.E(), { bind: true }));
+    void this.A((key) => key.zb(holder.peer, this.a.self) && key.set(key.H(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
-  w(run) {
+  A(run) {
     const fence = this.a.fences.get(placeId(this.at));
     return this.a.d.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
   }
   get self() {
     return this.a.c.peers.get(this.a.self ?? "");
   }
-  cc(entry) {
+  Ic(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
@@ -2322,7 +2526,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.rb(draft.l);
+    core.watch.Kb(draft.l);
     return draft;
   };
   const under = (prefix) => {
@@ -2331,7 +2535,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.Gc(under(prefix));
+    tx.kd(under(prefix));
     return freeze(list(prefix));
   };
   const state = new Proxy(
@@ -2355,7 +2559,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       ownKeys: () => [.../* @__PURE__ */ new Set([...Object.keys(defaults), ...entries("").map((item2) => item2.key)])],
       getOwnPropertyDescriptor: (_, k) => {
         const draft = toRead(k);
-        draft.ia = true;
+        draft.pa = true;
         const field = { get: () => draft.get(), enumerable: true, configurable: true };
         return draft.exists || has(defaults, k) ? field : void 0;
       }
@@ -2378,24 +2582,25 @@ function txArguments(core, tx, store2, defaults, fences, list) {
 
 // src/store.ts
 var DELETE = Symbol.for("conclave.delete");
-var Store = class {
+var Store = class _Store {
   /** @internal */
-  constructor(core, locks, storeName, defaults) {
+  constructor(core, locks, storeName, defaults, guards) {
     this.a = core;
     this.locks = locks;
-    this.u = storeName;
+    this.t = storeName;
     this.defaults = defaults;
-    this.sb = /* @__PURE__ */ new Map();
-    this.Qc = /* @__PURE__ */ new Map();
+    this.guards = guards;
+    this.Lb = /* @__PURE__ */ new Map();
+    this.wd = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.rb(placeOf(this.u, key));
+    return this.a.watch.Kb(placeOf(this.t, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
-    const { q: running } = this.a.d;
-    const value = running ? running.Lb(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const { s: running } = this.a.d;
+    const value = running ? running.nc(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2403,8 +2608,8 @@ var Store = class {
    * includes every write that was acknowledged before the call. Unlike `get`, it also works for unwatched keys.
    */
   read(key) {
-    return this.i(async () => {
-      const at = placeOf(this.u, key);
+    return this.h(async () => {
+      const at = placeOf(this.t, key);
       const found = await askInOrder(this.a, { do: "get", ...at }).catch((e) => {
         if (e.code !== "no_session") throw e;
       });
@@ -2416,13 +2621,13 @@ var Store = class {
    * if the option `watch` selects only a part of the store.
    */
   getState() {
-    const { q: running } = this.a.d;
-    const version = this.a.Ia.get(this.u) ?? 0;
+    const { s: running } = this.a.d;
+    const version = this.a.Xa.get(this.t) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.dc(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.Jc(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2438,11 +2643,11 @@ var Store = class {
   }
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
-    if (this.a.d.q) {
-      return this.list(prefix).map((item2) => this.dc(item2, "value", item2.key));
+    if (this.a.d.s) {
+      return this.list(prefix).map((item2) => this.Jc(item2, "value", item2.key));
     }
-    const version = this.a.Ia.get(this.u) ?? 0;
-    const old = this.sb.get(prefix);
+    const version = this.a.Xa.get(this.t) ?? 0;
+    const old = this.Lb.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2450,31 +2655,31 @@ var Store = class {
       return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.sb.set(prefix, { version, items: same ? old.items : items });
+    this.Lb.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
-    const { a: core, u: store2 } = this;
-    core.watch.rb({ store: store2, key: `${prefix}*` });
-    const { entries, Gb: byAge } = core.c;
-    const { q: running } = core.d;
+    const { a: core, t: store2 } = this;
+    core.watch.Kb({ store: store2, key: `${prefix}*` });
+    const { entries, ic: byAge } = core.c;
+    const { s: running } = core.d;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.Kb({ store: store2, key }) : running?.Ea({ store: store2, key });
+      const pending = withOwnWrites ? running?.mc({ store: store2, key }) : running?.Ra({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  dc(holder, field, key) {
+  Jc(holder, field, key) {
     const { d: writer } = this.a;
-    const tx = writer.q;
-    const at = { store: this.u, key };
-    const value = tx.Ea(at);
+    const tx = writer.s;
+    const at = { store: this.t, key };
+    const value = tx.Ra(at);
     const get = () => {
-      if (writer.q === tx) tx.Lb(at);
+      if (writer.s === tx) tx.nc(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2482,7 +2687,7 @@ var Store = class {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.ec(`key ${place}`, () => listener(this.get(key)));
+    return this.Kc(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2490,8 +2695,8 @@ var Store = class {
    */
   subscribeAll(listener) {
     const stops = [
-      this.ec(`store ${this.u}`, listener),
-      this.a.b(`metadata ${this.u}`, () => this.sb.size && listener())
+      this.Kc(`store ${this.t}`, listener),
+      this.a.b(`metadata ${this.t}`, () => this.Lb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -2505,9 +2710,9 @@ var Store = class {
    * @returns A function that ends the subscription.
    */
   onTally(prefix, listener) {
-    return watchTally(this.a, this.u, prefix, listener);
+    return watchTally(this.a, this.t, prefix, listener);
   }
-  ec(topic, listener) {
+  Kc(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
@@ -2522,17 +2727,18 @@ var Store = class {
   }
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
   set(key, value, options = {}) {
-    return this.i(async () => {
+    return this.h(async () => {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const taken = await this.w(key, (tx) => options.absent && tx.Ec() || tx.set(own, options), options);
+      const run = (tx) => options.absent && tx.hd() || tx.set(own, options);
+      const taken = await this.A(key, run, options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
   /** Deletes a key. */
   delete(key, options) {
-    return this.w(key, (tx) => tx.delete(), options);
+    return this.A(key, (tx) => tx.delete(), options, true);
   }
   /**
    * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
@@ -2540,16 +2746,16 @@ var Store = class {
    * To delete the key, return `DELETE`.
    */
   change(key, change, options) {
-    return this.w(
+    return this.A(
       key,
       (tx) => {
         this.at(key);
-        const before2 = tx.E();
+        const before2 = tx.H();
         const old = tx.get();
         const returned = refusePromise(change(old));
         if (returned === DELETE) return tx.delete(true);
         if (returned === void 0 || returned === old) return;
-        if (!equal(before2, tx.E()))
+        if (!equal(before2, tx.H()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (old != null && returned !== null && kind(old) !== kind(returned)) {
           throw badRequest(
@@ -2561,15 +2767,26 @@ var Store = class {
       options
     );
   }
-  w(key, run, options) {
-    return this.i(() => {
-      const at = placeOf(this.u, key);
-      const fence = this.a.fences.get(placeId(at));
-      return this.a.d.call((tx) => run(tx.key(at, fence)), options);
+  A(key, run, options, isBlind) {
+    return this.h(() => {
+      const at = placeOf(this.t, key);
+      const place = placeId(at);
+      const fence = this.Lc().get(place);
+      const traits = { guards: this.guards, overwrites: isBlind ? place : void 0 };
+      return this.a.d.call((tx) => run(tx.key(at, fence)), options, traits);
     });
   }
+  /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
+  Lc() {
+    const fences = new Map(this.a.fences);
+    for (const { at, fence, sa: loss, ud: hasEnded } of this.guards ?? []) {
+      if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
+      fences.set(placeId(at), fence);
+    }
+    return fences;
+  }
   /** Every promise that the app gets is an Answer. What is thrown at once becomes its error. */
-  i(make) {
+  h(make) {
     return Answer.of(
       (resolve, reject) => void make().then(resolve, reject),
       (e) => this.a.n(e)
@@ -2581,27 +2798,52 @@ var Store = class {
    * the whole store. The second argument lists and deletes prefixes, and writes with `bind` or `ttl`.
    */
   transact(change, options) {
-    const fences = new Map(this.a.fences);
-    return this.i(
-      () => this.a.d.call((tx) => {
+    return this.h(() => {
+      const fences = this.Lc();
+      const run = (tx) => {
         const list = (prefix) => this.list(prefix, true);
-        const [state, more] = txArguments(this.a, tx, this.u, this.defaults ?? {}, fences, list);
+        const [state, more] = txArguments(this.a, tx, this.t, this.defaults ?? {}, fences, list);
         const result = refusePromise(change(state, more));
         return typeof result === "object" && result !== null ? copy(result) : result;
-      }, options)
-    );
+      };
+      return this.a.d.call(run, options, { guards: this.guards });
+    });
   }
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
-    return getOrMake(this.Qc, key, () => new Claim(this.a, this.at(key), (make) => this.i(make)));
+    if (this.guards) throw badRequest("the handle of a lock has no claims; use the room");
+    return getOrMake(this.wd, key, () => new Claim(this.a, this.at(key), (make) => this.h(make)));
   }
   /**
-   * Waits for the lock of a key, runs the function, and releases the lock. Nobody else can write the key meanwhile. The
-   * servers keep the lock while this peer is in the room. Do not ask for it again inside of `work`: that would wait for
-   * itself.
+   * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
+   * any key are applied only while the lock is held. Nothing else can write the locked key, not even this room. If the
+   * lock is lost, `signal` aborts and the call rejects with `stale_fence`.
+   *
+   * The servers keep the lock while this peer is in the room. Locks are not reentrant: take further ones through the
+   * handle, which refuses a key that it already holds.
+   */
+  fenced(key, work, options = {}) {
+    const { a: core, locks, t: storeName, defaults } = this;
+    const run = (lock, guard) => {
+      const guards = [...this.guards ?? [], guard];
+      const store2 = new _Store(core, locks, storeName, defaults, guards);
+      const storeNamed = (name) => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards);
+      return work({ ...lock, store: store2, storeNamed });
+    };
+    return this.h(() => locks.Gc(this.Mc(key), run, options, false));
+  }
+  /**
+   * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
+   * those of unrelated code, and writes of other keys do not.
    */
   lock(key, work, options = {}) {
-    return this.i(() => this.locks.Oc(this.at(key), work, options));
+    return this.h(() => this.locks.Gc(this.Mc(key), (lock) => work(lock), options, true));
+  }
+  Mc(key) {
+    const at = this.at(key);
+    const isHeld = this.guards?.some((g) => placeId(g.at) === placeId(at));
+    if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
+    return at;
   }
   /** Who holds the lock of a key, and how many wait. */
   lockOf(key) {
@@ -2618,8 +2860,8 @@ function refusePromise(returned) {
 var matches = (patterns, name) => patterns?.some((p) => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
 var Watch = class {
   constructor(options = {}) {
-    this.Na = copy(options, "watch");
-    const { keys, stores, topics, peers, locks, interval: interval2, ...unknown } = this.Na;
+    this.ab = copy(options, "watch");
+    const { keys, stores, topics, peers, locks, interval: interval2, ...unknown } = this.ab;
     const lists = [keys ?? [], topics ?? [], ...Object.values(stores ?? {})];
     const valid = lists.every(Array.isArray) && (peers ?? "count") === "count" && (locks ?? "own") === "own";
     if (!valid || Object.keys(unknown).length) {
@@ -2631,8 +2873,8 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.tb = patterns;
-    this.Zb = !!interval2;
+    this.Mb = patterns;
+    this.Cc = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
@@ -2643,21 +2885,21 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  rb(at) {
-    if (!this.tb || matches(this.tb[at.store], at.key)) return at;
+  Kb(at) {
+    if (!this.Mb || matches(this.Mb[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  Oa(topic) {
-    if (!matches(this.Na.topics ?? ["*"], topic))
+  bb(topic) {
+    if (!matches(this.ab.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  fc() {
-    if (this.Na.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  Nc() {
+    if (this.ab.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Rc() {
-    this.fc();
-    this.Oa(presenceTopic);
+  xd() {
+    this.Nc();
+    this.bb(presenceTopic);
   }
 };
 
@@ -2695,16 +2937,16 @@ var Room = class extends Store {
     super(core, new Locks(core), "default", defaults);
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
-    this.y = self;
-    this.xb = copy({ name: options.name, ref, data });
-    this.vb = new Presence(core);
+    this.C = self;
+    this.Qb = copy({ name: options.name, ref, data });
+    this.Ob = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
       core.b("complete", () => resolve(this));
       core.b("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.wb = watchPage(name, core, self);
-    core.b("self differs", () => this.gc({ name: "", data: null, ...this.xb }).catch(() => void 0));
+    this.Pb = watchPage(name, core, self);
+    core.b("self differs", () => this.Oc({ name: "", data: null, ...this.Qb }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
@@ -2712,7 +2954,7 @@ var Room = class extends Store {
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.e.J;
+    return this.a.e.N;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
@@ -2720,11 +2962,11 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.nb ?? 0;
+    return this.a.Gb ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.e.qa);
+    return Math.round(now() + this.a.e.Da);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
@@ -2744,24 +2986,24 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.hc().peers;
+    return this.Pc().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.fc();
-    return this.hc().others;
+    this.a.watch.Nc();
+    return this.Pc().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
     return this.a.peerCount ?? this.a.c.peers.size;
   }
-  hc() {
-    const { Ja: version, c: replica } = this.a;
-    if (this.ub?.version !== version) {
+  Pc() {
+    const { Ya: version, c: replica } = this.a;
+    if (this.Nb?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.ub = { version, peers, others: peers.filter((p) => this.a.Wb(p)) };
+      this.Nb = { version, peers, others: peers.filter((p) => this.a.zc(p)) };
     }
-    return this.ub;
+    return this.Nb;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -2781,7 +3023,7 @@ var Room = class extends Store {
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, Gb: byAge } = this.a.c;
+    const { entries, ic: byAge } = this.a.c;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
@@ -2794,24 +3036,24 @@ var Room = class extends Store {
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.i(() => this.gc(self));
+    return this.h(() => this.Oc(self));
   }
-  async gc(self) {
+  async Oc(self) {
     const own = copy(self, "self");
-    Object.assign(this.xb, own);
+    Object.assign(this.Qb, own);
     await ask(this.a, { ...own, do: "set_self" });
-    Object.assign(this.y, own);
+    Object.assign(this.C, own);
   }
   /**
    * Gives the servers a new token of the same user, for one whose rights have changed. This peer keeps its locks and
    * entries. Returns the role that it has now. Nobody needs a new token to stay.
    */
   auth(token) {
-    return this.i(async () => {
+    return this.h(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
-      const { _: tokens2 } = this.a.e;
-      if (typeof tokens2.pa === "string") tokens2.pa = token;
+      const { fa: tokens2 } = this.a.e;
+      if (typeof tokens2.Ca === "string") tokens2.Ca = token;
       return role;
     });
   }
@@ -2821,7 +3063,7 @@ var Room = class extends Store {
    * which hosts have.
    */
   end() {
-    return this.i(async () => {
+    return this.h(async () => {
       await askAsWrite(this.a, { do: "end" }).catch((e) => {
         if (e.code !== "session_ended") throw e;
       });
@@ -2836,7 +3078,7 @@ var Room = class extends Store {
    * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer, options = {}) {
-    return this.i(() => askAsWrite(this.a, { bar: true, ...options, do: "remove_peer", peer }));
+    return this.h(() => askAsWrite(this.a, { bar: true, ...options, do: "remove_peer", peer }));
   }
   /**
    * Gives a peer another role, which applies immediately. It needs the `set_role` permission, which hosts have.
@@ -2844,20 +3086,20 @@ var Room = class extends Store {
    * @param peer - The peer's id, such as `room.others[0].peer`.
    */
   setRole(peer, role) {
-    return this.i(() => askAsWrite(this.a, { do: "set_role", peer, role }));
+    return this.h(() => askAsWrite(this.a, { do: "set_role", peer, role }));
   }
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
   send(topic, data, options = {}) {
     const { to, echo, ephemeral, ...rest } = options;
-    return this.i(async () => {
+    return this.h(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.e.Ra({ ...op, ephemeral });
+      if (ephemeral) this.a.e.mb({ ...op, ephemeral });
       else await this.a.d.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    this.a.watch.Oa(topic);
+    this.a.watch.bb(topic);
     return this.a.b(`message ${topic}`, listener);
   }
   /**
@@ -2865,15 +3107,15 @@ var Room = class extends Store {
    * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
    */
   messages(topic) {
-    this.a.watch.Oa(topic);
-    return this.a.c.bb(topic);
+    this.a.watch.bb(topic);
+    return this.a.c.vb(topic);
   }
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
     const { a: core } = this;
-    core.watch.Oa(topic);
+    core.watch.bb(topic);
     const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.b(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.n(core.La("kept_messages"));
+    const check = () => core.features.includes("kept_messages") || core.n(core._a("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -2882,21 +3124,21 @@ var Room = class extends Store {
    * `delete_message` for the topic, which hosts have.
    */
   deleteMessage(topic, id, options) {
-    return this.i(async () => {
+    return this.h(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
       await this.a.d.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.Ub(e, "kept_messages");
+        throw this.a.xc(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.vb.set(value);
+    this.Ob.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.Rc();
-    return this.vb.others;
+    this.a.watch.xd();
+    return this.Ob.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
@@ -2905,15 +3147,15 @@ var Room = class extends Store {
   /** @internal Stops trying to join. */
   giveUp() {
     const { e: connection } = this.a;
-    connection.close(connection.J ?? unreachable(connection.options.servers));
-    this.wb();
+    connection.close(connection.N ?? unreachable(connection.options.servers));
+    this.Pb();
   }
   /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
   async leave() {
-    this.a.d.x = roomLeft;
-    await this.a.Yb(this.a.d.Lc());
+    this.a.d.B = roomLeft;
+    await this.a.Bc(this.a.d.rd());
     this.a.k.end(true);
-    this.wb();
+    this.Pb();
     await this.a.e.leave();
   }
 };

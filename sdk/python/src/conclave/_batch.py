@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 _MAX_ITEMS = 128  # the servers' limit for operations, and for conditions
 _MAX_LENGTH = 256 << 10  # in characters, so far below the limit of a request
+_LIMITS_OF_ONE_WRITE = ("value_bytes", "message_bytes", "keys_per_store", "session_bytes")
 
 
 @dataclass(eq=False)
@@ -48,6 +49,7 @@ class Batch:
     writes: list[Write] = field(default_factory=list)
     _operations: list[Operation] = field(default_factory=list)
     _owners: list[Write] = field(default_factory=list)  # of each operation
+    _plain: dict[Write, Operation] = field(default_factory=dict)  # of the writes that read nothing, even if collapsed
     _conditions: dict[str, None] = field(default_factory=dict)
     _length: int = 0
     _company: float = math.inf
@@ -74,6 +76,8 @@ class Batch:
         if replaces:
             del self._operations[-1], self._owners[-1]
         self.writes.append(write)
+        if len(draft.operations) == 1 and not write.rebuilds:
+            self._plain[write] = draft.operations[0]
         self._operations += draft.operations
         self._owners += [write] * len(draft.operations)
         self._conditions, self._length, self._company = conditions, length, company
@@ -118,4 +122,33 @@ class Batch:
         """Return the write for which the servers have refused the batch, if they say so."""
         if len(self.writes) == 1:
             return self.writes[0]
-        return self._owners[error.details["index"]] if "index" in error.details else None
+        index = self._index(error)
+        return None if index is None else self._owners[index]
+
+    def _index(self, error: ConclaveError) -> int | None:
+        if "index" in error.details:
+            return int(error.details["index"])
+        return 0 if len(self._operations) == 1 and not self._conditions else None
+
+    def condemned(self, error: ConclaveError) -> list[Write]:
+        """Return the writes that would certainly have had this refusal alone.
+
+        The servers run the operations in order, so most refusals of one are what it gets after the writes before it.
+        """
+        index = self._index(error)
+        if index is None or self._owners.count(self._owners[index]) > 1 or not _is_of_one_write(error):
+            return []
+        refused = self._operations[index]
+        if error.code != "locked" or refused.key is None:
+            return [self._owners[index]]
+        place = (refused.store, refused.key)
+        alike = [write for write, op in self._plain.items() if (op.store, op.key) == place and not op.fenced]
+        return [self._owners[index], *alike]
+
+
+def _is_of_one_write(error: ConclaveError) -> bool:
+    if error.code == "limit_exceeded":
+        return error.details.get("limit") in _LIMITS_OF_ONE_WRITE
+    if error.code == "forbidden":  # the servers may judge a condition without computing the values before it
+        return error.details.get("reason") != "condition"
+    return error.code in ("locked", "stale_fence", "wrong_type", "bad_request")

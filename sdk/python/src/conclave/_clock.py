@@ -18,7 +18,7 @@ class Clock:
     def __init__(self) -> None:
         self.samples = 0  # on the present connection
         self._offset = time.time() - now()
-        self._round_trip, self._taken_at = math.inf, now()
+        self.round_trip, self._taken_at = math.inf, now()
 
     @property
     def time(self) -> datetime:
@@ -28,7 +28,7 @@ class Clock:
         """Take the time from a response, and report whether another sample is worth a ping."""
         received_at = now()
         self.samples += 1
-        if received_at - sent_at < self._round_trip + _DRIFT * (received_at - self._taken_at):
+        if received_at - sent_at < self.round_trip + _DRIFT * (received_at - self._taken_at):
             self._offset = to_time(server_time).timestamp() - (sent_at + received_at) / 2
-            self._round_trip, self._taken_at = received_at - sent_at, received_at
-        return self._round_trip > _GOOD_ROUND_TRIP and self.samples < _MAX_SAMPLES
+            self.round_trip, self._taken_at = received_at - sent_at, received_at
+        return self.round_trip > _GOOD_ROUND_TRIP and self.samples < _MAX_SAMPLES

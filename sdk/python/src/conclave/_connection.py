@@ -13,9 +13,11 @@ from ._credentials import Credentials
 from ._errors import ConclaveError, describe, from_wire, log, retry_after, unavailable
 from ._json import Object, dumps, loads
 from ._link import Link
+from ._liveness import Liveness
 from ._model import Status
+from ._race import race
 from ._requests import Kind, RedialError, Request, Requests
-from ._socket import Connect, SocketClosed, is_misconfigured
+from ._socket import Connect, Socket, SocketClosed, is_misconfigured
 from ._tasks import Signal, finishes
 from ._time import backoff, now
 
@@ -23,6 +25,7 @@ VERSION = "0.5.0"
 AGENT = f"python/{VERSION}"
 
 _ATTEMPT_TIMEOUT = 10
+_FIRST_HELLO_TIMEOUT = 5  # so that a join has time for a second server
 _RESPONSE_TIMEOUT = 3
 _PING_TIMEOUT = 2
 _LEAVE, _GIVE_UP = 1000, 4000
@@ -69,9 +72,9 @@ class Connection:
         self._unanswered: Object | None = None  # the id and resume of a hello, kept so that it joins only once
         self._failures = 0
         self._misconfigured: set[str] = set()  # if all URLs are, the first join fails without waiting
-        self._ping_interval = 20.0
+        self._liveness = Liveness(self)
         self._leaving = False
-        self._link = Link()
+        self._link = Link(random.randrange(len(urls)))
         self._woken: asyncio.Future[None] | None = None  # ends the pause between two attempts
         self._task = asyncio.create_task(self._run(), name="conclave connection")
 
@@ -84,23 +87,22 @@ class Connection:
         return request
 
     async def _run(self) -> None:
-        server = random.randrange(len(self._urls))
         try:
             while self.status != "closed":
-                server += 1
-                url = self._urls[server % len(self._urls)]
-                link = self._link = Link()
+                link = self._link = self._link.successor or Link(self._link.server + 1)
                 try:
-                    link.start(self._attempt(link, url))
+                    link.start(self._attempt(link))
                     await self._supervise(link)
-                    pause = self._lost(link.ended.result(), url)
+                    pause = self._lost(link.ended.result(), self._urls_from(link.server)[0])
                     woken = self._woken = asyncio.get_running_loop().create_future()
                 except asyncio.CancelledError:  # the event loop is shutting down
                     self.close(None)
                     raise
                 finally:
                     await link.close(_LEAVE if self._is_closed() else _GIVE_UP)
-                if not self._is_closed():
+                    if link.successor and self._is_closed():
+                        await link.successor.close(_GIVE_UP)
+                if not self._is_closed() and not link.successor:
                     await finishes(woken, pause)
         finally:
             self.close(None)
@@ -108,59 +110,81 @@ class Connection:
     def _is_closed(self) -> bool:
         return self.status == "closed"
 
-    async def _attempt(self, link: Link, url: str) -> None:
+    def _urls_from(self, server: int) -> list[str]:
+        first = server % len(self._urls)
+        return self._urls[first:] + self._urls[:first]
+
+    async def _attempt(self, link: Link) -> None:
         link.step = "get a token from the token function"
         token = await self._credentials.get(resumes=bool(self._resume and "key" in self._resume))
-        link.step = f"connect to {url}"
-        socket = await self._connect(url)
-        link.step = f"get a response to hello from {url}"
+        if not link.socket:
+            urls = self._urls_from(link.server)
+            link.step = f"connect to {urls[0]}"
+            await race(self._connect, urls, link.opened)
+        link.step = f"get a response to hello from {self._urls_from(link.server)[0]}"
         if not self._unanswered:
             resume = self._resume and {**self._resume, **present(rev=self._handler.resume_rev())}
             self._unanswered = present(id=next(self.requests.ids), resume=resume)
         link.hello_at = now()
+        if not self._failures:
+            link.hello_due = link.hello_at + _FIRST_HELLO_TIMEOUT
         link.send(dumps({**self._unanswered, **self._hello, **present(token=token)}))
-        await link.serve(socket, self._receive)
+        await link.serve(self._receive)
 
     async def _supervise(self, link: Link) -> None:
-        """Return when the link has ended. End it if it takes too long to connect, or has fallen silent."""
+        """Return when the link has ended. End it if it takes too long to connect."""
         checked_at = now()
-        while not await finishes(link.ended, min(1, max(0.05, link.pong_due - now()))):
+        while not await finishes(link.ended, 1):
             time = now()
             slept, checked_at = time > checked_at + _RESPONSE_TIMEOUT, time
-            late = time - _RESPONSE_TIMEOUT
             self._handler.on_tick()
             if self.status != "connected":
-                if time > link.begun_at + _ATTEMPT_TIMEOUT:
-                    link.end(unavailable(f"could not {link.step} within {_ATTEMPT_TIMEOUT} s"))
-            elif slept:  # frames may be waiting to be read, so the silence proves nothing yet
-                link.heard_at = time
-                self._ping()
-            elif time > link.pong_due or time > link.heard_at + 2 * self._ping_interval + 1:
-                link.end(unavailable("the server has stopped responding"))
-            elif link.heard_at < late and self.requests.waits_since(late):
+                if time > min(link.begun_at + _ATTEMPT_TIMEOUT, link.hello_due):
+                    link.end(unavailable(f"could not {link.step} within {time - link.begun_at:.0f} s"))
+            elif slept:
                 self.wake()
 
     def wake(self) -> None:
         if self.status == "connected":
-            if self._link.pong_due > now() + _PING_TIMEOUT:
-                self._ping()
+            self._liveness.probe(_PING_TIMEOUT)
         elif self._woken and not self._woken.done():
             self._woken.set_result(None)
 
-    def _ping(self) -> None:
-        self._link.pong_due = now() + _PING_TIMEOUT
-        self._ask_for_time()
+    def _send(self, text: str) -> None:
+        self._link.send(text)
+        self._liveness.expect()
 
-    def _ask_for_time(self) -> None:
+    def round_trip(self) -> float:
+        return self.clock.round_trip
+
+    def due_since(self) -> float:
+        return self.requests.due_since()
+
+    def search(self) -> asyncio.Task[None]:
+        """Move to another server if its socket opens before the task is cancelled."""
+        link = self._link
+
+        def won(offset: int, socket: Socket) -> None:
+            link.successor = Link(link.server + 1 + offset, socket)
+            self._liveness.moved()
+            self.give_up()
+
+        return link.start_aside(race(self._connect, self._urls_from(link.server + 1), won))
+
+    def give_up(self) -> None:
+        self._link.end(unavailable("the server has stopped responding"))
+
+    def ping(self) -> None:
         sent_at = now()
 
         def responded(pong: asyncio.Future[Object]) -> None:
             if not pong.exception() and self.clock.sample(pong.result()["now"], sent_at):
-                self._ask_for_time()
+                self.ping()
 
         self.request('{"do":"ping"}', "once").response.add_done_callback(responded)
 
     def _receive(self, text: str) -> None:
+        self._liveness.heard()
         frame = loads(text)
         if "id" not in frame:
             self._handler.on_frame(frame)
@@ -179,14 +203,14 @@ class Connection:
         key = ok.get("resume_key") or (self._resume or {}).get("key")
         peer = {"peer": ok["peer"], "key": key} if ok.get("peer") else {}
         self._resume = {"session": ok["session"], **peer} if ok["session"] else None  # observers need no session
-        self._ping_interval = ok["ping_ms"] / 1000
+        self._liveness.start(ok["ping_ms"] / 1000)
         self._credentials.accepted()
         self.status, self.error, self._unanswered, self._failures = "connected", None, None, 0
-        self.requests.connected(self._link.send)
+        self.requests.connected(self._send)
         self._handler.on_welcome(ok)
         self.clock.samples = 0
         if self.clock.sample(ok["now"], self._link.hello_at):
-            self._ask_for_time()
+            self.ping()
         self.changed.notify()
 
     def _turned_away(self, error: ConclaveError, resumed: bool) -> Exception:
@@ -210,6 +234,7 @@ class Connection:
 
     def _lost(self, cause: BaseException | None, url: str) -> float:
         """Handle the end of a link, and return the pause before the next attempt."""
+        self._liveness.stop()
         if self.status == "closed" or self._leaving:
             self.close(None)
             return 0
@@ -251,6 +276,7 @@ class Connection:
         if self.status == "closed":
             return
         self.status, self.error = "closed", error
+        self._liveness.stop()
         self._link.end(None)
         self.wake()
         self.requests.drop(error or room_left())

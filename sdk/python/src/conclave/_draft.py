@@ -22,10 +22,12 @@ class Operation:
     store: str | None
     key: str | None
     prefix: str | None
+    fenced: bool
 
     @classmethod
     def of(cls, write: Object) -> Operation:
-        return cls(dumps(write), write["do"], write.get("store"), write.get("key"), write.get("prefix"))
+        store, key, prefix = write.get("store"), write.get("key"), write.get("prefix")
+        return cls(dumps(write), write["do"], store, key, prefix, "fence" in write)
 
     def affects(self, place: Place) -> bool:
         store, key = place

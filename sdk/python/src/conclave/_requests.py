@@ -48,13 +48,14 @@ class Requests:
         self._open: dict[Request, None] = {}  # in the order of the calls
         self._by_id: dict[int, Request] = {}
         self._send: Callable[[str], None] | None = None
+        self._unavailable_up_to: int | None = None  # the last id that was sent before the server was unavailable
 
     def add(self, request: Request) -> None:
         self._open[request] = None
         self._transmit(request)
 
     def connected(self, send: Callable[[str], None]) -> None:
-        self._send = send
+        self._send, self._unavailable_up_to = send, None
         for request in self._open:
             if not request.timer:
                 self._transmit(request)
@@ -82,10 +83,22 @@ class Requests:
         if "waiting" in frame:
             request.late_from, request.waited = math.inf, True
         elif "error" in frame:
-            self._refused(request, from_wire(frame["error"]))
+            error = from_wire(frame["error"])
+            self._refused(request, error)
+            if error.code == "unavailable" and request.kind != "once":
+                self._unavailable(frame["id"], error)
         elif "ok" in frame:
+            if request.kind != "once":
+                self._unavailable_up_to = None
             self._remove(request)
             request.response.set_result(frame["ok"])
+
+    def _unavailable(self, refused_id: int, error: ConclaveError) -> None:
+        """Change the server if it is unavailable twice in a row: it may be cut off from the leader."""
+        if self._unavailable_up_to is None:
+            self._unavailable_up_to = max([refused_id, *self._by_id])
+        elif refused_id > self._unavailable_up_to:
+            raise RedialError(error)
 
     def _refused(self, request: Request, error: ConclaveError) -> None:
         # `safe` describes only this copy: an earlier one may have been applied. Only a repeat under the same id finds
@@ -102,8 +115,8 @@ class Requests:
             # The servers check rights before they look for an earlier copy, and rights can change in between.
             self.fail(request, maybe_applied(error) if request.repeats and error.code == "forbidden" else error)
 
-    def waits_since(self, time: float) -> bool:
-        return any(request.late_from < time for request in self._open)
+    def due_since(self) -> float:
+        return min((request.late_from for request in self._open), default=math.inf)
 
     def drop(self, error: ConclaveError, kind: Kind | None = None) -> None:
         """Fail all requests, or those of one kind."""

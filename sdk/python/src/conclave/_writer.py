@@ -17,6 +17,9 @@ from ._time import backoff, now
 if TYPE_CHECKING:
     from ._core import Core
 
+# After a refusal, only so many writes are tried together, so that later refusals do not hold up all of them.
+_WARY_COMPANY = 32
+
 
 class Writer:
     def __init__(self, core: Core) -> None:
@@ -103,13 +106,20 @@ class Writer:
             for write in batch.writes:
                 self._settle(write, error)
             return None
-        # Nothing was applied. Only a write that was refused alone has the outcome that its caller must get.
+        # Nothing was applied. Each caller must get the outcome that its write would have had alone.
         for write in batch.writes:
             write.sent, write.refusal = False, error if error.retry == "safe" else write.refusal
         if error.retry == "safe":
             return error
         culprit = batch.culprit(error)
-        if not culprit:
+        if len(batch.writes) > 1 and (condemned := batch.condemned(error)):
+            details = {name: value for name, value in error.details.items() if name != "index"}
+            for write in condemned:
+                self._settle(write, type(error)(error.code, error.message, error.retry, details))
+            others = [write for write in batch.writes if not write.result.done()]
+            for write in others:
+                write.company = min(write.company, len(others), _WARY_COMPANY)
+        elif not culprit:
             for write in batch.writes:
                 write.company = len(batch.writes) // 2
         elif culprit.rebuilds and error.code == "conflict":

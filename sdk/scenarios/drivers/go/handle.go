@@ -18,6 +18,7 @@ type handle struct {
 	name   string
 	joined atomic.Pointer[membership] // nil until join has returned
 	locks  sync.Map                   // by key: the *client.Lock that is held
+	fenced sync.Map                   // by key: the *client.Fenced of the last lock
 	waits  sync.Map                   // by key: the context.CancelFunc of the last call of lock
 }
 
@@ -219,6 +220,7 @@ func (h *handle) lock(ctx context.Context, room *membership, c call, ok fields) 
 		return err
 	}
 	h.locks.Store(c.Key, l)
+	h.fenced.Store(c.Key, room.Fenced(l))
 	go func() {
 		if <-l.Done(); !errors.Is(l.Err(), client.ErrReleased) {
 			h.locks.CompareAndDelete(c.Key, l)

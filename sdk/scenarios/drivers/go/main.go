@@ -28,6 +28,7 @@ type call struct {
 	Servers, Tokens, Keys          []string
 	Store, Key, Value, Topic       string
 	Field, Other, Listener, Prefix string
+	Under                          string
 	Factor                         float64
 	Plus, Count                    int
 	Ephemeral                      bool

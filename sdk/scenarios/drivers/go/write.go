@@ -16,12 +16,27 @@ func (h *handle) write(ctx context.Context, room *membership, c call, ok fields)
 	if l, held := h.locks.Load(c.Key); held {
 		opts = append(opts, client.Under(l.(*client.Lock)))
 	}
-	rev, err := room.apply(ctx, c, opts, ok)
+	var rev uint64
+	var err error
+	if c.Under == "" {
+		rev, err = room.apply(ctx, c, opts, ok)
+	} else {
+		rev, err = h.setFenced(ctx, c)
+	}
 	if err == nil {
 		err = room.mirror.Until(ctx, func() bool { return room.mirror.Rev() >= rev })
 	}
 	room.read(ok, "value", c.Store, c.Key)
 	return err
+}
+
+func (h *handle) setFenced(ctx context.Context, c call) (rev uint64, err error) {
+	held, _ := h.fenced.Load(c.Under)
+	written, err := held.(*client.Fenced).Put(ctx, c.Key, json.RawMessage(c.Value), client.InStore(c.Store))
+	if err != nil {
+		return 0, err
+	}
+	return written.Rev, nil
 }
 
 func (m *membership) apply(ctx context.Context, c call, opts []client.WriteOption, ok fields) (rev uint64, err error) {

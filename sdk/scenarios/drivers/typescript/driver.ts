@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { ConclaveError, joinRoom, type Room, type WebSocketClass } from '@conclave/client'
+import { ConclaveError, type HeldLock, joinRoom, type Room, type Store, type WebSocketClass } from '@conclave/client'
 import WebSocket from 'ws'
 
 /** A line of input. Each call has only the fields that it needs. */
@@ -30,6 +30,8 @@ interface Call {
   ephemeral?: boolean
   deadline_ms?: number
   wait_ms?: number
+  fenced?: boolean
+  under?: string
 }
 
 type Result = object | undefined
@@ -50,6 +52,7 @@ class Client {
   private room!: Room
   /** By key: ends the scope of the lock that is held, and resolves when `lock` has returned. */
   private readonly held = new Map<string, () => Promise<unknown>>()
+  private readonly handles = new Map<string, Store<Record<string, any>> | undefined>()
   private readonly waits = new Map<string, AbortController>()
 
   constructor(private readonly name: string) {}
@@ -59,7 +62,7 @@ class Client {
   }
 
   private store(c: Call) {
-    return c.store ? this.room.store(c.store) : this.room
+    return c.store ? this.room.store(c.store) : (this.handles.get(c.under ?? '') ?? this.room)
   }
 
   /** Runs a write, and reads its key as soon as it has returned. */
@@ -111,10 +114,11 @@ class Client {
     const wait = new AbortController()
     this.waits.set(c.key, wait)
     return new Promise<Result>((granted, failed) => {
-      const scope: Promise<void> = this.room.lock(
+      const scope: Promise<void> = this.room[c.fenced ? 'fenced' : 'lock'](
         c.key,
-        ({ fence, signal }) =>
+        ({ fence, signal, store }: HeldLock & { store?: Store<Record<string, any>> }) =>
           new Promise<void>(end => {
+            this.handles.set(c.key, store)
             this.held.set(c.key, () => {
               end()
               return scope.catch(() => undefined)

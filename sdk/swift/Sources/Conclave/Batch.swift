@@ -8,22 +8,26 @@ struct Batch {
     var body: JSONValue
   }
 
-  private static let maxOperations = 100
+  static let maxOperations = 100
   private static let maxBytes = 256 << 10
   private static let verbs: Set<String> = ["put", "delete", "update", "append", "remove", "add", "send"]
+  private static let limitsOfOneWrite: Set<String> = [
+    "value_bytes", "message_bytes", "keys_per_store", "session_bytes",
+  ]
 
   private(set) var replica: Replica
   private(set) var steps: [Step] = []
   private var lastOperations: [Place: JSONValue] = [:]
   private var lastCreated: [String: Name] = [:]
   private var bytes = 0
+  private let maxSteps: Int
 
   /// Takes as many of the writes as can go together. There are no steps if the first needs no request.
   ///
   /// With `keepsOrder`, it ends before it would create keys out of alphabetical order, which is how other clients list
   /// the entries of one revision.
-  init(_ writes: [Writer.Write], on replica: Replica, keepsOrder: Bool) throws {
-    self.replica = replica
+  init(_ writes: [Writer.Write], on replica: Replica, keepsOrder: Bool, maxSteps: Int) throws {
+    (self.replica, self.maxSteps) = (replica, maxSteps)
     if let first = writes.first, let body = try first.request(self) {
       append(first, body)
       for write in writes.dropFirst() {
@@ -60,6 +64,22 @@ struct Batch {
   /// Whether the only write is a transaction with conditions of its own.
   var isOwnTransaction: Bool { steps[0].body["do"] == "txn" }
 
+  /// Returns the writes that would certainly have had this refusal of a step alone. The servers run the operations in
+  /// order, so most refusals of one are what it gets after the writes before it.
+  func condemned(by error: ConclaveError, at index: Int) -> [Writer.Write] {
+    let isOfOneWrite =
+      switch error.code {
+      case .limitExceeded: Self.limitsOfOneWrite.contains(error.details["limit"]?.string ?? "")
+      // The servers may judge a condition without computing the values before it.
+      case .forbidden: error.details["reason"] != "condition"
+      default: [.locked, .staleFence, .wrongType, .badRequest].contains(error.code)
+      }
+    guard isOfOneWrite, steps.indices.contains(index), let cause = steps[index].writes.last else { return [] }
+    guard error.code == .locked, let place = Place(wire: steps[index].body) else { return [cause] }
+    let alike = steps.filter { Place(wire: $0.body) == place && $0.body["fence"] == nil }.flatMap(\.writes)
+    return alike.filter { $0.traits.reads == nil && !$0.traits.retriesConflicts } + [cause]
+  }
+
   private mutating func offer(_ write: Writer.Write, keepsOrder: Bool) -> Bool {
     guard let last = steps.indices.last, Self.isOperation(steps[last].body) else { return false }
     if let place = write.traits.reads, lastOperations[place].map(Self.computes) == true { return false }
@@ -79,7 +99,7 @@ struct Batch {
     if keepsOrder, let place = created(by: body), let before = lastCreated[place.store], place.key < before {
       return false
     }
-    guard steps.count < Self.maxOperations else { return false }
+    guard steps.count < maxSteps else { return false }
     append(write, body)
     return true
   }

@@ -3,10 +3,11 @@ import Foundation
 /// One client of a room over all its sockets: it connects, says hello, notices dead sockets, and resumes.
 final class Connection {
   private static let agent = "swift/0.5.0"
-  /// The close code for a socket that is given up. With 1000, the peer would leave the room.
-  private static let givenUp = 4000
   private static let attemptTimeout: TimeInterval = 10
-  private static let responseTimeout: TimeInterval = 3
+  /// Shorter, so that a join has time for a second server.
+  private static let firstHelloTimeout: TimeInterval = 5
+  /// A timer that is later than this has stood still.
+  private static let sleepGap: TimeInterval = 3
   private static let pingTimeout: TimeInterval = 2
   private static let finalCodes: [Int: ConclaveError.Code] = [
     4100: .unauthenticated, 4101: .forbidden, 4102: .forbidden, 4103: .sessionEnded, 4104: .badRequest, 4105: .conflict,
@@ -16,8 +17,10 @@ final class Connection {
   private let urls: [URL]
   private let tokenProvider: ConclaveRoom.TokenProvider?
   private let client = UUID().uuidString
+  private let liveness: Liveness
 
-  private var socket: (any WebSocketConnection)?
+  private var socket: Socket?
+  private var race: Race?
   /// Grows whenever an attempt or a socket is given up, so that its late events are ignored.
   private var attempt = 0
   private var server: Int
@@ -36,10 +39,6 @@ final class Connection {
   private var hello: (id: Int, resume: JSONValue?)?
   private var helloSentAt: TimeInterval = 0
 
-  private var pingInterval: TimeInterval = 20
-  private var heardAt: TimeInterval = 0
-  private var pingTimer: Monitor.Timer?
-
   /// Why there is no connection.
   private(set) var lastError: ConclaveError?
   /// Set when an event has announced that the server will end the room, for transports that hide close codes.
@@ -49,6 +48,7 @@ final class Connection {
     self.core = core
     self.urls = urls
     tokenProvider = token
+    liveness = Liveness(core)
     server = .random(in: urls.indices)
   }
 
@@ -57,15 +57,32 @@ final class Connection {
     connect()
   }
 
-  func send(_ text: String) { socket?.send(text) }
+  func send(_ text: String) {
+    socket?.send(text)
+    liveness.expect()
+  }
 
   /// Checks the socket now, or skips the pause before the next attempt.
   func wake() {
     if isPausing { return connect() }
-    guard core.isConnected, pingTimer == nil else { return }
-    pingTimer = core.after(Self.pingTimeout) { [self] in retry(after: failure("no response to a ping")) }
-    core.clock.ping()
+    if core.isConnected { liveness.probe(timeout: Self.pingTimeout) }
   }
+
+  func giveUp() { retry(after: failure("no response to a ping")) }
+
+  /// Moves to another server if its socket opens before the race is cancelled.
+  func search() -> Race {
+    Race(urls(from: server + 1), in: core) { [self] index, socket in
+      liveness.moved()
+      giveUp()
+      guard isPausing else { return socket.close() }
+      server += index
+      connect(over: socket)
+    } failed: { _ in
+    }
+  }
+
+  private func urls(from first: Int) -> [URL] { urls.indices.map { urls[(first + $0) % urls.count] } }
 
   /// Gives up the socket, and opens another after a pause.
   func retry(after error: ConclaveError, atLeast minimum: TimeInterval = 0) {
@@ -88,19 +105,22 @@ final class Connection {
     ticker = nil
   }
 
-  private func drop(code: Int = Connection.givenUp) {
+  private func drop(code: Int = Socket.givenUp) {
     attempt += 1
+    liveness.stop()
+    race?.cancel()
     socket?.close(code: code)
     if let tokenTask { DispatchQueue.global().async { tokenTask.cancel() } }  // Its handlers must not run locked.
-    (socket, tokenTask, step, pingTimer, announcedEnd, isPausing) = (nil, nil, nil, nil, nil, false)
+    (socket, tokenTask, step, race, announcedEnd, isPausing) = (nil, nil, nil, nil, nil, false)
   }
 
   private func failure(_ reason: String) -> ConclaveError {
     .unavailable("the connection to \(urls[server].absoluteString) failed: \(reason)")
   }
 
-  private func connect() {
+  private func connect(over opened: Socket? = nil) {
     drop()
+    if let opened { adopt(opened) }
     server = (server + 1) % urls.count
     guard let tokenProvider, needsToken || resume?["peer"] == nil else { return open(token: nil) }
     step = core.after(Self.attemptTimeout) { [self] in tokenFailed("did not return in time") }
@@ -126,22 +146,31 @@ final class Connection {
 
   private func open(token: String?) {
     tokenTask = nil
+    guard socket == nil else { return sayHello(token: token) }
     step = core.after(Self.attemptTimeout) { [self] in retry(after: failure("timed out")) }
-    socket = core.options.transport.open(urls[server]) { [core, attempt] event in
-      // Parsing a large frame must not make readers wait for the lock.
-      let frame: JSONValue? = if case .text(let text) = event { try? JSONValue(parsing: text) } else { nil }
-      core.sync {
-        guard core.connection.attempt == attempt else { return }
-        switch event {
-        case .opened: core.connection.sayHello(token: token)
-        case .text: core.connection.receive(frame)
-        case .closed(let code, let reason): core.connection.closed(code: code, reason: reason)
-        }
+    race = Race(urls(from: server), in: core) { [self] index, socket in
+      server = (server + index) % urls.count
+      adopt(socket)
+      sayHello(token: token)
+    } failed: { [self] reason in
+      closed(code: nil, reason: reason)
+    }
+  }
+
+  private func adopt(_ opened: Socket) {
+    socket = opened
+    opened.onEvent = { [self] event, frame in
+      switch event {
+      case .opened: break
+      case .text: receive(frame)
+      case .closed(let code, let reason): closed(code: code, reason: reason)
       }
     }
   }
 
   private func sayHello(token: String?) {
+    let timeout = failures == 0 ? Self.firstHelloTimeout : Self.attemptTimeout
+    step = core.after(timeout) { [self] in retry(after: failure("timed out")) }
     var position = resume
     position?["rev"] = core.rev.map { JSONValue($0) }
     let hello = self.hello ?? (core.requests.nextID(), position)
@@ -160,8 +189,7 @@ final class Connection {
 
   private func receive(_ frame: JSONValue?) {
     guard let frame, case .object = frame.storage else { return retry(after: failure("it sent an unreadable frame")) }
-    heardAt = now()
-    pingTimer = nil
+    liveness.heard()
     guard let id = frame["id"]?.int else { return core.receive(frame) }
     if id != hello?.id { return core.requests.receive(response: frame, id: id) }
     if let error = frame["error"] { return refused(ConclaveError(wire: error)) }
@@ -174,7 +202,7 @@ final class Connection {
     if welcome["ignored"]?.array?.contains("lasting") == true {
       return core.close(ConclaveError(.badRequest, "the servers are too old for lasting"))
     }
-    pingInterval = (welcome["ping_ms"]?.double ?? 20_000) / 1000
+    liveness.start(pingInterval: (welcome["ping_ms"]?.double ?? 20_000) / 1000)
     core.connected(welcome, helloSentAt: helloSentAt)
   }
 
@@ -213,10 +241,7 @@ final class Connection {
     let time = now()
     ticker = core.after(1) { [self] in tick(previous: time) }
     core.lease.check()
-    guard core.isConnected else { return }
-    if time - heardAt > 2 * pingInterval + 1 { return retry(after: failure("the server fell silent")) }
     // Timers stand still while the device sleeps or the app is suspended.
-    let late = time - Self.responseTimeout
-    if previous < late || heardAt < late && core.requests.hasWaited(since: late) { wake() }
+    if core.isConnected && time - previous > Self.sleepGap { wake() }
   }
 }

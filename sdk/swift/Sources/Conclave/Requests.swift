@@ -39,6 +39,8 @@ final class Requests {
   private unowned let core: Core
   private var lastID = 0
   private var open: [Request] = []
+  /// The last id that was sent before the server was unavailable.
+  private var unavailableUpTo: Int?
 
   init(_ core: Core) { self.core = core }
 
@@ -70,10 +72,12 @@ final class Requests {
 
   /// Sends all open requests over a new socket.
   func resend() {
+    unavailableUpTo = nil
     for request in open { transmit(request) }
   }
 
-  func hasWaited(since time: TimeInterval) -> Bool { open.contains { $0.dueSince < time } }
+  /// When the oldest request that should have a response was sent.
+  var dueSince: TimeInterval { open.map(\.dueSince).min() ?? .infinity }
 
   /// Fails the open requests of one kind, or all of them.
   func fail(_ kind: Kind? = nil, with error: ConclaveError) {
@@ -85,9 +89,14 @@ final class Requests {
   func receive(response: JSONValue, id: Int) {
     guard let request = open.first(where: { $0.sent?.id == id }) else { return }
     if let result = response["ok"] {
+      if request.kind != .once { unavailableUpTo = nil }
       finish(request, .success(result))
-    } else if let error = response["error"] {
-      refused(request, ConclaveError(wire: error))
+    } else if let error = response["error"].map(ConclaveError.init(wire:)) {
+      let isUnavailable = error.code == .unavailable && request.kind != .once
+      if isUnavailable && unavailableUpTo == nil { unavailableUpTo = lastID }
+      refused(request, error)
+      // A server that is unavailable twice in a row may be cut off from the leader.
+      if isUnavailable, core.isConnected, id > unavailableUpTo ?? id { core.connection.retry(after: error) }
     } else if response["waiting"] != nil {
       request.dueSince = .infinity
       if request.isCancelled { cancel(request) } else { request.onWaiting?() }

@@ -8,7 +8,7 @@ final class RoomClock {
 
   private unowned let core: Core
   private var ahead = Date().timeIntervalSince1970 - now()
-  private var roundTrip = TimeInterval.infinity
+  private(set) var roundTrip = TimeInterval.infinity
 
   init(_ core: Core) { self.core = core }
 

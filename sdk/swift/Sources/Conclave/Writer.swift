@@ -54,6 +54,8 @@ final class Writer {
   /// For how long a write may be held back so that keys are listed in the order of their creation. See `Batch`.
   private static let orderPatience: TimeInterval = 0.25
   private static let maxCandidates = 1000
+  /// After a refusal, only so many writes are tried together, so that later refusals do not hold up all of them.
+  private static let waryCompany = 32
 
   private unowned let core: Core
   private var waiting: ArraySlice<Write> = []
@@ -63,8 +65,8 @@ final class Writer {
   private var heldResults: [(Write, JSONValue)]?
   /// Another thread is building the next batch. Its writes are still waiting, and can be withdrawn.
   private var isBuilding = false
-  /// The last write was refused. The next goes alone, because it is likely to be refused too.
-  private var isWary = false
+  /// How many operations the next batch may have.
+  private var company = Batch.maxOperations
   private var pause: Monitor.Timer?
   private var expiry: (at: TimeInterval, timer: Monitor.Timer)?
   private var isSending = false
@@ -130,16 +132,17 @@ final class Writer {
   private func build(from first: Write) {
     if let lost = first.traits.guards.first(where: \.isLost) { return first.call.fail(lost.error) }
     // After a conflict, a write begins a batch, so that earlier writes do not wait for its next one.
-    let others = waiting.dropFirst().prefix(first.goesAlone || isWary ? 0 : Self.maxCandidates)
+    let others = waiting.dropFirst().prefix(first.goesAlone ? 0 : Self.maxCandidates)
       .filter { !$0.call.isFinished }
       .prefix { !$0.goesAlone && $0.conflicts == 0 && $0.traits.guards.last?.turn === first.traits.guards.last?.turn }
     let (writes, keepsOrder) = ([first] + others, now() - first.begun < Self.orderPatience)
     guard writes.contains(where: \.traits.runsAppCode) else {
-      return send(Result { try Batch(writes, on: core.replica, keepsOrder: keepsOrder) }, first: first)
+      let batch = Result { try Batch(writes, on: core.replica, keepsOrder: keepsOrder, maxSteps: company) }
+      return send(batch, first: first)
     }
     isBuilding = true
-    DispatchQueue.global().async { [core, replica = core.replica] in
-      let batch = Result { try Batch(writes, on: replica, keepsOrder: keepsOrder) }
+    DispatchQueue.global().async { [core, company, replica = core.replica] in
+      let batch = Result { try Batch(writes, on: replica, keepsOrder: keepsOrder, maxSteps: company) }
       core.sync { core.writer.built(batch, first: first) }
     }
   }
@@ -179,7 +182,7 @@ final class Writer {
       let lost = (guards.first(where: \.isLost) ?? guards.last)?.error
       return refused(batch, lost ?? ConclaveError(.conflict, "others have changed what this transaction has read"))
     }
-    isWary = false
+    company = Batch.maxOperations
     let results = response["results"]?.array ?? [response]
     heldResults = batch.steps.enumerated().flatMap { index, step in
       var result = index < results.count ? results[index] : [:]
@@ -204,6 +207,7 @@ final class Writer {
     }
     let index = batch.steps.count == 1 ? 0 : error.details["index"]?.int ?? -1
     let cause = batch.steps.indices.contains(index) ? batch.steps[index].writes.last : nil
+    let condemned = writes.count > 1 ? batch.condemned(by: error, at: index) : []
     if error.retry == .safe {
       for write in writes { write.lastRefusal = error }
       backOff(writes[0], atLeast: max(0.05, error.retryAfter))
@@ -215,11 +219,17 @@ final class Writer {
       } else {
         backOff(cause, atLeast: 0)
       }
+    } else if !condemned.isEmpty {
+      var details = error.details
+      details["index"] = nil
+      for write in condemned { write.call.fail(ConclaveError(error.code, error.message, details: details)) }
+      let others = batch.steps.filter { !$0.writes.allSatisfy(\.call.isFinished) }
+      company = max(1, min(others.count, Self.waryCompany))
     } else if batch.steps.count > 1 {
       // Nothing was applied. Only a request of its own tells how a write would have ended alone.
       for write in cause.map({ [$0] }) ?? writes { write.goesAlone = true }
     } else {
-      isWary = writes.count == 1
+      company = Batch.maxOperations
       last.call.fail(error)  // The values that it would have overwritten are sent after all.
     }
     waiting.insert(contentsOf: writes.filter { !$0.call.isFinished }, at: waiting.startIndex)

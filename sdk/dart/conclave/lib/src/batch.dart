@@ -15,6 +15,7 @@ const _maxItems = 128;
 /// In UTF-16 code units, so far below the limit of a request.
 const _maxLength = 256 << 10;
 const _anyNumber = 1 << 30;
+const _limitsOfOneWrite = {'value_bytes', 'message_bytes', 'keys_per_store', 'session_bytes'};
 
 /// A call in the queue of writes.
 final class Write extends LinkedListEntry<Write> {
@@ -70,6 +71,9 @@ final class Batch {
 
   /// The write that each operation belongs to.
   final _owners = <Write>[];
+
+  /// The operation of each write that reads nothing, even if a later one has replaced it.
+  final _plain = <Write, Operation>{};
   var _conditions = <String>{};
   int _length = 0;
   int _company = _anyNumber;
@@ -105,6 +109,7 @@ final class Batch {
       _owners.removeLast();
     }
     writes.add(write);
+    if (draft.operations.length == 1 && !write.conditional) _plain[write] = draft.operations.first;
     _operations.addAll(draft.operations);
     _owners.addAll(draft.operations.map((_) => write));
     _conditions = conditions;
@@ -121,9 +126,34 @@ final class Batch {
   }
 
   /// Returns the write for which the servers have refused the batch, if they say so.
-  Write? culprit(ConclaveException refusal) => switch (refusal.details['index']) {
+  Write? culprit(ConclaveException refusal) => switch (_index(refusal)) {
     _ when writes.length == 1 => writes.first,
     final int index => _owners.elementAtOrNull(index),
     _ => null,
   };
+
+  int? _index(ConclaveException refusal) =>
+      refusal.details['index'] as int? ?? (_operations.length == 1 && _conditions.isEmpty ? 0 : null);
+
+  /// Returns the writes that would certainly have had this refusal alone.
+  ///
+  /// The servers run the operations in order, so most refusals of one are what it gets after the writes before it.
+  List<Write> condemned(ConclaveException refusal) {
+    final index = _index(refusal);
+    final isOfOneWrite = switch (refusal.code) {
+      'limit_exceeded' => _limitsOfOneWrite.contains(refusal.details['limit']),
+      // The servers may judge a condition without computing the values before it.
+      'forbidden' => refusal.details['reason'] != 'condition',
+      'locked' || 'stale_fence' || 'wrong_type' || 'bad_request' => true,
+      _ => false,
+    };
+    if (index == null || !isOfOneWrite || _owners.where((write) => write == _owners[index]).length > 1) return [];
+    final Operation(:store, :key) = _operations[index];
+    return [
+      _owners[index],
+      if (refusal.code == 'locked' && key != null)
+        for (final MapEntry(key: write, value: operation) in _plain.entries)
+          if (operation.store == store && operation.key == key && !operation.isFenced) write,
+    ];
+  }
 }

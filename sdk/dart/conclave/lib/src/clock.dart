@@ -41,6 +41,9 @@ final class RoomClock {
   /// The samples on the present connection.
   int samples = 0;
 
+  /// The round trip of the best sample, in milliseconds.
+  int get roundTrip => _roundTrip.isFinite ? _roundTrip.round() : 0;
+
   DateTime get time => DateTime.fromMillisecondsSinceEpoch(now() + _offset, isUtc: true);
 
   /// Takes the time from a response, and reports whether another sample is worth a ping.

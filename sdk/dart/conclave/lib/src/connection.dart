@@ -6,17 +6,21 @@ import 'digits.dart';
 import 'exception.dart';
 import 'hub.dart';
 import 'json.dart';
+import 'liveness.dart';
 import 'model.dart';
+import 'race.dart';
 import 'replica.dart';
 import 'requests.dart';
 import 'socket.dart';
 
 const _agent = 'dart/0.5.0';
-
-/// The close code for a socket that is given up. With 1000, the peer would leave the room.
-const _givenUp = 4000;
 const _attemptTimeout = 10000;
-const _responseTimeout = 3000;
+
+/// Shorter, so that a join has time for a second server.
+const _firstHelloTimeout = 5000;
+
+/// A timer that is later than this has stood still.
+const _sleepGap = 3000;
 const _pingTimeout = 2000;
 const _finalCodes = {
   4100: 'unauthenticated',
@@ -42,6 +46,15 @@ final class Connection {
   final _client = randomId();
   final clock = RoomClock();
   late final requests = Requests(_retry);
+  late final _liveness = Liveness(
+    roundTrip: () => clock.roundTrip,
+    dueSince: () => requests.dueSince,
+    ping: _askForTime,
+    search: () => Race(_connect, _nextUrls, _move, (_) {}),
+    giveUp: () => _retry(unavailable('the server has not responded to a ping')),
+  );
+
+  /// The next server to try. It counts on through the list.
   late int _server = random.nextInt(urls.length);
 
   ConclaveStatus status = ConclaveStatus.connecting;
@@ -55,6 +68,7 @@ final class Connection {
   void Function(ConclaveException error)? onSessionLost;
 
   ConclaveSocket? _socket;
+  Race? _race;
 
   /// Grows whenever a socket or an attempt is given up, so that its late callbacks do nothing.
   int _attempt = 0;
@@ -64,7 +78,6 @@ final class Connection {
   /// The time limit of the current attempt, or the pause before the next one.
   Timer? _step;
   Timer? _ticker;
-  Timer? _ping;
 
   /// A `hello` without a response keeps its id, so that the client joins only once.
   Json? _hello;
@@ -73,7 +86,6 @@ final class Connection {
   bool _tokenRefused = false;
   bool _newSession = false;
   bool _leaving = false;
-  int _heardAt = 0;
   int _checkedAt = now();
 
   bool get isConnected => status == ConclaveStatus.connected;
@@ -92,8 +104,20 @@ final class Connection {
     _dial();
   }
 
-  void _dial() {
+  List<Uri> get _nextUrls => [for (var i = 0; i < urls.length; i++) urls[(_server + i) % urls.length]];
+
+  /// Goes on with a socket that has opened while the present one was silent.
+  void _move(int index, ConclaveSocket socket) {
+    _liveness.moved();
+    _retry(unavailable('the server has gone silent'));
+    if (!_pausing) return socket.close(givenUp);
+    _server += index + 1;
+    _dial(socket);
+  }
+
+  void _dial([ConclaveSocket? open]) {
     _drop();
+    _socket = open;
     _step = after(_attemptTimeout, () => _retry(unavailable("the application's token function has not returned")));
     unawaited(_open(_attempt));
   }
@@ -109,23 +133,36 @@ final class Connection {
       return;
     }
     if (!isCurrent()) return;
-    final url = urls[_server++ % urls.length];
+    if (_socket case final socket?) return _sayHello(socket, token);
+    final candidates = _nextUrls;
+    final server = candidates.first.authority;
+    _server++;
     _step?.cancel();
-    _step = after(_attemptTimeout, () => _retry(unavailable('${url.authority} has not responded')));
+    _step = after(_attemptTimeout, () => _retry(unavailable('$server has not responded')));
+    _race = Race(_connect, candidates, (index, socket) {
+      _server += index;
+      _sayHello(_socket = socket, token);
+    }, (e) => _retry(unavailable('cannot connect to $server: ${e is ConclaveException ? e.message : e}')));
+  }
+
+  void _sayHello(ConclaveSocket socket, String? token) {
+    final attempt = _attempt;
+    bool isCurrent() => attempt == _attempt;
+    final server = urls[(_server - 1) % urls.length].authority;
+    _step?.cancel();
+    _step = after(
+      _failures == 0 ? _firstHelloTimeout : _attemptTimeout,
+      () => _retry(unavailable('$server has not responded')),
+    );
     try {
-      final socket = _socket = _connect(url);
-      await socket.ready;
       socket.frames.listen(
         (text) => isCurrent() ? _receive(text) : null,
         onError: (Object e) => isCurrent() ? _retry(unavailable('the connection has failed: $e')) : null,
         onDone: () => isCurrent() ? _ended(socket.closeCode ?? 1006, socket.closeReason ?? '') : null,
       );
     } catch (e) {
-      final cause = e is ConclaveException ? e.message : '$e';
-      if (isCurrent()) _retry(unavailable('cannot connect to ${url.authority}: $cause'));
-      return;
+      return _retry(unavailable('cannot connect to $server: $e'));
     }
-    if (!isCurrent()) return;
     _hello ??= {
       'id': requests.nextId(),
       if (_resume case final resume?) 'resume': {...resume, 'rev': ?_replica.rev},
@@ -147,6 +184,7 @@ final class Connection {
   void _send(String text) {
     final attempt = _attempt;
     try {
+      _liveness.expect();
       _socket?.send(text);
     } catch (e) {
       scheduleMicrotask(() => attempt == _attempt ? _retry(unavailable('the connection has failed: $e')) : null);
@@ -154,8 +192,7 @@ final class Connection {
   }
 
   void _receive(String text) {
-    _heardAt = now();
-    _ping?.cancel();
+    _liveness.heard();
     try {
       final exact = decodeJson(text);
       final frame = (_replica.rounds ? roundFractions(exact) : exact) as Json;
@@ -182,6 +219,7 @@ final class Connection {
     _failures = 0;
     if (ok['stream_resumed'] != true) _replica.reset();
     status = ConclaveStatus.connected;
+    _liveness.start(ok['ping_ms'] as int? ?? 20000);
     requests.connected(_send, newPeer: newPeer);
     clock.samples = 0;
     if (clock.sample(ok['now'] as String, helloSentAt)) _askForTime();
@@ -230,11 +268,12 @@ final class Connection {
     _hub.emit(Topic.status, ConclaveStatusChange(status, error: why));
   }
 
-  void _drop([int code = _givenUp]) {
+  void _drop([int code = givenUp]) {
     _attempt++;
     _pausing = false;
     _step?.cancel();
-    _ping?.cancel();
+    _liveness.stop();
+    _race?.cancel();
     _socket?.close(code);
     _socket = null;
   }
@@ -242,9 +281,7 @@ final class Connection {
   /// Checks the connection now, or ends the pause before the next attempt.
   void wake() {
     if (_pausing) return _dial();
-    if (!isConnected || (_ping?.isActive ?? false)) return;
-    _ping = after(_pingTimeout, () => _retry(unavailable('the server has not responded to a ping')));
-    _askForTime();
+    if (isConnected) _liveness.probe(_pingTimeout);
   }
 
   void _askForTime() {
@@ -254,14 +291,9 @@ final class Connection {
   }
 
   void _check() {
-    final late = now() - _responseTimeout;
-    final slept = _checkedAt < late;
+    final slept = now() - _checkedAt > _sleepGap;
     _checkedAt = now();
-    if (!isConnected) return;
-    if (now() - _heardAt > 2 * (welcome['ping_ms'] as int? ?? 20000) + 1000) {
-      return _retry(unavailable('the server has gone silent'));
-    }
-    if (slept || (_heardAt < late && requests.waitsSince(late))) wake();
+    if (slept && isConnected) wake();
   }
 
   /// Asks the servers to remove the peer, and closes the connection within a second.

@@ -11,12 +11,14 @@ final class Operation {
       verb = write['do'] as String,
       store = write['store'] as String?,
       key = write['key'] as String?,
+      isFenced = write['fence'] != null,
       _prefix = write['prefix'] as String?;
 
   final String text;
   final String verb;
   final String? store;
   final String? key;
+  final bool isFenced;
   final String? _prefix;
 
   bool affects(Place at) => at.store == store && (_prefix == null ? at.key == key : at.key.startsWith(_prefix));

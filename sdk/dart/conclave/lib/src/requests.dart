@@ -1,4 +1,5 @@
 import 'dart:async';
+import 'dart:math';
 
 import 'clock.dart';
 import 'exception.dart';
@@ -51,6 +52,9 @@ final class Requests {
   ConclaveException? _ended;
   int _lastId = 0;
 
+  /// The last id that was sent before the server was unavailable.
+  int? _unavailableUpTo;
+
   int nextId() => ++_lastId;
 
   /// Sends [body], a JSON object without an id, as soon as there is a connection.
@@ -79,6 +83,7 @@ final class Requests {
   void connected(void Function(String text) send, {required bool newPeer}) {
     if (newPeer) _drop(peerReplaced, only: Delivery.peer);
     _send = send;
+    _unavailableUpTo = null;
     _open.where((request) => request._pause == null).toList().forEach(_transmit);
   }
 
@@ -93,8 +98,8 @@ final class Requests {
     _drop(error);
   }
 
-  /// Reports whether a request that was sent before [time] still lacks its response.
-  bool waitsSince(int time) => _open.any((request) => (request._sentAt ?? time) < time);
+  /// When the oldest request that should have a response was sent.
+  int? get dueSince => _open.map((request) => request._sentAt).nonNulls.fold<int?>(null, (a, b) => min(a ?? b, b));
 
   void receive(Json frame) {
     final request = _open.where((request) => request._id == frame['id']).firstOrNull;
@@ -103,8 +108,14 @@ final class Requests {
       request._sentAt = null;
       request.waited = true;
     } else if (frame['error'] case final Json error) {
-      _refused(request, errorFromWire(error));
+      final refusal = errorFromWire(error);
+      _refused(request, refusal);
+      if (refusal.code == 'unavailable' && request._delivery != Delivery.once && _send != null) {
+        // A server that is unavailable twice in a row may be cut off from the leader.
+        if ((frame['id'] as int) > (_unavailableUpTo ??= _lastId)) _redial(refusal, 0);
+      }
     } else if (frame['ok'] case final Json ok) {
+      if (request._delivery != Delivery.once) _unavailableUpTo = null;
       _open.remove(request);
       request._response.complete(ok);
     }

@@ -1,5 +1,6 @@
 import 'dart:async';
 import 'dart:collection';
+import 'dart:math';
 
 import 'batch.dart';
 import 'clock.dart';
@@ -12,6 +13,9 @@ import 'model.dart';
 import 'replica.dart';
 import 'requests.dart';
 import 'watch.dart';
+
+/// After a refusal, only so many writes are tried together, so that later refusals do not hold up all of them.
+const _waryCompany = 32;
 
 /// The queue of a room's writes.
 ///
@@ -129,7 +133,17 @@ final class Writer {
     }
     if (endsAll) return;
     if (e.retry == ConclaveRetry.safe) return _pause(retryAfter(e) + 50 + random.nextInt(50));
-    // Nothing was applied. Only a write that was refused alone has the outcome that its caller must get.
+    // Nothing was applied. Each caller must get the outcome that its write would have had alone.
+    if (batch.condemned(e) case final condemned when condemned.isNotEmpty && flight.length > 1) {
+      for (final write in condemned) {
+        write.finish(error: ConclaveException(e.code, e.message, details: {...e.details}..remove('index')));
+      }
+      final others = flight.where((write) => !write.done.isCompleted).toList();
+      for (final write in others) {
+        write.company = min(write.company, min(others.length, _waryCompany));
+      }
+      return;
+    }
     switch (batch.culprit(e)) {
       case null:
         for (final write in flight) {

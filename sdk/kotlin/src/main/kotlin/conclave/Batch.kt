@@ -6,14 +6,16 @@ import kotlinx.serialization.json.JsonObject
 private const val MAX_OPERATIONS = 100
 private const val MAX_CHARACTERS = 128 shl 10
 private val operations = setOf("put", "delete", "update", "append", "remove", "add", "send")
+private val limitsOfOneWrite = setOf("value_bytes", "message_bytes", "keys_per_store", "session_bytes")
 
 /**
  * The writes that go to the servers in one request. Several go as one transaction, in the order of their calls.
  *
  * @param keepsOrder end the batch rather than let it create keys out of alphabetical order, which is how the entries
  *   of one revision are listed.
+ * @param maxSteps how many operations it may have.
  */
-internal class Batch(private val state: State, private val keepsOrder: Boolean) {
+internal class Batch(private val state: State, private val keepsOrder: Boolean, private val maxSteps: Int?) {
     /** An operation, with the writes that it stands for. It is that of the last of them. */
     class Step(val writes: MutableList<Write>, var body: JsonObject)
 
@@ -52,7 +54,7 @@ internal class Batch(private val state: State, private val keepsOrder: Boolean) 
         }
         val created = created(body)
         if (keepsOrder && created != null && created.key < lastCreated[created.store].orEmpty()) return false
-        if (steps.size >= MAX_OPERATIONS) return false
+        if (steps.size >= (maxSteps ?: MAX_OPERATIONS)) return false
         append(write, body)
         return true
     }
@@ -67,6 +69,25 @@ internal class Batch(private val state: State, private val keepsOrder: Boolean) 
             .map { it.place.condition(fields("fence" to it.fence)) }
         if (bodies.size == 1 && guards.isEmpty()) return bodies[0]
         return transaction(own?.objects("if").orEmpty() + guards, then)
+    }
+
+    /**
+     * Returns the writes that would certainly have had this refusal of a step alone. The servers run the operations in
+     * order, so most refusals of one are what it gets after the writes before it.
+     */
+    fun condemned(refused: Step, error: ConclaveException): List<Write> {
+        val isOfOneWrite = when (error.code) {
+            "limit_exceeded" -> error.details.string("limit") in limitsOfOneWrite
+
+            // The servers may judge a condition without computing the values before it.
+            "forbidden" -> error.details.string("reason") != "condition"
+
+            else -> error.code in setOf("locked", "stale_fence", "wrong_type", "bad_request")
+        }
+        if (!isOfOneWrite) return emptyList()
+        val locked = refused.body.place?.takeIf { error.code == "locked" } ?: return listOf(refused.writes.last())
+        val alike = steps.filter { it.body.place == locked && "fence" !in it.body }.flatMap { it.writes }
+        return alike.filter { it.reads == null && !it.isConditional } + refused.writes.last()
     }
 
     private fun append(write: Write, body: JsonObject) {

@@ -14,8 +14,9 @@ import java.util.UUID
 import kotlin.random.Random
 
 private const val ATTEMPT_TIMEOUT = 10_000L
-private const val LATE_AFTER = 3_000L
-private const val PING_TIMEOUT = 2_000L
+
+/** Shorter, so that a join has time for a second server. */
+private const val FIRST_HELLO_TIMEOUT = 5_000L
 
 /** About 10 s of attempts, for a user who is back in a LiveKit call before its webhook has arrived. */
 private const val CALL_ATTEMPTS = 7
@@ -37,6 +38,9 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
     private val wakeups = Channel<Unit>(Channel.CONFLATED)
     private var nextUrl = Random.nextInt(urls.size)
     private var socket: Socket? = null
+
+    /** A socket that has opened while the present one was silent. */
+    private var successor: Socket? = null
     private var isWelcomed = false
     private var failures = 0
     private var lastError: ConclaveException? = null
@@ -66,19 +70,21 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
             lastError = error
             wakeups.tryReceive()
             core.disconnected(error)
-            withTimeoutOrNull(backoff(failures++)) { wakeups.receive() }
+            val pause = backoff(failures++)
+            if (successor == null) withTimeoutOrNull(pause) { wakeups.receive() }
             delay(error.retryAfter)
         }
     }
 
     private suspend fun attempt(): Nothing {
+        socket = successor
+        successor = null
         val token = tokens.get(resumes = resume?.string("peer") != null)
-        val url = urls[nextUrl]
-        nextUrl = (nextUrl + 1) % urls.size
-        val socket = Socket(sockets, url, isFirstJoin = !core.joined.isCompleted).also { socket = it }
+        val socket = socket ?: dial()
         val sentAt = Clock.now()
-        val welcome = withTimeoutOrNull(ATTEMPT_TIMEOUT) { greet(socket, token) }
-            ?: throw unavailable("${url.host}:${url.port} has not responded within 10 s")
+        val timeout = if (failures == 0) FIRST_HELLO_TIMEOUT else ATTEMPT_TIMEOUT
+        val welcome = withTimeoutOrNull(timeout) { greet(socket, token) }
+            ?: throw unavailable("${socket.server} has not responded within ${timeout / 1000} s")
         val key = welcome.string("resume_key") ?: resume?.string("key")
         resume =
             welcome.string("session")?.let { fields("session" to it, "peer" to welcome.string("peer"), "key" to key) }
@@ -92,9 +98,41 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
         tokens.accepted()
         core.connected(socket, welcome, sentAt)
         coroutineScope<Nothing> {
-            launch { watchLiveness(socket, welcome.long("ping_ms") ?: 20_000) }
+            launch {
+                core.liveness.watch(socket, welcome.long("ping_ms") ?: 20_000) { search(socket, it) }
+                socket.fail(unavailable("the server has stopped responding"))
+            }
             readFrames(socket)
         }
+    }
+
+    private suspend fun raceFrom(first: Int) = race(urls.size) {
+        Socket(sockets, urls[(first + it) % urls.size], isFirstJoin = !core.joined.isCompleted)
+    }
+
+    private suspend fun dial(): Socket {
+        val first = nextUrl
+        nextUrl = (first + 1) % urls.size
+        withTimeoutOrNull(ATTEMPT_TIMEOUT) {
+            val (index, opened) = raceFrom(first)
+            nextUrl = (first + index + 1) % urls.size
+            socket = opened
+        }
+        return socket ?: throw unavailable("${urls[first].host}:${urls[first].port} has not responded within 10 s")
+    }
+
+    /** Moves to another server if its socket opens while this one is silent. */
+    private suspend fun search(silent: Socket, isSilent: () -> Boolean) {
+        val (index, opened) = try {
+            raceFrom(nextUrl)
+        } catch (_: Exception) {
+            return // The silent socket may still recover. If it does not, the next attempt reports the error.
+        }
+        if (!isSilent() || successor != null) return opened.abort()
+        nextUrl = (nextUrl + index + 1) % urls.size
+        successor = opened
+        core.liveness.moved()
+        silent.fail(unavailable("the server has stopped responding"))
     }
 
     private suspend fun readFrames(socket: Socket): Nothing {
@@ -130,28 +168,13 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
         return if (tryAgain) ConclaveException(error.code, error.message, Retry.SAFE, error.details) else error
     }
 
-    private suspend fun watchLiveness(socket: Socket, pingInterval: Long) {
-        while (true) {
-            val before = Clock.now()
-            delay(1_000)
-            val now = Clock.now()
-            val late = now - LATE_AFTER
-            if (now - (socket.pingedAt ?: now) > PING_TIMEOUT || now - socket.heardAt > 2 * pingInterval + 1_000) {
-                socket.fail(unavailable("the server has stopped responding"))
-            } else if (before < late || (socket.heardAt < late && core.requests.hasOverdue(late))) {
-                wake()
-            }
-        }
-    }
-
     /** Checks the connection with a ping, or ends the pause before the next attempt. */
     fun wake() {
         val socket = socket
         if (socket == null) {
             wakeups.trySend(Unit)
-        } else if (isWelcomed && socket.pingedAt == null) {
-            socket.pingedAt = Clock.now()
-            core.scope.launch { core.clock.ping() }
+        } else if (isWelcomed) {
+            core.liveness.probe(socket)
         }
     }
 
@@ -166,6 +189,7 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
 
     /** Leaves the room, after [run] has ended. */
     suspend fun close() {
+        successor?.abort()
         socket?.leave()
         threads.executorService.shutdown()
     }

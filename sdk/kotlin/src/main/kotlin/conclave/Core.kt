@@ -34,7 +34,8 @@ internal class Core(room: String, options: RoomOptions) {
     val values = Values(options.json)
     val watch = options.watch
     val tallies = Tallies(this)
-    val requests = Requests()
+    val liveness: Liveness = Liveness(this)
+    val requests: Requests = Requests(liveness::expect)
     val replica = Replica(this)
     val writer = Writer(this)
     val locks = Locks(this)

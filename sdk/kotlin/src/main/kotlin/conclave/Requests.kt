@@ -22,10 +22,13 @@ internal class Request(val id: Long, val text: String, val lifetime: Lifetime) {
 }
 
 /** The requests that have no response yet. Each takes effect at most once, over any number of sockets. */
-internal class Requests {
+internal class Requests(private val onSent: () -> Unit) {
     private var lastId = 0L
     private val open = LinkedHashMap<Long, Request>()
     private var socket: Socket? = null
+
+    /** The last id that was sent before the server was unavailable. */
+    private var unavailableUpTo: Long? = null
 
     fun nextId() = ++lastId
 
@@ -45,6 +48,7 @@ internal class Requests {
         if (socket == null && lifetime == Lifetime.SOCKET) throw unavailable("there is no connection")
         open[id] = request
         socket?.send(request.text)
+        onSent()
         return request
     }
 
@@ -64,6 +68,7 @@ internal class Requests {
 
     fun connected(socket: Socket) {
         this.socket = socket
+        unavailableUpTo = null
         for (request in open.values) {
             request.repeats++
             request.dueSince = Clock.now()
@@ -84,21 +89,35 @@ internal class Requests {
         }
     }
 
-    fun hasOverdue(time: Long) = open.values.any { (it.dueSince ?: time) < time }
+    /** When the oldest request that should have a response was sent. */
+    val dueSince: Long? get() = open.values.mapNotNull { it.dueSince }.minOrNull()
 
     fun receive(id: Long, frame: JsonObject) {
         val request = open[id] ?: return
         val ok = frame.obj("ok")
         val error = frame.obj("error")
         if (ok != null) {
+            if (request.lifetime != Lifetime.SOCKET) unavailableUpTo = null
             open.remove(id)
             request.response.complete(ok)
         } else if (error != null) {
-            refused(request, serverError(error))
+            val refusal = serverError(error)
+            refused(request, refusal)
+            if (refusal.code == "unavailable" && request.lifetime != Lifetime.SOCKET) {
+                // A server that is unavailable twice in a row may be cut off from the leader.
+                val upTo = unavailableUpTo ?: lastId.also { unavailableUpTo = it }
+                if (id > upTo) abandonSocket(unavailable(refusal.message))
+            }
         } else if ("waiting" in frame) {
             request.dueSince = null
             request.hasWaited = true
         }
+    }
+
+    /** Later requests wait for the next socket. On this one, their outcome would become uncertain. */
+    private fun abandonSocket(error: ConclaveException) {
+        socket?.fail(error)
+        socket = null
     }
 
     private fun refused(request: Request, error: ConclaveException) {

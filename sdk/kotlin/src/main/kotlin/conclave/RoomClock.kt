@@ -13,7 +13,8 @@ private const val MAX_SAMPLES = 5
 /** The servers' clock. A sample is wrong by up to half of its round trip, so the fastest one counts. */
 internal class RoomClock(private val core: Core) {
     @Volatile private var ahead: Long = System.currentTimeMillis() - Clock.now()
-    private var roundTrip: Long = Long.MAX_VALUE
+    var roundTrip: Long = Long.MAX_VALUE
+        private set
 
     val now: Long get() = Clock.now() + ahead
 

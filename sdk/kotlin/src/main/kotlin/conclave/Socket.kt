@@ -25,9 +25,12 @@ private val finalCodes = mapOf(
 
 /** One WebSocket. When it ends, [receive] throws an error whose retry class says whether to reconnect. */
 internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFirstJoin: Boolean) {
-    private val server = "${url.host}:${url.port}"
+    val server = "${url.host}:${url.port}"
     private val frames = Channel<JsonObject>(64)
     private val ended = CompletableDeferred<Unit>()
+
+    /** Completes with `null` when the socket has opened, or with the reason why it has not. */
+    val opened = CompletableDeferred<ConclaveException?>()
 
     @Volatile var heardAt = Clock.now()
 
@@ -44,6 +47,7 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
 
     /** Ends the stream of frames with this error. */
     fun fail(error: ConclaveException) {
+        opened.complete(error)
         frames.close(error)
     }
 
@@ -62,6 +66,10 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
     }
 
     private inner class Listener : WebSocketListener() {
+        override fun onOpen(webSocket: WebSocket, response: Response) {
+            opened.complete(null)
+        }
+
         override fun onMessage(webSocket: WebSocket, text: String) {
             heardAt = Clock.now()
             pingedAt = null

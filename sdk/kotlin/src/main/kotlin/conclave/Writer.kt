@@ -13,6 +13,9 @@ import kotlin.time.Duration
 /** For how long a write may be held back so that keys are listed in the order of their creation. See [Batch]. */
 private const val ORDER_PATIENCE = 250L
 
+/** After a refusal, only so many writes are tried together, so that later refusals do not hold up all of them. */
+private const val WARY_COMPANY = 32
+
 /**
  * A call in the queue of writes.
  *
@@ -63,8 +66,8 @@ internal class Writer(private val core: Core) {
     private val arrivals = Channel<Unit>(Channel.CONFLATED)
     private var attempts = 0
 
-    /** The last write was refused. The next goes alone, because it is likely to be refused too. */
-    private var isWary = false
+    /** How many operations the next batch may have, if the last one was refused. */
+    private var company: Int? = null
 
     /** Why no more writes are accepted. */
     var ended: ConclaveException? = null
@@ -125,9 +128,9 @@ internal class Writer(private val core: Core) {
 
     private fun gather(first: Write): Batch? {
         first.guards.find { it.isLost }?.let { throw it.lost() }
-        val batch = Batch(core.state.value, keepsOrder = first.age < ORDER_PATIENCE)
+        val batch = Batch(core.state.value, keepsOrder = first.age < ORDER_PATIENCE, company)
         batch.begin(first, first.build(batch) ?: return null)
-        if (!isWary) queue.asSequence().drop(1).filter { it.done.isActive }.all(batch::offer)
+        queue.asSequence().drop(1).filter { it.done.isActive }.all(batch::offer)
         return batch
     }
 
@@ -143,7 +146,7 @@ internal class Writer(private val core: Core) {
             // The event precedes the response, except after a reset: then the snapshot has the write.
             if (core.replica.rev == null) core.awaitReady()
             attempts = 0
-            isWary = false
+            company = null
             for (write in writes) {
                 write.response = response
                 write.done.complete(Unit)
@@ -167,6 +170,7 @@ internal class Writer(private val core: Core) {
         writes.forEach { it.isSent = false }
         val step = batch.steps.singleOrNull() ?: error.details.long("index")?.let { batch.steps.getOrNull(it.toInt()) }
         val cause = step?.writes?.last()
+        val condemned = step?.takeIf { writes.size > 1 }?.let { batch.condemned(it, error) }.orEmpty()
         if (error.retry == Retry.SAFE) {
             writes.forEach { it.refusal = error }
             delay(error.retryAfter + 1 + backoff(minOf(attempts++, 4)))
@@ -178,13 +182,17 @@ internal class Writer(private val core: Core) {
             } else if (cause.conflicts > 2) {
                 delay(Random.nextLong(5L shl minOf(cause.conflicts, 7)))
             }
+        } else if (condemned.isNotEmpty()) {
+            val own = ConclaveException(error.code, error.message, error.retry, JsonObject(error.details - "index"))
+            condemned.forEach { it.done.completeExceptionally(own) }
+            company = batch.steps.count { it.writes.any { write -> write.done.isActive } }.coerceIn(1, WARY_COMPANY)
         } else if (batch.steps.size > 1) {
             // Nothing was applied. Only a request of its own tells how a write would have ended alone.
             (cause?.let(::listOf) ?: writes).forEach { it.mayShare = false }
         } else {
             // The writes that it stood for stay in the queue, and get their own chance.
             attempts = 0
-            isWary = writes.size == 1
+            company = null
             writes.last().done.completeExceptionally(error)
         }
     }

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest'
+import { patient, stage, until } from './people.js'
+
+const { enter, http } = stage()
+const stale = { code: 'stale_fence' }
+
+test('only the handle carries the fence, and only while its function runs', async () => {
+  const [room] = await enter()
+  const leaked = await room.fenced('order', async ({ store, storeNamed }) => {
+    // These wait together, and the one past the handle must not borrow the fence.
+    const writes = [store.set('order', 1, patient), room.set('order', 2, patient), store.set('stock', 5, patient)]
+    expect((await Promise.allSettled(writes)).map(w => w.status)).toEqual(['fulfilled', 'rejected', 'fulfilled'])
+    await storeNamed('shop').change('sold', (n = 0) => n + 1, patient)
+    await store.fenced('stock', inner =>
+      inner.store.transact(state => {
+        state.stock -= state.order++
+      }, patient),
+    )
+    await expect(store.fenced('order', () => 0)).rejects.toMatchObject({ code: 'bad_request' })
+    void store.set('unawaited', true, patient)
+    return store
+  })
+  await expect(leaked.set('stock', 0)).rejects.toMatchObject(stale)
+  expect(room.getState()).toEqual({ order: 2, stock: 4, unawaited: true })
+  expect(room.store('shop').get('sold')).toBe(1)
+})
+
+test('a lost lock fails the call, and the writes of its handle to any key', async () => {
+  const [room] = await enter()
+  let outcomes: PromiseSettledResult<void>[] = []
+  const call = room.fenced('order', async ({ store, storeNamed, signal }) => {
+    await http('DELETE', '/locks/default/order?break=true')
+    outcomes = await Promise.allSettled([
+      store.change('stock', (n = 2) => n - 1, patient),
+      storeNamed('shop').set('sold', 1, patient),
+      room.set('unrelated', 1, patient),
+    ])
+    await until(() => signal.aborted)
+  })
+  await expect(call).rejects.toMatchObject(stale)
+  expect(outcomes).toMatchObject([{ reason: stale }, { reason: stale }, { status: 'fulfilled' }])
+  expect([room.getState(), room.store('shop').getState()]).toEqual([{ unrelated: 1 }, {}])
+})
