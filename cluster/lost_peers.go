@@ -1,13 +1,19 @@
 package cluster
 
 import (
+	"context"
 	"maps"
+	"time"
 
 	"conclave/fsm"
 )
 
 // maxDetachPeers limits the peers of a room that one command detaches, so that a log entry always has room for it.
 const maxDetachPeers = 200
+
+// silentGrace is added to the grace of the peers of a silent node. A client that only listens notices the silence after
+// up to two of the server's pings (api.Pace), whereas a process that ends closes its sockets.
+const silentGrace = 40 * time.Second
 
 // lostPeers finds the peers and lock waiters of nodes that have died or restarted, and detaches them. A search goes
 // through all rooms. So it is made when the nodes have changed, and less and less often while it finds nothing.
@@ -43,12 +49,22 @@ func (s *lostPeers) detach() {
 	}
 	s.lastNodes = nodes
 	found := 0
+	silent := map[string]bool{} // of the dead nodes that were asked
 	view.NodeUse(func(node string, incarnation uint64) bool {
 		current, known := nodes[node]
 		return !known || current.dead || incarnation != current.incarnation
 	}, func(c fsm.Control) {
 		found++
 		c.Term = s.l.term
+		// Releases before these rules cannot read the field.
+		if nodes[c.Node] == (nodeLife{c.Incarnation, true}) && view.Rules() >= firstDistantRules {
+			if _, asked := silent[c.Node]; !asked {
+				silent[c.Node] = s.l.isSilent(c.Node)
+			}
+			if silent[c.Node] {
+				c.ExtraGrace = silentGrace.Milliseconds()
+			}
+		}
 		peers := c.Peers
 		for len(peers) > maxDetachPeers {
 			c.Peers = peers[:maxDetachPeers]
@@ -64,6 +80,24 @@ func (s *lostPeers) detach() {
 	}
 	s.emptySearches++
 	s.skipSearches = min(s.emptySearches, 10)
+}
+
+// isSilent reports whether a node that sends no heartbeats may have left its sockets open: it neither answers, nor is
+// its process known to have ended.
+func (l *leadership) isSilent(node string) bool {
+	server, ok := l.n.memberNamed(node)
+	loss, _ := l.n.losses.get() // of an earlier leader
+	l.mu.Lock()
+	seen := l.nodes[server.ID]
+	ended := seen != nil && seen.dead || seen == nil && loss.leader == server.ID && !loss.isSilence()
+	l.mu.Unlock()
+	if !ok || ended {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(l.ctx, l.n.timeout/2)
+	defer cancel()
+	how, _ := l.n.reach(ctx, &Member{ID: node, PeerAddr: string(server.Address)})
+	return how == ReachTimeout || how == ReachError
 }
 
 // nodeAlive reports whether a node of that name is alive, with any data folder.

@@ -143,7 +143,7 @@ func (s *Session) hasNextCall(at int64) (found bool) {
 
 // awaySince reports whether a peer is in its grace, and was so at a wall time.
 func (s *Session) awaySince(p *Peer, at, offset int64) bool {
-	return !p.Attached && p.Deadline-s.Grace+offset <= at
+	return !p.Attached && p.Deadline-s.Grace-p.ExtraGrace+offset <= at
 }
 
 // joinedAfter reports whether a user has a peer that joined after a wall time.

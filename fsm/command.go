@@ -68,7 +68,7 @@ const (
 	ControlPeerEnd   ControlKind = 7  // timer: Peer; Rev: its generation. Its grace or its TTL is over
 	ControlLingerEnd ControlKind = 8  // timer: the linger of a session is over; Rev: since when it is empty
 	ControlIdleEnd   ControlKind = 9  // timer: the idle timeout of a session is over; Rev: of its last use
-	ControlNodeGone  ControlKind = 10 // timer: Node, Incarnation, Peers; one for each room
+	ControlNodeGone  ControlKind = 10 // timer: Node, Incarnation, Peers, ExtraGrace; one for each room
 	ControlDelayEnd  ControlKind = 11 // timer: Store, Key; the delay of a lock is over
 	ControlHash      ControlKind = 12 // all replicas hash their states: Part, Parts; Rev is HashVersion
 	ControlTellQueue ControlKind = 13 // timer: Store, Key; watchers are told of the queue of a lock
@@ -95,6 +95,7 @@ type Control struct {
 	Off         bool        `cbor:"14,keyasint,omitempty"`
 	Part        uint64      `cbor:"15,keyasint,omitempty"` // see HashRequest
 	Parts       uint64      `cbor:"16,keyasint,omitempty"`
+	ExtraGrace  int64       `cbor:"17,keyasint,omitempty"` // ms; see Peer.ExtraGrace
 }
 
 // PeerGen is a peer with the generation that the leader saw.

@@ -111,7 +111,7 @@ func (s *State) returnPeers(running *State) {
 		})
 		for _, p := range peers {
 			p := *p
-			p.Gen, p.Node, p.Incarnation = s.rev, "", 0
+			p.Gen, p.Node, p.Incarnation, p.ExtraGrace = s.rev, "", 0, 0
 			if before != nil {
 				if now := before.Peer(p.ID); now != nil {
 					p.Key = now.Key // the client may have got a new one since

@@ -161,7 +161,7 @@ func (c *change) dispatch(cmd *Command, r *Result) *Refusal {
 	case CommandAttach:
 		return c.attach(cmd.Attach, cmd.Hello, r)
 	case CommandDetach:
-		c.detachSocket(cmd.Target, cmd.Caller.Gen)
+		c.detachSocket(cmd.Target, cmd.Caller.Gen, 0)
 		return nil
 	case CommandLeave:
 		return c.leaveCommand(cmd)

@@ -192,7 +192,7 @@ func (c *change) nodeGone(ctl *Control) {
 		if c.ses == nil {
 			return // it has ended with its last peer
 		}
-		c.detachSocket(seen.Peer, seen.Gen)
+		c.detachSocket(seen.Peer, seen.Gen, ctl.ExtraGrace)
 	}
 }
 

@@ -100,6 +100,7 @@ func (c *change) attach(a *Attach, hello uint64, r *Result) *Refusal {
 	}
 	c.endConnection(old)
 	p.Attached, p.Gen, p.Node, p.Incarnation, p.TTL, p.Deadline = true, c.rev, a.Node, a.Incarnation, 0, 0
+	p.ExtraGrace = 0
 	c.setClient(&p, a.Client, hello)
 	if a.Client != "" && c.has(memoryInShares) {
 		m := c.writeClient(place(old.User, a.Client), hello, c.caller.Address)
@@ -126,15 +127,15 @@ func (c *change) endConnection(p *Peer) {
 }
 
 // detachSocket detaches a peer whose socket broke. It does nothing if the peer has a newer socket.
-func (c *change) detachSocket(id string, gen uint64) {
+func (c *change) detachSocket(id string, gen uint64, extraGrace int64) {
 	if p := c.ses.Peer(id); p != nil && p.Attached && p.Gen == gen {
-		c.detach(p)
+		c.detach(p, extraGrace)
 	}
 }
 
 // detach starts the grace of an attached peer. The peer gets a new generation, so that requests of its old
 // socket that come late are refused.
-func (c *change) detach(old *Peer) {
+func (c *change) detach(old *Peer, extraGrace int64) {
 	c.endPeerLocks(old.ID, "detached", true)
 	p := *old
 	p.Attached, p.Gen, p.Node, p.Incarnation, p.TTL = false, c.rev, "", 0, 0
@@ -142,7 +143,10 @@ func (c *change) detach(old *Peer) {
 		c.leave(&p, "grace")
 		return
 	}
-	p.Deadline = c.s.now + c.ses.Grace
+	if c.has(silentNodesGiveGrace) {
+		p.ExtraGrace = extraGrace
+	}
+	p.Deadline = c.s.now + c.ses.Grace + p.ExtraGrace
 	c.setPeerState(&p, "detached")
 	c.deadline(peerDeadline(&p))
 }

@@ -69,6 +69,8 @@ const (
 
 	peersKnowTheirHello = 5 // see Peer.Hello
 
+	silentNodesGiveGrace = 5 // see Peer.ExtraGrace
+
 	appsHaveRules = 5 // in policies: see access.Policy.AppRule
 )
 

@@ -55,6 +55,10 @@ type Peer struct {
 	// Hello is the id of the hello with which Client attached the peer last, 0 if it is not known. By it, the client's
 	// connection can tell a late hello from a newer one.
 	Hello uint64 `cbor:"20,keyasint,omitempty"`
+
+	// ExtraGrace is the part of a detached peer's Deadline, in ms, that it got because its node fell silent: its client
+	// needs that time to notice.
+	ExtraGrace int64 `cbor:"21,keyasint,omitempty"`
 }
 
 // View is the state as of one revision. It is immutable, and any number of goroutines may read it without a mutex.
