@@ -43,6 +43,7 @@ func (n *Node) sendHeartbeats() {
 				cancel()
 				if err == nil || isNotLeader(err) { // a new leader refuses until its barrier is applied
 					n.toLeader.Add(time.Since(sent))
+					n.link.noteAnswer()
 				}
 				var a heartbeatAnswer
 				if err == nil && decode(data, &a) == nil && a.Removed {

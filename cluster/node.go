@@ -52,8 +52,9 @@ type Node struct {
 	reader      reader
 	lateness    lateness
 	toLeader    consensus.RoundTrip // of this node's heartbeats
-	stopping    atomic.Bool         // see WillStop
-	intent      atomic.Uint32       // see AwaitTurnToStop
+	link        leaderLink
+	stopping    atomic.Bool   // see WillStop
+	intent      atomic.Uint32 // see AwaitTurnToStop
 	beatNow     signal
 	settings    *settingsExchange
 	losses      *lossRecord
@@ -104,6 +105,7 @@ func Open(cfg Config) (*Node, error) {
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.done = n.ctx.Done()
 	n.noLeaderSince = time.Now()
+	n.link.changed = make(chan struct{})
 
 	n.machine = fsm.NewMachine(n.fatal)
 	var err error
@@ -178,7 +180,8 @@ func Open(cfg Config) (*Node, error) {
 	n.channel.Handle(n.serve)
 	for _, run := range []func(){
 		func() { n.watchRaft(events) }, n.batcher.run, n.relay.run, n.sendHeartbeats, n.settings.run,
-		n.joinCluster, n.catchUp, n.replaceDeadLeader, n.watchSilence, n.divergence.run, n.callSilentMembers,
+		n.joinCluster, n.catchUp, n.replaceDeadLeader, n.watchSilence,
+		n.watchLink, n.divergence.run, n.callSilentMembers,
 		func() { n.raft.BoundLog(n.done) }, func() { n.watchUpgrade(old) }, func() { n.lateness.run(n.done) },
 	} {
 		n.spawn(run)

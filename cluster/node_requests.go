@@ -34,6 +34,7 @@ const (
 	methodLoad       Method = 21 // to a member: who causes its load
 	methodRefusals   Method = 22 // to a member: the writes to a room that it has refused
 	methodIntent     Method = 23 // to a voter: are you about to stop
+	methodServes     Method = 24 // to a voter: can you serve a linearizable read
 	methodCall       Method = 30 // by address, to a silent member: I lead this cluster, and you belong to it
 )
 
@@ -239,7 +240,7 @@ func terminal(err error) bool {
 // serve answers the requests of other nodes. It is called in the order of arrival per node, and does not block.
 func (n *Node) serve(from Identity, m Method, req []byte, reply func([]byte, error)) {
 	if m == methodRenew || m == methodMember || m == methodTrace || m == methodDebug || m == methodLoad ||
-		m == methodRefusals {
+		m == methodRefusals || m == methodServes {
 		if _, member := n.member(from.ServerID()); !member {
 			reply(nil, errNotMember)
 			return
@@ -334,6 +335,8 @@ func (n *Node) serve(from Identity, m Method, req []byte, reply func([]byte, err
 		serveAsync(n, req, reply, n.serveRefusals)
 	case methodIntent:
 		reply(encode(n.ownIntent()), nil)
+	case methodServes:
+		serveAsync(n, req, reply, n.serveServes)
 	case methodSettings:
 		serveAsync(n, req, reply, func(_ context.Context, s Settings) (any, error) { return n.settings.serve(from, s) })
 	case methodLeaderLost:

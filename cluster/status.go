@@ -173,6 +173,9 @@ func (n *Node) WhyNotReady() []string {
 			reasons = append(reasons, "not in a cluster yet: "+*why)
 		}
 	}
+	if n.isCutOff() {
+		reasons = append(reasons, "the node cannot reach the leader, but another voter can: check the network between them")
+	}
 	if !n.NoLeaderSince().IsZero() {
 		reason := "no leader is known"
 		if why := n.leaderless.Load(); why != nil {

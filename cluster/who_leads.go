@@ -114,11 +114,11 @@ func (n *Node) NoLeaderSince() time.Time {
 	return n.noLeaderSince
 }
 
-// longWithoutLeader reports whether there has been no leader for longer than a request waits for one. Then requests
-// that need a leader are refused at once, so that clients go to another node.
+// longWithoutLeader reports whether there has been no leader for longer than a request waits for one, or this node is
+// cut off from it. Then requests that need a leader are refused at once, so that clients go to another node.
 func (n *Node) longWithoutLeader() bool {
 	since := n.NoLeaderSince()
-	return !since.IsZero() && time.Since(since) > n.deadline
+	return !since.IsZero() && time.Since(since) > n.deadline || n.isCutOff()
 }
 
 // AwaitLeadership waits until this node leads, and its state has all that earlier leaders acknowledged. The context

@@ -330,13 +330,12 @@ func TestCheck_Fails_NoRace(t *testing.T) {
 		}},
 		{"an entry is bound to nobody", "who is not there", func(t *testing.T, h *History) {
 			for _, s := range h.Segments {
-				for i, f := range s.Frames {
+				for _, f := range s.Frames {
 					for _, e := range f.Events {
 						if e.Type == fsm.EventPut && e.Entry.Bound != "" {
-							e := copyEvent(e)
 							entry := *e.Entry
-							entry.Bound, e.Entry = "nobody", &entry
-							s.Frames[i].Frame = &fsm.Frame{Rev: f.Rev, Events: []*fsm.Event{e}}
+							entry.Bound = "nobody"
+							replaceEvent(h, e, func(c *fsm.Event) { c.Entry = &entry }) // any node may have been the first
 							return
 						}
 					}

@@ -91,6 +91,16 @@ func (s clusterNode) Status(ctx context.Context) cluster.Status {
 	return s.Node.Status(ctx)
 }
 
+// CutOff is cluster.Node.CutOff. A Node without that method is never cut off.
+func (s *Service) CutOff() (is bool, changed <-chan struct{}) {
+	if n, ok := s.node.(interface {
+		CutOff() (bool, <-chan struct{})
+	}); ok {
+		return n.CutOff()
+	}
+	return false, nil
+}
+
 // IsClosing reports whether Close has begun.
 func (s *Service) IsClosing() bool {
 	select {

@@ -105,6 +105,11 @@ func (k *Socket) answerHello(r *Request) {
 		k.refuseHello(r, bad)
 		return
 	}
+	if cutOff, _ := k.handler.svc.CutOff(); cutOff {
+		k.refuseHello(r, wire.Errorf(wire.Unavailable, "this node cannot reach the leader: use another one"))
+		k.closeWith(wire.CloseNoQuorum, "this node sees no leader")
+		return
+	}
 	// A client may repeat a refused hello, but each one may cost a log entry.
 	bucket, wait := k.helloBucket.Take(k.handler.cfg.Clock(), limit.HelloQuota, 0)
 	if wait > 0 {

@@ -84,7 +84,7 @@ type RoomChange = fsm.RoomChange
 // TickInfo is what a tick tells watchers.
 type TickInfo struct {
 	Now        time.Time
-	Leaderless bool // for at least Pace.Leaderless
+	Leaderless bool // for at least Pace.Leaderless, or the node is cut off from the leader
 }
 
 // Shard has the watchers of some rooms, and its own goroutine.
@@ -150,6 +150,7 @@ func NewHub(cfg Config, node service.Node, svc *service.Service, limits *limit.L
 	h.tallies.pool.Max, h.tallies.pool.Growing = ledger.TallyBytes, true
 	h.behind.streams, h.behind.most = map[*Stream]struct{}{}, ledger.BehindBytes
 	h.loops.Go(func() { h.behind.run(h.Ctx) })
+	h.loops.Go(h.moveIfCutOff)
 	h.unobserve = []func(){node.Observe(h.Observe), node.ObserveEphemeral(h.Presence.Receive)}
 	return h
 }
@@ -253,13 +254,33 @@ func (h *Hub) run(s *Shard) {
 			arrived, gathered = s.ephemeral.signal, nil
 		case now := <-ticker.C:
 			t := TickInfo{Now: now}
-			if since := h.node.NoLeaderSince(); !since.IsZero() {
+			t.Leaderless, _ = h.svc.CutOff()
+			if since := h.node.NoLeaderSince(); !since.IsZero() && !t.Leaderless {
 				t.Leaderless = now.Sub(since) >= h.Pace.Leaderless
 			}
 			s.each(func(w Watcher) { w.Tick(t) })
 			if h.cfg.Exposed() != "" {
 				s.each(Watcher.Drain)
 			}
+		}
+	}
+}
+
+// moveIfCutOff sends all watchers to other nodes as soon as this one is cut off from the leader. Those that arrive
+// later are sent on with the next tick.
+func (h *Hub) moveIfCutOff() {
+	for {
+		is, changed := h.svc.CutOff()
+		if is {
+			t := TickInfo{Now: time.Now(), Leaderless: true}
+			for i := range h.shards {
+				h.shards[i].each(func(w Watcher) { w.Tick(t) })
+			}
+		}
+		select {
+		case <-changed:
+		case <-h.Ctx.Done():
+			return
 		}
 	}
 }

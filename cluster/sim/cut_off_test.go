@@ -1,0 +1,122 @@
+package sim
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"conclave/cluster"
+	"conclave/fsm"
+)
+
+func (c *Cluster) isCutOff(i int) bool {
+	is, _ := c.Node(i).CutOff()
+	return is
+}
+
+// A follower whose link to the leader fails says so, and refuses writes at once. There is no election.
+func TestCutOff_OnlyTheLinkToTheLeaderFails(t *testing.T) {
+	for name, test := range map[string]struct {
+		cut  func(n *Network, leader, follower string)
+		most time.Duration
+	}{
+		"dropped both ways":        {func(n *Network, l, f string) { n.Cut(l, f); n.Cut(f, l) }, 2100 * time.Millisecond},
+		"dropped to the leader":    {func(n *Network, l, f string) { n.Cut(f, l) }, 2100 * time.Millisecond},
+		"the follower cannot dial": {func(n *Network, l, f string) { n.Sever(f, l) }, 2100 * time.Millisecond},
+		// Here raft's timeout comes first.
+		"the leader cannot dial": {func(n *Network, l, f string) { n.Sever(l, f) }, 4100 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, ordinary(190), func(t *testing.T, c *Cluster, h *History) {
+				leader, followers := c.settled(), c.Followers()
+				cut, term, began := followers[0], c.term(leader), h.Now()
+				test.cut(c.Net, c.Server(leader).Name, c.Server(cut).Name)
+				c.Await("the follower to notice", func() bool { return c.isCutOff(cut) })
+				if took := h.Now() - began; took > test.most {
+					t.Errorf("it noticed after %v, want at most %v", took, test.most)
+				}
+				for range 20 {
+					began = h.Now()
+					_, err := c.Node(cut).Do(t.Context(), putKey(0))
+					if _, ok := errors.AsType[*cluster.UnavailableError](err); !ok || h.Now() > began {
+						t.Fatalf("a write got %v after %v, want unavailable at once", err, h.Now()-began)
+					}
+					if len(c.Node(cut).WhyNotReady()) == 0 || c.isCutOff(followers[1]) || c.isCutOff(leader) {
+						t.Fatal("the follower is ready, or another node is cut off")
+					}
+					time.Sleep(300 * time.Millisecond)
+				}
+				c.Net.Heal()
+				c.AwaitReady()
+				c.NewClient(h, "ada").On(cut).put("k")
+				if c.term(leader) != term {
+					t.Error("there was an election")
+				}
+			})
+		})
+	}
+}
+
+// Clients gain nothing by moving during an election, or while the cluster has no majority.
+func TestCutOff_NotWhileNobodyHasALeader_NoRace(t *testing.T) {
+	inBubble(t, distant(191, 40*time.Millisecond), func(t *testing.T, c *Cluster, h *History) {
+		watch := func(nodes ...int) {
+			for range 600 {
+				for _, i := range nodes {
+					if c.isCutOff(i) {
+						t.Fatalf("n%d is cut off at %v", i+1, h.Now())
+					}
+				}
+				time.Sleep(10 * time.Millisecond)
+			}
+		}
+		for range 5 { // the last ones are left to raft's timeouts
+			leader, followers := c.settled(), c.Followers()
+			c.Pause(leader)
+			watch(followers...)
+			c.Resume(leader)
+			time.Sleep(2 * time.Second)
+		}
+		c.settled()
+		c.Isolate(0)
+		c.Isolate(1)
+		watch(0, 1, 2)
+	})
+}
+
+// The clients of a silent node need up to two pings to notice. Those of a process that has ended notice at once.
+func TestG5_PeersOfASilentNodeGetMoreGrace(t *testing.T) {
+	const grace = 15 * time.Second
+	for name, test := range map[string]struct {
+		fail  func(c *Cluster, i int)
+		leads bool
+		rules int
+		want  time.Duration
+	}{
+		"a follower is frozen":   {(*Cluster).Pause, false, 0, grace + 40*time.Second},
+		"the leader is frozen":   {(*Cluster).Pause, true, 0, grace + 40*time.Second},
+		"a follower is killed":   {(*Cluster).Kill, false, 0, grace},
+		"the leader is killed":   {(*Cluster).Kill, true, 0, grace},
+		"frozen, before rules 5": {(*Cluster).Pause, false, fsm.FourthRules, grace},
+	} {
+		t.Run(name, func(t *testing.T) {
+			opts := ordinary(192)
+			opts.Configure = func(cfg *cluster.Config) { cfg.Rules = test.rules }
+			inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {
+				home := c.settled()
+				if !test.leads {
+					home = c.Followers()[0]
+				}
+				g := c.NewClient(h, "ada").On(home).join(t, home, 0, fsm.Open{Grace: grace.Milliseconds()})
+				test.fail(c, home)
+				c.Await("the peer to be detached", func() bool { return c.state(g) == "detached" })
+				time.Sleep(test.want - time.Second)
+				before := c.state(g)
+				time.Sleep(2 * time.Second)
+				if after := c.state(g); before != "detached" || after != "left" {
+					t.Errorf("the peer is %s a second before %v, and %s a second after", before, test.want, after)
+				}
+			})
+		})
+	}
+}
