@@ -62,15 +62,18 @@ func TestRegression_ASnapshotThatIsInterrupted(t *testing.T) {
 func (c *Cluster) sendSnapshot() (sender int) {
 	c.t.Helper()
 	leader, behind := c.Leader(), c.Followers()[0]
-	c.Isolate(behind)
-	last, err := c.Server(behind).Disk.Open().LastIndex()
-	if err != nil {
-		c.t.Fatal(err)
+	// A cut link would deliver its requests when it heals, and one of them may have all the missing entries.
+	for _, s := range c.Servers() {
+		if name := c.Server(behind).Name; s.Name != name {
+			c.Net.Sever(s.Name, name)
+			c.Net.Sever(name, s.Name)
+		}
 	}
 	c.Await("the leader's log to begin later", func() bool {
 		time.Sleep(time.Second)
-		first, err := c.Server(leader).Disk.Open().FirstIndex()
-		return err == nil && first > last+1
+		snapshot, _, last := c.logOf(behind) // only now: a snapshot may have been on its way
+		_, first, _ := c.logOf(leader)
+		return first > max(snapshot, last)+1
 	})
 	half := c.Net.Midway()
 	c.Net.Heal()
@@ -83,7 +86,8 @@ func (c *Cluster) sendSnapshot() (sender int) {
 		}
 	case <-time.After(time.Minute):
 	}
-	c.t.Fatal("no snapshot is sent")
+	snapshot, _, last := c.logOf(behind)
+	c.t.Fatalf("no snapshot is sent; the follower has one of entry %d, and its log ends at %d", snapshot, last)
 	return 0
 }
 
