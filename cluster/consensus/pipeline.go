@@ -1,7 +1,5 @@
 package consensus
 
-//lint:file-ignore SA1019 Leader is deprecated, but raft still fills it: notices are like raft's own requests.
-
 import (
 	"errors"
 	"sync"
@@ -44,7 +42,7 @@ type pipeline struct {
 	end       func() // closes ended
 
 	sending chan struct{}             // holds one while a request is sent, and guards the next three fields
-	header  raft.AppendEntriesRequest // the sender and the term of raft's requests
+	header  raft.AppendEntriesRequest // raft's last request without its entries, for its sender and term
 	sent    uint64                    // the last entry that was sent
 	told    uint64                    // the highest commit index that was sent
 
@@ -111,7 +109,8 @@ func (p *pipeline) AppendEntries(
 		return nil, errPipelineEnded
 	}
 	first := p.header.Term == 0
-	p.header = raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Leader: req.Leader, Term: req.Term}
+	p.header = *req
+	p.header.Entries = nil
 	p.sent = lastCovered(req)
 	future, err := p.send(req, resp, p.requests)
 	<-p.sending

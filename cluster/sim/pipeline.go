@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"sync"
 	"time"
 
@@ -136,7 +137,7 @@ func (p *pipe) carry(c *pipedCall) bool {
 			c.answer <- got
 		}
 	})
-	return got.Error != errReset && got.Error != errRefused
+	return !errors.Is(got.Error, errReset) && !errors.Is(got.Error, errRefused)
 }
 
 // collect waits for the responses, in the order of the requests.

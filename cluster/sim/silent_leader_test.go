@@ -117,6 +117,7 @@ func TestSilentLeader_FalseAlarms_NoRace(t *testing.T) {
 			c.Resume(i)
 		}
 	}
+	varying := Conditions{Delay: 20 * time.Millisecond, Jitter: 40 * time.Millisecond, Spike: 0.01}
 	follower := func(c *Cluster) int { return c.Followers()[0] }
 	network := func(cond Conditions) func(*Cluster) { return func(c *Cluster) { c.Net.SetConditions(cond) } }
 	for _, test := range []struct {
@@ -136,7 +137,7 @@ func TestSilentLeader_FalseAlarms_NoRace(t *testing.T) {
 			time.Sleep(800 * time.Millisecond)
 		}, 0},
 		{"the network is lossy", network(Lossy), 1},
-		{"the delay varies", network(Conditions{Delay: 20 * time.Millisecond, Jitter: 40 * time.Millisecond, Spike: 0.01}), 1},
+		{"the delay varies", network(varying), 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

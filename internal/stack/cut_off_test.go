@@ -13,7 +13,7 @@ import (
 	"conclave/internal/memnet"
 )
 
-// A follower that cannot dial the leader fails its readiness check, refuses hello, and sends its clients to other nodes.
+// A follower that cannot dial the leader fails its readiness check, refuses hello, and sends its clients away.
 func TestCutOff_ClientsMove(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		s := Start(t, Options{})
@@ -37,8 +37,9 @@ func TestCutOff_ClientsMove(t *testing.T) {
 		}
 
 		dialer := websocket.Dialer{NetDialContext: s.Clients.DialContext}
-		socket, _, err := dialer.DialContext(ctx, "ws://"+Addr(cut)+"/v1/rooms/r/socket", nil)
+		socket, resp, err := dialer.DialContext(ctx, "ws://"+Addr(cut)+"/v1/rooms/r/socket", nil)
 		must(t, err)
+		defer resp.Body.Close()
 		defer socket.Close()
 		began := time.Now()
 		must(t, socket.WriteJSON(map[string]any{"id": 1, "do": "hello", "v": wire.Version}))
