@@ -111,7 +111,7 @@ func (p *Policy) checkGates() error {
 	gated := slices.DeleteFunc(p.lines(Tally), func(r *rule) bool { return r.minChanges == 0 && r.minUsers == 0 })
 	prefixes := make([][]string, len(gated))
 	for i, r := range gated {
-		prefixes[i] = r.name.segments()
+		prefixes[i] = strings.Split(r.name.text(), "/")
 	}
 	for i, r := range gated {
 		for j := 0; r.minUsers > 0 && j < len(gated); j++ {
@@ -124,15 +124,7 @@ func (p *Policy) checkGates() error {
 	return nil
 }
 
-// segments returns what stands between the slashes of the pattern, with "$" for a variable.
-func (p *pattern) segments() []string {
-	var text strings.Builder
-	for _, part := range p.parts {
-		if text.WriteString(part.text); part.variable != "" {
-			text.WriteByte('$')
-		}
-	}
-	return strings.Split(text.String(), "/")
+// maySame reports whether two segments of patterns can stand for the same text.
+func maySame(a, b string) bool {
+	return a == b || strings.HasPrefix(a, "$") || strings.HasPrefix(b, "$")
 }
-
-func maySame(a, b string) bool { return a == b || a == "$" || b == "$" }

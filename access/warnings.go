@@ -16,17 +16,20 @@ const StandardSessionBytes = 1 << 20
 
 // Warnings returns the lines that are valid, but will not do what they seem to.
 func (p *Policy) Warnings() []Error {
-	return slices.Concat(p.keepWarnings(), p.tallyWarnings())
+	return slices.Concat(p.keepWarnings(), p.tallyWarnings(), p.limitWarnings())
 }
 
 func (p *Policy) keepWarnings() (all []Error) {
 	const shortMessage = KeptMessageBytes + 32 // with the names of its topic and its sender
 	together := 0
+	standard := p.profile == "" || p.profile == "standard" // only a node knows the sizes of other profiles
 	for _, k := range p.keep {
 		together += k.Messages
 		bytes, why := StandardSessionBytes/KeptShare, "in a room of the standard profile; use the profile large"
 		if k.Bytes > 0 && k.Bytes < k.Messages*shortMessage {
 			bytes, why = k.Bytes, "within its bytes"
+		} else if !standard {
+			continue
 		}
 		if fit := bytes / shortMessage; fit < k.Messages {
 			all = append(all, Error{
@@ -35,7 +38,7 @@ func (p *Policy) keepWarnings() (all []Error) {
 			})
 		}
 	}
-	if fit := StandardSessionBytes / KeptShare / shortMessage; all == nil && fit < together {
+	if fit := StandardSessionBytes / KeptShare / shortMessage; standard && all == nil && fit < together {
 		const problem = "at most about %d of the %d messages of all topics are kept in a room of the standard profile; " +
 			"use the profile large"
 		all = append(all, Error{Line: "keep", Problem: fmt.Sprintf(problem, fit, together)})

@@ -20,7 +20,7 @@ type change struct {
 	asker  *Peer // the caller as the command found it, nil if it is no peer of the session
 	by     By
 	rights Rights   // of the caller
-	before *Session // the session before the request, for the conditions of the policy
+	before *Session // the session before the request, for the conditions of the policy; see also keepBefore
 	policy *policyRecord
 	under  Totals // what the session counted towards the limits of the policy before
 
@@ -209,6 +209,7 @@ func (c *change) publish() {
 	})
 	if c.s.webhooks.len() > 0 {
 		c.noteChanges(ses)
+		c.tellEndedKeys(ses)
 		c.tellWebhooks(ses)
 	}
 }

@@ -106,6 +106,8 @@ func (c *change) perform(cmd *Command) Result {
 	marked := opens || cmd.compound() || c.makesLasting(cmd) || c.choosesKeep(cmd)
 	if marked {
 		before = c.mark()
+	} else {
+		c.keepBefore(cmd)
 	}
 	var r Result
 	var no *Refusal

@@ -184,5 +184,8 @@ func (c *change) editsFit(name string, edits []edit) *Refusal {
 			bytes -= size(e.key, e.old.Value)
 		}
 	}
+	if no := c.withinMaxKeys(name, edits); no != nil {
+		return no
+	}
 	return c.grows(name, keys, bytes)
 }

@@ -40,6 +40,7 @@ func (c *change) control(ctl *Control) {
 	if c.ses == nil || ctl.Session != "" && ctl.Session != c.ses.ID {
 		return
 	}
+	c.keepBefore(nil)
 	c.timer(ctl)
 	c.commit()
 	c.countPolicy()

@@ -37,6 +37,7 @@ var features = []feature{
 	{"leaked_keys", keysCanLeak, leakedKeyIn},
 	{"app_rules", appsHaveRules, appRuleIn},
 	{"message_pages", nodesPageMessages, func(*Command) string { return "" }},
+	{"key_ended", keysCanEnd, watchIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

@@ -42,6 +42,8 @@ func withoutBookkeeping(record any) any {
 		r.Notice.Holder, r.Notice.Tenant = "", ""
 	case *KeptMessage:
 		r.Address, r.Family = "", 0
+	case *lastSendRecord:
+		r.Send.Address = ""
 	case *entryRecord:
 		r.Entry.Address = ""
 	case *lockRecord:

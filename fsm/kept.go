@@ -222,10 +222,16 @@ func (c *change) opDeleteMessage(op *Operation, r *OpResult) *Refusal {
 	if no := c.allow(access.DeleteMessage, "", op.Message.Topic); no != nil {
 		return no
 	}
-	var m *KeptMessage
-	if m, r.Existed = c.ses.kept.messages.get(keptKey(op.Message.Topic, op.Message.ID)); r.Existed {
-		c.dropKept(m, "deleted")
+	m, exists := c.ses.kept.messages.get(keptKey(op.Message.Topic, op.Message.ID))
+	if !exists {
+		return nil
 	}
+	if by := &c.rights; by.policy.AppRule() != "" && !by.Everywhere(access.DeleteMessage) &&
+		!by.policy.JudgeDeleteMessage(by.Who, m.Topic, m.By.User, c).OK() {
+		return forbiddenBy(access.MemberOwn, access.DeleteMessage, "", m.Topic)
+	}
+	r.Existed = true
+	c.dropKept(m, "deleted")
 	return nil
 }
 

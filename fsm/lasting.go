@@ -175,6 +175,7 @@ func (c *change) tidy() {
 	}
 	c.dropExpiredIdems()
 	c.dropUnusedClients()
+	c.dropLastSends(c.ses.lastSends.byName.len())
 	s := c.write()
 	for _, user := range s.usersUntil(c.s.now) {
 		if !s.userPeers.has(user) {
@@ -190,7 +191,7 @@ func (c *change) tidy() {
 // nextTidy returns when there may be something to drop again, 0 if never.
 func (s *Session) nextTidy(now int64) (at int64) {
 	soon := now + rememberFor
-	if s.remembered.clients.len()+s.remembered.idems.len() > 0 {
+	if s.remembered.clients.len()+s.remembered.idems.len()+s.lastSends.byName.len() > 0 {
 		return soon
 	}
 	s.users.scan("", "", func(_ string, u userRecord) bool {

@@ -82,8 +82,8 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 	case lock.Refused:
 		return a, c.refuseAcquire(store, key, l, w.Owner)
 	case lock.Granted, lock.Queued:
-		if n := c.ses.locks.len() + 1; old == nil && n > c.ses.Limits.Locks {
-			return a, overLimit("locks", c.ses.Limits.Locks, n)
+		if no := c.withinShare("locks", c.ses.Limits.Locks, c.ses.locks.len()+1); old == nil && no != nil {
+			return a, no
 		}
 		if n := l.Waiting(); a.Outcome == lock.Queued && n > c.ses.Limits.LockWaiters {
 			return a, overLimit("lock_waiters", c.ses.Limits.LockWaiters, n)

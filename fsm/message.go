@@ -1,13 +1,50 @@
 package fsm
 
-import "conclave/access"
+import (
+	"cmp"
+
+	"conclave/access"
+)
 
 // send publishes a message as an event. Watchers that come back find it in the ring of the session until it is dropped
 // there. Only a topic that keeps its messages stores it: see kept.go.
 func (c *change) send(m *Message) *Refusal {
-	if no := c.allow(access.Send, "", m.Topic); no != nil {
+	if c.rights.policy.ChecksMessages() {
+		c.touched += len(m.Data)
+	}
+	pace, no := c.rights.maySend(m, c)
+	if no != nil {
 		return no
 	}
+	if pace.Every == 0 {
+		return c.publishMessage(m)
+	}
+	if no := cmp.Or(c.checkPace(m.Topic, pace), c.mayNoteSend(m.Topic)); no != nil {
+		return no
+	}
+	if no := c.publishMessage(m); no != nil {
+		return no
+	}
+	c.noteSend(m.Topic, pace) // last, because a single operation is not undone
+	return nil
+}
+
+// maySend decides about a message and its data, and returns its slow mode.
+func (r *Rights) maySend(m *Message, state access.State) (access.Pace, *Refusal) {
+	if !r.policy.ChecksMessages() || r.Everywhere(access.Send) {
+		return access.Pace{}, r.allow(access.Send, "", m.Topic, state)
+	}
+	switch verdict, pace := r.policy.JudgeSend(r.Who, m.Topic, m.Data, state); {
+	case verdict.OK():
+		return pace, nil
+	case verdict.Line == "":
+		return pace, Forbidden(access.Send, "", m.Topic)
+	default:
+		return pace, forbiddenBy(verdict.Member, access.Send, "", m.Topic)
+	}
+}
+
+func (c *change) publishMessage(m *Message) *Refusal {
 	counted := m
 	if !c.has(recipientsHaveSize) {
 		counted = &Message{Data: m.Data}
@@ -59,7 +96,11 @@ func (v *View) Ephemeral(s *Session, m *Message, caller Caller) (By, *Refusal) {
 	}
 	r, no := v.s.rights(s.Room, s, &caller)
 	if no == nil {
-		no = v.s.nameCondition(r.allow(access.Send, "", m.Topic, asOf{s}), &r, s)
+		var pace access.Pace
+		if pace, no = r.maySend(m, asOf{s}); pace.Every > 0 {
+			no = forbiddenBy(reasonEphemeral, access.Send, "", m.Topic)
+		}
+		no = v.s.nameCondition(no, &r, s)
 	}
 	if no != nil {
 		return By{}, no

@@ -15,9 +15,14 @@ const (
 	NoticeEmpty   NoticeType = "session.empty" // its last peer has left
 	NoticeEnded   NoticeType = "session.ended"
 	NoticeChanged NoticeType = "session.changed" // see notice_changed.go
+
+	NoticeKeyEnded NoticeType = "key.ended" // see notice_keys.go
 )
 
-// WebhookEvents are all types of notices.
+// AllNoticeTypes returns all types of notices.
+func AllNoticeTypes() []NoticeType { return append([]NoticeType{NoticeKeyEnded}, WebhookEvents[:]...) }
+
+// WebhookEvents are the types of notices about a whole session.
 var WebhookEvents = [...]NoticeType{NoticeStarted, NoticeChanged, NoticeEmpty, NoticeEnded}
 
 // NoticeTypes are those of a session's life, in the order in which one change can cause them. The numbers of notices are
@@ -46,6 +51,7 @@ type Notice struct {
 
 	attendance attendance
 	stores     []*store // sorted by name
+	ended      []EndedKey
 }
 
 // Rev returns the revision of the change that the notice is about.
@@ -71,6 +77,9 @@ func (n *Notice) bytes() int {
 	sum := noticeHead + len(n.Room) + n.attendance.bytes
 	if n.Holder != "" {
 		sum += noticeHead + 7*len(n.Holder) + 5*(len(n.Room)+len(n.Tenant)) // the indices of the outbox
+	}
+	for i := range n.ended {
+		sum += n.ended[i].bytes()
 	}
 	for _, st := range n.stores {
 		sum += st.bytes + entryHead*st.entries.len()
@@ -133,7 +142,8 @@ func (c *change) tellWebhooks(ses *Session) {
 	}
 }
 
-// noticeNumber returns Notice.Number. NoticeChanged takes the number of NoticeStarted, since no change causes both.
+// noticeNumber returns Notice.Number. NoticeChanged and NoticeKeyEnded take the number of NoticeStarted, since no change
+// causes two of these for one webhook.
 func noticeNumber(rev uint64, t NoticeType) uint64 {
 	return rev*uint64(len(NoticeTypes)) + uint64(max(0, slices.Index(NoticeTypes[:], t)))
 }

@@ -86,7 +86,7 @@ func (o *outbox) count(gen uint64, n *Notice, bytes int) {
 func (c *change) post(w *Webhook, n *Notice) {
 	o, gen, limit := &w.outbox, c.s.gen, c.s.outboxLimit(w)
 	if n.bytes() > limit {
-		n.attendance, n.stores, n.StateLost = attendance{peers: n.attendance.peers}, nil, true
+		n.attendance, n.stores, n.ended, n.StateLost = attendance{peers: n.attendance.peers}, nil, nil, true
 		w.countDrop(&w.Counts.TooLarge, c.wall)
 	}
 	o.add(gen, n)

@@ -31,8 +31,8 @@ func (c *change) join(cmd *Command, r *Result) *Refusal {
 		if old := c.ses.Peer(p.ID); old != nil {
 			c.endConnection(old)
 			p.JoinedAt, p.JoinedRev, state = old.JoinedAt, old.JoinedRev, "attached"
-		} else if n := c.ses.peers.len() + 1; n > c.ses.Limits.Peers {
-			return overLimit("peers", c.ses.Limits.Peers, n)
+		} else if no := c.withinShare("peers", c.ses.Limits.Peers, c.ses.peers.len()+1); no != nil {
+			return no
 		}
 		if n, _ := c.ses.userPeers.get(cmd.Caller.User); n >= maxUserPeers && state == "joined" {
 			return overLimit("user_peers", maxUserPeers, n+1)

@@ -44,10 +44,7 @@ func (c *change) hasLockPlace(o lock.Owner) *Refusal {
 	if n, _ := c.ses.peerPlaces.get(o.Peer); n >= maxPeerLocks {
 		return overLimit("peer_locks", maxPeerLocks, n+1)
 	}
-	if n, most := c.ses.lockPlaces, c.ses.Limits.lockPlaces(); n >= most {
-		return overLimit("lock_places", most, n+1)
-	}
-	return nil
+	return c.withinShare("lock_places", c.ses.Limits.lockPlaces(), c.ses.lockPlaces+1)
 }
 
 // countPlace counts a new holder or waiter of a lock, or with -1 one that is removed.

@@ -102,7 +102,7 @@ func (s *Session) underPolicy() Totals {
 	if s == nil {
 		return Totals{}
 	}
-	return Totals{Rooms: 1, Bytes: s.bytes + s.kept.bytes, Peers: s.peers.len()}
+	return Totals{Rooms: 1, Bytes: s.bytes + s.kept.bytes + s.lastSends.bytes, Peers: s.peers.len()}
 }
 
 // countPolicies works out what the sessions under each policy with limits hold. It looks at all sessions, but only when
@@ -158,8 +158,8 @@ func (c *change) withinPolicy(more Totals) *Refusal {
 		{"bytes", change.Bytes, all.Bytes, most.Bytes},
 		{"peers", change.Peers, all.Peers, most.Peers},
 	} {
-		if t.change > 0 && t.most > 0 && int64(t.all) > t.most {
-			return overTotal(t.limit, int(t.most), t.all, "policy")
+		if share := c.shareOf(t.most); t.change > 0 && share > 0 && int64(t.all) > share {
+			return overTotal(t.limit, int(share), t.all, "policy")
 		}
 	}
 	return nil

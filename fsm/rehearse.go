@@ -59,7 +59,8 @@ func (r *Rights) mayUse(op *Operation, state access.State) *Refusal {
 	case op.Kind == OpGet:
 		return r.allow(access.Read, op.Store, op.Key, state)
 	case op.Kind == OpSend:
-		return r.allow(access.Send, "", op.Message.Topic, state)
+		_, no := r.maySend(op.Message, state)
+		return no
 	case op.Kind == OpDeleteMessage:
 		return r.allow(access.DeleteMessage, "", op.Message.Topic, state)
 	case op.Kind == OpAcquire:

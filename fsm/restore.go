@@ -254,6 +254,8 @@ func (r *recordReader) record(kind byte, data []byte) error {
 		return r.notice(data)
 	case recordNoticeEntry:
 		return r.noticeEntry(data)
+	case recordEndedKey:
+		return r.endedKey(data)
 	case recordSession:
 		return r.session(data)
 	}
@@ -273,6 +275,8 @@ func (r *recordReader) record(kind byte, data []byte) error {
 		return r.idem(data)
 	case recordKept:
 		return r.kept(data)
+	case recordLastSend:
+		return r.lastSend(data)
 	case recordAttendance:
 		return r.attendance(data)
 	case recordUser:

@@ -56,6 +56,8 @@ type Details struct {
 	// The entry that a condition of the policy is about, if the caller may read it: see State.nameCondition.
 	ConditionStore string `cbor:"18,keyasint,omitempty"`
 	ConditionKey   string `cbor:"19,keyasint,omitempty"`
+
+	RetryAfter int64 `cbor:"20,keyasint,omitempty"` // ms; forbidden, with the reason every
 }
 
 // Error makes *Refusal an error.

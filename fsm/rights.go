@@ -1,6 +1,10 @@
 package fsm
 
-import "conclave/access"
+import (
+	"cmp"
+
+	"conclave/access"
+)
 
 // Rights are what one caller may do in a room. A node that wants no tokens has callers without one: they may do
 // everything. All others are bound by the policy of the room.
@@ -156,6 +160,24 @@ func Forbidden(do access.Action, store, name string) *Refusal {
 	return &Refusal{Code: CodeForbidden, Message: forbiddenMessage(d.Action), Details: d}
 }
 
+// reasonEphemeral refuses an ephemeral message in slow mode. It would bypass the log, which has the times.
+const reasonEphemeral = "ephemeral"
+
+var memberMessages = map[string]string{
+	access.MemberValue:  "the caller's role does not allow this value",
+	access.MemberExists: "the caller's role allows this key only for an item that exists",
+	access.MemberEvery:  "slow mode: the user has to wait before the next message on this topic",
+	access.MemberOwn:    "the caller's role may only delete the user's own messages",
+	reasonEphemeral:     "slow mode: this topic takes no ephemeral messages from the caller's role",
+}
+
+// forbiddenBy refuses an action for which the caller has a line, because of a member of that line.
+func forbiddenBy(member string, do access.Action, store, name string) *Refusal {
+	no := Forbidden(do, store, name)
+	no.Message, no.Details.Reason = memberMessages[member], member
+	return no
+}
+
 func forbiddenMessage(action string) string {
 	return "the caller's role does not allow this: " + action
 }
@@ -174,6 +196,15 @@ func (s asOf) Is(store, key string, value []byte) bool {
 		return string(value) == "null"
 	}
 	return len(e.Value) <= 6*len(value)+256 && EqualJSON(value, e.Value)
+}
+
+// Exists implements access.Keys.
+func (s asOf) Exists(store, key string) bool { return s.Session != nil && s.Entry(store, key) != nil }
+
+// Exists implements access.Keys, like Is by the state before the request.
+func (c *change) Exists(store, key string) bool {
+	c.touched += conditionCost
+	return asOf{c.before}.Exists(store, key)
 }
 
 // Is implements access.State: conditions of the policy are judged by the state before the request.
@@ -258,20 +289,23 @@ func (c *change) mayWriteOver(op *Operation, old *Entry) *Refusal {
 	return no
 }
 
-// mayStore refuses a value that the policy does not allow, for a caller that has the right to the key. A nil value
-// stands for every value.
+// mayStore refuses a value that the policy does not allow, or a key whose item does not exist, for a caller that has
+// the right to the key. A nil value stands for every value.
 func (c *change) mayStore(do access.Action, store, key string, value []byte) *Refusal {
 	r := &c.rights
-	if r.policy.ClaimOrValue() == "" {
+	if !r.policy.ChecksWrites() {
 		return nil
 	}
 	c.touched += len(value)
-	if r.policy.MayStore(r.Who, do, store, key, value, c) {
+	if r.policy.Everywhere(r.Who, do) {
 		return nil
 	}
-	no := Forbidden(do, store, key)
-	no.Message, no.Details.Reason = "the caller's role does not allow this value", "value"
-	if value == nil {
+	verdict := r.policy.JudgeWrite(r.Who, do, store, key, value, c)
+	if verdict.OK() {
+		return nil
+	}
+	no := forbiddenBy(cmp.Or(verdict.Member, access.MemberValue), do, store, key)
+	if value == nil && verdict.Member != access.MemberExists {
 		no.Message = "the policy says what this value must be, and the caller may not read it: only put can write it"
 	}
 	if do != access.Claim && !c.mayRead(store, key) { // the action would tell whether there is an entry

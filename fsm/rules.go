@@ -72,6 +72,7 @@ const (
 	silentNodesGiveGrace = 5 // see Peer.ExtraGrace
 
 	appsHaveRules = 5 // in policies: see access.Policy.AppRule
+	keysCanEnd    = 5 // NoticeKeyEnded
 )
 
 // has reports whether a rule is in force.

@@ -25,6 +25,7 @@ type contents struct {
 	attendance attendance
 	kept       kept
 	untold     untold
+	lastSends  lastSends
 
 	// These are computed from the fields above, and are not in snapshots. They find what ends with a peer or with time
 	// without a search. Parts of a key are joined by NUL.

@@ -38,6 +38,8 @@ const (
 	recordNoticeEntry = 16 // of the last notice
 	recordAttendance  = 17 // of the last session
 	recordKept        = 18 // a message, likewise
+	recordLastSend    = 19 // likewise
+	recordEndedKey    = 20 // of the last notice
 
 	recordEnd = 255
 )
@@ -352,6 +354,7 @@ func (w *recordWriter) session(s *Session) {
 		w.record(recordKept, new(*m))
 		return w.err == nil
 	})
+	w.lastSends(s)
 	s.Locks(func(store, key string, l *lock.Lock) bool {
 		if w.backup {
 			return false

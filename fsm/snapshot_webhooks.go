@@ -35,6 +35,9 @@ func (w *recordWriter) webhook(hook *Webhook, wanted func(room string) bool) {
 			return true
 		}
 		w.record(recordNotice, &noticeRecord{*n, n.attendance.record()})
+		for i := range n.ended {
+			w.record(recordEndedKey, &n.ended[i])
+		}
 		w.entries(recordNoticeEntry, n.stores...)
 		return w.err == nil
 	}

@@ -83,15 +83,18 @@ func (c *change) writeStore(name string) *store {
 }
 
 // fits checks the limits for a new value of a key. old is its present entry, nil if the key does not exist.
-func (c *change) fits(name, key string, value []byte, old *Entry) *Refusal {
+func (c *change) fits(op *Operation, value []byte, old *Entry) *Refusal {
 	lim := &c.ses.Limits
 	if len(value) > lim.ValueBytes {
 		return overLimit("value_bytes", lim.ValueBytes, len(value))
 	}
 	if old != nil {
-		return c.grows(name, 0, len(value)-len(old.Value))
+		return c.grows(op.Store, 0, len(value)-len(old.Value))
 	}
-	return c.grows(name, 1, size(key, value))
+	if no := c.mayAddKey(op, value); no != nil {
+		return no
+	}
+	return c.grows(op.Store, 1, size(op.Key, value))
 }
 
 // grows checks the limits of a store that gets more keys and bytes, or fewer. A change that makes the store smaller is
@@ -102,18 +105,20 @@ func (c *change) grows(name string, keys, bytes int) *Refusal {
 		total := keys
 		if st, ok := c.ses.stores.get(name); ok {
 			total += st.entries.len()
-		} else if n := c.storesInUse() + 1; n > lim.Stores && name != DefaultStore {
-			return overLimit("stores", lim.Stores, n)
+		} else if name != DefaultStore {
+			if no := c.withinShare("stores", lim.Stores, c.storesInUse()+1); no != nil {
+				return no
+			}
 		}
-		if total > lim.KeysPerStore {
-			return overLimit("keys_per_store", lim.KeysPerStore, total)
+		if no := c.withinShare("keys_per_store", lim.KeysPerStore, total); no != nil {
+			return no
 		}
-	}
-	if bytes > 0 && c.ses.bytes+bytes > lim.SessionBytes {
-		return overLimit("session_bytes", lim.SessionBytes, c.ses.bytes+bytes)
 	}
 	if bytes <= 0 {
 		return nil
+	}
+	if no := c.withinShare("session_bytes", lim.SessionBytes, c.ses.bytes+bytes); no != nil {
+		return no
 	}
 	return c.mayHold(Totals{Bytes: bytes})
 }

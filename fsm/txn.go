@@ -180,7 +180,7 @@ func (c *change) opPut(op *Operation, r *OpResult) *Refusal {
 	if c.lostRace(op, old) {
 		return c.checkWrite(op, old)
 	}
-	if no := c.fits(op.Store, op.Key, op.Value, old); no != nil {
+	if no := c.fits(op, op.Value, old); no != nil {
 		return no
 	}
 	if no := c.checkWrite(op, old); no != nil {
@@ -218,7 +218,7 @@ func (c *change) opCompute(op *Operation, r *OpResult) *Refusal {
 	case len(value) > maxResultBytes: // check before storing: a single operation is not undone
 		wrong = overLimit("result_bytes", maxResultBytes, len(value))
 	default:
-		wrong = c.fits(op.Store, op.Key, value, old)
+		wrong = c.fits(op, value, old)
 	}
 	// What is wrong with a value that the caller may not read comes last, and in a transaction without any details.
 	// Otherwise requests that are certain to be refused could find the value by trial.

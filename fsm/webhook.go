@@ -58,6 +58,7 @@ type WebhookSettings struct {
 	MaxBytes  int          `cbor:"6,keyasint,omitempty"` // of the outbox; 0: see View.OutboxLimit
 	AllowHTTP bool         `cbor:"7,keyasint,omitempty"`
 	MaxBody   int          `cbor:"8,keyasint,omitempty"` // of a request: see BodyLimit
+	Watch     []string     `cbor:"9,keyasint,omitempty"` // keys, or prefixes and *, for NoticeKeyEnded
 }
 
 // BodyLimit returns how many bytes a request to the receiver may have. The receiver fetches a larger state.
@@ -172,6 +173,9 @@ func (c *change) changeWebhook(x *WebhookChange) *Refusal {
 	case c.s.webhooks.len() >= MaxWebhooks:
 		return overLimit("webhooks", MaxWebhooks, c.s.webhooks.len()+1)
 	}
+	if x.Do == WebhookSet && len(x.Settings.Watch) > 0 && !c.has(keysCanEnd) {
+		return badRequest("watch", "watch: is not known to the rules of this cluster")
+	}
 	if x.Do == WebhookRedeliver && w.Paused {
 		return refuse(CodeConflict, "the webhook is paused: start it")
 	}
@@ -218,10 +222,11 @@ func (f *form) webhook(x *WebhookChange) {
 		f.check("rooms", !strings.Contains(strings.TrimSuffix(s.Rooms, "*"), "*"))
 		f.name("url", s.URL, MaxWebhookURL)
 		f.name("key", s.Key, MaxKeyBytes)
-		f.check("events", len(s.Events) > 0 && len(s.Events) <= len(WebhookEvents))
+		f.check("events", len(s.Events) > 0 && len(s.Events) <= len(WebhookEvents)) // two types exclude each other
 		for _, t := range s.Events {
-			f.check("events", slices.Contains(WebhookEvents[:], t))
+			f.check("events", slices.Contains(AllNoticeTypes(), t))
 		}
+		f.watch(s)
 		f.check("stores", len(s.Stores) <= MaxWebhookStores)
 		for _, name := range s.Stores {
 			f.name("stores", name, MaxStoreBytes)
@@ -241,7 +246,7 @@ func (f *form) webhook(x *WebhookChange) {
 func (x *WebhookChange) size() int {
 	n := heads[WebhookChange]() + len(x.Name)
 	if s := x.Settings; s != nil {
-		n += heads[WebhookSettings]() + len(s.Rooms) + len(s.URL) + len(s.Key) + listSize(s.Stores)
+		n += heads[WebhookSettings]() + len(s.Rooms) + len(s.URL) + len(s.Key) + listSize(s.Stores) + listSize(s.Watch)
 		for _, t := range s.Events {
 			n += itemHead + len(t)
 		}

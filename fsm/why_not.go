@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 
 	"conclave/access"
@@ -28,7 +29,7 @@ func (v *View) WhyNot(room string, by *Caller, do access.Action, store, name str
 }
 
 // WhyRefused tells an operator which line of the policy has decided about a forbidden request. action and reason are
-// those of the refusal. It is "" if the policy has not decided.
+// those of the refusal. It is "" if the policy has not decided. For the limit max_keys they are "create" and its name.
 func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name string) string {
 	r, no := v.Rights(room, by)
 	actions := actionsBehind(action)
@@ -42,8 +43,13 @@ func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name s
 		}
 	}
 	for _, do := range actions {
-		if line, ok := r.policy.Why(r.Who, do, store, name, access.Whatever); ok && reason == "value" {
-			return line + " would allow this, but not with this value"
+		member := reason
+		if reason == reasonEphemeral {
+			member = access.MemberEvery
+		}
+		if line := cmp.Or(r.policy.LineWith(member, r.Who, do, store, name, asOf{v.Session(room)}),
+			r.policy.LineWith(member, r.Who, do, store, name, access.Whatever)); line != "" {
+			return wouldAllow(line, reason)
 		}
 		if why := v.WhyNot(room, by, do, store, name); why != "" {
 			return why

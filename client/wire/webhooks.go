@@ -16,6 +16,7 @@ type WebhookSettings struct {
 	MaxBytes  int      `json:"max_bytes,omitempty"`
 	AllowHTTP bool     `json:"allow_http,omitempty"`
 	MaxBody   int      `json:"max_body,omitempty"` // a larger result is sent with state_url; default: 256 KiB
+	Watch     []string `json:"watch,omitempty"`    // for key.ended: keys, or prefixes and *
 }
 
 // Webhook is a receiver, and how delivery to it goes.
@@ -86,7 +87,7 @@ type WebhookProblem struct {
 
 // WebhookEvent is the body that a receiver gets.
 type WebhookEvent struct {
-	Type      string        `json:"type"` // session.started, session.changed, session.empty, session.ended
+	Type      string        `json:"type"` // session.started, session.changed, session.empty, session.ended, key.ended
 	Timestamp string        `json:"timestamp"`
 	Test      bool          `json:"test,omitempty"` // it is an example
 	Data      SessionResult `json:"data"`
@@ -107,10 +108,19 @@ type SessionResult struct {
 	Users     []Visit                     `json:"users,omitzero"`
 	MoreUsers bool                        `json:"more_users,omitempty"` // than are listed
 	Stores    map[string]map[string]Entry `json:"stores,omitzero"`      // by store and key
+	// Ended has the watched keys of a key.ended. Stores is then the state just before Rev.
+	Ended []EndedKey `json:"ended,omitempty"`
 
 	// Without Users and Stores, one of these is set.
 	StateURL  string `json:"state_url,omitempty"`  // has the whole event
 	StateLost bool   `json:"state_lost,omitempty"` // they were more than the webhook may keep
+}
+
+// EndedKey is a watched key whose value has ended.
+type EndedKey struct {
+	Store  string `json:"store"`
+	Key    string `json:"key"`
+	Reason string `json:"reason"` // expired, deleted, changed, replaced, unbound, session
 }
 
 // Visit is the time from a user's first join to the last leave.

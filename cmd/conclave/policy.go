@@ -203,6 +203,7 @@ func newPolicyTest(conn *cli.Connection) *cobra.Command {
 		Long: `Check whether a user may currently perform an action in a room, and show which line of
 the policy allows it. For send and receive, KEY is the topic; for set_role, it is the
 role. For create, change and claim, VALUE is the entry's new value, written as for put.
+For send, it is the message's data.
 
 The exit code is 0 if the action is allowed, and 1 if it is not.`,
 		Example: `  conclave policy test demo create vote/ada --role guest --user ada`,

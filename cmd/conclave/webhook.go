@@ -71,7 +71,8 @@ settings. FILE is YAML; - reads it from standard input:
   url: https://app.example/conclave
   key: results              # the signing key, which must be in every node's keys file
   rooms: class-*            # default: unchanged, or all rooms for a new webhook
-  events: [session.ended]   # also session.started, session.changed and session.empty
+  events: [session.ended]   # also session.started, session.changed, session.empty, key.ended
+  watch: [poll]             # only with key.ended: the keys or prefixes that it is about
   stores: [default, polls]  # the stores whose entries are sent; default: all
   max_bytes: 67108864       # size of the outbox; its largest user is trimmed first
   max_body: 100000          # a larger state is sent as a state_url; default: 262144`,
@@ -224,6 +225,9 @@ func printWebhook(w io.Writer, h *wire.Webhook) {
 	cli.Row(w, "key", h.Key)
 	cli.Row(w, "events", strings.Join(h.Events, ", "))
 	cli.Row(w, "stores", cmp.Or(strings.Join(h.Stores, ", "), "(all)"))
+	if len(h.Watch) > 0 {
+		cli.Row(w, "watch", strings.Join(h.Watch, ", "))
+	}
 	if h.MaxBody != 0 {
 		cli.Row(w, "max_body", h.MaxBody)
 	}

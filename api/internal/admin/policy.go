@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
 	"time"
@@ -69,6 +68,9 @@ func (s *Handlers) PutPolicy(c *gin.Context, in *web.Input) error {
 	body := in.Bytes()
 	if in.Fault.Err == nil {
 		policy, err := access.Parse(body)
+		if err == nil {
+			err = s.checkProfile(policy)
+		}
 		if err != nil {
 			in.Fault.Err = badPolicy(err)
 		} else {
@@ -82,6 +84,14 @@ func (s *Handlers) PutPolicy(c *gin.Context, in *web.Input) error {
 	c.Header("ETag", web.EntityTag(r.Rev))
 	return web.Answer(c, http.StatusOK, r.Rev,
 		protocol.Marshal(wire.Policy{Rooms: set.Rooms, Rev: r.Rev, Policy: set.Text}))
+}
+
+// checkProfile refuses a policy whose profile this node lacks, since nobody could start a session in its rooms.
+func (s *Handlers) checkProfile(policy *access.Policy) error {
+	if name := policy.Profile(); name != "" && !s.svc.HasProfile(name) {
+		return &access.Error{Line: "profile", Problem: "this node has no profile " + name}
+	}
+	return nil
 }
 
 // badPolicy refuses a policy. The field is the line that is wrong.
@@ -202,9 +212,9 @@ func (s *Handlers) TestPolicy(c *gin.Context, in *web.Input) error {
 		o.Refuse("action", "there is no action %q; name a single one, such as create", name)
 	}
 	store, about := o.Store(), o.Bounded("key", protocol.MaxKeyBytes)
-	value, stores := o.Raw("value"), do == access.Create || do == access.Change || do == access.Claim
-	if value != nil && !stores {
-		o.Refuse("value", "only create, change and claim take a value")
+	value := o.Raw("value")
+	if value != nil && do != access.Create && do != access.Change && do != access.Claim && do != access.Send {
+		o.Refuse("value", "only create, change, claim and send take a value")
 	}
 	subject, shown := service.TokenIn(o)
 	peer, asPeer := o.Str("as_peer")
@@ -233,19 +243,7 @@ func (s *Handlers) TestPolicy(c *gin.Context, in *web.Input) error {
 				protocol.Marshal(wire.PolicyTest{Reason: protocol.WireError(err).Message}))
 		}
 	}
-	line, no := v.Why(room, &by, do, store, about)
-	test := wire.PolicyTest{Allowed: no == nil, Line: line}
-	if no != nil {
-		test.Reason = cmp.Or(v.WhyNot(room, &by, do, store, about), no.Message)
-	} else if stores {
-		switch forValue, ok := v.WhyValue(room, &by, do, store, about, value); {
-		case ok:
-			test.Line = cmp.Or(forValue, line)
-		case value == nil:
-			test.Reason = "only for some values"
-		default:
-			test = wire.PolicyTest{Reason: line + " would allow this, but not with this value"}
-		}
-	}
+	trial := v.Try(room, &by, do, store, about, value)
+	test := wire.PolicyTest{Allowed: trial.Allowed, Line: trial.Line, Reason: trial.Reason}
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(test))
 }

@@ -44,7 +44,8 @@ func refusesBodies(w *fsm.Webhook, now int64) bool {
 // It is "" for all others.
 func lastingWarning(v *fsm.View, w *fsm.Webhook) string {
 	has := func(t fsm.NoticeType) bool { return slices.Contains(w.Settings.Events, t) }
-	if v.Lasting().Rooms == 0 || !has(fsm.NoticeEnded) || has(fsm.NoticeChanged) || has(fsm.NoticeEmpty) {
+	if v.Lasting().Rooms == 0 || !has(fsm.NoticeEnded) || has(fsm.NoticeChanged) || has(fsm.NoticeEmpty) ||
+		has(fsm.NoticeKeyEnded) {
 		return ""
 	}
 	found := false
@@ -58,6 +59,40 @@ func lastingWarning(v *fsm.View, w *fsm.Webhook) string {
 	}
 	return "it will not get the state of persistent rooms (lasting) until they end, by default after 90 days of " +
 		"inactivity. Add session.changed to its events"
+}
+
+// watchWarning warns of a watched key that users may write, "" if there is none.
+func watchWarning(v *fsm.View, set *fsm.WebhookSettings) string {
+	if len(set.Watch) == 0 {
+		return ""
+	}
+	for _, p := range policiesOf(v, set.Rooms) {
+		for _, keys := range set.Watch {
+			if line := p.Policy.LineToWrite(set.Stores, keys); line != "" {
+				policy := "the default policy"
+				if p.Rooms != "" {
+					policy = "the policy for " + p.Rooms
+				}
+				return fmt.Sprintf("%s of %s lets users write %s. Each write adds the room's state to the outbox, so they can "+
+					"push out its results", line, policy, keys)
+			}
+		}
+	}
+	return ""
+}
+
+// policiesOf returns the policies that decide for some room of a pattern.
+func policiesOf(v *fsm.View, rooms string) (all []fsm.PolicyInfo) {
+	prefix, isPrefix := strings.CutSuffix(rooms, "*")
+	if !isPrefix {
+		return []fsm.PolicyInfo{v.PolicyFor(rooms)}
+	}
+	for _, p := range v.Policies() {
+		if strings.HasPrefix(p.Rooms, prefix) {
+			all = append(all, p)
+		}
+	}
+	return append(all, v.PolicyFor(rooms)) // the pattern as a name finds the policy of all the other rooms
 }
 
 // WebhookProblems says which webhooks need an operator, and why.

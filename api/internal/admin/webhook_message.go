@@ -93,6 +93,9 @@ func writeNotice(to io.Writer, n *fsm.Notice) (err error) {
 	case n.StateLost:
 		b = append(b, `,"state_lost":true`...)
 	case n.Type != fsm.NoticeStarted:
+		if b, err = writeEndedKeys(to, b, n); err != nil {
+			return err
+		}
 		b = append(appendVisits(b, n), `,"stores":{`...)
 		open := "" // the store whose object is not closed yet
 		n.Entries(func(store string, e *fsm.Entry) bool {
@@ -117,6 +120,23 @@ func writeNotice(to io.Writer, n *fsm.Notice) (err error) {
 		_, err = to.Write(append(b, "}}"...))
 	}
 	return err
+}
+
+// writeEndedKeys writes b and the member "ended", if the notice has it. It returns what is still to be written.
+func writeEndedKeys(to io.Writer, b []byte, n *fsm.Notice) ([]byte, error) {
+	if len(n.EndedKeys()) == 0 {
+		return b, nil
+	}
+	before := `,"ended":[`
+	for _, k := range n.EndedKeys() {
+		b = protocol.AppendString(append(append(b, before...), `{"store":`...), k.Store)
+		b = append(protocol.AppendText(protocol.AppendText(b, "key", k.Key), "reason", k.Reason), '}')
+		if _, err := to.Write(b); err != nil {
+			return nil, err
+		}
+		b, before = b[:0], ","
+	}
+	return append(b, ']'), nil
 }
 
 func appendVisits(b []byte, n *fsm.Notice) []byte {
@@ -153,6 +173,13 @@ func exampleMessage(w *fsm.Webhook) webhook.Message {
 		}, "price": { // a receiver that verifies JSON which it has serialised again gets 1.5, and fails at once
 			Key: "price", Value: []byte(`1.50`), Version: 1, Rev: 1, CreatedRev: 1, At: begun, By: by,
 		}}}
+		if kind == fsm.NoticeKeyEnded {
+			key := strings.Replace(w.Settings.Watch[0], "*", "example", 1)
+			result.Ended = []wire.EndedKey{{Store: store, Key: key, Reason: "expired"}}
+			result.Stores[store][key] = wire.Entry{
+				Key: key, Value: []byte(`"open"`), Version: 1, Rev: 1, CreatedRev: 1, At: begun, By: by,
+			}
+		}
 	}
 	if kind == fsm.NoticeEnded {
 		result.EndedAt, result.Reason = ended, "empty"

@@ -151,21 +151,41 @@ func webhookSettings(o *protocol.Object) *fsm.WebhookSettings {
 		}
 	}
 	events := nameList(o, "events", 10, func(name string) string {
-		if !slices.Contains(fsm.WebhookEvents[:], fsm.NoticeType(name)) {
-			return "must be session.started, session.changed, session.empty or session.ended"
+		if !slices.Contains(fsm.AllNoticeTypes(), fsm.NoticeType(name)) {
+			return "must be session.started, session.changed, session.empty, session.ended or key.ended"
 		}
 		return ""
 	})
-	for _, t := range fsm.WebhookEvents {
+	for _, t := range fsm.AllNoticeTypes() {
 		if slices.Contains(events, string(t)) || events == nil && t == fsm.NoticeEnded {
 			set.Events = append(set.Events, t)
 		}
 	}
 	set.Stores = nameList(o, "stores", fsm.MaxWebhookStores, protocol.BadStore)
+	set.Watch = watchedKeys(o, set.Events)
 	most, _ := o.Number("max_bytes", fsm.MinOutboxBytes, 1<<40)
 	body, _ := o.Number("max_body", fsm.MinWebhookBody, fsm.MaxWebhookBody)
 	set.MaxBytes, set.MaxBody = int(most), int(body)
 	return set
+}
+
+// watchedKeys takes the keys and prefixes of the event key.ended.
+func watchedKeys(o *protocol.Object, events []fsm.NoticeType) []string {
+	watch := nameList(o, "watch", fsm.MaxWebhookWatch, func(pattern string) string {
+		if !protocol.ValidPattern(pattern) {
+			return "must be a key, or a prefix followed by *"
+		}
+		return ""
+	})
+	switch ends := slices.Contains(events, fsm.NoticeKeyEnded); {
+	case ends && watch == nil:
+		o.Refuse("watch", "is missing: key.ended needs the keys that it is about")
+	case !ends && watch != nil:
+		o.Refuse("watch", "needs key.ended in events")
+	case ends && slices.Contains(events, fsm.NoticeChanged):
+		o.Refuse("events", "cannot have both key.ended and session.changed; set a second webhook")
+	}
+	return watch
 }
 
 // nameList takes a list of 1 to most names, nil if it is absent.
@@ -203,7 +223,7 @@ func wireWebhook(v *fsm.View, w *fsm.Webhook, listed int) wire.Webhook {
 		Name: w.Name, Rev: w.Rev, Paused: w.Paused, LimitBytes: v.OutboxLimit(w), Delivered: counts.Delivered,
 		WebhookSettings: wire.WebhookSettings{
 			URL: set.URL, Key: set.Key, Rooms: set.Rooms, Stores: set.Stores, MaxBytes: set.MaxBytes,
-			AllowHTTP: set.AllowHTTP, MaxBody: set.MaxBody,
+			AllowHTTP: set.AllowHTTP, MaxBody: set.MaxBody, Watch: set.Watch,
 		},
 		Dropped: wire.Dropped{
 			Full: counts.Full, TooLarge: counts.TooLarge, Expired: counts.Expired, Gone: counts.Gone,
@@ -219,7 +239,7 @@ func wireWebhook(v *fsm.View, w *fsm.Webhook, listed int) wire.Webhook {
 	if w.Last.At != 0 {
 		out.Last = new(wireAnswer(w.Last))
 	}
-	out.Warning = lastingWarning(v, w)
+	out.Warning = cmp.Or(watchWarning(v, set), lastingWarning(v, w))
 	out.Waiting, out.Bytes = w.Outbox()
 	w.Waiting(0, func(n *fsm.Notice) bool {
 		out.WaitingSince = cmp.Or(out.WaitingSince, protocol.FormatTime(n.At))

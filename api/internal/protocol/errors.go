@@ -91,6 +91,9 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 			e.With(s.name, s.value)
 		}
 	}
+	if d.RetryAfter != 0 {
+		e.With("retry_after_ms", int(d.RetryAfter))
+	}
 	if d.Fence != 0 {
 		e.With("fence", d.Fence)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"conclave/access"
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/fsm"
@@ -140,6 +141,8 @@ func describe(v *fsm.View, c *fsm.Command, e *wire.Error) wire.RefusedWrite {
 	}
 	if e.Code == wire.Forbidden {
 		w.Why = v.WhyRefused(c.Room, &c.Caller, detail("action"), detail("reason"), w.Store, w.Key+w.Topic)
+	} else if limit := detail("limit"); limit == access.MemberMaxKeys {
+		w.Why = v.WhyRefused(c.Room, &c.Caller, access.Create.String(), limit, w.Store, w.Key)
 	}
 	for _, text := range textsOf(&w) {
 		*text = strings.Clone(*text) // it may be a part of a large request

@@ -67,9 +67,21 @@ func (s *Service) View(ctx context.Context, q protocol.Consistency) (*fsm.View, 
 	return v, err
 }
 
-// ProfileFor returns the profile of the session that a caller may open. Users of an app cannot choose it: it is that of
-// their token.
-func (s *Service) ProfileFor(who *Principal, asked string) (profile string, _ *wire.Error) {
+// HasProfile reports whether this node knows a profile.
+func (s *Service) HasProfile(name string) bool {
+	_, ok := s.profiles[name]
+	return ok
+}
+
+// ProfileFor returns the profile of the session that a caller may open. That of the room's policy comes first. Users of
+// an app cannot choose it: it is that of their token.
+func (s *Service) ProfileFor(who *Principal, room, asked string) (profile string, _ *wire.Error) {
+	if profile = s.node.View().PolicyFor(room).Policy.Profile(); profile != "" {
+		if !s.HasProfile(profile) { // another node may have it
+			return "", wire.Errorf(wire.Unavailable, "this node lacks the profile %q of the room's policy", profile)
+		}
+		return profile, nil
+	}
 	switch id := who.id; {
 	case isBackend(id):
 		profile = cmp.Or(asked, id.Profile)

@@ -240,7 +240,7 @@ func (k *Socket) catchUp(rev uint64) error {
 // replaced by a new one in the same session; a resume never starts a session.
 func (k *Socket) joinOrAttach(r *Request, h *hello) (*fsm.Result, error) {
 	node := k.handler.node
-	profile, bad := k.handler.svc.ProfileFor(k.who, h.profile)
+	profile, bad := k.handler.svc.ProfileFor(k.who, k.room, h.profile)
 	if bad != nil {
 		return nil, bad
 	}

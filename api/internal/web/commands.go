@@ -38,7 +38,7 @@ func (s *Front) WithOpen(in *Input, cmd *fsm.Command) *fsm.Command {
 
 // OpenFor returns the settings of the session that a request may open. asked is the profile that it names, if any.
 func (s *Front) OpenFor(in *Input, asked string, idle int64) *fsm.Open {
-	profile, err := s.svc.ProfileFor(s.SenderOf(in.Request()), asked)
+	profile, err := s.svc.ProfileFor(s.SenderOf(in.Request()), in.Room(), asked)
 	if err != nil && in.Fault.Err == nil {
 		in.Fault.Err = err
 	}

@@ -58,7 +58,7 @@ func setWebhookMember(s *wire.WebhookSettings, name string, value any) (err erro
 	text, _ := value.(string)
 	text = usertext.Trim(text)
 	texts := map[string]*string{"url": &s.URL, "key": &s.Key, "rooms": &s.Rooms}
-	lists := map[string]*[]string{"events": &s.Events, "stores": &s.Stores}
+	lists := map[string]*[]string{"events": &s.Events, "stores": &s.Stores, "watch": &s.Watch}
 	switch {
 	case texts[name] != nil:
 		if *texts[name] = text; text == "" {
@@ -80,7 +80,7 @@ func setWebhookMember(s *wire.WebhookSettings, name string, value any) (err erro
 		}
 	default:
 		return errors.New("there is no such setting; " +
-			"there are url, key, rooms, events, stores, max_bytes, max_body, allow_http")
+			"there are url, key, rooms, events, stores, watch, max_bytes, max_body, allow_http")
 	}
 	return err
 }

@@ -124,6 +124,7 @@ func normal(s wire.WebhookSettings) wire.WebhookSettings {
 	}
 	s.Events = slices.Compact(slices.Sorted(slices.Values(s.Events)))
 	s.Stores = slices.Compact(slices.Sorted(slices.Values(s.Stores)))
+	s.Watch = slices.Compact(slices.Sorted(slices.Values(s.Watch)))
 	return s
 }
 
