@@ -1240,7 +1240,7 @@ paths:
                 action: {type: string}
                 store: {$ref: "#/components/schemas/Store"}
                 key: {type: string}
-                value: {description: "For `create`, `change` and `claim`: the value that the entry would have."}
+                value: {description: "For `create`, `change`, `claim` and `send`: the value of the entry or message."}
               required: [room, action]
               additionalProperties: false
       responses:
@@ -3455,6 +3455,7 @@ components:
         rooms: {$ref: "#/components/schemas/Pattern", default: "*"}
         events: {type: array, minItems: 1, items: {$ref: "#/components/schemas/WebhookType"}, default: [session.ended]}
         stores: {type: array, minItems: 1, maxItems: 100, items: {$ref: "#/components/schemas/Store"}}
+        watch: {type: array, minItems: 1, maxItems: 16, items: {$ref: "#/components/schemas/Pattern"}, description: The keys of `key.ended`.}
         max_bytes: {type: integer, minimum: 65536, description: "The size of the outbox. When it is full, the deliveries of its largest user are dropped first."}
         max_body:
           type: integer
@@ -3463,7 +3464,7 @@ components:
           description: A larger delivery is sent with `state_url` in place of its state. The default is 262144.
         allow_http: {type: boolean}
       required: [url, key]
-    WebhookType: {enum: [session.started, session.changed, session.empty, session.ended]}
+    WebhookType: {enum: [session.started, session.changed, session.empty, session.ended, key.ended]}
     Webhook:
       type: object
       properties:
@@ -3536,6 +3537,16 @@ components:
                   last_at: {type: string, format: date-time}
                 required: [user, first_at, last_at]
             more_users: {const: true}
+            ended:
+              description: The watched keys of a `key.ended`. `stores` is then the state just before `rev`.
+              type: array
+              items:
+                type: object
+                properties:
+                  store: {type: string}
+                  key: {type: string}
+                  reason: {enum: [expired, deleted, changed, replaced, unbound, session]}
+                required: [store, key, reason]
             stores:
               description: The entries by store and key.
               type: object
