@@ -437,7 +437,7 @@ type Cancel struct {
 	Idem    string `cbor:"5,keyasint,omitempty"`
 }
 
-// Limits are the limits of a session; see docs/api.md, "Limits".
+// Limits are the limits of a session; see docs/limits.md, "Limits".
 type Limits struct {
 	ValueBytes    int `cbor:"1,keyasint"`
 	KeysPerStore  int `cbor:"2,keyasint"`

@@ -32,7 +32,7 @@ type Refusal struct {
 	Details Details `cbor:"3,keyasint"`
 }
 
-// Details are the details of a refusal. Which fields are set depends on the code (docs/api.md, "Errors").
+// Details are the details of a refusal. Which fields are set depends on the code (docs/errors.md, "Errors").
 type Details struct {
 	Store   string `cbor:"1,keyasint,omitempty"`
 	Key     string `cbor:"2,keyasint,omitempty"`

@@ -62,7 +62,7 @@ func heapBytes() uint64 {
 }
 
 // TestState_ManyRooms_NoRace prints what rooms cost in memory, in a snapshot and in
-// reading it again: with ROOMS=100000 the figures of docs/operations.md.
+// reading it again: with ROOMS=100000 the figures of docs/memory.md.
 func TestState_ManyRooms_NoRace(t *testing.T) {
 	rooms := 2000
 	if n, err := strconv.Atoi(os.Getenv("ROOMS")); err == nil {

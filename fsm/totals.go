@@ -18,7 +18,7 @@ type Totals struct {
 // callerShare says that one address may use a quarter of each total. See charge.
 const callerShare = 4
 
-// The default totals follow the node with the least memory, because each node holds everything. docs/operations.md,
+// The default totals follow the node with the least memory, because each node holds everything. docs/memory.md,
 // "Memory", has the measured figures behind these numbers.
 const (
 	memoryPerByte = 12       // so many bytes of memory for each byte that sessions may hold

@@ -193,7 +193,7 @@ func TestRegression_VisitorsUseUpTheShareOfAnOpener(t *testing.T) {
 }
 
 // TestTotals_CountWhatTakesMemory_NoRace fills rooms with each kind of content that a client can leave there, until it is
-// refused, and measures the memory. docs/operations.md, "Memory", says how much a counted byte takes at most.
+// refused, and measures the memory. docs/memory.md, "Memory", says how much a counted byte takes at most.
 func TestTotals_CountWhatTakesMemory_NoRace(t *testing.T) {
 	const most = 2_000_000
 	long := `"` + strings.Repeat("x", 1000) + `"`

@@ -13,7 +13,7 @@ import (
 // Code names an error on the wire. The set is closed: see Codes.
 type Code string
 
-// The error codes of docs/api.md, "Errors".
+// The error codes of docs/errors.md, "Errors".
 const (
 	BadRequest      Code = "bad_request"
 	Unauthenticated Code = "unauthenticated"

@@ -9,7 +9,7 @@ import (
 
 var errDelta = errors.New("the delta does not match the value")
 
-// ApplyDelta returns the value that the Delta of a put event makes of the key's previous value (docs/api.md, "Deltas").
+// ApplyDelta returns the value that the Delta of a put event makes of the key's previous value (docs/large-rooms.md, "Deltas").
 // Both are compact JSON, as the servers send it. The result has the same digits, escapes and order of fields as the
 // value on the servers.
 func ApplyDelta(old, delta json.RawMessage) (json.RawMessage, error) {

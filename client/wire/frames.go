@@ -21,7 +21,7 @@ type Hello struct {
 
 	KeptLast int `json:"kept_last,omitempty"` // the snapshot has only so many kept messages of each topic
 
-	// Options that make the stream cheaper (docs/api.md, "Large rooms").
+	// Options that make the stream cheaper (docs/large-rooms.md, "Large rooms").
 	Deltas     bool  `json:"deltas,omitempty"`
 	IntervalMs int64 `json:"interval_ms,omitempty"`
 	PeerCount  bool  `json:"peer_count,omitempty"`

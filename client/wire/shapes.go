@@ -90,7 +90,7 @@ type Limits struct {
 	WritesBurst   int `json:"writes_burst"`
 }
 
-// Event is what a watcher receives. Which members are set depends on Type (docs/api.md, "Events").
+// Event is what a watcher receives. Which members are set depends on Type (docs/watching.md, "Events").
 type Event struct {
 	Type       string          `json:"type"` // put, delete, lock, peer, message, session
 	Store      string          `json:"store,omitempty"`
@@ -191,7 +191,7 @@ type Cond struct {
 }
 
 // Op is one operation of a transaction, and the body of a request for one operation. Which members it has
-// depends on Do (docs/api.md, "WebSocket").
+// depends on Do (docs/websocket.md, "WebSocket").
 type Op struct {
 	Do       string          `json:"do"`
 	Store    string          `json:"store,omitempty"`
@@ -238,7 +238,7 @@ type Recipients struct {
 	Roles []string `json:"roles,omitempty"`
 }
 
-// Txn is the body of a transaction (docs/api.md, "Transactions").
+// Txn is the body of a transaction (docs/writes.md, "Transactions").
 type Txn struct {
 	If   []Cond `json:"if,omitempty"`
 	Then []Op   `json:"then,omitzero"` // an empty branch is [], not absent

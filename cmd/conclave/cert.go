@@ -157,7 +157,7 @@ func writeCertificates(
 	until := now.AddDate(1, 0, 0)
 	if ca.Expires().Before(until) {
 		until = ca.Expires()
-		written = append(written, "warning: the CA expires within a year: rotate it, as docs/operations.md describes")
+		written = append(written, "warning: the CA expires within a year: rotate it, as docs/tls.md describes")
 	}
 	for _, node := range nodes {
 		path := filepath.Join(dir, node+".pem")

@@ -12,7 +12,7 @@ import (
 )
 
 // TestRegression_StrangersCannotFillTheMemory opens rooms and fills them from several addresses, until each is refused.
-// Then the process uses at most the memory that docs/operations.md, "Memory", calculates from the limits.
+// Then the process uses at most the memory that docs/memory.md, "Memory", calculates from the limits.
 func TestRegression_StrangersCannotFillTheMemory(t *testing.T) {
 	const most = 40_000_000
 	c := startCluster(t, 1)

@@ -20,7 +20,7 @@ import (
 )
 
 // manyRooms is a cluster with many rooms of ten entries each. What its test logs
-// are, with ROOMS=100000, the figures of docs/operations.md.
+// are, with ROOMS=100000, the figures of docs/memory.md.
 type manyRooms struct {
 	*testCluster
 	rooms int

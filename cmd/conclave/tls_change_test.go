@@ -27,7 +27,7 @@ func (c *testCluster) rolling(m *mix, flags func(n *testNode) []string) {
 	}
 }
 
-// A running cluster changes from plain connections to TLS, and from one authority to another, as docs/operations.md
+// A running cluster changes from plain connections to TLS, and from one authority to another, as docs/tls.md
 // says. Clients go on, no acknowledged write is lost, and a leader that dies is still replaced at once. With ROUNDS,
 // the cluster also changes back.
 func TestTLS_changes_of_a_running_cluster(t *testing.T) {

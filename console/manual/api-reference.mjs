@@ -77,7 +77,7 @@ function describeOperation(resolve, path, method, operation, shared) {
     table(['parameter', 'in', 'type', 'description'], parameters),
     request && `Request body: ${request}.`,
     table(['status', 'description', 'body'], successes),
-    errors.length && `[Errors](../api.md#errors): ${errors.join(', ')}.`,
+    errors.length && `[Errors](../errors.md#errors): ${errors.join(', ')}.`,
   ]
 }
 
@@ -102,7 +102,7 @@ function frames({ components: { schemas } }) {
     return [`### \`${verb}\``, ...describeSchema(request), `Result: ${typeOf(schemas.SocketResults.properties[verb])}.`]
   })
   const codes = schemas.CloseCode.oneOf.map(code => [`${code.const}`, `\`${code.title}\``, code.description])
-  return page('WebSocket frames', '[The API](../api.md#websocket) explains the protocol.', [
+  return page('WebSocket frames', '[The API](../websocket.md#websocket) explains the protocol.', [
     '## Requests',
     ...requests,
     '## Frames from the server',

@@ -2,6 +2,10 @@
 import { decorate } from './code.js'
 import { connectSearch } from './search-box.js'
 
+// A link with an id stands for a section that has moved to another page.
+const moved = document.getElementById(location.hash.slice(1))
+if (moved instanceof HTMLAnchorElement) location.replace(moved.href)
+
 const narrow = matchMedia('(max-width: 860px)')
 const pages = document.querySelector('details')!
 const foldIfNarrow = () => (pages.open = !narrow.matches)

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. Each has a line that says what to do. The links lead to docs/operations.md.
+# Alert rules for Prometheus. Each has a line that says what to do. The links lead to pages in docs.
 # The rules are for the job `conclave`. The label `cluster` tells several clusters apart: see prometheus.yaml.
 groups:
   - name: conclave
@@ -11,7 +11,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No node answers that knows a leader. If clients see the same, all writes fail.
-          runbook: Run `conclave cluster status`. It says which nodes are down, and what to do (operations.md#who-is-down).
+          runbook: Run `conclave cluster status`. It says which nodes are down, and what to do (troubleshooting.md#who-is-down).
       - alert: ConclaveNodeDown
         expr: up{job="conclave"} == 0
         for: 2m
@@ -97,35 +97,35 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Clients keep getting the error `unavailable`, {{ $value | printf "%.2f" }} times a second.
-          runbook: Run `conclave cluster status`. Send no clients to nodes that are not ready (operations.md#who-is-down).
+          runbook: Run `conclave cluster status`. Send no clients to nodes that are not ready (troubleshooting.md#who-is-down).
       - alert: ConclaveNearLimit
         expr: max by (cluster) (conclave_state_bytes{job="conclave"} / conclave_state_bytes_limit{job="conclave"}) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: All rooms together hold {{ $value | humanizePercentage }} of what they may. At 100 %, writes are refused.
-          runbook: End rooms that nobody needs, give the nodes more memory, or raise the limit (operations.md#memory).
+          runbook: End rooms that nobody needs, give the nodes more memory, or raise the limit (memory.md#memory).
       - alert: ConclaveRoomsNearLimit
         expr: max by (cluster) (conclave_rooms{job="conclave"} / conclave_rooms_limit{job="conclave"}) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The cluster has {{ $value | humanizePercentage }} of the rooms that it may. At 100 %, more are refused.
-          runbook: Give the nodes more memory, or raise the limit (operations.md#memory).
+          runbook: Give the nodes more memory, or raise the limit (memory.md#memory).
       - alert: ConclavePeersNearLimit
         expr: max by (cluster) (conclave_peers{job="conclave"} / conclave_peers_limit{job="conclave"}) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: The cluster has {{ $value | humanizePercentage }} of the peers that it may. At 100 %, more are refused.
-          runbook: Give the nodes more memory, or raise the limit (operations.md#memory).
+          runbook: Give the nodes more memory, or raise the limit (memory.md#memory).
       - alert: ConclaveCallerNearShare
         expr: max by (cluster, limit) (conclave_caller_share_ratio{job="conclave"}) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: One caller has {{ $value | humanizePercentage }} of its share of the {{ $labels.limit }}.
-          runbook: Look for it with `conclave top`. If it is your own server, raise the limit (operations.md#memory).
+          runbook: Look for it with `conclave top`. If it is your own server, raise the limit (memory.md#memory).
       - alert: ConclaveLastingRoomsNearShare
         expr: >-
           max by (cluster) (conclave_lasting_rooms{job="conclave"} / conclave_rooms_limit) > 0.45
@@ -134,7 +134,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Lasting rooms have {{ $value | humanizePercentage }} of a limit of the cluster. They may have half.
-          runbook: End those that nobody needs, or raise the limit (operations.md#memory).
+          runbook: End those that nobody needs, or raise the limit (memory.md#memory).
       - alert: ConclaveWebhookWaits
         expr: max by (cluster, webhook) (conclave_webhook_waiting_seconds{job="conclave"}) > 900
         labels: {severity: warning}
@@ -152,24 +152,24 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A replica's state differs from that of the others.
-          runbook: Follow operations.md#a-replicas-state-differs.
+          runbook: Follow troubleshooting.md#a-replicas-state-differs.
       - alert: ConclaveCertificateEnds
         expr: (conclave_certificate_expires_timestamp_seconds{job="conclave"} > 0) - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} ({{ $labels.port }}) ends in {{ $value | humanizeDuration }}."
-          runbook: Copy a new file over the old one. No restart is needed (operations.md#tls).
+          runbook: Copy a new file over the old one. No restart is needed (tls.md#tls).
       - alert: ConclaveCertificateNotRenewed
         expr: conclave_certificate_renewal_failing{job="conclave"} == 1
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has been unable to obtain its HTTPS certificate for an hour."
-          runbook: conclave cluster status names the cause and the next step (operations.md#automatic-certificates).
+          runbook: conclave cluster status names the cause and the next step (tls.md#automatic-certificates).
       - alert: ConclaveBackupOld
         expr: time() - conclave_backup_last_timestamp_seconds{job="conclave"} > 2 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has written no backup for two days."
-          runbook: Its log says why. Look at the folder of --backup-dir (operations.md#back-up).
+          runbook: Its log says why. Look at the folder of --backup-dir (backups.md#back-up).

@@ -1,4 +1,4 @@
-// Package delta computes the difference between two JSON values, in the format of docs/api.md, "Deltas".
+// Package delta computes the difference between two JSON values, in the format of docs/large-rooms.md, "Deltas".
 //
 // It guarantees that applying a delta to the old text gives the new text, byte for byte. It never edits an object or
 // array that directly holds a number which a float64 would round, so clients that parse numbers to floats need no

@@ -9,7 +9,7 @@ import (
 	"conclave/lock"
 )
 
-// The functions of this file write the shapes of docs/api.md, "WebSocket". They do not use encoding/json, because
+// The functions of this file write the shapes of docs/websocket.md, "WebSocket". They do not use encoding/json, because
 // entries of snapshots and lists are encoded for each reader. client/wire decodes these shapes; testdata/wire has the
 // samples that both sides are tested against.
 
@@ -344,7 +344,7 @@ func AppendVerb(b []byte, kind fsm.OpKind, r *fsm.Result) []byte {
 	return append(b, '}')
 }
 
-// AppendTxnResult appends the answer to a transaction (docs/api.md, "Transactions").
+// AppendTxnResult appends the answer to a transaction (docs/writes.md, "Transactions").
 func AppendTxnResult(b []byte, t *fsm.Txn, r *fsm.Result) []byte {
 	// The form of a result depends on its operation.
 	ops := t.Else

@@ -8,7 +8,7 @@ import (
 // This file makes the state machine's operations from the members of requests. HTTP, sockets and transactions share it,
 // so a verb means the same everywhere. The verbs that compute values come from the table in fsm/verbs.go.
 
-// MaxOperations is the most operations of each branch of a transaction, and the most conditions (docs/api.md,
+// MaxOperations is the most operations of each branch of a transaction, and the most conditions (docs/writes.md,
 // "Transactions").
 const MaxOperations = fsm.MaxOperations
 

@@ -123,7 +123,7 @@ func CheckProfile(name string, p Profile) error {
 
 const StandardProfile = "standard"
 
-// Builtin are the profiles of docs/api.md, "Limits". Those with a vendor's name have that vendor's limits, so
+// Builtin are the profiles of docs/limits.md, "Limits". Those with a vendor's name have that vendor's limits, so
 // that an app that moves to Conclave keeps them.
 var Builtin = map[string]Profile{
 	StandardProfile: {

@@ -52,7 +52,7 @@ type position struct {
 	bare    bool // the id was only a revision, which is of the session that was live then
 }
 
-// ServeEvents answers GET …/events: each event has one frame of docs/api.md, "WebSocket".
+// ServeEvents answers GET …/events: each event has one frame of docs/websocket.md, "WebSocket".
 func (s *Handlers) ServeEvents(c *gin.Context) {
 	in := s.front.NewInput(c)
 	room, want, fs := in.Room(), in.Session(), filters(in)

@@ -33,7 +33,7 @@ var (
 
 // sink is where a stream writes.
 type sink interface {
-	// Frame writes one frame of docs/api.md, "WebSocket". rev is the revision that the watcher has reached with it:
+	// Frame writes one frame of docs/websocket.md, "WebSocket". rev is the revision that the watcher has reached with it:
 	// that of events, of a bookmark or of the last page of a snapshot; 0 for others. frame may block while the watcher
 	// is slow. It does not keep payload.
 	Frame(rev uint64, payload []byte) error

@@ -280,7 +280,7 @@ func (o *serveOptions) announce(ctx context.Context, node *cluster.Node, stdout 
 // nothing: that could hang on the same disk.
 func exitNow(stderr io.Writer, id string, err error) {
 	fmt.Fprintf(stderr, "conclave %s has stopped itself: %v\n"+
-		"Before you start it again, see \"When a node stops itself\" in docs/operations.md.\n", id, err)
+		"Before you start it again, see \"When a node stops itself\" in docs/troubleshooting.md.\n", id, err)
 	if errors.Is(err, fsm.ErrFormat) { // another start of this program cannot help
 		os.Exit(cli.ExitFolder)
 	}
