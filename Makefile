@@ -190,9 +190,11 @@ lint: ## formatting, vet for Linux, Windows and macOS, staticcheck, known vulner
 	GOGC=400 go run $(STATICCHECK) ./...
 	.ci/vulncheck $(GOVULNCHECK)
 
-# Code from before 0.3.0 is older than this check, and is left as it is.
+# Code from before 0.3.0 is older than this check, and is left as it is. The cache holds absolute paths, so each
+# checkout has its own: findings from another checkout would be dropped or misplaced.
 lint-new: ## golangci-lint on what is new since 0.3.0; .ci/toolchains installs it
-	PATH="$$PATH:$(HOME)/.cache/conclave/golangci-lint/bin" golangci-lint run --new-from-rev "$$(.ci/commit-of 0.3.0)" ./...
+	PATH="$$PATH:$(HOME)/.cache/conclave/golangci-lint/bin" GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint-cache" \
+		golangci-lint run --new-from-rev "$$(.ci/commit-of 0.3.0)" ./...
 
 version: ## writes the number in the file VERSION into every package's manifest
 	go test -count=1 -run TestVersion ./internal/repotest -update

@@ -38,11 +38,13 @@ func (s *socketServer) fillRoom(room string, n int) []*wsClient {
 				if s.t.Failed() {
 					return
 				}
-				ws, _, err := s.dialerLike(nil).Dial("ws"+strings.TrimPrefix(s.http.URL, "http")+"/v1/rooms/"+room+"/socket", nil)
+				url := "ws" + strings.TrimPrefix(s.http.URL, "http") + "/v1/rooms/" + room + "/socket"
+				ws, resp, err := s.dialerLike(nil).Dial(url, nil)
 				if err != nil {
 					s.t.Errorf("dial peer %d: %v", i, err)
 					return
 				}
+				resp.Body.Close()
 				c := &wsClient{t: s.t, ws: ws}
 				clients[i] = c
 				if err := ws.WriteMessage(websocket.TextMessage, fmt.Appendf(nil,

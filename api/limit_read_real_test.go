@@ -38,11 +38,16 @@ func TestG12_UnreadAnswersHoldAShare(t *testing.T) {
 		}
 		fmt.Fprintf(conn, "GET /v1/rooms/r/socket%sConnection: Upgrade\r\nUpgrade: websocket\r\n"+
 			"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n", headers)
-		if _, err := http.ReadResponse(bufio.NewReaderSize(conn, 1), nil); err != nil {
+		resp, err := http.ReadResponse(bufio.NewReaderSize(conn, 1), nil)
+		if err != nil {
 			t.Fatal(err)
 		}
+		resp.Body.Close()
 		hello := fmt.Sprintf(`{"id":1,"do":"hello","v":1,"client":"c%03d","observe":true,"watch":[{}]}`, i)
-		conn.Write(append([]byte{0x81, 0x80 | byte(len(hello)), 0, 0, 0, 0}, hello...)) // masked with zeros
+		frame := append([]byte{0x81, 0x80 | byte(len(hello)), 0, 0, 0, 0}, hello...) // masked with zeros
+		if _, err := conn.Write(frame); err != nil {
+			t.Fatal(err)
+		}
 	}
 	waitFor(t, "answers that wait for a place", func() bool {
 		return s.limits.Answers.SharesWanted(netip.MustParseAddr("10.0.0.1")) > 2
@@ -96,9 +101,11 @@ func TestRegression_AnswersAboutALockHoldAShare(t *testing.T) {
 		return func(conn net.Conn, from string) {
 			fmt.Fprintf(conn, get+"Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"+
 				"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n", "/v1/rooms/r/socket", from)
-			if _, err := http.ReadResponse(bufio.NewReaderSize(conn, 1), nil); err != nil {
+			resp, err := http.ReadResponse(bufio.NewReaderSize(conn, 1), nil)
+			if err != nil {
 				t.Fatal(err)
 			}
+			resp.Body.Close()
 			for _, m := range []string{
 				fmt.Sprintf(`{"id":1,"do":"hello","v":1,"client":%q,"observe":true}`, conn.LocalAddr()),
 				`{"id":2,"do":"locks"` + members + `}`,

@@ -102,10 +102,12 @@ func (s *socketServer) dial(room string) *wsClient {
 
 func (s *socketServer) dialWith(room string, header http.Header, dialer *websocket.Dialer) *wsClient {
 	s.t.Helper()
-	ws, _, err := s.dialerLike(dialer).Dial("ws"+strings.TrimPrefix(s.http.URL, "http")+"/v1/rooms/"+room+"/socket", header)
+	url := "ws" + strings.TrimPrefix(s.http.URL, "http") + "/v1/rooms/" + room + "/socket"
+	ws, resp, err := s.dialerLike(dialer).Dial(url, header)
 	if err != nil {
 		s.t.Fatalf("dial %s: %v", room, err)
 	}
+	resp.Body.Close()
 	c := &wsClient{t: s.t, ws: ws}
 	s.t.Cleanup(func() { ws.Close() })
 	return c

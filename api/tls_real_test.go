@@ -38,15 +38,15 @@ func TestTLS_stalled_handshakes_end(t *testing.T) {
 	for _, optional := range []bool{false, true} {
 		s := New(Config{TLS: certificate.ForClients(tls.VersionTLS13), PlainToo: optional}, newTestStore(t))
 		defer s.Close(t.Context())
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
 		server := http.Server{Handler: s.Handler(), ConnState: s.ConnState, ReadHeaderTimeout: 100 * time.Millisecond}
-		go server.Serve(s.Listener(l))
+		go func() { _ = server.Serve(s.Listener(l)) }()
 		defer server.Close()
 		for _, sent := range []string{"", "\x16", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "GET / HT"} {
-			conn, err := net.Dial("tcp", l.Addr().String())
+			conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", l.Addr().String())
 			if err != nil {
 				t.Fatal(err)
 			}

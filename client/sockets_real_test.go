@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -47,10 +46,11 @@ func TestConn_FramesArriveWhole(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	ws, _, err := websocket.DefaultDialer.DialContext(t.Context(), "ws"+strings.TrimPrefix(server.URL, "http"), nil)
+	ws, resp, err := websocket.DefaultDialer.DialContext(t.Context(), "ws"+strings.TrimPrefix(server.URL, "http"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+	resp.Body.Close()
 	c := newConn(t.Context(), ws)
 	defer c.close()
 	payload := func(n int) []byte { return bytes.Repeat([]byte("0123456789abc"), n/13+1)[:n] }
@@ -71,7 +71,7 @@ func TestConn_FramesArriveWhole(t *testing.T) {
 
 // The same when the server is gone at the repeat.
 func TestG14_HTTP_a_refused_dial_after_a_broken_connection_is_unknown(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestG14_HTTP_a_refused_dial_after_a_broken_connection_is_unknown(t *testing
 		l.Close()
 		panic(http.ErrAbortHandler)
 	})}
-	go server.Serve(l)
+	go func() { _ = server.Serve(l) }()
 	defer server.Close()
 	h, err := NewHTTP(Config{Servers: []string{l.Addr().String()}, Patience: -1})
 	if err != nil {
@@ -140,7 +140,7 @@ func TestServerURL_has_a_password_only_for_the_proxy(t *testing.T) {
 		if user, password, _ := r.BasicAuth(); user != "SECRET" || password != "SECRET/" {
 			t.Errorf("%s: got %q and %q", r.URL, user, password)
 		}
-		io.WriteString(w, `{"v":1}`)
+		fmt.Fprint(w, `{"v":1}`)
 	}))
 	defer proxy.Close()
 	var said strings.Builder

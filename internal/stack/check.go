@@ -29,8 +29,8 @@ func (r *Record) checkOnce(t *truth) (wrong []error) {
 		revs := t.written[c.value]
 		if c.err == nil && !slices.Equal(revs, []uint64{c.rev}) ||
 			c.err != nil && (len(revs) > 1 || len(revs) == 1 && !client.MayHaveApplied(c.err)) {
-			wrong = append(wrong, fmt.Errorf("once: %s to %s in [%v, %v] got rev %d, error %v, but the log has it at %v",
-				c.value, c.name, c.began, c.ended, c.rev, c.err, revs))
+			wrong = append(wrong, fmt.Errorf("once: %s to %s in [%v, %v] got rev %d, error %s, but the log has it at %v",
+				c.value, c.name, c.began, c.ended, c.rev, fmt.Sprint(c.err), revs))
 		}
 	}
 	return wrong

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"errors"
 	"maps"
 	"slices"
 
@@ -65,7 +66,8 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 	}
 	w.now = service.Sight{May: may, Self: w.by.Peer}
 	if err := service.Observe(&w.now); err != nil {
-		return cutOffFor(err.(*fsm.Refusal))
+		no, _ := errors.AsType[*fsm.Refusal](err)
+		return cutOffFor(no)
 	}
 	if !w.started {
 		w.started, w.at, w.had = true, w.now, w.now // also for a peer that is gone: the zero value would allow everything
