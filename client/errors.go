@@ -113,6 +113,10 @@ var (
 // its session ends. No new token helps.
 var ErrBarred error = &wire.Error{Code: wire.Forbidden, Details: map[string]any{"reason": "barred"}}
 
+// ErrSlowMode is the ErrForbidden of a message that follows the same user's last one sooner than the policy's "every"
+// allows. The details have retry_after_ms. Other rules of a policy name themselves in the detail "reason" too.
+var ErrSlowMode error = &wire.Error{Code: wire.Forbidden, Details: map[string]any{"reason": "every"}}
+
 // MayHaveApplied reports whether a change may have been made although the call returned err. It is
 // false for refusals, and if the request certainly never reached the log. If it is true, read the
 // state before you try again.

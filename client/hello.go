@@ -83,6 +83,7 @@ func (r *Room) newHello(token string) *wire.Hello {
 	if h.Kept = asksForKept(h.Watch); len(r.opts.Keep) > 0 {
 		h.Keep, _ = json.Marshal(r.opts.Keep) // a map of numbers always has an encoding
 	}
+	h.KeptLast = keptLast(h.Watch)
 	o := r.opts.Stream
 	h.Deltas, h.IntervalMs, h.PeerCount, h.OwnLocks = o.Deltas, o.Interval.Milliseconds(), o.PeerCount, o.OwnLocks
 	if r.session != "" {

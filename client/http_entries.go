@@ -38,6 +38,7 @@ func readCall(path string, q *query) *call {
 	setNumber(c.query, "min_rev", q.MinRev)
 	setString(c.query, "prefix", q.Prefix)
 	setString(c.query, "after", q.After)
+	setString(c.query, "before", q.Before)
 	setNumber(c.query, "limit", q.Limit)
 	return c
 }

@@ -84,6 +84,9 @@ func (h *HTTP) WatchAfter(room, position string, filters ...Filter) *Stream {
 	if asksForKept(filters) {
 		s.query = strings.TrimPrefix(s.query+"&kept=true", "&")
 	}
+	if last := keptLast(filters); last > 0 {
+		s.query += fmt.Sprint("&kept_last=", last)
+	}
 	return s
 }
 

@@ -51,7 +51,7 @@ func (h *HTTP) DeleteMessage(ctx context.Context, room, topic, id string, opts .
 	return asDeleted(answer[outcome](ctx, h, c))
 }
 
-// Messages reads a page of the kept messages of a topic. After takes the id of a message.
+// Messages reads a page of the kept messages of a topic. After and Before take the id of a message.
 func (h *HTTP) Messages(ctx context.Context, room, topic string, opts ...ListOption) (*MessagesPage, error) {
 	return read[MessagesPage](ctx, h, roomPath(room, "messages", topic), newQuery("messages", opts))
 }
@@ -66,6 +66,9 @@ func (m *Mirror) Messages(topic string) []Event {
 // keep applies an event about a kept message.
 func (m *Mirror) keep(e *Event) {
 	list := m.kept[e.Topic]
+	if o := m.older[e.Topic]; o != nil && o.deleted != nil && e.Type == EventMessageDeleted {
+		o.deleted[e.ID] = true
+	}
 	if e.Type == EventMessage {
 		m.kept[e.Topic] = append(list, *e)
 	} else if len(list) > 0 && list[0].ID == e.ID { // the usual case: the oldest gives way

@@ -35,7 +35,10 @@ type Mirror struct {
 	peers   map[string]Peer             // by id
 	locks   map[lockName]MirroredLock
 	kept    map[string][]Event // by topic
+	older   map[string]*older  // the topics whose lists may lack older messages
 	filters []Filter
+
+	readPage func(ctx context.Context, topic string, opts ...ListOption) (*MessagesPage, error)
 }
 
 // MirroredLock is a lock in a Mirror. The events tell who waits for it at most once a second.
@@ -57,14 +60,24 @@ func (r *Room) Mirror(ctx context.Context, filters ...Filter) (*Mirror, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newMirror(ctx, r.ctx, filters, r.background, w.Next, w.Close)
+	m, err := newMirror(ctx, r.ctx, filters, r.background, w.Next, w.Close)
+	if err == nil {
+		m.readPage = r.Messages
+	}
+	return m, err
 }
 
 // Mirror starts a copy of the state of a room, as Room.Mirror does. It lasts until Close, or until
 // the HTTP is closed.
 func (h *HTTP) Mirror(ctx context.Context, room string, filters ...Filter) (*Mirror, error) {
 	s := h.Watch(room, stateFilters(filters)...)
-	return newMirror(ctx, h.ctx, filters, func(follow func()) bool { h.work.Go(follow); return true }, s.Next, s.Close)
+	m, err := newMirror(ctx, h.ctx, filters, func(follow func()) bool { h.work.Go(follow); return true }, s.Next, s.Close)
+	if err == nil {
+		m.readPage = func(ctx context.Context, topic string, opts ...ListOption) (*MessagesPage, error) {
+			return h.Messages(ctx, room, topic, opts...)
+		}
+	}
+	return m, err
 }
 
 // stateFilters adds the deletes to filters for writes, without which deleted keys would stay.

@@ -34,6 +34,7 @@ func (m *Mirror) load(s *Snapshot) {
 	for i := range s.Messages {
 		m.keep(&s.Messages[i])
 	}
+	m.noteCuts()
 	for _, p := range s.Peers {
 		m.peers[p.Peer] = p
 	}

@@ -49,6 +49,8 @@ type query struct {
 	Key         string `json:"key,omitempty"`
 	Prefix      string `json:"prefix,omitempty"`
 	After       string `json:"after,omitempty"`
+	Topic       string `json:"topic,omitempty"`
+	Before      string `json:"before,omitempty"`
 	Limit       int    `json:"limit,omitempty"`
 	Consistency string `json:"consistency,omitempty"`
 	MinRev      uint64 `json:"min_rev,omitempty"`

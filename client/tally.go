@@ -12,15 +12,17 @@ import (
 const (
 	WithheldWhile      = "while"       // the condition of the caller's right does not hold
 	WithheldMinChanges = "min_changes" // this node has not yet seen enough changes
+	WithheldMinUsers   = "min_users"   // this node has not yet seen enough users
 	WithheldForbidden  = "forbidden"   // the caller has lost its right
 )
 
-// TallyResult counts the keys under a prefix by their values.
+// TallyResult counts the keys under a prefix by their values, or by their items.
 type TallyResult struct {
 	// Counts has the 64 most frequent values: a string as itself, any other scalar as its JSON text.
 	Counts map[string]int
 	Other  int    // how many keys have an object, an array, a value of more than 256 bytes, or a rarer value
 	Total  int    // how many keys there are
+	Users  int    // by item: how many different authors they have
 	Rev    uint64 // at which the result is exact
 	// Withheld is one of the Withheld… constants if the caller may not see the counts now. The other fields are empty
 	// then.
@@ -32,6 +34,7 @@ type TallyResult struct {
 type Tally struct {
 	r             *Room
 	store, prefix string
+	by            string
 
 	// All below is guarded by mu of the Room.
 	id       uint64       // of the request that the frames refer to
@@ -43,7 +46,16 @@ type Tally struct {
 // Tally starts a live tally of the keys that begin with prefix, which has no "*". The caller needs the right to read
 // all of these keys, or the right tally for exactly this prefix. Otherwise the error is ErrForbidden.
 func (r *Room) Tally(ctx context.Context, prefix string, in ...StoreOption) (*Tally, error) {
-	t := &Tally{r: r, store: storeOf(in), prefix: prefix}
+	return r.startTally(ctx, &Tally{r: r, store: storeOf(in), prefix: prefix})
+}
+
+// TallyItems is Tally, but counts keys by what follows the prefix and one segment: under "up/", the key "up/ada/q7"
+// counts for "q7". Counts has the most frequent items that fit into 16 KiB. A right tally must have "by: item".
+func (r *Room) TallyItems(ctx context.Context, prefix string, in ...StoreOption) (*Tally, error) {
+	return r.startTally(ctx, &Tally{r: r, store: storeOf(in), prefix: prefix, by: "item"})
+}
+
+func (r *Room) startTally(ctx context.Context, t *Tally) (*Tally, error) {
 	r.mu.Lock()
 	r.stream.tallies = append(r.stream.tallies, t)
 	r.mu.Unlock()
@@ -98,7 +110,8 @@ func (t *Tally) ask(ctx context.Context) error {
 		Do     string `json:"do"`
 		Store  string `json:"store"`
 		Prefix string `json:"prefix"`
-	}{"tally", t.store, t.prefix})
+		By     string `json:"by,omitempty"`
+	}{"tally", t.store, t.prefix, t.by})
 	if err != nil {
 		return err
 	}
@@ -131,6 +144,9 @@ func (s *roomStream) receiveTally(f *wire.Frame) {
 		t.unread = &TallyResult{Counts: f.Tally.Counts, Rev: f.Tally.Rev, Withheld: f.Tally.Withheld}
 		if f.Tally.Other != nil && f.Tally.Total != nil {
 			t.unread.Other, t.unread.Total = *f.Tally.Other, *f.Tally.Total
+		}
+		if f.Tally.Users != nil {
+			t.unread.Users = *f.Tally.Users
 		}
 	}
 	s.wakeCounts()

@@ -160,11 +160,16 @@ func (w *Watch) Close() error {
 
 // ask asks the server for the watch.
 func (w *Watch) ask(ctx context.Context) error {
+	last := keptLast(w.filters)
+	if last > 0 && !slices.Contains(w.r.Features(), "message_pages") {
+		last = 0 // an older node would refuse it
+	}
 	req, err := newRequest("watch", struct {
 		Do    string        `json:"do"`
 		Watch []wire.Filter `json:"watch"`
 		Kept  bool          `json:"kept,omitempty"`
-	}{"watch", w.filters, asksForKept(w.filters)})
+		Last  int           `json:"kept_last,omitempty"`
+	}{"watch", w.filters, asksForKept(w.filters), last})
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 // frameKinds are what faults and journal entries call frames. All except "snapshot" are requests.
 var frameKinds = []string{
 	"hello", "write", "ephemeral", "acquire", "release", "validate", "cancel", "leave", "ping", "tally", "snapshot",
+	"messages",
 }
 
 var writeVerbs = []string{"put", "delete", "update", "append", "remove", "add", "patch", "merge", "replace", "send"}

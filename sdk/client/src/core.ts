@@ -45,6 +45,8 @@ export class Core extends Emitter implements Base, Handler {
   features: string[] = []
   /** The number of peers, if the node sends it in place of the list. */
   peerCount?: number | null
+  /** To how many messages the node cuts each topic of a snapshot. */
+  private keptLast?: number
   /** Counts the changes of the peers, like `versions`. */
   peersVersion = 0
 
@@ -216,6 +218,7 @@ export class Core extends Emitter implements Base, Handler {
     this.self = ok.peer
     this.node = ok.node
     this.features = ok.features ?? []
+    this.keptLast = ok.ignored?.includes('kept_last') ? undefined : this.watch.chosen.messages
     this.peersVersion++
     if (!ok.options?.includes('peer_count')) this.peerCount = undefined
     if (ok.peer && ok.ignored?.includes('keep')) this.report(this.tooOld('kept_messages'))
@@ -310,6 +313,7 @@ export class Core extends Emitter implements Base, Handler {
       this.snapshot = undefined
       for (const at of [...this.replica.entries.keys(), ...next.entries.keys()]) this.touch(at)
       this.replica = next
+      next.noteCuts(this.keptLast)
       this.peersVersion++
       this.emit('replaced', frame.rev)
       this.emit('peers')

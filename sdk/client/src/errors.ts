@@ -29,7 +29,10 @@ export class ConclaveError extends Error {
     readonly code: ErrorCode,
     message: string,
     readonly retry: Retry = 'never',
-    /** More about the error, for example `{ limit, max, actual }`. */
+    /**
+     * More about the error, for example `{ limit, max, actual }`. If a rule of the policy refuses, `reason` names it,
+     * such as `exists`, `value`, `own`, or `every` with `retry_after_ms`.
+     */
     readonly details: Readonly<Record<string, unknown>> = {},
   ) {
     super(message)

@@ -34,7 +34,7 @@ export type {
   UntypedTopicOf,
 } from './room-type.js'
 export { type Changer, DELETE, type FencedLock, type Store } from './store.js'
-export type { Tally } from './tally.js'
+export type { Tally, TallyOptions } from './tally.js'
 export { type Token, tokenUser } from './token.js'
 export type { Tx } from './tx.js'
 export type { WatchOptions } from './watch.js'

@@ -77,8 +77,16 @@ export const isSamePerson = (a: Partial<Peer> | undefined, b: Partial<Peer> | un
 
 const none: readonly KeptMessage[] = []
 
-const keptMessage = ({ id, data, from, name, at }: MessageEvent): KeptMessage =>
+export const keptMessage = ({ id, data, from, name, at }: MessageEvent): KeptMessage =>
   freeze({ id: id!, data, from: { ...from, name }, at })
+
+/** Where the next page of a topic's older messages ends. */
+export interface Older {
+  before: string
+  /** While that page is requested: its promise, and the ids of the messages that have been deleted since. */
+  loading?: Promise<void>
+  deleted?: Set<string>
+}
 
 /** The room as the servers have it at one revision. */
 export class Replica {
@@ -88,6 +96,8 @@ export class Replica {
   readonly locks = new Map<string, Lock>()
   /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
   readonly keptByTopic = new Map<string, KeptMessage[]>()
+  /** The topics whose lists may lack older messages. */
+  readonly older = new Map<string, Older>()
 
   /**
    * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
@@ -116,6 +126,11 @@ export class Replica {
     }
   }
 
+  /** Notes which topics of a complete snapshot the servers may have cut to their last messages. */
+  noteCuts(last: number | undefined) {
+    for (const [topic, list] of this.keptByTopic) if (list.length === last) this.older.set(topic, { before: list[0]!.id })
+  }
+
   apply(e: WireEvent) {
     const at = 'key' in e ? `${e.store}\0${e.key}` : ''
     switch (e.type) {
@@ -124,6 +139,7 @@ export class Replica {
       case 'message':
         return void (e.id && this.keptByTopic.set(e.topic, [...this.keptOf(e.topic), keptMessage(e)]))
       case 'message_deleted':
+        this.older.get(e.topic)?.deleted?.add(e.id)
         return void this.keptByTopic.set(e.topic, this.keptOf(e.topic).filter(m => m.id !== e.id))
       case 'delete':
         return void this.entries.delete(at)
@@ -131,6 +147,7 @@ export class Replica {
         return this.applyLock(at, e)
       case 'session':
         this.keptByTopic.clear()
+        this.older.clear()
         return void (this.session = e.state === 'started' ? e.session : null)
       case 'peer':
         if (e.state === 'left') this.peers.delete(e.peer.peer)

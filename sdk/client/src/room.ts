@@ -5,6 +5,7 @@ import { Core, type Sender, type StatusDetail } from './core.js'
 import { badRequest, type ConclaveError, roomLeft, sessionEnded } from './errors.js'
 import { checkOptions, copy, equal, freeze, getOrMake, type Obj } from './json.js'
 import { Locks } from './lock.js'
+import { loadOlder } from './older.js'
 import { type BaseOptions, checkName, type RoomOptions, type SendOptions, warnOfUnknown } from './options.js'
 import { watchPage } from './page.js'
 import { Presence } from './presence.js'
@@ -275,6 +276,21 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     return this.core.replica.keptOf(topic) as KeptMessage<MessageOf<S, T>>[]
   }
 
+  /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
+  hasOlder(topic: TopicOf<S>): boolean {
+    return this.core.replica.older.has(topic)
+  }
+
+  /**
+   * Adds older messages to the start of `messages(topic)`, if there are any. After a long outage, the list has only the
+   * last messages again.
+   *
+   * @param limit - How many to fetch, at most 1,000. Default: `watch.messages`.
+   */
+  loadOlder(topic: TopicOf<S>, limit?: number): Promise<void> {
+    return this.attempt(() => loadOlder(this.core, topic, limit))
+  }
+
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic: TopicOf<S>, listener: () => void): () => void {
     const { core } = this
@@ -287,7 +303,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
 
   /**
    * Deletes a kept message for everybody. It succeeds if the message is gone already. It needs the right
-   * `delete_message` for the topic, which hosts have.
+   * `delete_message` for the topic, which hosts have, and others may have for their own messages.
    */
   deleteMessage(topic: TopicOf<S>, id: string, options?: CallOptions): Promise<void> {
     return this.attempt(async () => {

@@ -8,7 +8,7 @@ import { checkOptions, copy, equal, freeze, getOrMake, kind, type Obj, put } fro
 import { type KeyDraft, keyExists, type SetOptions } from './key-draft.js'
 import type { Guard, HeldLock, LockOptions, Locks } from './lock.js'
 import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
-import { type Tally, watchTally } from './tally.js'
+import { type Tally, type TallyOptions, watchTally } from './tally.js'
 import { type Place, placeId, placeOf, type Transaction } from './transaction.js'
 import { type Tx, txArguments } from './tx.js'
 import type { CallOptions } from './writer.js'
@@ -171,10 +171,11 @@ export class Store<S extends object> {
    *
    * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
    * policy hides the counts.
+   * @param options - With `{ by: 'item' }`, keys such as `up/USER/ITEM` are counted by item instead.
    * @returns A function that ends the subscription.
    */
-  onTally(prefix: PrefixOf<S>, listener: (tally: Tally | undefined) => void): () => void {
-    return watchTally(this.core, this.storeName, prefix, listener)
+  onTally(prefix: PrefixOf<S>, listener: (tally: Tally | undefined) => void, options?: TallyOptions): () => void {
+    return watchTally(this.core, { store: this.storeName, prefix, by: options?.by }, listener)
   }
 
   private listen(topic: string, listener: () => void) {

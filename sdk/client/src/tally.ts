@@ -3,23 +3,38 @@ import type { ConclaveError } from './errors.js'
 import { freeze } from './json.js'
 import type { Frame } from './wire.js'
 
-/** How often each value occurs among the keys under a prefix. The servers count, and the result is exact at `rev`. */
+/** How a tally counts. */
+export interface TallyOptions {
+  /** `item`: count by what follows the prefix and one segment, so that under `up/`, `up/ada/q7` counts for `q7`. */
+  by?: 'item'
+}
+
+/** How often each value or item occurs among the keys under a prefix. The servers count, and the result is exact at `rev`. */
 export interface Tally {
   /**
    * The number of keys with each value. Strings appear as they are; numbers, booleans and `null` as their JSON. A value
    * that no key has is absent.
    */
   counts: Readonly<Record<string, number>>
-  /** The number of keys not in `counts`: objects, arrays, values over 256 bytes, and all but the 64 most frequent. */
+  /**
+   * The number of keys not in `counts`: objects, arrays, values over 256 bytes, and all but the 64 most frequent. A
+   * tally by item lists about 1,000 short items.
+   */
   other: number
   /** The number of keys under the prefix. */
   total: number
+  /** Only by item: the number of different people who have written these keys, for percentages. */
+  users?: number
   /** The revision at which the servers counted. */
   rev: number
 }
 
 /** Subscribes to a tally on every connection of a room, and returns a function that ends the subscription. */
-export function watchTally(core: Core, store: string, prefix: string, listener: (tally?: Tally) => void): () => void {
+export function watchTally(
+  core: Core,
+  scope: { store: string; prefix: string } & TallyOptions,
+  listener: (tally?: Tally) => void,
+): () => void {
   const { connection } = core
   /** The id of the request on the present connection. */
   let id: number | undefined
@@ -33,11 +48,11 @@ export function watchTally(core: Core, store: string, prefix: string, listener: 
     clearTimeout(timer)
     if (id || !stops.length || connection.status !== 'connected') return
     const options = { once: true, numbered: (given: number) => (id = given) }
-    connection.request({ do: 'tally', store, prefix }, options).catch((e: ConclaveError) => {
+    connection.request({ ...scope, do: 'tally' }, options).catch((e: ConclaveError) => {
       id = undefined
       if (!stops.length || connection.status !== 'connected') return
       if (e.retry !== 'never') return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1000)))
-      core.report(e)
+      core.report(scope.by === 'item' ? core.explain(e, 'app_rules') : e)
       if (isShown && stops.length) show() // the counts of an earlier connection would never be updated
     })
   }

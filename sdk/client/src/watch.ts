@@ -17,6 +17,8 @@ export interface WatchOptions<Key extends string = string, Topic extends string 
   stores?: Record<string, readonly string[]>
   /** The patterns of the topics to receive. Listening to another topic throws. Presence uses the topic `~presence`. */
   topics?: readonly (Topic | `${string}*` | '~presence')[]
+  /** Receive only the last so many kept messages of each topic when joining. `loadOlder` fetches earlier ones. */
+  messages?: number
   /** `count`: receive only `peerCount`. Then `peers` has only this peer, and `others` and `presence` throw. */
   peers?: 'count'
   /** `own`: receive only this peer's own locks. Then `lockOf` does not show other holders. */
@@ -37,15 +39,16 @@ export class Watch {
   readonly hello: Obj
   readonly isThrottled: boolean
   private readonly patterns?: Record<string, readonly string[]>
-  private readonly chosen: WatchOptions
+  readonly chosen: WatchOptions
 
   constructor(options: object = {}) {
     this.chosen = copy(options, 'watch')
-    const { keys, stores, topics, peers, locks, interval, ...unknown } = this.chosen
+    const { keys, stores, topics, messages, peers, locks, interval, ...unknown } = this.chosen
     const lists = [keys ?? [], topics ?? [], ...Object.values(stores ?? {})]
     const valid = lists.every(Array.isArray) && (peers ?? 'count') === 'count' && (locks ?? 'own') === 'own'
     if (!valid || Object.keys(unknown).length) {
-      throw badRequest("watch: expected { keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval }")
+      const shape = "{ keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval, messages }"
+      throw badRequest(`watch: expected ${shape}`)
     }
     if (keys && stores?.default) throw badRequest('watch: use keys or stores.default, not both')
     const patterns = (keys || stores) && { __proto__: null as never, default: keys ?? ['*'], ...stores }
@@ -59,6 +62,7 @@ export class Watch {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
       kept: true,
+      kept_last: messages,
       interval_ms: interval,
       peer_count: peers && true,
       own_locks: locks && true,

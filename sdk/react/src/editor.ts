@@ -1,4 +1,4 @@
-import type { ConclaveError, HeldLock, Room } from '@conclave/client'
+import type { ConclaveError, HeldLock, Room, Store } from '@conclave/client'
 
 /** The lock is released after this long without input. */
 const idleTimeout = 60_000
@@ -38,6 +38,7 @@ export class Editor {
   constructor(
     private readonly room: Room<any>,
     private readonly key: string,
+    private readonly store: Store<any> = room,
   ) {}
 
   getState = () => this.state
@@ -55,7 +56,7 @@ export class Editor {
   }
 
   type(text: string) {
-    if (this.state.draft === undefined) this.replaceable = new Set([asText(this.room.get(this.key))])
+    if (this.state.draft === undefined) this.replaceable = new Set([asText(this.store.get(this.key))])
     this.set({ draft: text })
     this.held?.write(text)
     this.focus()
@@ -90,7 +91,7 @@ export class Editor {
       await connectedOrClosed(this.room)
       if (!this.hasWork) break
       try {
-        await this.room.lock(this.key, lock => this.edit(lock), { wait: lockWait })
+        await this.store.lock(this.key, lock => this.edit(lock), { wait: lockWait })
       } catch (e) {
         if (this.isFinal(e as ConclaveError)) {
           this.active = false
@@ -106,7 +107,8 @@ export class Editor {
     const { room } = this
     if (room.status === 'closed') return true
     if (code !== 'locked' && code !== 'lock_timeout') return retry === 'never'
-    return room.status === 'connected' && !!room.lockOf(this.key)?.holders.some(h => h.owner !== room.self?.peer)
+    const holders = this.store.lockOf(this.key)?.holders
+    return room.status === 'connected' && !!holders?.some(h => h.owner !== room.self?.peer)
   }
 
   /** Runs while the lock is held. The lock is released when the promise resolves. */
@@ -131,7 +133,7 @@ export class Editor {
       this.set({ phase: 'editing' })
       const { draft } = this.state
       if (draft !== undefined) {
-        const shared = asText(this.room.get(this.key))
+        const shared = asText(this.store.get(this.key))
         if (shared === draft || this.replaceable.has(shared)) held.write(draft)
         else this.reject() // somebody else has changed the text in the meantime
       }
@@ -148,7 +150,7 @@ export class Editor {
       else if (this.state.draft === text) this.set({ draft: undefined })
       this.held?.releaseIfDone()
     }
-    const write: Promise<void> = this.room.set(this.key, text, { deadline: Infinity }).then(() => settle(), settle)
+    const write: Promise<void> = this.store.set(this.key, text, { deadline: Infinity }).then(() => settle(), settle)
     this.lastWrite = write
   }
 }

@@ -1,7 +1,8 @@
-import type { Claim, ClaimOf, KeyOf, LockOf, PeerOf, Room } from '@conclave/client'
+import type { Claim, ClaimOf, KeyOf, LockOf, PeerOf, Room, Store } from '@conclave/client'
 import { type ChangeEvent, useCallback, useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react'
 import { asText, Editor } from './editor.js'
-import { usePeers, useWatched } from './watch.js'
+import type { StoreOption } from './hooks.js'
+import { storeOf, usePeers, useWatched } from './watch.js'
 
 /** What `useLock` returns. */
 export interface LockState<S = object> {
@@ -23,19 +24,19 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
    * Something that only one person has at a time, like a seat. It stays when the component is unmounted and through a
    * reload, until `release` or until the person leaves the room.
    */
-  function useClaim(key: ClaimOf<S>): Pick<Claim<S>, 'mine' | 'holder' | 'take' | 'release'> {
-    const { subscribe, getState, take, release } = useRoom().claim(key)
+  function useClaim(key: ClaimOf<S>, options?: StoreOption): Pick<Claim<S>, 'mine' | 'holder' | 'take' | 'release'> {
+    const { subscribe, getState, take, release } = storeOf(useRoom(), options).claim(key)
     return { ...useSyncExternalStore(subscribe, getState, getState), take, release }
   }
 
   /** The lock of a key. It is released when the component is unmounted. */
-  function useLock(key: LockOf<S>): LockState<S> {
-    const room = useRoom()
-    const [taken, setTaken] = useState<{ room: Room<S>; key: string; state: 'waiting' | 'mine' }>()
+  function useLock(key: LockOf<S>, options?: StoreOption): LockState<S> {
+    const room = storeOf(useRoom(), options)
+    const [taken, setTaken] = useState<{ room: Store<S>; key: string; state: 'waiting' | 'mine' }>()
     // The effect that releases the lock of an earlier room or key runs only after this render.
     const state = taken?.room === room && taken.key === key ? taken.state : 'free'
     const current = useRef<{ controller: AbortController; granted: Promise<boolean>; release(): void }>(undefined)
-    const holder = useHolder(room, key)
+    const holder = useHolder(useRoom(), room, key)
 
     const release = useCallback(() => {
       current.current?.release()
@@ -98,18 +99,19 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
    * the field gets the focus. It is released when the field has lost the focus, or after a minute without input, but
    * not before the text is saved.
    */
-  function useEditLock(key: KeyOf<S>) {
+  function useEditLock(key: KeyOf<S>, options?: StoreOption) {
     const room = useRoom()
+    const store = storeOf(room, options)
     const shared = useWatched(
-      room,
-      changed => room.subscribe(key, changed),
-      () => room.get(key),
+      store,
+      changed => store.subscribe(key, changed),
+      () => store.get(key),
       key,
     )
-    const editor = useMemo(() => new Editor(room, key), [room, key])
+    const editor = useMemo(() => new Editor(room, key, store), [room, key, store])
     const { phase, draft, rejected } = useSyncExternalStore(editor.subscribe, editor.getState, editor.getState)
     useEffect(() => editor.blur, [editor])
-    const holder = useHolder(room, key)
+    const holder = useHolder(room, store, key)
     const other = holder?.peer === room.self?.peer ? undefined : holder
     return {
       mine: phase === 'editing',
@@ -133,11 +135,11 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
 }
 
 /** The peer that holds the lock of a key. */
-function useHolder<S extends object>(room: Room<S>, key: string): PeerOf<S> | undefined {
+function useHolder<S extends object>(room: Room<S>, store: Store<S>, key: string): PeerOf<S> | undefined {
   const owner = useWatched(
     room,
     changed => room.onLocks(changed),
-    () => room.lockOf(key)?.holders[0]?.owner,
+    () => store.lockOf(key)?.holders[0]?.owner,
   )
   return usePeers(room).find(p => p.peer === owner)
 }

@@ -29,7 +29,14 @@ export function createMessageHooks<S extends object>(useRoom: () => Room<S>) {
       [room, topic],
     )
     const remove = useCallback((id: string) => room.deleteMessage(topic, id), [room, topic])
-    return { messages, send, remove }
+    const hasOlder = useWatched(
+      room,
+      changed => room.onMessages(topic, changed),
+      () => room.hasOlder(topic),
+      topic,
+    )
+    const loadOlder = useCallback(() => room.loadOlder(topic), [room, topic])
+    return { messages, send, remove, hasOlder, loadOlder }
   }
 
   return { useMessage, useMessages }

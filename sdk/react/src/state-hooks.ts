@@ -1,7 +1,8 @@
 import type { Changer, Item, Items, KeyOf, PrefixOf, QueueOf, Room } from '@conclave/client'
 import { useCallback, useMemo, useRef, useSyncExternalStore } from 'react'
+import type { StoreOption } from './hooks.js'
 import { sameSelection } from './same-selection.js'
-import { usePeers, useWatched } from './watch.js'
+import { storeOf, usePeers, useWatched } from './watch.js'
 
 /**
  * Writes a value, or changes it by a function that gets a draft. Passing `undefined` deletes the key. A function that
@@ -12,8 +13,8 @@ export type SetValue<V> = (value: V | undefined | Changer<V>) => Promise<void>
 /** The hooks that read and write the keys of a room. */
 export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
   /** A shared value and how to change it, like `useState`. */
-  function useValue<K extends KeyOf<S>>(key: K): [S[K], SetValue<S[K]>] {
-    const room = useRoom()
+  function useValue<K extends KeyOf<S>>(key: K, options?: StoreOption): [S[K], SetValue<S[K]>] {
+    const room = storeOf(useRoom(), options)
     const value = useWatched(
       room,
       changed => room.subscribe(key, changed),
@@ -33,8 +34,8 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** A part of the state that a function picks. Renders again only if this part changes. */
-  function useSelect<T>(select: (state: Readonly<S>) => T): T {
-    const room = useRoom()
+  function useSelect<T>(select: (state: Readonly<S>) => T, options?: StoreOption): T {
+    const room = storeOf(useRoom(), options)
     const last = useRef<{ value: T; state: Readonly<S> }>(undefined)
     // React asks again and again, and takes a new object for a change. So the function runs once for each state.
     const get = useMemo(() => {
@@ -56,8 +57,8 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** The entries whose keys begin with a prefix, in the order of their creation. */
-  function useEntries<P extends PrefixOf<S>>(prefix: P): Items<S, P> {
-    const room = useRoom()
+  function useEntries<P extends PrefixOf<S>>(prefix: P, options?: StoreOption): Items<S, P> {
+    const room = storeOf(useRoom(), options)
     return useWatched(
       room,
       changed => room.subscribeAll(changed),
@@ -67,9 +68,10 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** A line in which people stand once each, like raised hands. Everybody sees the same order. */
-  function useQueue<D = true>(name: QueueOf<S>) {
+  function useQueue<D = true>(name: QueueOf<S>, options?: StoreOption) {
     const room = useRoom()
-    const items = useEntries(`${name}/`) as readonly Item<D>[]
+    const store = storeOf(room, options)
+    const items = useEntries(`${name}/`, options) as readonly Item<D>[]
     const peers = usePeers(room)
     const self = useWatched(
       room,
@@ -93,11 +95,11 @@ export function createStateHooks<S extends object>(useRoom: () => Room<S>) {
       /** Joins the line. Does nothing if this client stands in it already. */
       join: (data?: D): Promise<void> => {
         const { self } = room
-        if (!self || room.get(key(self.peer)) !== undefined) return Promise.resolve()
-        return room.set(key(self.peer), (data ?? true) as S[KeyOf<S>], { absent: true, bind: true })
+        if (!self || store.get(key(self.peer)) !== undefined) return Promise.resolve()
+        return store.set(key(self.peer), (data ?? true) as S[KeyOf<S>], { absent: true, bind: true })
       },
       /** Leaves the line, or takes somebody else out of it. */
-      leave: (peer = room.self?.peer): Promise<void> => (peer ? room.delete(key(peer)) : Promise.resolve()),
+      leave: (peer = room.self?.peer): Promise<void> => (peer ? store.delete(key(peer)) : Promise.resolve()),
     }
   }
 

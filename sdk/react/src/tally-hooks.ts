@@ -1,5 +1,6 @@
-import type { PrefixOf, Room, Tally } from '@conclave/client'
-import { useWatched } from './watch.js'
+import type { PrefixOf, Room, Store, Tally, TallyOptions } from '@conclave/client'
+import type { StoreOption } from './hooks.js'
+import { storeOf, useWatched } from './watch.js'
 
 /** One subscription to a tally, shared by all components that show it. A connection may have only 32. */
 interface Shared {
@@ -10,39 +11,41 @@ interface Shared {
 
 /** The hook for counts that the servers keep. */
 export function createTallyHooks<S extends object>(useRoom: () => Room<S>) {
-  const rooms = new WeakMap<Room<S>, Map<string, Shared>>()
+  const stores = new WeakMap<Store<S>, Map<string, Shared>>()
 
-  function subscribe(room: Room<S>, prefix: PrefixOf<S>, changed: () => void) {
-    const tallies = rooms.get(room) ?? new Map<string, Shared>()
-    const shared: Shared = tallies.get(prefix) ?? {
-      listeners: new Set(),
-      stop: room.onTally(prefix, tally => {
-        shared.tally = tally
-        for (const listener of shared.listeners) listener()
-      }),
+  function subscribe(store: Store<S>, prefix: PrefixOf<S>, by: TallyOptions['by'], changed: () => void) {
+    const name = nameOf(prefix, by)
+    const tallies = stores.get(store) ?? new Map<string, Shared>()
+    const show = (tally?: Tally) => {
+      shared.tally = tally
+      for (const listener of shared.listeners) listener()
     }
-    rooms.set(room, tallies.set(prefix, shared))
+    const shared: Shared = tallies.get(name) ?? { listeners: new Set(), stop: store.onTally(prefix, show, { by }) }
+    stores.set(store, tallies.set(name, shared))
     shared.listeners.add(changed)
     return () => {
       shared.listeners.delete(changed)
       // A component that takes the place of this one subscribes in the same commit, and gets the counts at once.
       queueMicrotask(() => {
-        if (shared.listeners.size || tallies.get(prefix) !== shared) return
-        tallies.delete(prefix)
+        if (shared.listeners.size || tallies.get(name) !== shared) return
+        tallies.delete(name)
         shared.stop()
       })
     }
   }
 
-  function useTally(prefix: PrefixOf<S>): Tally | undefined {
-    const room = useRoom()
+  function useTally(prefix: PrefixOf<S>, options: TallyOptions & StoreOption = {}): Tally | undefined {
+    const store = storeOf(useRoom(), options)
+    const name = nameOf(prefix, options.by)
     return useWatched(
-      room,
-      changed => subscribe(room, prefix, changed),
-      () => rooms.get(room)?.get(prefix)?.tally,
-      prefix,
+      store,
+      changed => subscribe(store, prefix, options.by, changed),
+      () => stores.get(store)?.get(name)?.tally,
+      name,
     )
   }
 
   return { useTally }
 }
+
+const nameOf = (prefix: string, by = 'value') => `${by} ${prefix}`

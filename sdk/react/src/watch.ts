@@ -1,9 +1,14 @@
-import type { ConclaveError, Room } from '@conclave/client'
+import type { ConclaveError, Room, Store } from '@conclave/client'
 import { useCallback, useEffect, useSyncExternalStore } from 'react'
+import type { StoreOption } from './hooks.js'
 
-/** Returns something of the room, and renders again when it changes. */
+/** Returns the store that the options of a hook name. The room itself is its default store, and has the defaults. */
+export const storeOf = <S extends object>(room: Room<S>, { store = 'default' }: StoreOption = {}): Store<S> =>
+  store === 'default' ? room : room.store<S>(store)
+
+/** Returns something of a room or of one of its stores, and renders again when it changes. */
 export function useWatched<S extends object, T>(
-  room: Room<S>,
+  room: Store<S>,
   subscribe: (changed: () => void) => () => void,
   get: () => T,
   by?: unknown,

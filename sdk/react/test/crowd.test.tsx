@@ -7,7 +7,7 @@ import { FaultProxy } from '../../test/proxy.js'
 import { createRoomHooks, type RoomProviderProps } from '../src/index.js'
 import { Boundary, until } from './support.js'
 
-const { RoomProvider, useRoom, useValue, useMessages, useTally, usePeerCount } = createRoomHooks()
+const { RoomProvider, useRoom, useValue, useMessages, useTally, usePeerCount, useEntries, useLock } = createRoomHooks()
 
 let cluster: Cluster
 beforeAll(async () => {
@@ -87,4 +87,34 @@ test('an unwatched key is an error, and a new watch joins anew', async () => {
   await until(() => container.textContent === 'b is 2')
   rerender(page('b', 'a'))
   expect(container.textContent).toContain('failed: "a" is not watched')
+})
+
+test('hooks use the store that they are given, and a tally by item is not shared with one by value', async () => {
+  const store = 'qa'
+  const { result } = await enter({ room: 'stores', defaults: { 'up/ada/q7': 'default' } }, () => ({
+    values: [useValue('up/ada/q7', { store }), useValue('up/ada/q7')] as const,
+    entries: useEntries('up/', { store }),
+    lock: useLock('pen', { store }),
+    room: useRoom(),
+    tallies: [useTally('up/', { store, by: 'item' }), useTally('up/', { store }), useTally('up/')],
+  }))
+  await act(() => result.current.values[0][1](true))
+  await until(() => result.current.tallies[0]?.total && result.current.tallies[1]?.total)
+  expect(result.current.tallies.map(t => ({ ...t?.counts }))).toEqual([{ q7: 1 }, { true: 1 }, {}])
+  expect(result.current.tallies[0]?.users).toBe(1)
+  expect(result.current.values.map(([value]) => value)).toEqual([true, 'default'])
+  expect(result.current.entries).toHaveLength(1)
+  await act(() => result.current.lock.take())
+  await until(() => result.current.lock.holder)
+  expect(result.current.room.lockOf('pen')).toBeUndefined()
+})
+
+test('useMessages begins with the last messages, and loads older ones', async () => {
+  const props = { room: 'pages', keep: { chat: 10 } }
+  const { result: ada } = await enter(props, () => useMessages('chat'))
+  for (const n of [1, 2, 3]) await act(() => ada.current.send(n))
+  const { result: bob } = await enter({ ...props, watch: { messages: 2 } }, () => useMessages('chat'))
+  expect([bob.current.messages.map(m => m.data), bob.current.hasOlder]).toEqual([[2, 3], true])
+  await act(() => Promise.all([bob.current.loadOlder(), bob.current.loadOlder()]))
+  expect([bob.current.messages.map(m => m.data), bob.current.hasOlder]).toEqual([[1, 2, 3], false])
 })

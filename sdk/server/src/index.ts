@@ -13,6 +13,7 @@ export { type Claims, type SigningKey, signToken } from './token.js'
 export type { ServerTx, SetOptions } from './transaction.js'
 export {
   type Delivery,
+  type EndedKey,
   type SessionState,
   type VerifyOptions,
   verifyWebhook,

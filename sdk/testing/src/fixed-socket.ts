@@ -1,5 +1,6 @@
 import type { WebSocketClass, WebSocketLike } from '@conclave/client'
 import type { Fixture } from './fixed.js'
+import { countTally } from './fixed-tally.js'
 
 type Request = { id: number; do: string; [field: string]: any }
 
@@ -36,7 +37,8 @@ export function socketClass(fixture: Fixture): WebSocketClass {
 }
 
 /** Converts a fixture to the shapes of the protocol. */
-function describe({ state = {}, self = { user: 'me' }, others = [], claims = {}, messages = {} }: Fixture) {
+function describe(fixture: Fixture) {
+  const { state = {}, self = { user: 'me' }, others = [], claims = {}, messages = {} } = fixture
   const people = [self, ...others]
   const peers = people.map(({ user, name = user, role = 'guest', data }, i) => {
     return { peer: user, user, name, role, data, state: 'attached', joined_at: at, joined_rev: i + 1 }
@@ -49,12 +51,13 @@ function describe({ state = {}, self = { user: 'me' }, others = [], claims = {},
     if (!peers.some(p => p.user === user)) throw new Error(`claims: ${user} holds ${key}, but is not self or in others`)
   }
   const values = { ...Object.fromEntries(Object.keys(claims).map(key => [key, true])), ...state }
-  const entries = Object.entries(values)
-    .filter(([, value]) => value !== undefined)
-    .map(([key, value], i) => {
-      const holder = Object.hasOwn(claims, key) ? claims[key] : undefined
-      const by = holder ? author(holder) : { kind: 'server', role: 'server' }
-      return { key, value, version: 1, rev: i + 1, created_rev: i + 1, by, at, bound_to: holder }
+  const entries = Object.entries({ ...fixture.stores, default: values })
+    .flatMap(([store, content]) => Object.entries(content).map(([key, value]) => ({ store, key, value })))
+    .filter(({ value }) => value !== undefined)
+    .map(({ store, key, value }, i) => {
+      const holder = store === 'default' && Object.hasOwn(claims, key) ? claims[key] : undefined
+      const by = holder ? author(holder) : { kind: 'server', role: 'server', user: undefined }
+      return { store, key, value, version: 1, rev: i + 1, created_rev: i + 1, by, at, bound_to: holder }
     })
   const kept = Object.entries(messages)
     .flatMap(([topic, list = []]) => list.map(({ from, data }) => ({ topic, data, from: author(from) })))
@@ -69,11 +72,15 @@ function respond(request: Request, room: ReturnType<typeof describe>, onWrite: F
   const { id, ...operation } = request
   const { rev, peers, entries, kept, presence } = room
   const now = new Date().toISOString()
+  const inStore = (store = 'default') => entries.filter(e => e.store === store)
+  const inTopic = (topic: string) => kept.filter(m => m.topic === topic)
   switch (request.do) {
     case 'hello': {
       const self = request.observe ? {} : { peer: peers[0]!.peer, resume_key: session, grace_ms: pingInterval }
-      const features = ['presence', 'prefix_conditions', 'kept_messages']
-      const snapshot = { session, stores: { default: entries }, peers, locks: [], messages: kept }
+      const features = ['presence', 'prefix_conditions', 'kept_messages', 'app_rules', 'message_pages']
+      const stores = Object.fromEntries([...new Set(entries.map(e => e.store))].map(store => [store, inStore(store)]))
+      const messages = [...new Set(kept.map(m => m.topic))].flatMap(t => inTopic(t).slice(-(request.kept_last ?? 0)))
+      const snapshot = { session, stores, peers, locks: [], messages }
       return [
         { id, ok: { v: 1, session, ...self, rev, now, node: session, features, ping_ms: pingInterval } },
         { snapshot, for: id, rev, more: false },
@@ -81,11 +88,23 @@ function respond(request: Request, room: ReturnType<typeof describe>, onWrite: F
       ]
     }
     case 'get':
-      return [{ id, ok: { entry: entries.find(e => e.key === request.key) ?? null, rev } }]
+      return [{ id, ok: { entry: inStore(request.store).find(e => e.key === request.key) ?? null, rev } }]
+    case 'tally': {
+      const tally = countTally(inStore(request.store), request.prefix, request.by === 'item', rev)
+      return [
+        { tally, for: id },
+        { id, ok: {} },
+      ]
+    }
+    case 'messages': {
+      const all = inTopic(request.topic)
+      const end = all.findIndex(m => m.id === request.before)
+      const start = Math.max(0, end - request.limit)
+      return [{ id, ok: { messages: all.slice(start, end), next: start ? all[start]!.id : undefined, rev } }]
+    }
     case 'ping':
     case 'renew':
     case 'validate':
-    case 'tally':
     case 'unwatch':
     case 'leave':
       return [{ id, ok: { rev, now, valid: true } }]

@@ -121,3 +121,22 @@ test('a fixed room does not report a tally as a write', async () => {
   await room.leave()
   expect(onWrite.mock.calls.map(([op]) => op.do)).toEqual(['put'])
 })
+
+test('a fixed room counts tallies, and pages its messages', async () => {
+  const options = fixedRoom({
+    state: { 'vote/a': 'soup', 'vote/b': 'soup', 'vote/c': 3, 'vote/d': [], voter: 'soup' },
+    stores: { qa: { 'up/ada/q1': true, 'up/ada/q7': true, 'up/bob/q7': true } },
+    messages: { chat: [1, 2, 3, 4, 5].map(data => ({ from: 'me', data })) },
+  })
+  const room = await joinRoom('table', { ...options, watch: { messages: 2 } })
+  const votes = await new Promise(done => room.onTally('vote/', done))
+  expect(votes).toMatchObject({ counts: { soup: 2, 3: 1 }, other: 1, total: 4 })
+  const ups = await new Promise(done => room.store('qa').onTally('up/', done, { by: 'item' }))
+  expect(ups).toMatchObject({ counts: { q7: 2, q1: 1 }, total: 3, users: 2 })
+  for (const want of ['45', '2345', '12345']) {
+    expect(room.messages('chat').map(m => m.data).join('')).toBe(want)
+    expect(room.hasOlder('chat')).toBe(want.length < 5)
+    await room.loadOlder('chat')
+  }
+  await room.leave()
+})

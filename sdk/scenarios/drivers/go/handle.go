@@ -49,7 +49,7 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 	case "peer_count":
 		ok["count"], err = room.PeerCount(ctx)
 	case "tally":
-		return h.tally(ctx, room, c.Prefix)
+		return h.tally(ctx, room, c)
 	case "peers":
 		names := []string{}
 		for _, p := range room.mirror.Peers() {
@@ -71,6 +71,9 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		_, err = room.Send(ctx, c.Topic, json.RawMessage(c.Value), opts...)
 	case "kept":
 		ok["value"] = room.keptValues(c.Topic)
+		ok["has_older"] = room.mirror.HasOlder(c.Topic)
+	case "load_older":
+		return room.mirror.LoadOlder(ctx, c.Topic, c.Count)
 	case "delete_message":
 		return room.deleteMessage(ctx, c)
 	case "count":

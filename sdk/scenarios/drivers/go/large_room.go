@@ -17,7 +17,7 @@ func streamOptions(c call) (client.StreamOptions, client.Filter) {
 	if c.Keys != nil {
 		return o, client.Keys(c.Keys...)
 	}
-	return o, client.Filter{Kept: true}
+	return o, client.Filter{Kept: true, KeptLast: c.KeptLast}
 }
 
 // readAnyKey reads a key from the local copy, or from the servers if the copy does not have such keys.
@@ -34,8 +34,12 @@ func (m *membership) readAnyKey(ctx context.Context, c call, ok fields) error {
 }
 
 // tally sends a notification for each result of a tally, until the room ends.
-func (h *handle) tally(ctx context.Context, room *membership, prefix string) error {
-	t, err := room.Tally(ctx, prefix)
+func (h *handle) tally(ctx context.Context, room *membership, c call) error {
+	start := room.Tally
+	if c.By == "item" {
+		start = room.TallyItems
+	}
+	t, err := start(ctx, c.Prefix)
 	if err != nil {
 		return err
 	}
@@ -46,7 +50,7 @@ func (h *handle) tally(ctx context.Context, room *membership, prefix string) err
 				return
 			}
 			counts, _ := json.Marshal(result.Counts) // a map of numbers always has an encoding
-			h.notify("tally", fields{"prefix": prefix, "value": string(counts)})
+			h.notify("tally", fields{"prefix": c.Prefix, "value": string(counts), "users": result.Users})
 		}
 	}()
 	return nil

@@ -35,6 +35,8 @@ type call struct {
 	NextSession                    bool `json:"next_session"`
 	DeadlineMs                     int  `json:"deadline_ms"`
 	WaitMs                         *int `json:"wait_ms"`
+	By                             string
+	KeptLast                       int  `json:"kept_last"`
 	IntervalMs                     int  `json:"interval_ms"`
 	PeerCount                      bool `json:"peer_count"`
 }

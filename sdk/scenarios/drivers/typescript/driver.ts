@@ -22,6 +22,8 @@ interface Call {
   keys?: string[]
   peer_count?: boolean
   interval_ms?: number
+  kept_last?: number
+  by?: 'item'
   plus: number
   count: number
   field?: string
@@ -90,7 +92,7 @@ class Client {
       name,
       token,
       timeout: 120_000,
-      watch: { keys: c.keys, peers: c.peer_count ? 'count' : undefined, interval: c.interval_ms },
+      watch: { keys: c.keys, peers: c.peer_count ? 'count' : undefined, interval: c.interval_ms, messages: c.kept_last },
       WebSocket: WebSocket as unknown as WebSocketClass,
     })
     this.room.onError(e => this.notify('error', { code: e.code }))
@@ -144,8 +146,10 @@ class Client {
     peers: () => ({ names: this.room.peers.map(p => p.name).sort() }),
     peer_count: () => ({ count: this.room.peerCount }),
     tally: c =>
-      void this.room.onTally(c.prefix, tally =>
-        this.notify('tally', { prefix: c.prefix, value: text(tally?.counts ?? null) }),
+      void this.room.onTally(
+        c.prefix,
+        tally => this.notify('tally', { prefix: c.prefix, value: text(tally?.counts ?? null), users: tally?.users }),
+        { by: c.by },
       ),
     subscribe: c =>
       void this.room.subscribe(c.key, value => {
@@ -177,7 +181,8 @@ class Client {
     listen: c =>
       void this.room.onMessage(c.topic, data => this.notify('message', { topic: c.topic, value: text(data) })),
     send: c => this.room.send(c.topic, parse(c.value), { ephemeral: c.ephemeral, deadline: 120_000 }),
-    kept: c => ({ value: text(this.room.messages(c.topic).map(m => m.data)) }),
+    kept: c => ({ value: text(this.room.messages(c.topic).map(m => m.data)), has_older: this.room.hasOlder(c.topic) }),
+    load_older: c => this.room.loadOlder(c.topic, c.count),
     delete_message: c => {
       const { id } = this.room.messages(c.topic).find(m => text(m.data) === text(parse(c.value)))!
       return this.room.deleteMessage(c.topic, id, { deadline: 120_000 })
