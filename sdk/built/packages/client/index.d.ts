@@ -142,11 +142,17 @@ export interface StatusDetail {
 export declare class ConclaveError extends Error {
     readonly code: ErrorCode;
     readonly retry: Retry;
-    /** More about the error, for example `{ limit, max, actual }`. */
+    /**
+     * More about the error, for example `{ limit, max, actual }`. If a rule of the policy refuses, `reason` names it,
+     * such as `exists`, `value`, `own`, or `every` with `retry_after_ms`.
+     */
     readonly details: Readonly<Record<string, unknown>>;
     readonly name = "ConclaveError";
     constructor(code: ErrorCode, message: string, retry?: Retry, 
-    /** More about the error, for example `{ limit, max, actual }`. */
+    /**
+     * More about the error, for example `{ limit, max, actual }`. If a rule of the policy refuses, `reason` names it,
+     * such as `exists`, `value`, `own`, or `every` with `retry_after_ms`.
+     */
     details?: Readonly<Record<string, unknown>>);
 }
 /** What went wrong, for programs. The server's documentation lists when each is used. */
@@ -264,6 +270,8 @@ export interface WatchOptions<Key extends string = string, Topic extends string 
     stores?: Record<string, readonly string[]>;
     /** The patterns of the topics to receive. Listening to another topic throws. Presence uses the topic `~presence`. */
     topics?: readonly (Topic | `${string}*` | '~presence')[];
+    /** Receive only the last so many kept messages of each topic when joining. `loadOlder` fetches earlier ones. */
+    messages?: number;
     /** `count`: receive only `peerCount`. Then `peers` has only this peer, and `others` and `presence` throw. */
     peers?: 'count';
     /** `own`: receive only this peer's own locks. Then `lockOf` does not show other holders. */
@@ -475,11 +483,20 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
      * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
      */
     messages<T extends TopicOf<S>>(topic: T): readonly KeptMessage<MessageOf<S, T>>[];
+    /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
+    hasOlder(topic: TopicOf<S>): boolean;
+    /**
+     * Adds older messages to the start of `messages(topic)`, if there are any. After a long outage, the list has only the
+     * last messages again.
+     *
+     * @param limit - How many to fetch, at most 1,000. Default: `watch.messages`.
+     */
+    loadOlder(topic: TopicOf<S>, limit?: number): Promise<void>;
     /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
     onMessages(topic: TopicOf<S>, listener: () => void): () => void;
     /**
      * Deletes a kept message for everybody. It succeeds if the message is gone already. It needs the right
-     * `delete_message` for the topic, which hosts have.
+     * `delete_message` for the topic, which hosts have, and others may have for their own messages.
      */
     deleteMessage(topic: TopicOf<S>, id: string, options?: CallOptions): Promise<void>;
     /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
@@ -523,9 +540,10 @@ declare class Store<S extends object> {
      *
      * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
      * policy hides the counts.
+     * @param options - With `{ by: 'item' }`, keys such as `up/USER/ITEM` are counted by item instead.
      * @returns A function that ends the subscription.
      */
-    onTally(prefix: PrefixOf<S>, listener: (tally: Tally | undefined) => void): () => void;
+    onTally(prefix: PrefixOf<S>, listener: (tally: Tally | undefined) => void, options?: TallyOptions): () => void;
     /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
     set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions & CallOptions): Promise<void>;
     /** Deletes a key. */
@@ -561,19 +579,29 @@ declare class Store<S extends object> {
     /** Who holds the lock of a key, and how many wait. */
     lockOf(key: LockOf<S>): Lock | undefined;
 }
-/** How often each value occurs among the keys under a prefix. The servers count, and the result is exact at `rev`. */
+/** How often each value or item occurs among the keys under a prefix. The servers count, and the result is exact at `rev`. */
 export interface Tally {
     /**
      * The number of keys with each value. Strings appear as they are; numbers, booleans and `null` as their JSON. A value
      * that no key has is absent.
      */
     counts: Readonly<Record<string, number>>;
-    /** The number of keys not in `counts`: objects, arrays, values over 256 bytes, and all but the 64 most frequent. */
+    /**
+     * The number of keys not in `counts`: objects, arrays, values over 256 bytes, and all but the 64 most frequent. A
+     * tally by item lists about 1,000 short items.
+     */
     other: number;
     /** The number of keys under the prefix. */
     total: number;
+    /** Only by item: the number of different people who have written these keys, for percentages. */
+    users?: number;
     /** The revision at which the servers counted. */
     rev: number;
+}
+/** How a tally counts. */
+export interface TallyOptions {
+    /** `item`: count by what follows the prefix and one segment, so that under `up/`, `up/ada/q7` counts for `q7`. */
+    by?: 'item';
 }
 /** What the function of `change` gets: a draft that it may change, or a value like a number that it replaces. */
 export type Changer<V> = (value: V) => V | typeof DELETE | void;

@@ -186,81 +186,81 @@ var pingTimeout = 5e3;
 var movesForgotten = 6e4;
 var Liveness = class {
   constructor(watched) {
-    this.hb = watched;
+    this.jb = watched;
     /** The servers send a frame at least so often. */
-    this.cb = 0;
-    this.db = 0;
+    this.eb = 0;
+    this.fb = 0;
     /** Finite from a ping until the next frame. */
     this.E = Infinity;
-    this.R = Infinity;
+    this.T = Infinity;
     /** Without a connection, no time is early enough to set the timer. */
-    this.ba = -Infinity;
-    this.Rb = 0;
-    this.Sb = -Infinity;
+    this.ea = -Infinity;
+    this.Tb = 0;
+    this.Ub = -Infinity;
   }
   /** Reports whether frames have kept arriving. */
-  get fb() {
-    return now() - this.db < 1.25 * this.cb;
+  get hb() {
+    return now() - this.fb < 1.25 * this.eb;
   }
-  get Tb() {
-    return now() < this.Sb + movesForgotten ? this.Rb : 0;
+  get Vb() {
+    return now() < this.Ub + movesForgotten ? this.Tb : 0;
   }
   /** It doubles with each move, because a large frame on a slow link looks like silence on every socket. */
-  get gb() {
-    return Math.min(maxPatience, Math.max(minPatience, 4 * this.hb.S()) * 2 ** this.Tb);
+  get ib() {
+    return Math.min(maxPatience, Math.max(minPatience, 4 * this.jb.U()) * 2 ** this.Vb);
   }
-  ib(pingEvery) {
-    this.cb = pingEvery;
-    this.ba = Infinity;
-    this.Ub();
+  kb(pingEvery) {
+    this.eb = pingEvery;
+    this.ea = Infinity;
+    this.Wb();
   }
-  jb() {
-    this.Vb();
-    this.ba = -Infinity;
+  lb() {
+    this.Xb();
+    this.ea = -Infinity;
     clearTimeout(this.p);
   }
-  Vb() {
-    this.db = now();
-    this.E = this.R = Infinity;
-    this.eb?.();
-    this.eb = void 0;
+  Xb() {
+    this.fb = now();
+    this.E = this.T = Infinity;
+    this.gb?.();
+    this.gb = void 0;
   }
   /** A request has been sent. */
-  Ub() {
-    this.ya(now() + this.gb);
+  Wb() {
+    this.Aa(now() + this.ib);
   }
   /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
-  Wb(timeout2) {
+  Yb(timeout2) {
     if (this.E === Infinity) {
-      this.R = now() + this.gb;
-      this.hb.Qc();
+      this.T = now() + this.ib;
+      this.jb.Sc();
     }
     this.E = Math.min(this.E, now() + timeout2);
-    this.ya(Math.min(this.R, this.E));
+    this.Aa(Math.min(this.T, this.E));
   }
-  Rc() {
-    this.Rb = this.Tb + 1;
-    this.Sb = now();
+  Tc() {
+    this.Tb = this.Vb + 1;
+    this.Ub = now();
   }
-  ya(time) {
-    if (time >= this.ba) return;
+  Aa(time) {
+    if (time >= this.ea) return;
     clearTimeout(this.p);
-    this.ba = time;
+    this.ea = time;
     this.p = setTimeout(() => this.q(), Math.ceil(time - now()));
   }
   q() {
-    const { db: heardAt, hb: watched } = this;
+    const { fb: heardAt, jb: watched } = this;
     const time = now();
-    this.ba = Infinity;
+    this.ea = Infinity;
     if (time >= this.E) return watched.giveUp();
-    if (time >= this.R) {
-      this.R = Infinity;
-      this.eb = watched.Sc();
+    if (time >= this.T) {
+      this.T = Infinity;
+      this.gb = watched.Uc();
     }
-    if (this.E < Infinity) return this.ya(Math.min(this.R, this.E));
-    const pingAt = Math.min(Math.max(heardAt, watched.kb()) + this.gb, heardAt + this.cb + 1e3);
-    if (time >= pingAt) this.Wb(pingTimeout);
-    else this.ya(pingAt);
+    if (this.E < Infinity) return this.Aa(Math.min(this.T, this.E));
+    const pingAt = Math.min(Math.max(heardAt, watched.mb()) + this.ib, heardAt + this.eb + 1e3);
+    if (time >= pingAt) this.Yb(pingTimeout);
+    else this.Aa(pingAt);
   }
 };
 
@@ -357,11 +357,11 @@ async function probe(url, servers, signal) {
 var Requests = class {
   constructor(line) {
     this.z = line;
-    this.Xb = 0;
+    this.Zb = 0;
     this.u = /* @__PURE__ */ new Set();
   }
-  lb() {
-    return ++this.Xb;
+  nb() {
+    return ++this.Zb;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
@@ -369,7 +369,7 @@ var Requests = class {
       const r = { ...options, body, K: 0, resolve, reject };
       const { stop } = options;
       this.u.add(r);
-      if (this.z.Aa()) this.ca(r);
+      if (this.z.Ca()) this.fa(r);
       const abandon = () => {
         if (!this.u.delete(r)) return;
         reject(stop.error);
@@ -380,18 +380,18 @@ var Requests = class {
     });
   }
   /** Sends something that is lost if there is no connection. */
-  mb(body) {
-    if (this.z.Aa()) this.A(JSON.stringify({ id: this.lb(), ...body }), (e) => this.z.n(e));
+  ob(body) {
+    if (this.z.Ca()) this.A(JSON.stringify({ id: this.nb(), ...body }), (e) => this.z.n(e));
   }
   /** Sends all open requests over a new socket. */
-  Tc() {
-    this.za = void 0;
-    for (const r of [...this.u]) this.ca(r);
+  Vc() {
+    this.Ba = void 0;
+    for (const r of [...this.u]) this.fa(r);
   }
-  ca(r) {
+  fa(r) {
     if (r.m) r.m.repeats++;
     else {
-      const id = this.lb();
+      const id = this.nb();
       r.m = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
       r.numbered?.(id);
     }
@@ -404,7 +404,7 @@ var Requests = class {
     else this.z.send(text);
   }
   /** Takes a frame that has an id. */
-  Uc(frame) {
+  Wc(frame) {
     var _a;
     const r = [...this.u].find((r2) => r2.m?.id === frame.id);
     if (!r) {
@@ -414,32 +414,32 @@ var Requests = class {
       r.waiting?.();
     } else if (frame.error) {
       const e = fromWire(frame.error);
-      this.da(r, e);
-      if (e.code !== "unavailable" || r.once || !this.z.Aa()) return;
-      this[_a = "za"] ?? (this[_a] = this.Xb);
-      if (frame.id > this.za) this.z.Yb(e, 0);
+      this.ga(r, e);
+      if (e.code !== "unavailable" || r.once || !this.z.Ca()) return;
+      this[_a = "Ba"] ?? (this[_a] = this.Zb);
+      if (frame.id > this.Ba) this.z._b(e, 0);
     } else {
-      if (!r.once) this.za = void 0;
+      if (!r.once) this.Ba = void 0;
       this.u.delete(r);
       r.resolve(frame.ok);
     }
   }
-  da(r, e) {
+  ga(r, e) {
     const { repeats } = r.m;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.z.Yb(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.z._b(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
       r.m = void 0;
       r.K = Infinity;
-      const again = () => this.z.Aa() && this.u.has(r) && !r.m && this.ca(r);
-      return this.z.Ba(again, (50 + wait) * (1 + Math.random()));
+      const again = () => this.z.Ca() && this.u.has(r) && !r.m && this.fa(r);
+      return this.z.Da(again, (50 + wait) * (1 + Math.random()));
     }
     this.u.delete(r);
     r.reject(repeats && r.body.do === "txn" && e.code === "forbidden" ? mayBeApplied(e) : e);
   }
   /** Returns when the oldest request that should have a response was sent. */
-  kb() {
+  mb() {
     return [...this.u].reduce((oldest, r) => Math.min(oldest, r.K), Infinity);
   }
   o(which, e) {
@@ -455,21 +455,21 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.Ca = source;
+    this.Ea = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    this.ea = true;
+    this.ha = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.nb = false;
+    this.pb = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.Zb = false;
+    this.$b = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { Ca: source } = this;
+    const { Ea: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this.ea) return void 0;
+      if (resumes && !this.ha) return void 0;
       try {
         token = await (this.L = Promise.race(this.L ? [this.L, source()] : [source()]));
       } catch (e) {
@@ -477,24 +477,24 @@ var Tokens = class {
       } finally {
         this.L = void 0;
       }
-      this[_a = "Zb"] || (this[_a] = token != null);
+      this[_a = "$b"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  Vc() {
-    this.ea = this.nb = false;
+  Xc() {
+    this.ha = this.pb = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  da(e) {
-    if (typeof this.Ca !== "function") return e;
-    if (this.ea && this.Zb && /^(missing|malformed)$/.test(String(e.details.reason))) {
+  ga(e) {
+    if (typeof this.Ea !== "function") return e;
+    if (this.ha && this.$b && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.nb) return e;
-    this.nb = this.ea;
-    this.ea = true;
+    if (this.pb) return e;
+    this.pb = this.ha;
+    this.ha = true;
   }
 };
 function tokenUser(token = "") {
@@ -521,48 +521,48 @@ var Connection = class {
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.ob = 0;
+    this.qb = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.Da = Date.now() - now();
+    this.Fa = Date.now() - now();
     /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
-    this.S = Infinity;
-    this.ga = 0;
+    this.U = Infinity;
+    this.ja = 0;
     /** The attempts since a socket has last opened. */
-    this.Fa = 0;
+    this.Ha = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this._b = true;
-    this.$b = now();
-    this.pb = /* @__PURE__ */ new Set();
-    this.Ha = false;
+    this.ac = true;
+    this.bc = now();
+    this.rb = /* @__PURE__ */ new Set();
+    this.Ja = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.ad = () => {
-      if (this.status === "connected") this.ha(1006, "the browser is offline");
+    this.cd = () => {
+      if (this.status === "connected") this.ka(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       const { status } = this;
-      if (status === "connected") this.F.Wb(pingTimeout2);
-      else if (status === "reconnecting" ? !this.M && !this.Ea : status === "connecting" && this.bd)
-        this.rb();
+      if (status === "connected") this.F.Yb(pingTimeout2);
+      else if (status === "reconnecting" ? !this.M && !this.Ga : status === "connecting" && this.dd)
+        this.tb();
     };
-    this.fa = new Tokens(options.token);
+    this.ia = new Tokens(options.token);
     this.w = new Requests({
-      Aa: () => this.status === "connected",
+      Ca: () => this.status === "connected",
       send: (text) => this.send(text),
-      Yb: (e, pause) => this.Ha || this.retry(e, pause),
-      Ba: (f, ms) => this.Ba(f, ms),
+      _b: (e, pause) => this.Ja || this.retry(e, pause),
+      Da: (f, ms) => this.Da(f, ms),
       n: (e) => handler.n(e)
     });
     this.F = new Liveness({
-      S: () => this.S,
-      kb: () => this.w.kb(),
-      Qc: () => this.bc(0),
-      Sc: () => this.race(this.T + 1, (socket) => this.Wc(socket)),
-      giveUp: () => this.ha()
+      U: () => this.U,
+      mb: () => this.w.mb(),
+      Sc: () => this.dc(0),
+      Uc: () => this.race(this.V + 1, (socket) => this.Yc(socket)),
+      giveUp: () => this.ka()
     });
-    this.T = Math.floor(Math.random() * options.servers.length);
-    this.ac = setInterval(() => this.q(), 1e3);
-    queueMicrotask(() => void this.Ia());
+    this.V = Math.floor(Math.random() * options.servers.length);
+    this.cc = setInterval(() => this.q(), 1e3);
+    queueMicrotask(() => void this.Ka());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
@@ -571,38 +571,38 @@ var Connection = class {
     return this.w.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  mb(body) {
-    this.w.mb(body);
+  ob(body) {
+    this.w.ob(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get fb() {
-    return this.status === "connected" && this.F.fb;
+  get hb() {
+    return this.status === "connected" && this.F.hb;
   }
   send(text) {
     const { M: socket } = this;
-    this.F.Ub();
+    this.F.Wb();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.M === socket && this.ha());
+      queueMicrotask(() => this.M === socket && this.ka());
     }
   }
-  cc(server) {
+  ec(server) {
     const { room, servers } = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   /** Makes an attempt with the next server, or with a socket that is already open. */
-  async Ia(opened) {
+  async Ka(opened) {
     if (this.status === "closed") return;
     const { options } = this;
     const { servers } = options;
-    if (opened) this.dc(opened);
-    else this.T++;
-    const url = this.cc(this.T);
+    if (opened) this.fc(opened);
+    else this.V++;
+    const url = this.ec(this.V);
     this.h = new AbortController();
     const { signal } = this.h;
     let found = { answers: true, error: unreachable(servers) };
-    if (this.Fa >= 3) {
+    if (this.Ha >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -610,89 +610,89 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.Fa;
-    if (!found.answers && this._b && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.Ha;
+    if (!found.answers && this.ac && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.Fa--;
+      this.Ha--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not answered")));
     try {
-      token = await this.fa.get(!!this.resume?.key);
+      token = await this.ia.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
     this.resume ?? (this.resume = options.recall?.(token));
     options.recall = void 0;
-    if (opened) return this.ec(token);
+    if (opened) return this.gc(token);
     this.after(helloTimeout, () => this.retry(found.error));
     const endRace = this.race(
-      this.T,
+      this.V,
       (socket) => {
-        this.dc(socket);
-        this.ec(token);
+        this.fc(socket);
+        this.gc(token);
       },
       (e) => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error)
     );
-    if (!signal.aborted) this.Ea = endRace;
+    if (!signal.aborted) this.Ga = endRace;
   }
   /** Opens a socket to this server or a later one, which becomes the present server. */
   race(first, won, failed2 = (_) => {
   }) {
     const { servers, WebSocket } = this.options;
-    const open = (index) => new WebSocket(this.cc(first + index).replace(/^http/, "ws"));
+    const open = (index) => new WebSocket(this.ec(first + index).replace(/^http/, "ws"));
     const opened = (socket, index) => {
-      this.T = first + index;
+      this.V = first + index;
       won(socket);
     };
     return race(servers.length, open, opened, failed2);
   }
   /** Goes on with a socket that has opened while the present one was silent. */
-  Wc(socket) {
-    if (this.Ha) return socket.close(givenUp);
-    this.F.Rc();
+  Yc(socket) {
+    if (this.Ja) return socket.close(givenUp);
+    this.F.Tc();
     this.o();
-    void this.Ia(socket);
-    this.fc(unavailable("the server has stopped responding"));
+    void this.Ka(socket);
+    this.hc(unavailable("the server has stopped responding"));
   }
-  ec(token) {
+  gc(token) {
     const { options, client, resume } = this;
-    this.after(this.ga ? helloTimeout : firstHelloTimeout, () => this.ha());
-    this.Fa = 0;
-    this.hello ?? (this.hello = { id: this.w.lb(), ...resume && { resume: { ...resume, rev: this.G.rev() } } });
-    this.ob = now();
+    this.after(this.ja ? helloTimeout : firstHelloTimeout, () => this.ka());
+    this.Ha = 0;
+    this.hello ?? (this.hello = { id: this.w.nb(), ...resume && { resume: { ...resume, rev: this.G.rev() } } });
+    this.qb = now();
     this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
   }
-  dc(socket) {
+  fc(socket) {
     this.M = socket;
     const isCurrent = () => this.M === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.G.qb();
-      this.F.Vb();
+      this.G.sb();
+      this.F.Xb();
       try {
         const frame = parse(String(e.data));
-        if (frame.id === void 0) this.G.Xc(frame);
-        else if (frame.id === this.hello?.id) this.Yc(frame);
-        else this.w.Uc(frame);
+        if (frame.id === void 0) this.G.Zc(frame);
+        else if (frame.id === this.hello?.id) this._c(frame);
+        else this.w.Wc(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
     };
-    socket.onclose = (e) => isCurrent() && this.ha(e.code, e.reason);
+    socket.onclose = (e) => isCurrent() && this.ka(e.code, e.reason);
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.Ga);
-    this.Ga = setTimeout(f, ms);
+    clearTimeout(this.Ia);
+    this.Ia = setTimeout(f, ms);
   }
-  Yc(frame) {
-    clearTimeout(this.Ga);
-    if (frame.error) return this.Zc(fromWire(frame.error));
+  _c(frame) {
+    clearTimeout(this.Ia);
+    if (frame.error) return this.$c(fromWire(frame.error));
     this.hello = void 0;
-    this.fa.Vc();
+    this.ia.Xc();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
@@ -700,50 +700,50 @@ var Connection = class {
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.F.ib(ok.ping_ms ?? 2e4);
-    this.ga = 0;
+    this.F.kb(ok.ping_ms ?? 2e4);
+    this.ja = 0;
     this.N = void 0;
     this.status = "connected";
-    this.w.Tc();
-    this.gc(ok.now, this.ob, 5);
-    this.G._c(ok, anew);
+    this.w.Vc();
+    this.ic(ok.now, this.qb, 5);
+    this.G.ad(ok, anew);
     this.G.status("connected");
   }
   /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
-  gc(time, sentAt, more) {
+  ic(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    if (most - took > this.Da || most < this.Da || took < this.S) {
-      this.S = took;
-      this.Da = most - took / 2;
+    if (most - took > this.Fa || most < this.Fa || took < this.U) {
+      this.U = took;
+      this.Fa = most - took / 2;
     }
-    if (more && this.S > 250) this.bc(more - 1);
+    if (more && this.U > 250) this.dc(more - 1);
   }
-  bc(more) {
+  dc(more) {
     const sentAt = now();
     this.request({ do: "ping" }, { once: true }).then(
-      (ok) => this.gc(ok.now, sentAt, more),
+      (ok) => this.ic(ok.now, sentAt, more),
       () => void 0
     );
   }
-  Zc(e) {
+  $c(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
       this.w.o(() => true, sessionEnded);
-      this.G.$c(sessionEnded);
-      return this.rb();
+      this.G.bd(sessionEnded);
+      return this.tb();
     }
-    const error = e.code === "unauthenticated" ? this.fa.da(e) : e;
-    if (!error) return this.rb();
-    const mayBeBack = e.details.action === "call" && !resume && this.ga < 7;
+    const error = e.code === "unauthenticated" ? this.ia.ga(e) : e;
+    if (!error) return this.tb();
+    const mayBeBack = e.details.action === "call" && !resume && this.ja < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  ha(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Ha) return;
+  ka(code = 1006, reason = "") {
+    if (this.status === "closed" || this.Ja) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -758,12 +758,12 @@ var Connection = class {
   retry(e, atLeast = 0) {
     this.o();
     if (this.status === "closed") return;
-    const pause = this.ga++ ? Math.min(3300, 50 * 2 ** this.ga) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Ia());
-    this.fc(e);
+    const pause = this.ja++ ? Math.min(3300, 50 * 2 ** this.ja) * (0.5 + Math.random()) : Math.random() * 50;
+    this.after(Math.max(pause, atLeast), () => void this.Ka());
+    this.hc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  fc(e) {
+  hc(e) {
     const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.N?.message;
     this.N = e;
     if (this.status === "connected") this.status = "reconnecting";
@@ -773,41 +773,41 @@ var Connection = class {
   o(code = givenUp) {
     const { M: socket } = this;
     this.M = void 0;
-    this.F.jb();
-    this.Ea?.();
-    this.Ea = void 0;
+    this.F.lb();
+    this.Ga?.();
+    this.Ga = void 0;
     this.h?.abort();
-    clearTimeout(this.Ga);
+    clearTimeout(this.Ia);
     socket?.close(code);
   }
-  rb() {
+  tb() {
     this.o();
-    void this.Ia();
+    void this.Ka();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get bd() {
+  get dd() {
     return !!this.h?.signal.aborted;
   }
   q() {
     const time = now();
-    const slept2 = time > this.$b + sleepGap;
-    this.$b = time;
+    const slept2 = time > this.bc + sleepGap;
+    this.bc = time;
     if (slept2 && this.status === "connected") this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  Ba(f, ms) {
+  Da(f, ms) {
     const timer = setTimeout(() => {
-      this.pb.delete(timer);
+      this.rb.delete(timer);
       f();
     }, ms);
-    this.pb.add(timer);
+    this.rb.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Ha = true;
+    this.Ja = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this.Ba(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this.Da(done, 1e3))]);
     }
     this.close();
   }
@@ -815,8 +815,8 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.ac);
-    this.pb.forEach(clearTimeout);
+    clearInterval(this.cc);
+    this.rb.forEach(clearTimeout);
     this.o(1e3);
     this.N = error;
     this.w.o(() => true, error ?? roomLeft);
@@ -835,18 +835,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    this.ia = /* @__PURE__ */ new Map();
+    this.la = /* @__PURE__ */ new Map();
   }
-  b(topic, f) {
-    const set = getOrMake(this.ia, topic, () => /* @__PURE__ */ new Set());
+  c(topic, f) {
+    const set = getOrMake(this.la, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.ia.get(topic) === set) this.ia.delete(topic);
+      if (!set.size && this.la.get(topic) === set) this.la.delete(topic);
     };
   }
   g(topic, ...args) {
-    for (const f of [...this.ia.get(topic) ?? []]) {
+    for (const f of [...this.la.get(topic) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -863,59 +863,59 @@ var Lease = class {
   constructor(connection, changed, isDetached) {
     this.e = connection;
     this.x = changed;
-    this.ed = isDetached;
+    this.gd = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
-    this.U = false;
+    this.W = false;
     this.grace = 15e3;
     this.r = 0;
-    this.Ja = -Infinity;
-    this.sb = -Infinity;
-    this.ja = Infinity;
-    this.V = /* @__PURE__ */ new Map();
+    this.La = -Infinity;
+    this.ub = -Infinity;
+    this.ma = Infinity;
+    this.X = /* @__PURE__ */ new Map();
     this.B = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
-  get Ka() {
+  get Ma() {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
-  get W() {
-    return this.U || now() >= this.r && !this.cd;
+  get Y() {
+    return this.W || now() >= this.r && !this.ed;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get cd() {
-    return this.sb <= this.Ja && this.e.fb;
+  get ed() {
+    return this.ub <= this.La && this.e.hb;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  dd(sentAt) {
-    return now() - sentAt < this.Ka / 2;
+  fd(sentAt) {
+    return now() - sentAt < this.Ma / 2;
   }
-  La(name, probe2) {
-    this.V.set(name, probe2);
+  Na(name, probe2) {
+    this.X.set(name, probe2);
     this.q();
   }
   o(name) {
-    if (this.V.delete(name)) this.q();
+    if (this.X.delete(name)) this.q();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  ka(sentAt) {
-    if (this.B || sentAt <= this.Ja || this.ed()) return;
-    this.Ja = sentAt;
-    this.r = Math.max(this.r, sentAt + this.Ka);
-    this.tb(this.U && now() >= this.r);
+  na(sentAt) {
+    if (this.B || sentAt <= this.La || this.gd()) return;
+    this.La = sentAt;
+    this.r = Math.max(this.r, sentAt + this.Ma);
+    this.vb(this.W && now() >= this.r);
     this.q();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  ib(helloSentAt, grace = this.grace) {
+  kb(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.U || !this.V.size) this.ka(helloSentAt);
-    this.hc();
+    if (!this.W || !this.X.size) this.na(helloSentAt);
+    this.jc();
     this.q();
   }
-  jb() {
+  lb() {
     this.r = Math.min(this.r, now() + this.grace);
     this.q();
   }
@@ -924,43 +924,43 @@ var Lease = class {
     var _a;
     this[_a = "B"] || (this[_a] = forGood);
     this.r = 0;
-    this.tb(true);
+    this.vb(true);
     this.q();
   }
   /** Frames arrive on time even where timers do not. */
-  qb() {
-    if (now() >= this.ja) this.q();
+  sb() {
+    if (now() >= this.ma) this.q();
   }
   q() {
     clearTimeout(this.p);
-    this.ja = Infinity;
-    if (this.B || !this.V.size) return;
+    this.ma = Infinity;
+    if (this.B || !this.X.size) return;
     const time = now();
-    if (this.W) this.tb(true);
-    else if (time >= this.r) this.r = time + Math.min(2e3, this.Ka);
-    const askAt = () => Math.max(this.sb, this.Ja) + this.Ka / 3;
-    if (time >= askAt()) this.hc();
-    this.ja = Math.min(this.U ? Infinity : this.r, askAt() > time ? askAt() : Infinity);
+    if (this.Y) this.vb(true);
+    else if (time >= this.r) this.r = time + Math.min(2e3, this.Ma);
+    const askAt = () => Math.max(this.ub, this.La) + this.Ma / 3;
+    if (time >= askAt()) this.jc();
+    this.ma = Math.min(this.W ? Infinity : this.r, askAt() > time ? askAt() : Infinity);
     clearTimeout(this.p);
-    if (this.ja < Infinity && !this.B) this.p = setTimeout(() => this.q(), this.ja - time);
+    if (this.ma < Infinity && !this.B) this.p = setTimeout(() => this.q(), this.ma - time);
   }
-  hc() {
-    if (this.e.status !== "connected" || !this.V.size) return;
-    const sentAt = this.sb = now();
-    for (const probe2 of this.V.values()) {
+  jc() {
+    if (this.e.status !== "connected" || !this.X.size) return;
+    const sentAt = this.ub = now();
+    for (const probe2 of this.X.values()) {
       this.e.request(probe2.body, { once: true }).then(
         (ok) => {
           if ("valid" in ok && !ok.valid) probe2.invalid?.();
-          this.ka(sentAt);
+          this.na(sentAt);
         },
         // A peer may hold a key that it may not read. The servers decide that on their present state, too.
-        (e) => e.code === "forbidden" && this.ka(sentAt)
+        (e) => e.code === "forbidden" && this.na(sentAt)
       );
     }
   }
-  tb(lapsed) {
-    if (lapsed === this.U) return;
-    this.U = lapsed;
+  vb(lapsed) {
+    if (lapsed === this.W) return;
+    this.W = lapsed;
     this.x();
   }
 };
@@ -991,12 +991,14 @@ var Replica = class {
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
-    this.la = /* @__PURE__ */ new Map();
+    this.O = /* @__PURE__ */ new Map();
+    /** The topics whose lists may lack older messages. */
+    this.P = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.ic = (a, b) => {
+    this.kc = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1008,7 +1010,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.la, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.O, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -1017,21 +1019,27 @@ var Replica = class {
       });
     }
   }
-  ub(e) {
+  /** Notes which topics of a complete snapshot the servers may have cut to their last messages. */
+  hd(last2) {
+    for (const [topic, list] of this.O) if (list.length === last2) this.P.set(topic, { before: list[0].id });
+  }
+  wb(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.fd(at, e);
+        return this.jd(at, e);
       case "message":
-        return void (e.id && this.la.set(e.topic, [...this.vb(e.topic), keptMessage(e)]));
+        return void (e.id && this.O.set(e.topic, [...this.Oa(e.topic), keptMessage(e)]));
       case "message_deleted":
-        return void this.la.set(e.topic, this.vb(e.topic).filter((m) => m.id !== e.id));
+        this.P.get(e.topic)?.deleted?.add(e.id);
+        return void this.O.set(e.topic, this.Oa(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.gd(at, e);
+        return this.kd(at, e);
       case "session":
-        this.la.clear();
+        this.O.clear();
+        this.P.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
         if (e.state === "left") this.peers.delete(e.peer.peer);
@@ -1039,17 +1047,17 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  fd(at, e) {
+  jd(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
     }
     this.entries.set(at, e);
   }
-  vb(topic) {
-    return this.la.get(topic) ?? none;
+  Oa(topic) {
+    return this.O.get(topic) ?? none;
   }
-  gd(at, e) {
+  kd(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -1089,11 +1097,11 @@ var Draft = class _Draft {
     /** What was assigned; `undefined` if the member was deleted. */
     this.f = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
-    this.ma = /* @__PURE__ */ new Map();
-    this.xb = /* @__PURE__ */ new Map();
+    this.oa = /* @__PURE__ */ new Map();
+    this.yb = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    this.na = false;
-    this.wb = new Proxy(
+    this.pa = false;
+    this.xb = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -1113,15 +1121,15 @@ var Draft = class _Draft {
     if (this.f.has(k)) return this.f.get(k)?.value;
     if (!has(this.i, k)) {
       if (k in Object.prototype) return Object.prototype[k];
-      this.na = true;
+      this.pa = true;
       return void 0;
     }
     const v = this.i[k];
-    if (isObject(v)) return getOrMake(this.ma, k, () => new _Draft(v)).wb;
+    if (isObject(v)) return getOrMake(this.oa, k, () => new _Draft(v)).xb;
     refuseInexact(this.i, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.xb, k, () => {
+    return getOrMake(this.yb, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -1137,64 +1145,64 @@ var Draft = class _Draft {
     if (has(this.i, k)) this.f.set(k, void 0);
     else {
       this.f.delete(k);
-      this.na = true;
+      this.pa = true;
     }
     return true;
   }
   keys() {
     refuseInexact(this.i);
-    this.na = true;
+    this.pa = true;
     const all = /* @__PURE__ */ new Set([...Object.keys(this.i), ...this.f.keys()]);
     return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  yb() {
+  zb() {
     const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.xb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
+    for (const [k, { value }] of this.yb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
   D() {
-    for (const part of [this.ma, this.xb, this.f]) part.forEach((v) => v?.D());
+    for (const part of [this.oa, this.yb, this.f]) part.forEach((v) => v?.D());
   }
   get x() {
-    return this.yb().size > 0 || [...this.ma].some(([k, d]) => !this.f.has(k) && d.x);
+    return this.zb().size > 0 || [...this.oa].some(([k, d]) => !this.f.has(k) && d.x);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
     if (!this.x) return this.i;
     const result = { ...this.i };
-    for (const [k, d] of this.ma) put(result, k, d.value());
-    for (const [k, v] of this.yb()) {
+    for (const [k, d] of this.oa) put(result, k, d.value());
+    for (const [k, v] of this.zb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  jc(patch, path, tested = false) {
+  lc(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
-        patch.Ma = true;
-      else patch.Na.push({ op: "test", path: path2, value });
+        patch.Pa = true;
+      else patch.Qa.push({ op: "test", path: path2, value });
     };
-    if (this.na) {
+    if (this.pa) {
       test(path, this.i);
       tested = true;
     }
     for (const k of this.read) test(pointer(path, k), this.i[k]);
-    for (const [k, d] of this.ma) {
-      const { length } = patch.oa;
-      const size = () => patch.Na.length + patch.oa.length + Number(patch.Ma);
+    for (const [k, d] of this.oa) {
+      const { length } = patch.qa;
+      const size = () => patch.Qa.length + patch.qa.length + Number(patch.Pa);
       const before2 = size();
-      d.jc(patch, pointer(path, k), tested);
+      d.lc(patch, pointer(path, k), tested);
       if (size() === before2) test(pointer(path, k), this.i[k]);
-      if (this.f.has(k)) patch.oa.length = length;
+      if (this.f.has(k)) patch.qa.length = length;
     }
-    for (const [k, v] of this.yb()) {
+    for (const [k, v] of this.zb()) {
       const at = pointer(path, k);
-      patch.oa.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
+      patch.qa.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
   }
 };
@@ -1218,19 +1226,19 @@ var KeyDraft = class {
     this.options = {};
     this.read = false;
     /** A function has read the key through the room, not through its draft. */
-    this.pa = false;
+    this.ra = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.Oa = false;
+    this.Ra = false;
   }
   /** The value before the transaction. */
-  get kc() {
+  get mc() {
     return this.entry ? this.entry.value : this.absent;
   }
   get() {
     var _a;
-    const { entry, kc: old } = this;
+    const { entry, mc: old } = this;
     if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "O"] ?? (this[_a] = new Draft(old))).wb;
+      if (entry && isObject(old)) return (this[_a = "Q"] ?? (this[_a] = new Draft(old))).xb;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
@@ -1239,8 +1247,8 @@ var KeyDraft = class {
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  hd() {
-    if (this.entry && !this.f) this.Oa = true;
+  ld() {
+    if (this.entry && !this.f) this.Ra = true;
     return this.exists;
   }
   set(value, options) {
@@ -1265,48 +1273,48 @@ var KeyDraft = class {
   }
   /** The function is over: see `Assigned`. */
   D() {
-    this.O?.D();
+    this.Q?.D();
     this.value?.D();
   }
   get exists() {
     return this.H() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  zb(peer, self = peer) {
+  Ab(peer, self = peer) {
     this.read = true;
     const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get lc() {
+  get nc() {
     if (this.f) return false;
-    return this.O ? this.O.x : !!this.value && !equal(this.value.value, this.kc);
+    return this.Q ? this.Q.x : !!this.value && !equal(this.value.value, this.mc);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
   H() {
-    if (this.O && !this.f) return this.O.value();
-    const value = this.f || this.lc ? this.value?.value : this.entry?.value;
+    if (this.Q && !this.f) return this.Q.value();
+    const value = this.f || this.nc ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  Ab(ifs, then, peeks) {
-    const { entry, O: draft, options, fence, f: written, lc: changedInPlace } = this;
+  Bb(ifs, then, peeks) {
+    const { entry, Q: draft, options, fence, f: written, nc: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { Na: [], oa: [], Ma: this.read || this.pa || !!draft?.na };
-    draft?.jc(patch, "", patch.Ma);
+    const patch = { Qa: [], qa: [], Pa: this.read || this.ra || !!draft?.pa };
+    draft?.lc(patch, "", patch.Pa);
     if (!written && !changedInPlace) {
       if (this.read || draft) ifs.push({ ...this.l, ...unchanged });
-      else if (this.Oa && !this.pa) ifs.push({ ...this.l, exists: true });
-      else if (this.pa) (this.Oa ? ifs : peeks).push({ ...this.l, ...unchanged });
+      else if (this.Ra && !this.ra) ifs.push({ ...this.l, exists: true });
+      else if (this.ra) (this.Ra ? ifs : peeks).push({ ...this.l, ...unchanged });
       return;
     }
-    if (this.Oa) ifs.push({ ...this.l, exists: true });
+    if (this.Ra) ifs.push({ ...this.l, exists: true });
     const patches = !written && draft;
-    const depends = patch.Ma || !patches && patch.Na.length;
+    const depends = patch.Pa || !patches && patch.Qa.length;
     const rest = { ...this.l, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.Na, ...patch.oa], ...rest });
+      then.push({ do: "patch", ops: [...patch.Qa, ...patch.qa], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1335,47 +1343,47 @@ var _Transaction = class _Transaction {
     this.I = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.Pa = /* @__PURE__ */ new Map();
+    this.Sa = /* @__PURE__ */ new Map();
     /** The prefixes that the functions have deleted, each with its operation. */
-    this.Qa = /* @__PURE__ */ new Map();
+    this.Ta = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
     this.before = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.jd = /* @__PURE__ */ new Map();
+    this.md = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.Bb = false;
+    this.Cb = false;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.I.has(id)) this.before.set(id, this.Ra(at));
+    if (!this.I.has(id)) this.before.set(id, this.Ua(at));
     this.I.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.i.entry(at), this.i.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  Ra(at) {
+  Ua(at) {
     const id = placeId(at);
-    return this.I.has(id) ? this.before.get(id) : this.mc(at);
+    return this.I.has(id) ? this.before.get(id) : this.oc(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  mc(at) {
+  oc(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.H() : this.i.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  nc(at) {
-    this.key(at).pa = true;
-    return freeze(this.Ra(at));
+  pc(at) {
+    this.key(at).ra = true;
+    return freeze(this.Ua(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  kd(at) {
+  nd(at) {
     const entries = this.i.entriesUnder(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.Pa.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.Sa.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
@@ -1384,28 +1392,28 @@ var _Transaction = class _Transaction {
     for (const { key } of this.i.entriesUnder(at)) this.key({ store: store2, key });
     for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.l).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.Qa.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.Ta.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
-  X(call) {
+  Z(call) {
     this.I.clear();
     this.before.clear();
     _Transaction.s = true;
     try {
       const result = call(this);
       for (const id of this.I) this.keys.get(id).D();
-      this.ld();
+      this.od();
       return result;
     } finally {
       _Transaction.s = false;
     }
   }
-  ld() {
+  od() {
     var _a;
-    const { jd: created } = this;
+    const { md: created } = this;
     const made = [...this.I].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "Bb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
+    this[_a = "Cb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
     for (const { l: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
@@ -1413,7 +1421,7 @@ var _Transaction = class _Transaction {
     this.others.push(op);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  md() {
+  pd() {
     const { i: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
@@ -1428,19 +1436,19 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.Pa.size + this.Qa.size;
+    return this.keys.size + this.others.length + this.Sa.size + this.Ta.size;
   }
-  Ab() {
-    const ifs = [...this.Pa.values()];
-    const then = [...this.Qa.values()];
+  Bb() {
+    const ifs = [...this.Sa.values()];
+    const then = [...this.Ta.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.Pa) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.Sa) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.Ab(ownIfs, ops, ownPeeks);
+      k.Bb(ownIfs, ops, ownPeeks);
       for (const op of ops) {
-        if (isUnder(this.Qa)) {
+        if (isUnder(this.Ta)) {
           if (op.if) ownIfs.push({ ...k.l, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
@@ -1461,21 +1469,21 @@ var Transaction = _Transaction;
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.oc = false;
+    this.qc = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.oc = true;
+    this.qc = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.oc || report(e));
+      setTimeout(() => answer.qc || report(e));
     });
     return answer;
   }
@@ -1489,32 +1497,32 @@ var waryCompany = 32;
 var Writer = class {
   constructor(base, link) {
     this.i = base;
-    this.Q = link;
+    this.S = link;
     this.waiting = [];
     /** They end together, when the last answer is there. */
-    this.Sa = [];
-    this.Ta = false;
-    this.P = false;
+    this.Va = [];
+    this.Wa = false;
+    this.R = false;
     /** So many calls are sent one by one, because one of them was refused. */
-    this.Y = 0;
-    this.qa = 0;
-    this.Ua = 0;
-    this.pc = [];
+    this._ = 0;
+    this.sa = 0;
+    this.Xa = 0;
+    this.rc = [];
     this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get qc() {
-    return this.P;
+  get sc() {
+    return this.R;
   }
   /** Reports whether any write has no answer yet. */
   get L() {
-    return this.P || this.waiting.length > 0;
+    return this.R || this.waiting.length > 0;
   }
   get m() {
-    return this.Sa.flatMap((f) => f.ra);
+    return this.Va.flatMap((f) => f.ta);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  rc(place) {
+  tc(place) {
     return this.j.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}, traits) {
@@ -1524,67 +1532,67 @@ var Writer = class {
         if (refused) return reject(refused);
         const call = {
           ...traits,
-          X: run,
-          sc: 0,
+          Z: run,
+          uc: 0,
           optimistic,
-          _: false,
+          aa: false,
           r: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.p = setTimeout(() => this.nd(), deadline);
-        if (!this.L) this.Ua = 0;
+        if (deadline < 2 ** 31) call.p = setTimeout(() => this.qd(), deadline);
+        if (!this.L) this.Xa = 0;
         this.waiting.push(call);
-        if (optimistic) this.Db(call);
-        if (!call._) this.$();
+        if (optimistic) this.Eb(call);
+        if (!call.aa) this.ba();
       },
-      (e) => this.Q.n(e)
+      (e) => this.S.n(e)
     );
   }
-  X(tx, call) {
-    for (const { sa: loss } of call.guards ?? []) if (loss) throw loss;
+  Z(tx, call) {
+    for (const { ua: loss } of call.guards ?? []) if (loss) throw loss;
     this.s = tx;
     try {
-      return tx.X(call.X);
+      return tx.Z(call.Z);
     } finally {
       this.s = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  Db(call) {
+  Eb(call) {
     try {
-      this.X(this.j, call);
+      this.Z(this.j, call);
     } catch (e) {
       this.y([call], e);
-      return this.aa();
+      return this.ca();
     }
-    this.Q.x(this.j.I);
+    this.S.x(this.j.I);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
-  aa() {
+  ca() {
     const before2 = this.j;
-    this.j = this.tc([...this.m, ...this.waiting].filter((c) => c.optimistic)).Va;
-    this.Q.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
+    this.j = this.vc([...this.m, ...this.waiting].filter((c) => c.optimistic)).Ya;
+    this.S.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  tc(calls, enough = Infinity, base = this.i) {
+  vc(calls, enough = Infinity, base = this.i) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       const uses = [];
       try {
-        const splits = enough < Infinity && this.Ua < maxSplits;
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.Bb)) {
+        const splits = enough < Infinity && this.Xa < maxSplits;
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.Cb)) {
           const before2 = tx.others.length;
-          results.push(this.X(tx, calls[results.length]));
+          results.push(this.Z(tx, calls[results.length]));
           uses.push([...tx.I, ...tx.others.slice(before2)]);
         }
         calls.length = results.length;
-        if (!splits || !tx.Bb || calls.length < 2) return { Va: tx, results, od: uses };
-        this.Ua++;
+        if (!splits || !tx.Cb || calls.length < 2) return { Ya: tx, results, rd: uses };
+        this.Xa++;
         calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
@@ -1593,27 +1601,27 @@ var Writer = class {
     }
   }
   /** Sends what waits, if nothing is under way. */
-  $() {
-    if (!this.Q.uc() || !this.waiting.length) return;
-    if (this.Ta) return queueMicrotask(() => this.Eb(this.Ta));
-    if (this.P || this.Z) return;
-    this.P = true;
-    queueMicrotask(() => this.Sa.length || this.vc());
+  ba() {
+    if (!this.S.wc() || !this.waiting.length) return;
+    if (this.Wa) return queueMicrotask(() => this.Fb(this.Wa));
+    if (this.R || this.$) return;
+    this.R = true;
+    queueMicrotask(() => this.Va.length || this.xc());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  Eb(on) {
-    this.Ta = on;
-    while (on && this.Q.uc() && this.waiting.length) void this.vc();
-    this.Wa();
-    this.$();
+  Fb(on) {
+    this.Wa = on;
+    while (on && this.S.wc() && this.waiting.length) void this.xc();
+    this.Za();
+    this.ba();
   }
-  async vc() {
-    const { Sa: flights } = this;
-    const base = flights[flights.length - 1]?.Va.md();
-    let calls = this.waiting.slice(0, this.Y > flights.length ? 1 : this.Cb);
+  async xc() {
+    const { Va: flights } = this;
+    const base = flights[flights.length - 1]?.Ya.pd();
+    let calls = this.waiting.slice(0, this._ > flights.length ? 1 : this.Db);
     const guards = calls[0]?.guards;
     const otherAt = calls.findIndex((c) => c.guards !== guards);
     if (otherAt > 0) calls.length = otherAt;
@@ -1622,14 +1630,14 @@ var Writer = class {
     let body;
     let flight;
     for (; ; ) {
-      flight = { ra: calls, ...this.tc(calls, maxOperations, base) };
-      body = flight.Va.Ab();
-      const size = flight.Va.size + (guards?.length ?? 0);
+      flight = { ta: calls, ...this.vc(calls, maxOperations, base) };
+      body = flight.Ya.Bb();
+      const size = flight.Ya.size + (guards?.length ?? 0);
       if (calls.length < 2 || size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
       calls = calls.slice(0, calls.length >> 1);
     }
-    this.P = true;
-    flight.pd = body.then;
+    this.R = true;
+    flight.sd = body.then;
     flights.push(flight);
     const sent = new Set(calls);
     this.waiting = this.waiting.filter((c) => !sent.has(c));
@@ -1641,7 +1649,7 @@ var Writer = class {
         const writesTooMuch = body.then.length > maxConditions;
         if (writesTooMuch || (body.if ?? []).length > maxConditions)
           throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most ${maxConditions} keys`);
-        const answer = await this.Q.send({ do: "txn", ...body });
+        const answer = await this.S.send({ do: "txn", ...body });
         if (answer.applied === false) {
           throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         }
@@ -1649,71 +1657,71 @@ var Writer = class {
     } catch (e) {
       flight.error = e;
     }
-    flight.Fb = true;
-    if (flights.every((f) => f.Fb)) this.qd();
+    flight.Gb = true;
+    if (flights.every((f) => f.Gb)) this.td();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  qd() {
-    const flights = this.Sa.splice(0);
-    if (flights.some((f) => !f.error)) this.Cb = void 0;
-    for (const { ra: calls, results } of flights.filter((f) => !f.error)) {
-      this.qa = 0;
-      this.Y = Math.max(0, this.Y - 1);
+  td() {
+    const flights = this.Va.splice(0);
+    if (flights.some((f) => !f.error)) this.Db = void 0;
+    for (const { ta: calls, results } of flights.filter((f) => !f.error)) {
+      this.sa = 0;
+      this._ = Math.max(0, this._ - 1);
       for (const [i, c] of calls.entries()) this.D(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
     for (const flight of flights.reverse()) {
-      const { ra: calls, error } = flight;
+      const { ta: calls, error } = flight;
       if (error && overtaken) this.y(calls, error);
-      else if (error) this.da(flight, error);
+      else if (error) this.ga(flight, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
-    this.P = false;
-    this.Q.Fb();
-    this.$();
-    this.Wa();
+    this.R = false;
+    this.S.Gb();
+    this.ba();
+    this.Za();
   }
-  da(flight, e) {
-    const open = flight.ra.filter((c) => !c._);
-    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.qa < 3) {
+  ga(flight, e) {
+    const open = flight.ta.filter((c) => !c.aa);
+    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.sa < 3) {
       this.waiting.unshift(...open);
-      this.qa++;
+      this.sa++;
       if (e.code === "conflict") {
-        for (const c of open) if (!c.overwrites) c.sc++;
+        for (const c of open) if (!c.overwrites) c.uc++;
       }
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.qa > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.qa) : 0;
+      const more = this.sa > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.sa) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.Z);
-      this.Z = setTimeout(() => {
-        this.Z = void 0;
-        this.$();
+      clearTimeout(this.$);
+      this.$ = setTimeout(() => {
+        this.$ = void 0;
+        this.ba();
       }, wait + more);
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
-      const bad = condemned(flight, e).filter((c) => !c._);
-      if (bad.length) this.Cb = Math.min(open.length - bad.length, waryCompany) || void 0;
-      else this.Y = open.length;
-      this.Ua = maxSplits;
+      const bad = condemned(flight, e).filter((c) => !c.aa);
+      if (bad.length) this.Db = Math.min(open.length - bad.length, waryCompany) || void 0;
+      else this._ = open.length;
+      this.Xa = maxSplits;
       this.y(bad, e);
     } else {
-      this.Y = Math.max(0, this.Y - 1);
+      this._ = Math.max(0, this._ - 1);
       this.y(open, e);
     }
   }
   D(call, how) {
-    if (call._) return;
-    call._ = true;
+    if (call.aa) return;
+    call.aa = true;
     clearTimeout(call.p);
     how();
   }
   y(calls, e) {
     for (const c of calls) this.D(c, () => c.reject(e));
-    this.waiting = this.waiting.filter((c) => !c._);
-    this.Wa();
+    this.waiting = this.waiting.filter((c) => !c.aa);
+    this.Za();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  nd() {
+  qd() {
     const due = (c) => performance.now() + 5 >= c.r;
     this.y(
       this.m.filter(due),
@@ -1722,38 +1730,38 @@ var Writer = class {
     const waiting = this.waiting.filter(due);
     if (!waiting.length) return;
     this.y(
-      waiting.filter((c) => c.sc > 3),
+      waiting.filter((c) => c.uc > 3),
       new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe")
     );
     this.y(waiting, new ConclaveError("unavailable", "no server has applied the write in time", "safe"));
-    this.aa();
+    this.ca();
   }
   /** Rejects the writes that were not sent. */
   o(e) {
     this.y(this.waiting, e);
-    this.aa();
+    this.ca();
   }
   /** Rejects everything that has no answer, also in the future. */
   end(e) {
     this.B = e;
-    clearTimeout(this.Z);
-    this.Z = void 0;
+    clearTimeout(this.$);
+    this.$ = void 0;
     this.y(this.m, e.code === "session_ended" ? e : mayBeApplied(e));
     this.y(this.waiting, e);
-    this.aa();
+    this.ca();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  rd() {
+  ud() {
     return new Promise((done) => {
-      this.pc.push(done);
-      this.Wa();
+      this.rc.push(done);
+      this.Za();
     });
   }
-  Wa() {
-    if ((this.Ta || !this.P) && !this.waiting.length) this.pc.splice(0).forEach((done) => done());
+  Za() {
+    if ((this.Wa || !this.R) && !this.waiting.length) this.rc.splice(0).forEach((done) => done());
   }
 };
-function condemned({ ra: calls, od: uses, pd: operations }, { code, details }) {
+function condemned({ ta: calls, rd: uses, sd: operations }, { code, details }) {
   const op = operations?.[details.index];
   const isOfOneWrite = code === "limit_exceeded" ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : (
     // The servers may judge a policy's condition without computing the values before it.
@@ -1771,24 +1779,24 @@ var Core = class extends Emitter {
     super();
     this.watch = watch;
     this.absent = absent;
-    this.c = new Replica();
+    this.b = new Replica();
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this.Xa = /* @__PURE__ */ new Map();
+    this._a = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.Ya = 0;
+    this.$a = 0;
     /** What the unanswered writes show. */
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
-    this.ta = /* @__PURE__ */ new Map();
-    this.wc = 0;
+    this.va = /* @__PURE__ */ new Map();
+    this.zc = 0;
     /** Frames that wait for the answer of the transaction under way. */
-    this.ua = [];
-    this.Za = false;
+    this.wa = [];
+    this.ab = false;
     /** Reports whether the last page of the snapshot has arrived. */
     this.J = false;
     this.detail = {};
@@ -1797,94 +1805,94 @@ var Core = class extends Emitter {
         try {
           const sentAt = now();
           const ok = await this.e.request(body);
-          this.k.ka(sentAt);
+          this.k.na(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
-          throw lists ? this.xc(e, "prefix_conditions") : e;
+          throw lists ? this.Ib(e, "prefix_conditions") : e;
         } finally {
           if (!this.J) {
             await new Promise((done) => {
-              const stop = this.b("complete", () => done(stop()));
+              const stop = this.c("complete", () => done(stop()));
             });
           }
         }
       },
-      uc: () => this.e?.status === "connected" && this.J,
+      wc: () => this.e?.status === "connected" && this.J,
       n: (e) => this.n(e),
       x: (places) => this.update(() => {
-        for (const p of places) this.Db(p);
+        for (const p of places) this.Eb(p);
       }),
-      Fb: () => this.update(() => {
-        this.Za = false;
-        this.yc();
-        this.d.aa();
+      Gb: () => this.update(() => {
+        this.ab = false;
+        this.Ac();
+        this.d.ca();
       })
     });
     this.e = new Connection(options, this);
     this.k = new Lease(
       this.e,
       () => this.g("lease"),
-      () => this.c.peers.get(this.self)?.state === "detached"
+      () => this.b.peers.get(this.self)?.state === "detached"
     );
   }
   // The state
   entry(at) {
-    return this.c.entries.get(placeId(at));
+    return this.b.entries.get(placeId(at));
   }
   entriesUnder({ store: store2, key }) {
-    return [...this.c.entries.values()].filter((e) => e.store === store2 && e.key.startsWith(key));
+    return [...this.b.entries.values()].filter((e) => e.store === store2 && e.key.startsWith(key));
   }
   /** The value that the app sees: the servers' state with the unanswered writes. */
   value(place) {
-    return this.j.has(place) ? this.j.get(place) : this.c.entries.get(place)?.value;
+    return this.j.has(place) ? this.j.get(place) : this.b.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  zc(peer) {
-    const self = this.c.peers.get(this.self);
+  Bc(peer) {
+    const self = this.b.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  Db(place) {
-    this.Hb(place);
-    const written = this.d.rc(place);
+  Eb(place) {
+    this.Jb(place);
+    const written = this.d.tc(place);
     if (written) this.j.set(place, written.H());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  Hb(place) {
-    if (!this.ta.has(place)) this.ta.set(place, [this.value(place), this.c.entries.get(place)]);
-    this.Ac(place);
+  Jb(place) {
+    if (!this.va.has(place)) this.va.set(place, [this.value(place), this.b.entries.get(place)]);
+    this.Cc(place);
   }
-  Ac(place) {
+  Cc(place) {
     const store2 = storeOf(place);
-    this.Xa.set(store2, (this.Xa.get(store2) ?? 0) + 1);
+    this._a.set(store2, (this._a.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.wc++;
+    this.zc++;
     try {
       change();
     } finally {
-      if (!--this.wc) this.sd();
+      if (!--this.zc) this.vd();
     }
   }
-  sd() {
+  vd() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
-    for (const [place, [old, entry]] of this.ta) {
+    for (const [place, [old, entry]] of this.va) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       if (value !== fresh) {
         if (this.j.has(place)) this.j.set(place, value);
-        else this.c.entries.get(place).value = value;
+        else this.b.entries.get(place).value = value;
       }
       freeze(value);
       if (value !== old) changed.push(place);
-      else if (entry?.rev !== this.c.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Ac(place);
+      else if (entry?.rev !== this.b.entries.get(place)?.rev) rewritten.add(storeOf(place));
+      this.Cc(place);
     }
-    const touched = [...this.ta.keys()];
-    this.ta.clear();
+    const touched = [...this.va.keys()];
+    this.va.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of changed) this.g(`key ${p}`);
     for (const p of touched) this.g(`entry ${p}`);
@@ -1892,70 +1900,71 @@ var Core = class extends Emitter {
     for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Bc(what) {
+  Dc(what) {
     if (this.e.status !== "connected") return Promise.resolve();
     let stop;
-    const disconnected = new Promise((done) => stop = this.b("status", done));
+    const disconnected = new Promise((done) => stop = this.c("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  xc(e, feature) {
-    return e.code === "bad_request" && !this.features.includes(feature) ? this._a(feature) : e;
+  Ib(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this.bb(feature) : e;
   }
   /** The error for a feature that the node lacks. */
-  _a(feature) {
+  bb(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   n(e) {
-    if (this.ia.has("error")) this.g("error", e);
+    if (this.la.has("error")) this.g("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.J ? this.Gb : void 0;
+    return this.J ? this.Hb : void 0;
   }
-  _c(ok, anew) {
+  ad(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.Ya++;
+    this.yc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.da.messages;
+    this.$a++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.n(this._a("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.n(this.bb("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.n(this._a("lasting, grace and linger"));
+      this.n(this.bb("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.g("locks lost");
     }
     if (!ok.stream_resumed) {
       this.J = false;
-      this.ua.push({ reset: "reconnected" });
+      this.wa.push({ reset: "reconnected" });
     }
-    this.Za = this.d.qc;
-    this.k.ib(this.e.ob, ok.grace_ms);
+    this.ab = this.d.sc;
+    this.k.kb(this.e.qb, ok.grace_ms);
   }
-  qb() {
-    this.k.qb();
+  sb() {
+    this.k.sb();
   }
-  $c(e) {
+  bd(e) {
     this.detail.newSession = true;
     this.k.end();
     this.d.o(e);
     this.J = false;
-    this.ua = [];
-    this.Za = false;
+    this.wa = [];
+    this.ab = false;
   }
   status(status, error) {
     if (status === "closed" || !this.e.resume?.peer) this.k.end(status === "closed");
-    else if (status === "reconnecting") this.k.jb();
+    else if (status === "reconnecting") this.k.lb();
     if (status === "closed") this.d.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.g("status", status, { ...detail, ...error && { error } });
-    this.d.$();
+    this.d.ba();
   }
-  Xc(frame) {
+  Zc(frame) {
     if (frame.tally) return this.g("tally", frame);
     if (frame.peer_count !== void 0) {
       if (frame.peer_count === null && this.peerCount !== null)
@@ -1964,35 +1973,35 @@ var Core = class extends Emitter {
       return this.g("peers");
     }
     for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
-    this.ua.push(frame);
+    this.wa.push(frame);
     if (frame.reset) this.J = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.Gb = frame.rev;
+      this.Hb = frame.rev;
       if (frame.snapshot) this.J = true;
     }
-    this.update(() => this.yc());
+    this.update(() => this.Ac());
     if (frame.snapshot && this.J) {
       this.g("complete");
-      this.d.$();
+      this.d.ba();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  td(frame) {
-    if (!this.d.qc) return false;
-    return this.Za || this.watch.Cc || // somebody else's later write may stand for this client's
+  wd(frame) {
+    if (!this.d.sc) return false;
+    return this.ab || this.watch.Ec || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  yc() {
+  Ac() {
     let frame;
     let below = false;
-    while ((frame = this.ua[0]) && !this.td(frame)) {
-      this.ua.shift();
-      below = this.ub(frame) || below;
+    while ((frame = this.wa[0]) && !this.wd(frame)) {
+      this.wa.shift();
+      below = this.wb(frame) || below;
     }
-    if (below) this.d.aa();
+    if (below) this.d.ca();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  ub(frame) {
+  wb(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -2000,9 +2009,10 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.c.entries.keys(), ...next.entries.keys()]) this.Hb(at);
-      this.c = next;
-      this.Ya++;
+      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Jb(at);
+      this.b = next;
+      next.hd(this.yc);
+      this.$a++;
       this.g("replaced", frame.rev);
       this.g("peers");
       this.g("locks");
@@ -2017,12 +2027,12 @@ var Core = class extends Emitter {
       let before2;
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
-        before2 = this.c.entries.get(at);
-        this.Hb(at);
-        below || (below = !!this.d.rc(at));
+        before2 = this.b.entries.get(at);
+        this.Jb(at);
+        below || (below = !!this.d.tc(at));
       }
-      if (e.type === "peer") this.Ya++;
-      this.c.ub(e);
+      if (e.type === "peer") this.$a++;
+      this.b.wb(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
@@ -2036,7 +2046,7 @@ var Core = class extends Emitter {
     return below;
   }
   message(m) {
-    const peer = m.from.peer && this.c.peers.get(m.from.peer);
+    const peer = m.from.peer && this.b.peers.get(m.from.peer);
     this.g(`message ${m.topic}`, m.data, {
       ...m.from,
       ...peer && { name: peer.name, data: peer.data }
@@ -2053,54 +2063,54 @@ var longest2 = 24 * 60 * 60 * 1e3;
 var Locks = class {
   constructor(core) {
     this.a = core;
-    this.va = /* @__PURE__ */ new Map();
-    this.wa = /* @__PURE__ */ new Map();
-    core.b("locks lost", () => this.Dc(notInRoom));
-    core.b("lease", () => {
+    this.xa = /* @__PURE__ */ new Map();
+    this.ya = /* @__PURE__ */ new Map();
+    core.c("locks lost", () => this.Fc(notInRoom));
+    core.c("lease", () => {
       const { status } = core.e;
-      if (core.k.W) this.Dc(status === "closed" || core.d.B ? notInRoom : unconfirmed);
+      if (core.k.Y) this.Fc(status === "closed" || core.d.B ? notInRoom : unconfirmed);
     });
-    core.b("lock received", (e) => {
-      const held = this.wa.get(placeId(e));
+    core.c("lock received", (e) => {
+      const held = this.ya.get(placeId(e));
       if (e.state !== "acquired" && e.state !== "queue" && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
-    core.b("replaced", (rev) => {
-      for (const [place, held] of this.wa) {
-        if (held.visible && held.fence <= rev && !this.Ec(place, held.fence)) held.lose(gone);
+    core.c("replaced", (rev) => {
+      for (const [place, held] of this.ya) {
+        if (held.visible && held.fence <= rev && !this.Gc(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.c.locks.keys()) this.Ib(place);
+      for (const place of core.b.locks.keys()) this.Kb(place);
     });
-    core.b("locks", (e) => e && this.Ib(placeId(e)));
+    core.c("locks", (e) => e && this.Kb(placeId(e)));
   }
-  Ec(place, fence) {
-    return !!this.a.c.locks.get(place)?.holders.some((h) => h.fence === fence);
+  Gc(place, fence) {
+    return !!this.a.b.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  Dc(why) {
-    for (const h of this.wa.values()) h.lose(why);
+  Fc(why) {
+    for (const h of this.ya.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  Ib(place) {
-    const { c: replica, self } = this.a;
-    const stray = !this.va.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.Fc(place, this.release(place, stray.fence));
+  Kb(place) {
+    const { b: replica, self } = this.a;
+    const stray = !this.xa.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    if (stray) void this.Hc(place, this.release(place, stray.fence));
   }
-  async Fc(place, turn) {
-    this.va.set(place, turn);
+  async Hc(place, turn) {
+    this.xa.set(place, turn);
     await turn;
-    if (this.va.get(place) === turn) this.va.delete(place);
+    if (this.xa.get(place) === turn) this.xa.delete(place);
   }
   release(place, fence) {
     const [store2, key] = place.split("\0");
     return this.a.d.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
   }
   /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
-  async Gc(at, work, { wait = longest2, signal }, lends) {
+  async Ic(at, work, { wait = longest2, signal }, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.va.get(place);
+    const before2 = this.xa.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.Fc(
+    const turnOver = this.Hc(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -2126,13 +2136,13 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.Ib(place));
+      void turnOver.then(() => this.Kb(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.La(at, grant, stop, work, release, lends);
+    return this.Na(at, grant, stop, work, release, lends);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
@@ -2143,8 +2153,8 @@ var Locks = class {
     let unsure = false;
     const waiting = () => unsure = true;
     const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
-    unsure || (unsure = !this.Ec(placeId(at), fence));
-    while (unsure || !lease.dd(sentAt)) {
+    unsure || (unsure = !this.Gc(placeId(at), fence));
+    while (unsure || !lease.fd(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
       try {
@@ -2155,49 +2165,71 @@ var Locks = class {
       }
       unsure = false;
     }
-    lease.ka(sentAt);
+    lease.na(sentAt);
     return { fence, visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async La(at, grant, stop, work, endTurn, lends) {
+  async Na(at, grant, stop, work, endTurn, lends) {
     const { a: core } = this;
     const { fence } = grant;
     const place = placeId(at);
     const guard = { at, fence };
     let released;
     const release = () => {
-      this.wa.delete(place);
+      this.ya.delete(place);
       core.k.o(place);
       return released ?? (released = this.release(place, fence));
     };
     const lose = (why) => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.sa = reason;
+      guard.ua = reason;
       if (!("reason" in stop.signal)) Object.assign(stop.signal, { reason });
       stop.abort(reason);
       void release();
     };
-    this.wa.set(place, { ...grant, lose });
+    this.ya.set(place, { ...grant, lose });
     if (lends) core.fences.set(place, fence);
-    core.k.La(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
-    if (core.k.W) lose(unconfirmed);
+    core.k.Na(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
+    if (core.k.Y) lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       const result = await work({ fence, signal: stop.signal }, guard);
-      if (!lends && core.k.W) lose(unconfirmed);
-      if (!lends && guard.sa) throw guard.sa;
+      if (!lends && core.k.Y) lose(unconfirmed);
+      if (!lends && guard.ua) throw guard.ua;
       return result;
     } catch (e) {
-      throw !lends && guard.sa || e;
+      throw !lends && guard.ua || e;
     } finally {
-      guard.ud = true;
+      guard.xd = true;
       core.fences.delete(place);
-      await core.Bc(release().then(endTurn));
+      await core.Dc(release().then(endTurn));
     }
   }
 };
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
+
+// src/older.ts
+async function loadOlder(core, topic, limit = core.watch.da.messages) {
+  const older = core.b.P.get(topic);
+  if (older) await (older.loading ?? (older.loading = loadPage(core, topic, older, limit)));
+}
+async function loadPage(core, topic, older, limit = 50) {
+  const deleted = older.deleted = /* @__PURE__ */ new Set();
+  const request = { do: "messages", topic, before: older.before, limit: Math.min(limit, 1e3) };
+  const { messages, next } = await ask(core, request).catch((e) => {
+    older.loading = older.deleted = void 0;
+    throw e;
+  });
+  older.loading = older.deleted = void 0;
+  const { b: replica } = core;
+  if (replica.P.get(topic) !== older) return loadOlder(core, topic, limit);
+  const page = messages.map(keptMessage).filter((m) => !deleted.has(m.id));
+  replica.O.set(topic, [...page, ...replica.Oa(topic)]);
+  if (next) older.before = next;
+  else replica.P.delete(topic);
+  core.g(`kept ${topic}`);
+}
 
 // src/options.ts
 function warnOfUnknown(options) {
@@ -2262,28 +2294,28 @@ function watchPage(room, core, self) {
   const joinedAs = { ...self };
   const save = () => {
     const { resume } = connection;
-    const user = core.c.peers.get(core.self)?.user;
+    const user = core.b.peers.get(core.self)?.user;
     if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.B);
   };
   const hide = () => {
-    writer.Eb(true);
+    writer.Fb(true);
     save();
   };
   const back = () => {
-    writer.Eb(false);
+    writer.Fb(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection._b = false;
+    if (e.effectiveDirective === "connect-src") connection.ac = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.ad, { signal });
+  addEventListener("offline", connection.cd, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2301,27 +2333,27 @@ var Presence = class {
     this.values = /* @__PURE__ */ new Map();
     this.K = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
-    this.xa = [];
+    this.za = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.$a = false;
-    core.b(`message ${presenceTopic}`, (data, { peer }) => {
-      if (!peer || !core.c.peers.has(peer)) return;
+    this.cb = false;
+    core.c(`message ${presenceTopic}`, (data, { peer }) => {
+      if (!peer || !core.b.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
       this.x();
     });
-    core.b("peers", () => {
-      for (const peer of this.values.keys()) if (!core.c.peers.has(peer)) this.values.delete(peer);
+    core.c("peers", () => {
+      for (const peer of this.values.keys()) if (!core.b.peers.has(peer)) this.values.delete(peer);
       const { list } = this;
       const shown = this.j();
       if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.x();
     });
-    core.b("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
-    core.b("snapshot", () => this.retry());
-    core.b("event", (e) => {
+    core.c("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
+    core.c("snapshot", () => this.retry());
+    core.c("event", (e) => {
       if (e.type !== "peer") return;
       if (e.peer.peer === core.self) this.retry();
       else if (/^(joined|attached)$/.test(e.state) && !core.features.includes("presence")) {
-        if (core.c.peers.size <= 100) this.send([e.peer.peer]);
+        if (core.b.peers.size <= 100) this.send([e.peer.peer]);
       }
     });
   }
@@ -2330,7 +2362,7 @@ var Presence = class {
     return this.list ?? (this.list = this.j());
   }
   j() {
-    return new Map([...this.values].filter(([peer]) => this.a.zc(this.a.c.peers.get(peer))));
+    return new Map([...this.values].filter(([peer]) => this.a.Bc(this.a.b.peers.get(peer))));
   }
   x() {
     this.list = void 0;
@@ -2343,35 +2375,35 @@ var Presence = class {
     this.send("all");
   }
   retry() {
-    if (this.$a) this.send("all");
+    if (this.cb) this.send("all");
   }
   send(to, pause = this.K + interval - now()) {
     var _a;
     if (this.C === void 0 || this.a.e.status !== "connected") return;
-    this.xa = to === "all" || this.xa === "all" ? "all" : [...this.xa, ...to];
-    this[_a = "p"] ?? (this[_a] = setTimeout(() => this.ca(), Math.max(0, pause)));
+    this.za = to === "all" || this.za === "all" ? "all" : [...this.za, ...to];
+    this[_a = "p"] ?? (this[_a] = setTimeout(() => this.fa(), Math.max(0, pause)));
   }
-  ca() {
-    const { xa: audience, a: core } = this;
+  fa() {
+    const { za: audience, a: core } = this;
     this.stop();
     this.K = now();
     const to = audience === "all" ? void 0 : { peers: audience };
     const body = { do: "send", topic: presenceTopic, data: this.C, to, ephemeral: true };
     core.e.request(body, { once: true }).then(
-      () => this.$a = false,
+      () => this.cb = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
         if (core.e.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.$a) core.n(e);
-        this[_a = "$a"] || (this[_a] = e.code === "forbidden");
+        if (e.code !== "forbidden" || !this.cb) core.n(e);
+        this[_a = "cb"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
   stop() {
     clearTimeout(this.p);
     this.p = void 0;
-    this.xa = [];
+    this.za = [];
   }
 };
 
@@ -2383,15 +2415,15 @@ var Claim = class {
     this.a = core;
     this.at = at;
     this.h = attempt;
-    this.Jb = free;
-    this.Hc = false;
+    this.Lb = free;
+    this.Jc = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.Ic(this.a.entry(this.at));
+      const holder = this.Kc(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
-      const now2 = mine && this.a.k.W ? free : { mine, holder };
-      if (!equal(now2, this.Jb)) this.Jb = now2;
-      return this.Jb;
+      const now2 = mine && this.a.k.Y ? free : { mine, holder };
+      if (!equal(now2, this.Lb)) this.Lb = now2;
+      return this.Lb;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
@@ -2403,31 +2435,31 @@ var Claim = class {
       const taken = await this.A((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.zb(self.peer);
-        const holder = this.Ic(key.entry);
+        const mine = key.Ab(self.peer);
+        const holder = this.Kc(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
         else if (!mine) key.set(key.exists ? key.H() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       });
-      const lost = taken.mine && (this.a.k.W || taken.holder?.peer !== this.a.self);
+      const lost = taken.mine && (this.a.k.Y || taken.holder?.peer !== this.a.self);
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
     this.release = () => this.A((key) => {
-      if (key.zb(this.a.self)) key.delete();
+      if (key.Ab(this.a.self)) key.delete();
     });
     /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
     this.subscribe = (listener) => {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.vd();
+        this.yd();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
       };
-      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic) => this.a.b(topic, tell));
+      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic) => this.a.c(topic, tell));
       queueMicrotask(tell);
       return () => {
         for (const stop of stops.splice(0)) stop();
@@ -2435,10 +2467,10 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.k.La(name, { body: { do: "locks", ...at } });
+      if (core.self && core.entry(at)?.bound_to === core.self) core.k.Na(name, { body: { do: "locks", ...at } });
       else core.k.o(name);
     };
-    core.b(`entry ${placeId(at)}`, follow);
+    core.c(`entry ${placeId(at)}`, follow);
     queueMicrotask(follow);
   }
   get mine() {
@@ -2451,12 +2483,12 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  vd() {
-    if (this.Hc || !this.self) return;
-    this.Hc = true;
+  yd() {
+    if (this.Jc || !this.self) return;
+    this.Jc = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.A((key) => key.zb(holder.peer, this.a.self) && key.set(key.H(), { bind: true }));
+    void this.A((key) => key.Ab(holder.peer, this.a.self) && key.set(key.H(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   A(run) {
@@ -2464,18 +2496,18 @@ var Claim = class {
     return this.a.d.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
   }
   get self() {
-    return this.a.c.peers.get(this.a.self ?? "");
+    return this.a.b.peers.get(this.a.self ?? "");
   }
-  Ic(entry) {
+  Kc(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
-    return this.a.c.peers.get(peer) ?? (author.peer === peer ? author : { peer });
+    return this.a.b.peers.get(peer) ?? (author.peer === peer ? author : { peer });
   }
 };
 
 // src/tally.ts
-function watchTally(core, store2, prefix, listener) {
+function watchTally(core, scope, listener) {
   const { e: connection } = core;
   let id;
   let timer;
@@ -2488,23 +2520,23 @@ function watchTally(core, store2, prefix, listener) {
     clearTimeout(timer);
     if (id || !stops.length || connection.status !== "connected") return;
     const options = { once: true, numbered: (given) => id = given };
-    connection.request({ do: "tally", store: store2, prefix }, options).catch((e) => {
+    connection.request({ ...scope, do: "tally" }, options).catch((e) => {
       id = void 0;
       if (!stops.length || connection.status !== "connected") return;
       if (e.retry !== "never") return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
-      core.n(e);
+      core.n(scope.by === "item" ? core.Ib(e, "app_rules") : e);
       if (isShown && stops.length) show();
     });
   };
   const stops = [
-    core.b("status", (_, { newSession }) => {
+    core.c("status", (_, { newSession }) => {
       id = void 0;
       start();
       if (newSession) show();
     }),
-    core.b("snapshot", start),
+    core.c("snapshot", start),
     // new rights come with a snapshot
-    core.b("tally", (frame) => {
+    core.c("tally", (frame) => {
       const { counts, ...rest } = frame.tally;
       if (frame.for !== id) return;
       show(counts ? freeze({ ...rest, counts: { __proto__: null, ...counts } }) : void 0);
@@ -2526,7 +2558,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.Kb(draft.l);
+    core.watch.Mb(draft.l);
     return draft;
   };
   const under = (prefix) => {
@@ -2535,7 +2567,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.kd(under(prefix));
+    tx.nd(under(prefix));
     return freeze(list(prefix));
   };
   const state = new Proxy(
@@ -2559,7 +2591,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       ownKeys: () => [.../* @__PURE__ */ new Set([...Object.keys(defaults), ...entries("").map((item2) => item2.key)])],
       getOwnPropertyDescriptor: (_, k) => {
         const draft = toRead(k);
-        draft.pa = true;
+        draft.ra = true;
         const field = { get: () => draft.get(), enumerable: true, configurable: true };
         return draft.exists || has(defaults, k) ? field : void 0;
       }
@@ -2590,17 +2622,17 @@ var Store = class _Store {
     this.t = storeName;
     this.defaults = defaults;
     this.guards = guards;
-    this.Lb = /* @__PURE__ */ new Map();
-    this.wd = /* @__PURE__ */ new Map();
+    this.Nb = /* @__PURE__ */ new Map();
+    this.zd = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.Kb(placeOf(this.t, key));
+    return this.a.watch.Mb(placeOf(this.t, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
     const { s: running } = this.a.d;
-    const value = running ? running.nc(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const value = running ? running.pc(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2622,12 +2654,12 @@ var Store = class _Store {
    */
   getState() {
     const { s: running } = this.a.d;
-    const version = this.a.Xa.get(this.t) ?? 0;
+    const version = this.a._a.get(this.t) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.Jc(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.Lc(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2644,10 +2676,10 @@ var Store = class _Store {
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
     if (this.a.d.s) {
-      return this.list(prefix).map((item2) => this.Jc(item2, "value", item2.key));
+      return this.list(prefix).map((item2) => this.Lc(item2, "value", item2.key));
     }
-    const version = this.a.Xa.get(this.t) ?? 0;
-    const old = this.Lb.get(prefix);
+    const version = this.a._a.get(this.t) ?? 0;
+    const old = this.Nb.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2655,31 +2687,31 @@ var Store = class _Store {
       return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.Lb.set(prefix, { version, items: same ? old.items : items });
+    this.Nb.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
     const { a: core, t: store2 } = this;
-    core.watch.Kb({ store: store2, key: `${prefix}*` });
-    const { entries, ic: byAge } = core.c;
+    core.watch.Mb({ store: store2, key: `${prefix}*` });
+    const { entries, kc: byAge } = core.b;
     const { s: running } = core.d;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.mc({ store: store2, key }) : running?.Ra({ store: store2, key });
+      const pending = withOwnWrites ? running?.oc({ store: store2, key }) : running?.Ua({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  Jc(holder, field, key) {
+  Lc(holder, field, key) {
     const { d: writer } = this.a;
     const tx = writer.s;
     const at = { store: this.t, key };
-    const value = tx.Ra(at);
+    const value = tx.Ua(at);
     const get = () => {
-      if (writer.s === tx) tx.nc(at);
+      if (writer.s === tx) tx.pc(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2687,7 +2719,7 @@ var Store = class _Store {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Kc(`key ${place}`, () => listener(this.get(key)));
+    return this.Mc(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2695,8 +2727,8 @@ var Store = class _Store {
    */
   subscribeAll(listener) {
     const stops = [
-      this.Kc(`store ${this.t}`, listener),
-      this.a.b(`metadata ${this.t}`, () => this.Lb.size && listener())
+      this.Mc(`store ${this.t}`, listener),
+      this.a.c(`metadata ${this.t}`, () => this.Nb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -2707,18 +2739,19 @@ var Store = class _Store {
    *
    * @param listener - Gets the first counts and then updates, at most a few per second. It gets `undefined` while the
    * policy hides the counts.
+   * @param options - With `{ by: 'item' }`, keys such as `up/USER/ITEM` are counted by item instead.
    * @returns A function that ends the subscription.
    */
-  onTally(prefix, listener) {
-    return watchTally(this.a, this.t, prefix, listener);
+  onTally(prefix, listener, options) {
+    return watchTally(this.a, { store: this.t, prefix, by: options?.by }, listener);
   }
-  Kc(topic, listener) {
+  Mc(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
       listener();
     };
-    const stop = this.a.b(topic, call);
+    const stop = this.a.c(topic, call);
     queueMicrotask(() => first && call());
     return () => {
       first = false;
@@ -2731,7 +2764,7 @@ var Store = class _Store {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const run = (tx) => options.absent && tx.hd() || tx.set(own, options);
+      const run = (tx) => options.absent && tx.ld() || tx.set(own, options);
       const taken = await this.A(key, run, options, !options.absent);
       if (taken) throw keyExists(key);
     });
@@ -2771,15 +2804,15 @@ var Store = class _Store {
     return this.h(() => {
       const at = placeOf(this.t, key);
       const place = placeId(at);
-      const fence = this.Lc().get(place);
+      const fence = this.Nc().get(place);
       const traits = { guards: this.guards, overwrites: isBlind ? place : void 0 };
       return this.a.d.call((tx) => run(tx.key(at, fence)), options, traits);
     });
   }
   /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
-  Lc() {
+  Nc() {
     const fences = new Map(this.a.fences);
-    for (const { at, fence, sa: loss, ud: hasEnded } of this.guards ?? []) {
+    for (const { at, fence, ua: loss, xd: hasEnded } of this.guards ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -2799,7 +2832,7 @@ var Store = class _Store {
    */
   transact(change, options) {
     return this.h(() => {
-      const fences = this.Lc();
+      const fences = this.Nc();
       const run = (tx) => {
         const list = (prefix) => this.list(prefix, true);
         const [state, more] = txArguments(this.a, tx, this.t, this.defaults ?? {}, fences, list);
@@ -2812,7 +2845,7 @@ var Store = class _Store {
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
     if (this.guards) throw badRequest("the handle of a lock has no claims; use the room");
-    return getOrMake(this.wd, key, () => new Claim(this.a, this.at(key), (make) => this.h(make)));
+    return getOrMake(this.zd, key, () => new Claim(this.a, this.at(key), (make) => this.h(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
@@ -2830,16 +2863,16 @@ var Store = class _Store {
       const storeNamed = (name) => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards);
       return work({ ...lock, store: store2, storeNamed });
     };
-    return this.h(() => locks.Gc(this.Mc(key), run, options, false));
+    return this.h(() => locks.Ic(this.Oc(key), run, options, false));
   }
   /**
    * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
    * those of unrelated code, and writes of other keys do not.
    */
   lock(key, work, options = {}) {
-    return this.h(() => this.locks.Gc(this.Mc(key), (lock) => work(lock), options, true));
+    return this.h(() => this.locks.Ic(this.Oc(key), (lock) => work(lock), options, true));
   }
-  Mc(key) {
+  Oc(key) {
     const at = this.at(key);
     const isHeld = this.guards?.some((g) => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -2847,7 +2880,7 @@ var Store = class _Store {
   }
   /** Who holds the lock of a key, and how many wait. */
   lockOf(key) {
-    return this.a.c.locks.get(placeId(this.at(key)));
+    return this.a.b.locks.get(placeId(this.at(key)));
   }
 };
 function refusePromise(returned) {
@@ -2860,12 +2893,13 @@ function refusePromise(returned) {
 var matches = (patterns, name) => patterns?.some((p) => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
 var Watch = class {
   constructor(options = {}) {
-    this.ab = copy(options, "watch");
-    const { keys, stores, topics, peers, locks, interval: interval2, ...unknown } = this.ab;
+    this.da = copy(options, "watch");
+    const { keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown } = this.da;
     const lists = [keys ?? [], topics ?? [], ...Object.values(stores ?? {})];
     const valid = lists.every(Array.isArray) && (peers ?? "count") === "count" && (locks ?? "own") === "own";
     if (!valid || Object.keys(unknown).length) {
-      throw badRequest("watch: expected { keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval }");
+      const shape = "{ keys: [], stores: {}, topics: [], peers: 'count', locks: 'own', interval, messages }";
+      throw badRequest(`watch: expected ${shape}`);
     }
     if (keys && stores?.default) throw badRequest("watch: use keys or stores.default, not both");
     const patterns = (keys || stores) && { __proto__: null, default: keys ?? ["*"], ...stores };
@@ -2873,33 +2907,34 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.Mb = patterns;
-    this.Cc = !!interval2;
+    this.Ob = patterns;
+    this.Ec = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
       kept: true,
+      kept_last: messages,
       interval_ms: interval2,
       peer_count: peers && true,
       own_locks: locks && true
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  Kb(at) {
-    if (!this.Mb || matches(this.Mb[at.store], at.key)) return at;
+  Mb(at) {
+    if (!this.Ob || matches(this.Ob[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  bb(topic) {
-    if (!matches(this.ab.topics ?? ["*"], topic))
+  db(topic) {
+    if (!matches(this.da.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Nc() {
-    if (this.ab.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  Pc() {
+    if (this.da.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  xd() {
-    this.Nc();
-    this.bb(presenceTopic);
+  Ad() {
+    this.Pc();
+    this.db(presenceTopic);
   }
 };
 
@@ -2938,15 +2973,15 @@ var Room = class extends Store {
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
     this.C = self;
-    this.Qb = copy({ name: options.name, ref, data });
-    this.Ob = new Presence(core);
+    this.Sb = copy({ name: options.name, ref, data });
+    this.Qb = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
-      core.b("complete", () => resolve(this));
-      core.b("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
+      core.c("complete", () => resolve(this));
+      core.c("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.Pb = watchPage(name, core, self);
-    core.b("self differs", () => this.Oc({ name: "", data: null, ...this.Qb }).catch(() => void 0));
+    this.Rb = watchPage(name, core, self);
+    core.c("self differs", () => this.Qc({ name: "", data: null, ...this.Sb }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
@@ -2962,19 +2997,19 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.Gb ?? 0;
+    return this.a.Hb ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.e.Da);
+    return Math.round(now() + this.a.e.Fa);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
-    return this.a.b("status", listener);
+    return this.a.c("status", listener);
   }
   /** Gets the errors of writes that nobody waits for. Without a listener they go to `console.error`. */
   onError(listener) {
-    return this.a.b("error", listener);
+    return this.a.c("error", listener);
   }
   /** Looks at once whether the connection works. Call it when an app on a phone comes to the front. */
   wake() {
@@ -2986,61 +3021,61 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.Pc().peers;
+    return this.Rc().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.Nc();
-    return this.Pc().others;
+    this.a.watch.Pc();
+    return this.Rc().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
-    return this.a.peerCount ?? this.a.c.peers.size;
+    return this.a.peerCount ?? this.a.b.peers.size;
   }
-  Pc() {
-    const { Ya: version, c: replica } = this.a;
-    if (this.Nb?.version !== version) {
+  Rc() {
+    const { $a: version, b: replica } = this.a;
+    if (this.Pb?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.Nb = { version, peers, others: peers.filter((p) => this.a.zc(p)) };
+      this.Pb = { version, peers, others: peers.filter((p) => this.a.Bc(p)) };
     }
-    return this.Nb;
+    return this.Pb;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
-    return this.a.c.peers.get(this.a.self);
+    return this.a.b.peers.get(this.a.self);
   }
   /** Calls the listener when somebody joins, leaves or changes. */
   onPeers(listener) {
-    return this.a.b("peers", listener);
+    return this.a.c("peers", listener);
   }
   /** Calls the listener when a lock is taken, released or waited for. */
   onLocks(listener) {
-    return this.a.b("locks", listener);
+    return this.a.c("locks", listener);
   }
   /** The id of the room's session. An observer has `null` while the room has none. */
   get session() {
-    return this.a.c.session;
+    return this.a.b.session;
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, ic: byAge } = this.a.c;
+    const { entries, kc: byAge } = this.a.b;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
   onEvent(listener) {
-    return this.a.b("event", listener);
+    return this.a.c("event", listener);
   }
   /** Calls the listener when the room gets a whole new copy. The events that lead to it do not come. */
   onSnapshot(listener) {
-    return this.a.b("snapshot", listener);
+    return this.a.c("snapshot", listener);
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.h(() => this.Oc(self));
+    return this.h(() => this.Qc(self));
   }
-  async Oc(self) {
+  async Qc(self) {
     const own = copy(self, "self");
-    Object.assign(this.Qb, own);
+    Object.assign(this.Sb, own);
     await ask(this.a, { ...own, do: "set_self" });
     Object.assign(this.C, own);
   }
@@ -3052,8 +3087,8 @@ var Room = class extends Store {
     return this.h(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
-      const { fa: tokens2 } = this.a.e;
-      if (typeof tokens2.Ca === "string") tokens2.Ca = token;
+      const { ia: tokens2 } = this.a.e;
+      if (typeof tokens2.Ea === "string") tokens2.Ea = token;
       return role;
     });
   }
@@ -3094,68 +3129,81 @@ var Room = class extends Store {
     return this.h(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.e.mb({ ...op, ephemeral });
+      if (ephemeral) this.a.e.ob({ ...op, ephemeral });
       else await this.a.d.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    this.a.watch.bb(topic);
-    return this.a.b(`message ${topic}`, listener);
+    this.a.watch.db(topic);
+    return this.a.c(`message ${topic}`, listener);
   }
   /**
    * Returns the kept messages of a topic, oldest first, including this client's own and those from before it joined.
    * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
    */
   messages(topic) {
-    this.a.watch.bb(topic);
-    return this.a.c.vb(topic);
+    this.a.watch.db(topic);
+    return this.a.b.Oa(topic);
+  }
+  /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
+  hasOlder(topic) {
+    return this.a.b.P.has(topic);
+  }
+  /**
+   * Adds older messages to the start of `messages(topic)`, if there are any. After a long outage, the list has only the
+   * last messages again.
+   *
+   * @param limit - How many to fetch, at most 1,000. Default: `watch.messages`.
+   */
+  loadOlder(topic, limit) {
+    return this.h(() => loadOlder(this.a, topic, limit));
   }
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
     const { a: core } = this;
-    core.watch.bb(topic);
-    const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.b(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.n(core._a("kept_messages"));
+    core.watch.db(topic);
+    const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.c(event, listener));
+    const check = () => core.features.includes("kept_messages") || core.n(core.bb("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
   /**
    * Deletes a kept message for everybody. It succeeds if the message is gone already. It needs the right
-   * `delete_message` for the topic, which hosts have.
+   * `delete_message` for the topic, which hosts have, and others may have for their own messages.
    */
   deleteMessage(topic, id, options) {
     return this.h(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
       await this.a.d.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.xc(e, "kept_messages");
+        throw this.a.Ib(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.Ob.set(value);
+    this.Qb.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.xd();
-    return this.Ob.others;
+    this.a.watch.Ad();
+    return this.Qb.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
-    return this.a.b("presence", listener);
+    return this.a.c("presence", listener);
   }
   /** @internal Stops trying to join. */
   giveUp() {
     const { e: connection } = this.a;
     connection.close(connection.N ?? unreachable(connection.options.servers));
-    this.Pb();
+    this.Rb();
   }
   /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
   async leave() {
     this.a.d.B = roomLeft;
-    await this.a.Bc(this.a.d.rd());
+    await this.a.Dc(this.a.d.ud());
     this.a.k.end(true);
-    this.Pb();
+    this.Rb();
     await this.a.e.leave();
   }
 };

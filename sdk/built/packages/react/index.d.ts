@@ -8,6 +8,7 @@ import type { KeyOf } from '../client/index.js';
 import type { Changer } from '../client/index.js';
 import type { PrefixOf } from '../client/index.js';
 import type { Items } from '../client/index.js';
+import type { TallyOptions } from '../client/index.js';
 import type { Tally } from '../client/index.js';
 import type { QueueOf } from '../client/index.js';
 import type { PeerOf } from '../client/index.js';
@@ -39,34 +40,38 @@ export interface RoomHooks<S extends object> {
     /** Returns the room itself, for everything that has no hook, such as `transact`, `send` and `end`. */
     useRoom: () => Room<S>;
     /** Returns a shared value and its setter, like `useState`. An absent key reads as its default. */
-    useValue: <K extends KeyOf<S>>(key: K) => [S[K], SetValue<S[K]>];
+    useValue: {
+        <K extends KeyOf<S>>(key: K, options: StoreOption): [S[K] | undefined, SetValue<S[K]>];
+        <K extends KeyOf<S>>(key: K): [S[K], SetValue<S[K]>];
+    };
     /**
      * Returns a value that is derived from the state. The component renders only when that value changes. It needs the
      * whole state, so it throws if `watch.keys` selects a part of it.
      */
-    useSelect: <T>(select: (state: Readonly<S>) => T) => T;
+    useSelect: <T>(select: (state: Readonly<S>) => T, options?: StoreOption) => T;
     /** Returns the entries whose keys begin with a prefix, in the order of their creation. */
-    useEntries: <P extends PrefixOf<S>>(prefix: P) => Items<S, P>;
+    useEntries: <P extends PrefixOf<S>>(prefix: P, options?: StoreOption) => Items<S, P>;
     /**
      * Returns the counts by value of the keys that begin with a prefix, such as `{ pizza: 6120, soup: 3880 }`. The
      * servers count, so the keys need not be watched. The result is `undefined` until the first counts arrive, and while
-     * the policy hides them. A refusal goes to the room's `onError`, or to the console.
+     * the policy hides them. A refusal goes to the room's `onError`, or to the console. With `{ by: 'item' }`, keys
+     * such as `up/USER/ITEM` are counted by item instead.
      */
-    useTally: (prefix: PrefixOf<S>) => Tally | undefined;
+    useTally: (prefix: PrefixOf<S>, options?: TallyOptions & StoreOption) => Tally | undefined;
     /** Returns a queue of people, such as raised hands, which is stored under the keys `name/PEER`. */
-    useQueue: <D = true>(name: QueueOf<S>) => Queue<S, D>;
+    useQueue: <D = true>(name: QueueOf<S>, options?: StoreOption) => Queue<S, D>;
     /**
      * Returns something that only one person has at a time, such as a seat. The claim survives unmounting and a reload.
      * It ends with `release`, or when the person leaves the room.
      */
-    useClaim: (key: ClaimOf<S>) => Pick<Claim<S>, 'mine' | 'holder' | 'take' | 'release'>;
+    useClaim: (key: ClaimOf<S>, options?: StoreOption) => Pick<Claim<S>, 'mine' | 'holder' | 'take' | 'release'>;
     /** Returns the lock of a key. It is released when the component unmounts. */
-    useLock: (key: LockOf<S>) => LockState<S>;
+    useLock: (key: LockOf<S>, options?: StoreOption) => LockState<S>;
     /**
      * Returns a text field that one person edits at a time. The field acquires the key's lock when it gets the focus. It
      * releases the lock when it loses the focus or after a minute without input, but only once the text is saved.
      */
-    useEditLock: (key: KeyOf<S>) => EditLock<S>;
+    useEditLock: (key: KeyOf<S>, options?: StoreOption) => EditLock<S>;
     /** Returns this peer, and a function that changes what others see of it. An observer has no peer. */
     useSelf: () => [PeerOf<S> | undefined, Room<S>['setSelf']];
     /** Returns everybody else in the room, in the order in which they joined. */
@@ -119,6 +124,11 @@ export type RoomProviderProps<S extends object> = RoomOptions<S> & {
     ref?: never;
     children?: ReactNode;
 };
+/** The option of the hooks that take a key or a prefix. */
+export interface StoreOption {
+    /** Another store than `default`. The room's type describes its keys too, but `defaults` do not apply to it. */
+    store?: string;
+}
 /**
  * Writes a value, or changes it by a function that gets a draft. Passing `undefined` deletes the key. A function that
  * returns `undefined` keeps its draft; to delete the key, it returns `DELETE`.
@@ -181,6 +191,10 @@ export interface Messages<D = unknown> {
     send: (data: D) => Promise<void>;
     /** Deletes a message for everybody. It needs the `delete_message` permission, which hosts have. */
     remove: (id: string) => Promise<void>;
+    /** The servers may keep older messages, which the provider's `watch.messages` has left out. */
+    hasOlder: boolean;
+    /** Adds the previous page to the start of `messages`. */
+    loadOlder: () => Promise<void>;
 }
 export { DELETE, type RoomType } from '../client/index.js';
 export {  };

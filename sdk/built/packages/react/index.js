@@ -49,9 +49,10 @@ var lockWait = 500;
 var retryDelay = 200;
 var asText = (value) => value && typeof value === "object" ? JSON.stringify(value) : String(value ?? "");
 var Editor = class {
-  constructor(room, key) {
+  constructor(room, key, store = room) {
     this.room = room;
     this.key = key;
+    this.store = store;
     __publicField(this, "state", { phase: "idle" });
     __publicField(this, "listeners", /* @__PURE__ */ new Set());
     /** The person is in the field, so the lock is kept also without a draft. */
@@ -81,7 +82,7 @@ var Editor = class {
     __publicField(this, "dismiss", () => this.set({ rejected: void 0 }));
   }
   type(text) {
-    if (this.state.draft === void 0) this.replaceable = /* @__PURE__ */ new Set([asText(this.room.get(this.key))]);
+    if (this.state.draft === void 0) this.replaceable = /* @__PURE__ */ new Set([asText(this.store.get(this.key))]);
     this.set({ draft: text });
     this.held?.write(text);
     this.focus();
@@ -104,7 +105,7 @@ var Editor = class {
       await connectedOrClosed(this.room);
       if (!this.hasWork) break;
       try {
-        await this.room.lock(this.key, (lock) => this.edit(lock), { wait: lockWait });
+        await this.store.lock(this.key, (lock) => this.edit(lock), { wait: lockWait });
       } catch (e) {
         if (this.isFinal(e)) {
           this.active = false;
@@ -119,7 +120,8 @@ var Editor = class {
     const { room } = this;
     if (room.status === "closed") return true;
     if (code !== "locked" && code !== "lock_timeout") return retry === "never";
-    return room.status === "connected" && !!room.lockOf(this.key)?.holders.some((h) => h.owner !== room.self?.peer);
+    const holders = this.store.lockOf(this.key)?.holders;
+    return room.status === "connected" && !!holders?.some((h) => h.owner !== room.self?.peer);
   }
   /** Runs while the lock is held. The lock is released when the promise resolves. */
   edit(lock) {
@@ -143,7 +145,7 @@ var Editor = class {
       this.set({ phase: "editing" });
       const { draft } = this.state;
       if (draft !== void 0) {
-        const shared = asText(this.room.get(this.key));
+        const shared = asText(this.store.get(this.key));
         if (shared === draft || this.replaceable.has(shared)) held.write(draft);
         else this.reject();
       }
@@ -159,7 +161,7 @@ var Editor = class {
       else if (this.state.draft === text) this.set({ draft: void 0 });
       this.held?.releaseIfDone();
     };
-    const write = this.room.set(this.key, text, { deadline: Infinity }).then(() => settle(), settle);
+    const write = this.store.set(this.key, text, { deadline: Infinity }).then(() => settle(), settle);
     this.lastWrite = write;
   }
 };
@@ -178,6 +180,7 @@ function connectedOrClosed(room) {
 
 // src/watch.ts
 import { useCallback as useCallback2, useEffect, useSyncExternalStore as useSyncExternalStore2 } from "react";
+var storeOf = (room, { store = "default" } = {}) => store === "default" ? room : room.store(store);
 function useWatched(room, subscribe, get, by) {
   const start = useCallback2(subscribe, [room, by]);
   return useSyncExternalStore2(start, get, get);
@@ -202,16 +205,16 @@ function useReason(room, warn) {
 
 // src/lock-hooks.ts
 function createLockHooks(useRoom) {
-  function useClaim(key) {
-    const { subscribe, getState, take, release } = useRoom().claim(key);
+  function useClaim(key, options) {
+    const { subscribe, getState, take, release } = storeOf(useRoom(), options).claim(key);
     return { ...useSyncExternalStore3(subscribe, getState, getState), take, release };
   }
-  function useLock(key) {
-    const room = useRoom();
+  function useLock(key, options) {
+    const room = storeOf(useRoom(), options);
     const [taken, setTaken] = useState();
     const state = taken?.room === room && taken.key === key ? taken.state : "free";
     const current = useRef(void 0);
-    const holder = useHolder(room, key);
+    const holder = useHolder(useRoom(), room, key);
     const release = useCallback3(() => {
       current.current?.release();
       current.current?.controller.abort();
@@ -261,18 +264,19 @@ function createLockHooks(useRoom) {
       release
     };
   }
-  function useEditLock(key) {
+  function useEditLock(key, options) {
     const room = useRoom();
+    const store = storeOf(room, options);
     const shared = useWatched(
-      room,
-      (changed) => room.subscribe(key, changed),
-      () => room.get(key),
+      store,
+      (changed) => store.subscribe(key, changed),
+      () => store.get(key),
       key
     );
-    const editor = useMemo2(() => new Editor(room, key), [room, key]);
+    const editor = useMemo2(() => new Editor(room, key, store), [room, key, store]);
     const { phase, draft, rejected } = useSyncExternalStore3(editor.subscribe, editor.getState, editor.getState);
     useEffect2(() => editor.blur, [editor]);
-    const holder = useHolder(room, key);
+    const holder = useHolder(room, store, key);
     const other = holder?.peer === room.self?.peer ? void 0 : holder;
     return {
       mine: phase === "editing",
@@ -293,11 +297,11 @@ function createLockHooks(useRoom) {
   }
   return { useClaim, useLock, useEditLock };
 }
-function useHolder(room, key) {
+function useHolder(room, store, key) {
   const owner = useWatched(
     room,
     (changed) => room.onLocks(changed),
-    () => room.lockOf(key)?.holders[0]?.owner
+    () => store.lockOf(key)?.holders[0]?.owner
   );
   return usePeers(room).find((p) => p.peer === owner);
 }
@@ -329,7 +333,14 @@ function createMessageHooks(useRoom) {
       [room, topic]
     );
     const remove = useCallback4((id) => room.deleteMessage(topic, id), [room, topic]);
-    return { messages, send, remove };
+    const hasOlder = useWatched(
+      room,
+      (changed) => room.onMessages(topic, changed),
+      () => room.hasOlder(topic),
+      topic
+    );
+    const loadOlder = useCallback4(() => room.loadOlder(topic), [room, topic]);
+    return { messages, send, remove, hasOlder, loadOlder };
   }
   return { useMessage, useMessages };
 }
@@ -833,8 +844,8 @@ var sameItems = (a, b) => a.length === b.length && a.every((item, i) => Object.i
 
 // src/state-hooks.ts
 function createStateHooks(useRoom) {
-  function useValue(key) {
-    const room = useRoom();
+  function useValue(key, options) {
+    const room = storeOf(useRoom(), options);
     const value = useWatched(
       room,
       (changed) => room.subscribe(key, changed),
@@ -850,8 +861,8 @@ function createStateHooks(useRoom) {
     );
     return [value, set];
   }
-  function useSelect(select) {
-    const room = useRoom();
+  function useSelect(select, options) {
+    const room = storeOf(useRoom(), options);
     const last = useRef3(void 0);
     const get = useMemo3(() => {
       let seen;
@@ -870,8 +881,8 @@ function createStateHooks(useRoom) {
     const start = useCallback6((changed) => room.subscribeAll(changed), [room]);
     return useSyncExternalStore6(start, get, get);
   }
-  function useEntries(prefix) {
-    const room = useRoom();
+  function useEntries(prefix, options) {
+    const room = storeOf(useRoom(), options);
     return useWatched(
       room,
       (changed) => room.subscribeAll(changed),
@@ -879,9 +890,10 @@ function createStateHooks(useRoom) {
       prefix
     );
   }
-  function useQueue(name) {
+  function useQueue(name, options) {
     const room = useRoom();
-    const items = useEntries(`${name}/`);
+    const store = storeOf(room, options);
+    const items = useEntries(`${name}/`, options);
     const peers = usePeers(room);
     const self = useWatched(
       room,
@@ -904,11 +916,11 @@ function createStateHooks(useRoom) {
       /** Joins the line. Does nothing if this client stands in it already. */
       join: (data) => {
         const { self: self2 } = room;
-        if (!self2 || room.get(key(self2.peer)) !== void 0) return Promise.resolve();
-        return room.set(key(self2.peer), data ?? true, { absent: true, bind: true });
+        if (!self2 || store.get(key(self2.peer)) !== void 0) return Promise.resolve();
+        return store.set(key(self2.peer), data ?? true, { absent: true, bind: true });
       },
       /** Leaves the line, or takes somebody else out of it. */
-      leave: (peer = room.self?.peer) => peer ? room.delete(key(peer)) : Promise.resolve()
+      leave: (peer = room.self?.peer) => peer ? store.delete(key(peer)) : Promise.resolve()
     };
   }
   return { useValue, useSelect, useEntries, useQueue };
@@ -916,38 +928,39 @@ function createStateHooks(useRoom) {
 
 // src/tally-hooks.ts
 function createTallyHooks(useRoom) {
-  const rooms = /* @__PURE__ */ new WeakMap();
-  function subscribe(room, prefix, changed) {
-    const tallies = rooms.get(room) ?? /* @__PURE__ */ new Map();
-    const shared = tallies.get(prefix) ?? {
-      listeners: /* @__PURE__ */ new Set(),
-      stop: room.onTally(prefix, (tally) => {
-        shared.tally = tally;
-        for (const listener of shared.listeners) listener();
-      })
+  const stores = /* @__PURE__ */ new WeakMap();
+  function subscribe(store, prefix, by, changed) {
+    const name = nameOf(prefix, by);
+    const tallies = stores.get(store) ?? /* @__PURE__ */ new Map();
+    const show = (tally) => {
+      shared.tally = tally;
+      for (const listener of shared.listeners) listener();
     };
-    rooms.set(room, tallies.set(prefix, shared));
+    const shared = tallies.get(name) ?? { listeners: /* @__PURE__ */ new Set(), stop: store.onTally(prefix, show, { by }) };
+    stores.set(store, tallies.set(name, shared));
     shared.listeners.add(changed);
     return () => {
       shared.listeners.delete(changed);
       queueMicrotask(() => {
-        if (shared.listeners.size || tallies.get(prefix) !== shared) return;
-        tallies.delete(prefix);
+        if (shared.listeners.size || tallies.get(name) !== shared) return;
+        tallies.delete(name);
         shared.stop();
       });
     };
   }
-  function useTally(prefix) {
-    const room = useRoom();
+  function useTally(prefix, options = {}) {
+    const store = storeOf(useRoom(), options);
+    const name = nameOf(prefix, options.by);
     return useWatched(
-      room,
-      (changed) => subscribe(room, prefix, changed),
-      () => rooms.get(room)?.get(prefix)?.tally,
-      prefix
+      store,
+      (changed) => subscribe(store, prefix, options.by, changed),
+      () => stores.get(store)?.get(name)?.tally,
+      name
     );
   }
   return { useTally };
 }
+var nameOf = (prefix, by = "value") => `${by} ${prefix}`;
 
 // src/index.tsx
 import { DELETE } from "../client/index.js";

@@ -11,4 +11,4 @@ export type { OpenOptions, RoomInfo, ServerRoom } from './room.js';
 export type { HeldLock, ServerStore } from './store.js';
 export { type Claims, type SigningKey, signToken } from './token.js';
 export type { ServerTx, SetOptions } from './transaction.js';
-export { type Delivery, type SessionState, type VerifyOptions, verifyWebhook, type WebhookEvent, type WebhookUser, } from './webhook.js';
+export { type Delivery, type EndedKey, type SessionState, type VerifyOptions, verifyWebhook, type WebhookEvent, type WebhookUser, } from './webhook.js';

@@ -33,6 +33,12 @@ export interface SessionState<S> extends Session {
     /** The state was larger than the webhook's whole outbox. */
     state_lost?: true;
 }
+/** A value of a watched key that has ended. The state of the event still has it. */
+export interface EndedKey {
+    store: string;
+    key: string;
+    reason: 'expired' | 'deleted' | 'changed' | 'replaced' | 'unbound' | 'session';
+}
 /** A webhook delivery. `type` tells which fields its `data` has. */
 export type WebhookEvent<S = Record<string, any>> = {
     /** The `webhook-id`. A delivery can arrive twice, and both copies have the same id. */
@@ -46,6 +52,11 @@ export type WebhookEvent<S = Record<string, any>> = {
 } | {
     type: 'session.changed' | 'session.empty';
     data: SessionState<S>;
+} | {
+    type: 'key.ended';
+    data: SessionState<S> & {
+        ended?: EndedKey[];
+    };
 } | {
     type: 'session.ended';
     data: SessionState<S> & {

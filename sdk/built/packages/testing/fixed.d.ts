@@ -19,6 +19,8 @@ export interface FixedPeer<S> {
 export interface Fixture<S extends object = Record<string, any>> {
     /** The entries of the default store, in the order of their creation. */
     state?: Partial<S>;
+    /** The entries of other stores, by store. */
+    stores?: Record<string, Record<string, unknown>>;
     /** The person who is looking. Default: the guest `me`. */
     self?: FixedPeer<S>;
     others?: FixedPeer<S>[];

@@ -1,6 +1,6 @@
 import {
   fixedRoom
-} from "./chunk-VOG6KJRP.js";
+} from "./chunk-RPFX5H22.js";
 import "./chunk-V6TY7KAL.js";
 
 // src/react.tsx
