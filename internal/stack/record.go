@@ -21,6 +21,7 @@ type Record struct {
 	failures   []failure
 	watchers   []*watcher
 	policyRevs []uint64 // from which each policy applies; they alternate
+	show       showRecord
 }
 
 // call is a write of a value that no other call has.

@@ -87,6 +87,7 @@ func (w *world) start(t testing.TB, opts Options) {
 	brief, _ := api.BuiltinProfile("standard")
 	brief.Grace = lobbyGrace
 	opts.API.Auth, opts.API.Profile, opts.API.Profiles = verifier, "brief", map[string]api.Profile{"brief": brief}
+	opts.API.WebhookSecret = anyWebhookKey
 	w.Stack = Start(t, opts)
 }
 
@@ -98,6 +99,7 @@ func (w *world) run(s sim.Storm) {
 
 	h := w.newHost()
 	h.prepare()
+	h.startShow()
 	w.working.Go(h.manage)
 	w.working.Go(h.changePolicies)
 	var people []*person
@@ -125,6 +127,7 @@ func (w *world) run(s sim.Storm) {
 	w.working.Wait()
 	w.Mend()
 	w.Net.SetConditions(sim.LAN)
+	h.endShow()
 	h.finish()
 	w.settle(people)
 }

@@ -1,0 +1,20 @@
+package stack
+
+import (
+	"slices"
+	"testing"
+)
+
+// The checker of the show says something only if the fans of a few storms run into every rule.
+func TestShow_FansRunIntoEveryRule(t *testing.T) {
+	missing := []string{"max_keys", "exists", "every", "value", "own", "stores"}
+	notices := 0
+	for seed := uint64(1); len(missing) > 0 || notices == 0; seed++ {
+		if seed > 20 {
+			t.Fatalf("%d notices, and no refusal by %v", notices, missing)
+		}
+		rec := runSeed(t, seed)
+		missing = slices.DeleteFunc(missing, func(why string) bool { return slices.Contains(rec.show.refusals, why) })
+		notices += len(rec.show.notices)
+	}
+}
