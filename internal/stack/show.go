@@ -23,7 +23,8 @@ const (
 
 const showPolicy = `{"profile":"standard", "reserve":"50%", "keep":{"chat":5}, "roles":{"guest":{
 	"join": true,
-	"read": true,
+	"read": "q/*",
+	"tally": {"key":"up/*", "by":"item", "min_users":2},
 	"write": [{"key":"up/$user/*", "max_keys":2, "exists":"q/*"}, {"store":"s*"}],
 	"send": {"topic":"chat", "every":"1s", "value":{"max_length":3}},
 	"delete_message": {"topic":"chat", "own":true}}}}`
@@ -32,6 +33,7 @@ const showPolicy = `{"profile":"standard", "reserve":"50%", "keep":{"chat":5}, "
 type showRecord struct {
 	sends    []call   // that were acknowledged
 	refusals []string // see whyRefused
+	tallies  []client.TallyResult
 	profile  string
 	notices  []string // that wait in the outbox at the end
 }
@@ -58,6 +60,30 @@ func (h *host) startShow() {
 		d := h.newDevice(user, guest)
 		d.rand = h.rng(fmt.Sprint("device ", i))
 		h.working.Go(d.cheer)
+	}
+	h.watching.Go(h.newDevice("screen", guest).followUpvotes)
+}
+
+// followUpvotes records the results of a tally by item, until the show ends.
+func (d *device) followUpvotes() {
+	c, err := client.Dial(d.ctx, d.config())
+	if err != nil {
+		return // Dial tries only for a few seconds
+	}
+	defer c.Close()
+	var t *client.Tally
+	room, err := c.Join(d.ctx, show, client.JoinOptions{})
+	if err == nil {
+		t, err = room.TallyItems(d.ctx, "up/")
+	}
+	for err == nil {
+		var result client.TallyResult
+		if result, err = t.Next(d.ctx); err == nil && result.Total > 0 {
+			add(d.rec, &d.rec.show.tallies, result)
+		}
+	}
+	if whyRefused(err) != "" {
+		d.failed(show, "tally", err)
 	}
 }
 

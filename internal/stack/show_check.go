@@ -8,16 +8,21 @@ import (
 	"strings"
 	"time"
 
+	"conclave/client"
 	"conclave/cluster/sim"
 	"conclave/fsm"
 )
 
 // checkShow: no fault lets a fan break a rule of the show's policy, and each poll has ended with one notice.
 func (r *Record) checkShow(log *sim.Log) (wrong []error) {
-	s := &showState{entries: map[string]uint64{}, stores: map[string]bool{}, authors: map[fsm.MessageID]string{}}
+	s := &showState{
+		entries: map[string]uint64{}, stores: map[string]bool{}, authors: map[fsm.MessageID]string{},
+		putters: map[string]bool{},
+	}
 	for _, f := range log.Frames {
 		if f.Room == show {
 			s.apply(f.Frame)
+			s.checkTallies(f.Rev, r.show.tallies)
 		}
 	}
 	if r.show.profile != "standard" || !slices.Equal(r.show.notices, s.notices) {
@@ -42,6 +47,7 @@ type showState struct {
 	entries map[string]uint64 // the revision of each key in the default store
 	stores  map[string]bool   // those of the fans, which are never emptied
 	authors map[fsm.MessageID]string
+	putters map[string]bool // the users who have upvoted since the last result of a tally
 	notices []string
 	wrong   []error
 }
@@ -68,6 +74,7 @@ func (s *showState) apply(f *fsm.Frame) {
 			if e.Reason == "deleted" && s.authors[e.ID] != e.By.User {
 				s.complain("%s has deleted a message of %s at rev %d", e.By.User, s.authors[e.ID], f.Rev)
 			}
+		case e.Type == fsm.EventPeer:
 		case e.Store != fsm.DefaultStore:
 			if s.stores[e.Store] = true; e.By.Role == guest && e.Entry.Version == 1 && len(s.stores) > showStores {
 				s.complain("a fan has made store number %d at rev %d", len(s.stores), f.Rev)
@@ -93,10 +100,29 @@ func (s *showState) checkUpvote(e *fsm.Event, before map[string]uint64) {
 	if !ok {
 		return
 	}
+	s.putters[e.By.User] = true
 	upvotes := slices.DeleteFunc(slices.Collect(maps.Keys(s.entries)), func(key string) bool {
 		return !strings.HasPrefix(key, prefix)
 	})
 	if before["q/"+question] == 0 || len(upvotes) > showUpvotes {
 		s.complain("%s was put at rev %d, which makes %v, after %v", e.Key, e.Rev, upvotes, before)
+	}
+}
+
+// checkTallies: a result of this revision is exact, and two users have upvoted since the last one.
+func (s *showState) checkTallies(rev uint64, results []client.TallyResult) {
+	counts, putters := map[string]int{}, len(s.putters)
+	for key := range s.entries {
+		if parts := strings.Split(key, "/"); parts[0] == "up" {
+			counts[parts[2]]++
+		}
+	}
+	for _, result := range results {
+		if result.Rev != rev {
+			continue
+		}
+		if clear(s.putters); !maps.Equal(result.Counts, counts) || putters < 2 {
+			s.complain("the tally is %+v after upvotes of %d users, want %v", result, putters, counts)
+		}
 	}
 }

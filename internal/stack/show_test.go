@@ -8,13 +8,13 @@ import (
 // The checker of the show says something only if the fans of a few storms run into every rule.
 func TestShow_FansRunIntoEveryRule(t *testing.T) {
 	missing := []string{"max_keys", "exists", "every", "value", "own", "stores"}
-	notices := 0
-	for seed := uint64(1); len(missing) > 0 || notices == 0; seed++ {
+	notices, tallies := 0, 0
+	for seed := uint64(1); len(missing) > 0 || notices == 0 || tallies == 0; seed++ {
 		if seed > 20 {
-			t.Fatalf("%d notices, and no refusal by %v", notices, missing)
+			t.Fatalf("%d notices, %d tallies, and no refusal by %v", notices, tallies, missing)
 		}
 		rec := runSeed(t, seed)
 		missing = slices.DeleteFunc(missing, func(why string) bool { return slices.Contains(rec.show.refusals, why) })
-		notices += len(rec.show.notices)
+		notices, tallies = notices+len(rec.show.notices), tallies+len(rec.show.tallies)
 	}
 }
