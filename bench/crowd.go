@@ -38,7 +38,7 @@ func benchCrowd(ctx context.Context, args []string) (err error) {
 	systems := f.String("systems", "conclave", "comma-separated `systems`: conclave, nats, etcd")
 	sizes := f.String("people", "1000", "comma-separated `numbers` of people; a system stops at the first that fails")
 	f.StringVar(&b.binary, "conclave", "", "`path` of the binary; empty: build it")
-	f.StringVar(&b.crowd.Load, "load", "tally", "for Conclave: tally, object or lock")
+	f.StringVar(&b.crowd.Load, "load", "tally", "for Conclave: tally, object, lock or qa")
 	f.BoolVar(&b.crowd.Plain, "plain", false, "for Conclave: watch everything, with whole values")
 	f.DurationVar(&b.crowd.Over, "over", 10*time.Second, "time over which the votes are spread")
 	f.BoolVar(&b.crowd.QuietRoom, "quiet-room", false, "also time writes that have nothing to do with the poll")
@@ -160,6 +160,9 @@ func (b *crowdBench) conclave() (s *system, play playPoll, err error) {
 	operator, err := sign("operator", "operator")
 	if err == nil {
 		err = os.WriteFile(backend, []byte(operator), 0o600)
+	}
+	if err == nil && b.crowd.Load == "qa" {
+		err = b.prepareQA(keys, sign)
 	}
 	shape := conclaveShape{voters: nodes, flags: []string{"--auth", "jwt", "--keys", keys}}
 	shape.token = func(context.Context) (string, error) { return operator, nil }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -30,6 +31,8 @@ type Crowd struct {
 	QuietCommand []string
 	// Token returns the token of a person. If it is nil, all have that of the caller.
 	Token func(person int) (string, error)
+	// HostToken has the role host, and WebhookKey is in the nodes' keys file. The load "qa" needs them, and Token.
+	HostToken, WebhookKey string
 }
 
 // crowdRun is a Crowd in its room.
@@ -40,11 +43,16 @@ type crowdRun struct {
 	host    *client.Room
 	clients []*client.Client // one for each person, so that its bytes can be counted
 	result  map[string]int
+
+	operator *client.HTTP
+	judge    func(context.Context, *PollReport) error // more checks after the result; may be nil
+	undo     []func(context.Context) error            // of what the load has set up, in that order
 }
 
 // crowdLoads prepare the room for each load, and set the functions of the Poll.
 var crowdLoads = map[string]func(*crowdRun, context.Context) error{
 	"tally": (*crowdRun).pollWithTally, "object": (*crowdRun).pollInOneObject, "lock": (*crowdRun).sharedLock,
+	"qa": (*crowdRun).publicQA,
 }
 
 // newBenchCrowd makes `bench crowd`.
@@ -107,7 +115,7 @@ func (c *Crowd) check() error {
 	switch {
 	case c.People < 1 || c.People > maxBenchConnections:
 		return cli.Usagef("--people is %d, want 1 to %d", c.People, maxBenchConnections)
-	case crowdLoads[c.Load] == nil:
+	case crowdLoads[c.Load] == nil, c.Load == "qa" && c.Token == nil: // the command has no tokens for people
 		return cli.Usagef("--load is %q, want tally, object or lock", c.Load)
 	case c.Over < 0 || c.Over > maxBenchTime:
 		return cli.Usagef("--over is %v, want 0 to %v", c.Over, maxBenchTime)
@@ -131,9 +139,10 @@ func (b *bench) crowd(ctx context.Context, c *Crowd) (_ *PollReport, err error) 
 		return nil, err
 	}
 	r := &crowdRun{Crowd: c, room: rooms.names[0], clients: make([]*client.Client, c.People), result: Result(c.People)}
+	r.operator = rooms.http
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() {
-		err = errors.Join(err, rooms.close()) // first, so that the people need not leave one by one
+		err = errors.Join(err, r.undoAll(), rooms.close()) // first, so that the people need not leave one by one
 		cancel()
 		r.closeClients()
 	}()
@@ -165,7 +174,21 @@ func (b *bench) crowd(ctx context.Context, c *Crowd) (_ *PollReport, err error) 
 	if err := crowdLoads[c.Load](r, ctx); err != nil {
 		return nil, fmt.Errorf("prepare the room: %w", err)
 	}
-	return c.Poll.Run(ctx)
+	report, err := c.Poll.Run(ctx)
+	if err == nil && r.judge != nil {
+		err = r.judge(ctx, report)
+	}
+	return report, err
+}
+
+// undoAll works also after Ctrl-C.
+func (r *crowdRun) undoAll() (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), r.Patience)
+	defer cancel()
+	for _, undo := range slices.Backward(r.undo) {
+		err = errors.Join(err, undo(ctx))
+	}
+	return err
 }
 
 // dial makes the client of a person.

@@ -148,6 +148,7 @@ func (p *Poll) play(ctx context.Context, people []*Person, waiting *sync.WaitGro
 		report.ResultSeconds = max(report.ResultSeconds, people[i].doneAt.Sub(lastVote).Seconds())
 		report.JoinBytes, report.VoteBytes = report.JoinBytes+joining[i], report.VoteBytes+voting
 		report.MostBytes = max(report.MostBytes, joining[i]+voting)
+		report.mostVoteBytes = max(report.mostVoteBytes, voting)
 	}
 	report.JoinBytes, report.VoteBytes = report.JoinBytes/int64(p.People), report.VoteBytes/int64(p.People)
 	return nil

@@ -26,6 +26,7 @@ type PollReport struct {
 	JoinBytes     int64   `json:"join_bytes"`     // on average, while all join
 	VoteBytes     int64   `json:"vote_bytes"`     // on average, from the first vote to the result
 	MostBytes     int64   `json:"most_bytes"`     // of the person who received the most, in both phases
+	mostVoteBytes int64   // likewise, from the first vote to the result
 
 	QuietP99BeforeMs  float64 `json:"quiet_p99_before_ms,omitempty"`
 	QuietP99JoiningMs float64 `json:"quiet_p99_joining_ms,omitempty"`
