@@ -73,8 +73,9 @@ var loadShapes = map[string]func(*generatedLoad){
 	},
 }
 
-// Every verb and every field of hello is used at its limit, in every shape. The live heap must stay within the bound of
-// G12, and the node's CPU time within three times what it has charged. LOADS=all runs them all, as `make faults` does.
+// Every verb, field of hello and word of an app's rules is used at its limit, in every shape. The live heap must stay
+// within the bound of G12, and the node's CPU time within three times what it has charged. LOADS=all runs them all, as
+// `make faults` does.
 func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 	if raceEnabled || runtime.GOOS != "linux" {
 		t.Skip("it needs the CPU time of a node without the race detector, from Linux")
@@ -86,6 +87,9 @@ func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 		}
 		for _, field := range slices.Sorted(maps.Keys(helloLoads)) {
 			names = append(names, "hello "+field+", "+shape)
+		}
+		for _, word := range slices.Sorted(maps.Keys(policyLoads)) {
+			names = append(names, "policy "+word+", "+shape)
 		}
 	}
 	if os.Getenv("LOADS") != "all" {
@@ -102,6 +106,10 @@ func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 			if field, ok := strings.CutPrefix(entry, "hello "); ok {
 				l.entry = helloLoads[field]
 			}
+			if word, ok := strings.CutPrefix(entry, "policy "); ok {
+				l.policy = new(policyLoads[word])
+				l.verb, l.entry = l.policy.verb, l.policy.loadEntry
+			}
 			l.run(loadShapes[shape])
 		})
 	}
@@ -115,14 +123,23 @@ type generatedLoad struct {
 	padding  int               // spaces in each request
 	sessions map[string]string // by room
 	sockets  int
+
+	policy *policyLoad // if it is set, each hostile socket has the token of another guest
+	keys   string
 }
 
 func (l *generatedLoad) run(shape func(*generatedLoad)) {
-	c := startCluster(l.t, 1, "--request-memory", fmt.Sprint(generatedRequestMemory>>20), "--address-share", "100")
-	if _, stderr, code := c.conclave(c.urls(0), "cluster", "limits", "--bytes", fmt.Sprint(generatedStateBytes)); code != 0 {
-		l.t.Fatal(stderr)
+	c := prepareCluster(l.t, 1)
+	flags := []string{"--request-memory", fmt.Sprint(generatedRequestMemory >> 20), "--address-share", "100"}
+	if l.node = c.nodes[0]; l.policy != nil {
+		flags = append(flags, l.tokenFlags()...)
+		l.node.token = l.operatorToken()
 	}
-	l.node = c.nodes[0]
+	c.found(flags...)
+	l.ask(http.MethodPut, "/v1/cluster/limits", fmt.Sprintf(`{"bytes":%d}`, generatedStateBytes))
+	if l.policy != nil {
+		l.setPolicy(l.policy)
+	}
 	l.furnish("r")
 	usedBefore, chargedBefore := l.cpu()
 	shape(l)
@@ -170,6 +187,7 @@ func (l *generatedLoad) ask(method, path, body string) string {
 	if err != nil {
 		l.t.Fatal(err)
 	}
+	r.Header = l.as("test", "operator")
 	r.Header.Set("Content-Type", "application/json")
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
@@ -189,7 +207,7 @@ var sessionField = regexp.MustCompile(`"session":"([^"]+)"`)
 func (l *generatedLoad) writer(room string) func(request string) {
 	opened := l.ask(http.MethodPut, "/v1/rooms/"+room, `{"idle_timeout_ms":3600000,"keep":{"chat":500}}`)
 	l.sessions[room] = sessionField.FindStringSubmatch(opened)[1]
-	s := l.dial(room, false)
+	s := l.dial(room, "operator", false)
 	s.send(`"do":"hello","v":1,"observe":true`)
 	s.response()
 	return func(request string) {
@@ -214,7 +232,7 @@ func (l *generatedLoad) furnish(room string) {
 	for range 5 {
 		write(`"do":"txn","then":[` + joined(100, always(`{"do":"send","topic":"chat","data":1}`)) + `]`)
 	}
-	holder := l.dial(room, false)
+	holder := l.dial(room, "operator", false)
 	holder.send(`"do":"hello","v":1`)
 	for i := range 100 {
 		holder.send(fmt.Sprintf(`"do":"acquire","key":"l%d"`, i))
@@ -242,7 +260,7 @@ func (l *generatedLoad) request(i int) string {
 func (l *generatedLoad) crowd(room string, sockets, requests int, stalled bool) {
 	var all []*generatedSocket
 	for i := range sockets {
-		s := l.dial(room, stalled)
+		s := l.dial(room, "guest", stalled)
 		fields := strings.NewReplacer("SESSION", l.sessions[room], "INTERVAL", fmt.Sprint(10+i)).Replace(l.entry.hello)
 		s.send(fmt.Sprintf(`"do":"hello","v":1,"client":"%0128d",%s`, l.sockets, cmp.Or(fields, `"agent":"load"`)))
 		if response := s.response(); !strings.Contains(response, `"ok":`) {
@@ -283,7 +301,7 @@ type generatedSocket struct {
 	timeout time.Duration // of a write
 }
 
-func (l *generatedLoad) dial(room string, stalled bool) *generatedSocket {
+func (l *generatedLoad) dial(room, role string, stalled bool) *generatedSocket {
 	s := &generatedSocket{timeout: patience}
 	dialer := websocket.Dialer{NetDialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dialNode(ctx, network, addr)
@@ -292,7 +310,8 @@ func (l *generatedLoad) dial(room string, stalled bool) *generatedSocket {
 		}
 		return conn, err
 	}}
-	conn, response, err := dialer.DialContext(l.t.Context(), "ws://"+l.node.http+"/v1/rooms/"+room+"/socket", nil)
+	conn, response, err := dialer.DialContext(l.t.Context(), "ws://"+l.node.http+"/v1/rooms/"+room+"/socket",
+		l.as(fmt.Sprint("user", l.sockets), role))
 	if err != nil {
 		l.t.Fatal(err)
 	}

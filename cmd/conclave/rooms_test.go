@@ -108,7 +108,15 @@ func (n *testNode) gauge(name string) float64 {
 	once := http.Client{Transport: &http.Transport{
 		DialContext: dialNode, DisableKeepAlives: true, TLSClientConfig: n.trusted(),
 	}}
-	resp, err := once.Get(n.url() + "/metrics")
+	req, err := http.NewRequestWithContext(context.Background(), http.MethodGet, n.url()+"/metrics", nil)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	if n.token != nil {
+		text, _ := n.token(req.Context()) // without one, the response lacks the gauge
+		req.Header.Set("Authorization", "Bearer "+text)
+	}
+	resp, err := once.Do(req)
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -1,0 +1,117 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"conclave/access/token"
+	"conclave/client"
+)
+
+// policyLoad is a word of an app's rules at its limit, with the request that makes the most work of it.
+type policyLoad struct {
+	top, guest string // fields of the policy, and of its role guest
+	watch      string // the keys of a webhook for key.ended
+	verb       string
+	loadEntry
+}
+
+// mostLines are as many lines as a role has room for beside join and read.
+func mostLines(line func(i int) string) string { return "[" + joined(62, line) + "]" }
+
+// widePrefixes are lines whose prefixes all match the keys of thousandKeys.
+func widePrefixes(more func(i int) string) string {
+	return mostLines(func(i int) string {
+		return fmt.Sprintf(`{"store":"wide","key":"%s*",%s}`, strings.Repeat("v", i%32), more(i))
+	})
+}
+
+// newKeys is a transaction that creates as many keys as it can, one by one, under the prefix of thousandKeys.
+func newKeys(round int) string {
+	return `"then":[` + joined(128, func(i int) string {
+		return fmt.Sprintf(`{"do":"put","store":"wide","key":"%s/%d.%d","value":1}`, strings.Repeat("v", 32), round, i)
+	}) + `]`
+}
+
+func itemTally(i int) string {
+	return fmt.Sprintf(`"store":"s0","by":"item","prefix":"%s"`, strings.Repeat("v", i%2))
+}
+
+var policyLoads = map[string]policyLoad{
+	"profile": {top: `"profile":"large",`, guest: `"write":true`, verb: "merge", loadEntry: verbLoads["merge"]},
+	"reserve": {top: `"reserve":"50%",`, guest: `"write":true`, verb: "merge", loadEntry: verbLoads["merge"]},
+	"exists": {
+		guest: `"create":` + widePrefixes(func(i int) string { return fmt.Sprintf(`"exists":"%0200d*"`, i) }),
+		verb:  "merge", loadEntry: verbLoads["merge"],
+	},
+	"max_keys": {
+		guest: `"write":` + widePrefixes(func(i int) string { return fmt.Sprintf(`"max_keys":%d`, 990-i) }),
+		verb:  "txn", loadEntry: loadEntry{request: newKeys},
+	},
+	"value": {
+		guest: `"send":` + mostLines(func(i int) string { return fmt.Sprintf(`{"value":{"max_length":%d}}`, 4000+i) }),
+		verb:  "send", loadEntry: verbLoads["send"],
+	},
+	"every": {
+		guest: `"send":` + mostLines(func(i int) string { return fmt.Sprintf(`{"topic":"t%d","every":"3600s"}`, i) }),
+		verb:  "txn", loadEntry: loadEntry{request: always(`"then":[` + joined(62, func(i int) string {
+			return fmt.Sprintf(`{"do":"send","topic":"t%d","data":1}`, i)
+		}) + `]`)},
+	},
+	"own": {
+		guest: `"delete_message":` + mostLines(always(`{"own":true}`)),
+		verb:  "delete_message", loadEntry: verbLoads["delete_message"],
+	},
+	"min_users": {
+		guest: `"tally":` + mostLines(func(i int) string {
+			return fmt.Sprintf(`{"store":"s0","key":"%s*","by":"item","min_users":%d}`, strings.Repeat("v", i%2), 2+i)
+		}),
+		verb: "tally", loadEntry: loadEntry{request: itemTally},
+	},
+	"watch": {
+		watch: joined(16, func(i int) string { return `"` + strings.Repeat("v", 16-i) + `*"` }), guest: `"write":true`,
+		verb: "merge", loadEntry: verbLoads["merge"],
+	},
+}
+
+// tokenFlags writes a keys file, and returns the flags of a node that uses it.
+func (l *generatedLoad) tokenFlags() []string {
+	l.keys = testKeys(l.t)
+	saveFile(l.t, l.keys, strings.TrimSuffix(readFile(l.t, l.keys), "]")+", {id: results, secret_file: results}]")
+	err := os.WriteFile(filepath.Join(filepath.Dir(l.keys), "results"), []byte(token.WebhookPrefix+strings.Repeat("A", 32)), 0o600)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return []string{"--auth", "jwt", "--keys", l.keys}
+}
+
+// as returns the headers of a user's requests, none if the node wants no tokens.
+func (l *generatedLoad) as(user, role string) http.Header {
+	if l.keys == "" {
+		return http.Header{}
+	}
+	return http.Header{"Authorization": {"Bearer " + signed(l.t, l.keys, user, role, time.Hour)}}
+}
+
+func (l *generatedLoad) operatorToken() client.TokenSource {
+	return client.StaticToken(signed(l.t, l.keys, "test", "operator", time.Hour))
+}
+
+// setPolicy sets the policy, and a webhook whose receiver is down.
+func (l *generatedLoad) setPolicy(p *policyLoad) {
+	l.ask(http.MethodPut, "/v1/policy?rooms=*", `{`+p.top+`"roles":{"guest":{"join":true,"read":"list",`+p.guest+`}}}`)
+	if p.watch == "" {
+		return
+	}
+	down := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	l.t.Cleanup(down.Close)
+	l.ask(http.MethodPut, "/v1/webhooks/results",
+		fmt.Sprintf(`{"url":%q,"key":"results","events":["key.ended"],"watch":[%s]}`, down.URL, p.watch))
+}
