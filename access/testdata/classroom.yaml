@@ -1,8 +1,9 @@
 # A classroom. Only the student who has the pen may change the board.
+reserve: 10%   # students cannot fill the room; needs 0.5.0
 roles:
   teacher: {all: true}
   student:
     join: true
     read: [lesson/*, board, answer/$user/*, group/$group/*]
-    write: [answer/$user/*, group/$group/*]
+    write: [{key: answer/$user/*, max_keys: 20}, {key: group/$group/*, max_keys: 50}]
     change: {key: board, while: {pen: $user}}
