@@ -53,6 +53,8 @@ func main() {
 		err = benchEphemeral(ctx, os.Args[2:])
 	case "crowd":
 		err = benchCrowd(ctx, os.Args[2:])
+	case "hold":
+		err = holdPackets(ctx, os.Args[2:], os.Stdout)
 	default:
 		err = bench(ctx)
 	}
@@ -101,14 +103,24 @@ func bench(ctx context.Context) error {
 		return res.publish(*page, *plot)
 	}
 
-	work, err := os.MkdirTemp("", "conclave-bench-")
+	var err error
+	work, isolated := os.LookupEnv(workVariable)
+	if isolated {
+		err = command(ctx, "ip link set lo up")
+	} else {
+		work, err = os.MkdirTemp("", "conclave-bench-")
+		defer os.RemoveAll(work)
+	}
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(work)
 	systems, err := build(work, strings.Split(*against, ","), strings.Fields(*flags))
 	if err != nil {
 		return err
+	}
+	far := func(w workload) bool { return w.roundTrip > 0 && wanted(w.name, *only) }
+	if !isolated && slices.ContainsFunc(workloads(), far) {
+		return inNamespace(ctx, work)
 	}
 	for _, s := range systems {
 		res.Versions[s.name] = s.version
@@ -146,6 +158,13 @@ func (r *results) measure(
 			// The time limit ends a run that hangs.
 			err := clusters[s].use(ctx, 3*time.Minute+p.warmUp+p.measure,
 				func(ctx context.Context, r *running) (err error) {
+					if w.roundTrip > 0 {
+						undo, err := separate(ctx, r.peerPorts, w.roundTrip)
+						if err != nil {
+							return err
+						}
+						defer undo()
+					}
 					f, err = w.run(ctx, r, p)
 					return err
 				})
@@ -245,6 +264,9 @@ func (f figures) String() string {
 	s := fmt.Sprintf("p50 %.2f ms, p99 %.2f ms, max %.1f ms", f.P50, f.P99, f.Max)
 	if f.Rate > 0 {
 		s = fmt.Sprintf("%.0f/s, %s", f.Rate, s)
+	}
+	if f.SlowestNode > 0 {
+		s += fmt.Sprintf(", p50 of the slowest node %.2f ms", f.SlowestNode)
 	}
 	if f.CPU > 0 {
 		s += fmt.Sprintf(", CPU %.1f µs", f.CPU)

@@ -42,7 +42,7 @@ func (s *system) start(ctx context.Context, dir string) (*running, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.share = sharedConns
+	r.share, r.peerPorts = sharedConns, ports[s.nodes:]
 	if err := startAll(r.procs); err != nil {
 		r.close()
 		return nil, err
@@ -67,6 +67,8 @@ type running struct {
 	leader  func(ctx context.Context) (int, error)
 	close   func()   // closes what the clients share
 	servers []string // the nodes' URLs
+
+	peerPorts []int // where the nodes listen for each other
 }
 
 // session is one client. Methods that a system does not have return errUnsupported.
@@ -128,6 +130,9 @@ func (p *process) kill() {
 	_ = p.cmd.Process.Kill()
 	<-p.done
 }
+
+// freeze lets the process fall silent, as a machine does that loses power: its connections stay open.
+func (p *process) freeze() { _ = p.cmd.Process.Signal(syscall.SIGSTOP) }
 
 // stop asks the process to end, and kills it if it does not.
 func (p *process) stop() {

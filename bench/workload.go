@@ -29,6 +29,8 @@ type figures struct {
 	Gaps    int     `json:"gaps,omitempty"`
 	Count   int     `json:"count,omitempty"`
 	Seconds float64 `json:"seconds,omitempty"`
+
+	SlowestNode float64 `json:"slowest_node_p50_ms,omitempty"` // the highest of the nodes' medians
 }
 
 func (f figures) cpu() float64     { return f.CPU }
@@ -45,6 +47,8 @@ type workload struct {
 	detail string
 	better judged
 	run    func(ctx context.Context, r *running, p timing) (figures, error)
+
+	roundTrip time.Duration // between the nodes
 }
 
 // judged is the figure that the ratio between two systems compares.
@@ -55,44 +59,44 @@ const (
 	byP50                // less is better
 	byP99
 	byMax
+	bySlowestNode
 )
 
 func (j judged) value(f figures) float64 {
-	return map[judged]float64{byRate: f.Rate, byP50: f.P50, byP99: f.P99, byMax: f.Max}[j]
+	return map[judged]float64{
+		byRate: f.Rate, byP50: f.P50, byP99: f.P99, byMax: f.Max, bySlowestNode: f.SlowestNode,
+	}[j]
 }
 
 func (j judged) unit() string {
-	return map[judged]string{byRate: "per second", byP50: "p50, ms", byP99: "p99, ms", byMax: "longest, ms"}[j]
+	return map[judged]string{
+		byRate: "per second", byP50: "p50, ms", byP99: "p99, ms", byMax: "longest, ms",
+		bySlowestNode: "p50 of the slowest node, ms",
+	}[j]
 }
 
 // workloads returns all rows, in the order of the report.
 func workloads() []workload {
-	var list []workload
+	list := farWorkloads()
 	add := func(name, detail string, better judged, run func(context.Context, *running, timing) (figures, error)) {
-		list = append(list, workload{name, detail, better, run})
+		list = append(list, workload{name: name, detail: detail, better: better, run: run})
 	}
 	for _, n := range []int{1, 16, 64, 256, 1024} {
 		better := byRate
 		if n == 1 {
 			better = byP50
 		}
-		add(fmt.Sprintf("put-%d", n), "put, "+someClients(n)+", each a key of its own", better, closedLoop(n,
-			func(ctx context.Context, s session, i int, v []byte) (bool, error) {
-				return true, s.put(ctx, fmt.Sprintf("key-%d", i), v)
-			}))
+		add(fmt.Sprintf("put-%d", n), "put, "+someClients(n)+", each a key of its own", better,
+			closedLoop(n, putOwnKey))
 	}
 	add("put-256-own", "put, 256 clients, each with a connection of its own", byRate,
 		func(ctx context.Context, r *running, p timing) (figures, error) {
 			r.share = 256
-			return closedLoop(256, func(ctx context.Context, s session, i int, v []byte) (bool, error) {
-				return true, s.put(ctx, fmt.Sprintf("key-%d", i), v)
-			})(ctx, r, p)
+			return closedLoop(256, putOwnKey)(ctx, r, p)
 		})
 	for _, n := range []int{1, 64} {
-		add(fmt.Sprintf("get-%d", n), "linearizable get, "+someClients(n), byRate, closedLoop(n,
-			func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
-				return true, s.get(ctx, fmt.Sprintf("key-%d", i))
-			}, func(ctx context.Context, s session, i int, v []byte) error {
+		add(fmt.Sprintf("get-%d", n), "linearizable get, "+someClients(n), byRate, closedLoop(n, getOwnKey,
+			func(ctx context.Context, s session, i int, v []byte) error {
 				return s.put(ctx, fmt.Sprintf("key-%d", i), v)
 			}))
 	}
@@ -102,18 +106,31 @@ func workloads() []workload {
 		func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
 			return true, lockUnlock(ctx, s, fmt.Sprintf("lock-%d", i))
 		}))
-	add("lock-hot", "lock and unlock, 16 clients on one key", byRate, closedLoop(16,
-		func(ctx context.Context, s session, _ int, _ []byte) (bool, error) {
-			return true, lockUnlock(ctx, s, "hot-lock")
-		}))
+	add("lock-hot", "lock and unlock, 16 clients on one key", byRate, contendedLock)
 	for _, n := range []int{100, 1000, 5000} {
 		add(fmt.Sprintf("watch-%d", n), fmt.Sprintf("events delivered to %d subscribers, as fast as they take them", n),
 			byRate, fanOut(n, 0))
 	}
 	add("watch-1000-20", "1,000 subscribers, 20 writes/s: from the write to the event", byP99, fanOut(1000, 20))
-	add("failover", "longest gap between two writes when the leader is killed, 4 writers", byMax, failover)
+	add("failover", "longest gap between two writes when the leader is killed, 4 writers", byMax,
+		failover((*process).kill))
 	return list
 }
+
+// operation is a request of client i. It reports whether the request counts.
+type operation func(ctx context.Context, s session, i int, value []byte) (bool, error)
+
+func putOwnKey(ctx context.Context, s session, i int, value []byte) (bool, error) {
+	return true, s.put(ctx, fmt.Sprintf("key-%d", i), value)
+}
+
+func getOwnKey(ctx context.Context, s session, i int, _ []byte) (bool, error) {
+	return true, s.get(ctx, fmt.Sprintf("key-%d", i))
+}
+
+var contendedLock = closedLoop(16, func(ctx context.Context, s session, _ int, _ []byte) (bool, error) {
+	return true, lockUnlock(ctx, s, "hot-lock")
+})
 
 func lockUnlock(ctx context.Context, s session, key string) error {
 	unlock, err := s.lock(ctx, key)
@@ -172,7 +189,7 @@ func figuresOf(o load.Operation) figures {
 
 // closedLoop runs n clients, each with one request at a time. An operation counts if op returns true. Before the
 // measurement, each client runs the functions of before, and op once, which makes its connection.
-func closedLoop(n int, op func(ctx context.Context, s session, i int, value []byte) (bool, error),
+func closedLoop(n int, op operation,
 	before ...func(ctx context.Context, s session, i int, value []byte) error,
 ) func(context.Context, *running, timing) (figures, error) {
 	return func(ctx context.Context, r *running, p timing) (figures, error) {
@@ -361,9 +378,13 @@ func fanOut(n, rate int) func(context.Context, *running, timing) (figures, error
 	}
 }
 
-// failover kills the leader while writers use the other nodes, and measures the longest time without an acknowledged
+// failover ends the leader while writers use the other nodes, and measures the longest time without an acknowledged
 // write.
-func failover(ctx context.Context, r *running, p timing) (figures, error) {
+func failover(fault func(*process)) func(context.Context, *running, timing) (figures, error) {
+	return func(ctx context.Context, r *running, p timing) (figures, error) { return longestGap(ctx, r, p, fault) }
+}
+
+func longestGap(ctx context.Context, r *running, p timing, fault func(*process)) (figures, error) {
 	at, err := r.leader(ctx)
 	if err != nil {
 		return figures{}, err
@@ -413,7 +434,8 @@ func failover(ctx context.Context, r *running, p timing) (figures, error) {
 	mu.Lock()
 	longest = 0
 	mu.Unlock()
-	r.procs[at].kill()
+	fault(r.procs[at])
+	defer r.procs[at].kill()
 	writing.Wait()
 	acked() // if the cluster has not come back, the gap lasts until now
 	return figures{Max: float64(longest.Microseconds()) / 1000, Seconds: p.measure.Seconds()}, nil
