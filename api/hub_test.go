@@ -16,7 +16,6 @@ import (
 	"testing"
 
 	"conclave/api/internal/metrics"
-	"conclave/api/internal/socket"
 	"conclave/api/internal/watch"
 	"conclave/cluster"
 	"conclave/fsm"
@@ -140,13 +139,12 @@ func TestHub_WakesOnceForWhatHasPiledUp(t *testing.T) {
 	if len(forA) != 3 || len(forB) != 1 {
 		t.Errorf("got %v and %v", forA, forB)
 	}
-	for peer, want := range map[string]bool{"p1": true, "p2": false, "p3": true, "p4": true, "p5": false} {
-		if got := socket.MayEndAttachment(forA, peer); got != want {
-			t.Errorf("%s is concerned: %v", peer, got)
-		}
+	var moved []string
+	for _, change := range forA {
+		moved = append(moved, change.Moved...)
 	}
-	if !socket.MayEndAttachment([]watch.RoomChange{{Room: "a"}, {Room: "a", Ended: true}}, "p5") {
-		t.Error("the end of a session concerns everybody")
+	if got := fmt.Sprint(moved); got != "[p1 p3 p4]" {
+		t.Errorf("the watcher of a is told that %s have moved", got)
 	}
 }
 

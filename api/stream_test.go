@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/inflight"
 	"conclave/api/internal/protocol"
-	"conclave/api/internal/socket"
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
@@ -329,7 +329,7 @@ func testG12_FloodWithoutReadingIsBounded(t *testing.T) {
 	k := find(s.hub, c.hello.Peer)
 	for done := false; !done && k != nil; {
 		now := k.State()
-		if now.OpenRequests > protocol.Window || now.OpenBytes > socket.WindowBytes+protocol.MaxBodyBytes || now.Queued > 2*protocol.Window {
+		if now.OpenRequests > protocol.Window || now.OpenBytes > inflight.WindowBytes+protocol.MaxBodyBytes || now.Queued > 2*protocol.Window {
 			t.Errorf("%d requests of %d bytes are open, %d queued", now.OpenRequests, now.OpenBytes, now.Queued)
 		}
 		done = now.Closed

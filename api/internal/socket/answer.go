@@ -11,34 +11,23 @@ import (
 	"conclave/fsm"
 )
 
-// maxUnknown bounds the ids that a client may repeat on the same connection. It can repeat others on its
-// next connection.
-const maxUnknown = 1024
-
 // answer answers a request with success; body appends the value of "ok". body runs on the writer's
 // goroutine, so an answer takes memory only while it is written.
 func (k *Socket) answer(r *Request, body func([]byte) []byte) {
-	k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error { return k.sendOK(r, body) }})
+	k.pushAnswer(r, func() error { return k.writer.sendOK(r, body) })
 }
 
 // refuse answers a request with an error.
 func (k *Socket) refuse(r *Request, e *wire.Error) {
 	if k.mustRepeat(r, e) {
 		k.closeWith(wire.CloseNoQuorum, "repeat the write on a new connection: "+string(e.Code))
-		k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error { return nil }})
+		k.pushAnswer(r, func() error { return nil })
 		return
 	}
 	if e.Retry == wire.RetryUnknown {
-		k.mu.Lock()
-		if k.unknown == nil {
-			k.unknown = make(map[uint64]struct{})
-		}
-		if len(k.unknown) < maxUnknown {
-			k.unknown[r.ID] = struct{}{}
-		}
-		k.mu.Unlock()
+		k.ids.AllowRepeat(r.ID)
 	}
-	k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error { return k.sendError(r, e) }})
+	k.pushAnswer(r, func() error { return k.writer.sendError(r, e) })
 }
 
 // agentThatForgetsRepeats is the `agent`, as JSON, of the TypeScript clients of 41fff5e and bc2f171.
@@ -70,49 +59,62 @@ func (k *Socket) clientError(r *Request, err error) *wire.Error {
 	return e
 }
 
+// Item is one entry of the writer's queue.
+type Item struct {
+	Send    func() error // runs on the writer's goroutine
+	answer  bool         // sending it takes a request of this weight out of the window
+	weight  int
+	request *Request // the request that gets no further answer, if any
+}
+
+// pushAnswer queues the last answer to a request.
+func (k *Socket) pushAnswer(r *Request, send func() error) {
+	k.Push(Item{answer: true, weight: r.weight, request: r, Send: send})
+}
+
 // Push appends an item to the writer's queue.
 func (k *Socket) Push(it Item) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if r := it.request; r != nil && k.underWay[r.ID] == r {
-		delete(k.underWay, r.ID)
+	if r := it.request; r != nil {
+		k.ids.End(r.ID, r.sum) // under mu, so that the refusal of a later copy is queued behind this answer
 	}
 	if !k.closed {
-		k.queue = append(k.queue, it)
+		k.mail.queue = append(k.mail.queue, it)
 		k.wakeWriter()
 	}
 }
 
-// sendOK, sendError and send add one frame to the outbox, which the writer flushes. Call them on its goroutine.
-func (k *Socket) sendOK(r *Request, body func([]byte) []byte) error {
-	k.handler.metrics.Answered(r.label(), r.at)
-	done, bad := k.remote.Reserve(k.writer.ctx, r.answer)
+func emptyBody(b []byte) []byte { return append(b, '{', '}') }
+
+// sendOK, sendError and send add one frame to the outbox, which the writer flushes.
+func (w *writer) sendOK(r *Request, body func([]byte) []byte) error {
+	w.k.handler.metrics.Answered(r.label(), r.at)
+	done, bad := w.k.remote.Reserve(w.ctx, r.answer)
 	if bad != nil {
 		return watch.ErrSlow
 	}
 	defer done()
-	return k.send(r.answer, func(b []byte) []byte {
+	return w.send(r.answer, func(b []byte) []byte {
 		b = strconv.AppendUint(append(b, `{"id":`...), r.ID, 10)
 		return append(body(append(b, `,"ok":`...)), '}')
 	})
 }
 
-func (k *Socket) sendError(r *Request, e *wire.Error) error {
-	k.handler.metrics.Answered(r.label(), r.at)
-	k.handler.metrics.Errors.WithLabelValues(string(e.Code)).Inc()
-	return k.send(0, func(b []byte) []byte {
+func (w *writer) sendError(r *Request, e *wire.Error) error {
+	w.k.handler.metrics.Answered(r.label(), r.at)
+	w.k.handler.metrics.Errors.WithLabelValues(string(e.Code)).Inc()
+	return w.send(0, func(b []byte) []byte {
 		b = strconv.AppendUint(append(b, `{"id":`...), r.ID, 10)
 		return append(append(append(b, `,"error":`...), protocol.Marshal(e)...), '}')
 	})
 }
 
 // bytes is about how large the frame will be, 0 for a small one.
-func (k *Socket) send(bytes int, appendTo func([]byte) []byte) error {
+func (w *writer) send(bytes int, appendTo func([]byte) []byte) error {
 	buf := limit.TakeBuffer(bytes)
 	b := appendTo(*buf)
 	defer limit.GiveBuffer(buf, b)
-	k.remote.Charge(len(b))
-	return k.out.Frame(0, b)
+	w.k.remote.Charge(len(b))
+	return w.out.Frame(0, b)
 }
-
-func emptyBody(b []byte) []byte { return append(b, '{', '}') }

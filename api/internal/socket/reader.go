@@ -14,13 +14,8 @@ import (
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
+	"conclave/api/internal/service"
 	"conclave/client/wire"
-)
-
-// The other bounds of what one socket may have in progress.
-const (
-	WindowBytes = 4 << 20 // of the requests in the window and of their expected answers; a single request may be larger
-	maxWaits    = 1024    // acquires that wait for a lock
 )
 
 // requestBytes is about how much memory a request takes besides its text.
@@ -31,19 +26,34 @@ const GreetingBytes = limit.FreeBytes
 
 var errTooLarge = errors.New("the message is too large")
 
-// runReader is the reader's goroutine. It runs from the upgrade to the end of the socket.
-func (k *Socket) runReader() {
+// reader is the goroutine that reads a socket's messages and calls their verbs. No other goroutine uses its fields.
+type reader struct {
+	work
+	k *Socket
+
+	token       service.SealedToken // of the upgrade request
+	local       bool                // the client needs none: see web.OnThisMachine
+	helloBucket limit.Level         // bounds the rate of hellos
+	helloDone   bool
+	greeting    bool // the answer to a join is on its way: see noteGreeted
+	lastID      uint64
+}
+
+// run runs from the upgrade to the end of the socket.
+func (rd *reader) run() {
+	k := rd.k
+	clientCode := 0 // the close code that the client has sent
 	k.ws.SetPingHandler(func(payload string) error {
 		k.noteActivity()
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		k.pong = append([]byte{}, payload...) // only the last of several pings is answered
+		k.mail.pong = append([]byte{}, payload...) // only the last of several pings is answered
 		k.wakeWriter()
 		return nil
 	})
-	k.ws.SetPongHandler(func(string) error { k.noteActivity(); k.noteGreeted(); return nil })
-	k.ws.SetCloseHandler(func(code int, _ string) error { k.clientCloseCode = code; return nil })
-	defer k.finish()
+	k.ws.SetPongHandler(func(string) error { k.noteActivity(); rd.noteGreeted(); return nil })
+	k.ws.SetCloseHandler(func(code int, _ string) error { clientCode = code; return nil })
+	defer func() { k.finish(clientCode) }()
 	defer k.recoverPanic()
 	var busy time.Duration // since others had their turn
 	for {
@@ -59,23 +69,24 @@ func (k *Socket) runReader() {
 			k.closeWith(wire.CloseProtocol, "binary frames are not allowed; send JSON in text frames")
 			continue
 		}
-		data, err := k.readMessage(r)
+		data, err := rd.readMessage(r)
 		switch {
-		case errors.Is(err, errTooLarge) && !k.helloDone:
+		case errors.Is(err, errTooLarge) && !rd.helloDone:
 			k.closeWith(wire.CloseProtocol, "the frame is larger than 32 KiB; larger ones are read only after hello")
 		case errors.Is(err, errTooLarge):
 			k.closeWith(wire.CloseProtocol, "the frame is larger than 2 MiB")
 		case err != nil:
 			return
 		default:
-			k.reader.Start()
-			k.receive(data)
-			took := k.reader.Lap()
+			rd.Start()
+			rd.receive(data)
+			took := rd.Lap()
 			if busy += took; busy > busyTime {
 				runtime.Gosched()
 				busy = 0
 			}
-			time.Sleep(k.handler.limits.Throttle.Request(k.remote.Addr, k.caller.Address, took, limit.SocketRequestTime))
+			throttle := k.handler.limits.Throttle
+			time.Sleep(throttle.Request(k.remote.Addr, k.caller.Address, took, limit.SocketRequestTime))
 		}
 	}
 }
@@ -83,12 +94,13 @@ func (k *Socket) runReader() {
 // readMessage reads one message. The buffer grows with what has arrived, so an announced length costs no memory. The
 // result is the caller's: values are never copied again. A message of more than FreeBytes waits for a place in the
 // node's budget, and must then arrive within BodyTimeout.
-func (k *Socket) readMessage(r io.Reader) ([]byte, error) {
+func (rd *reader) readMessage(r io.Reader) ([]byte, error) {
+	k := rd.k
 	buf := limit.TakeBuffer(0)
 	b := *buf
 	defer func() { limit.GiveBuffer(buf, b) }()
-	most := GreetingBytes
-	if k.helloDone {
+	most, large := GreetingBytes, false
+	if rd.helloDone {
 		most = protocol.MaxBodyBytes
 	}
 	for {
@@ -101,15 +113,15 @@ func (k *Socket) readMessage(r io.Reader) ([]byte, error) {
 		switch {
 		case len(b) > most:
 			return nil, errTooLarge
-		case err == io.EOF && k.reserved > 0 && !k.isClosing():
+		case err == io.EOF && large && !k.isClosing():
 			return bytes.Clone(b), k.ws.SetReadDeadline(time.Time{})
 		case err == io.EOF:
 			return bytes.Clone(b), nil
 		case err != nil:
 			return nil, err
-		case len(b) > limit.FreeBytes && k.reserved == 0:
-			k.reserved = protocol.MaxBodyBytes
-			k.reserve(k.reserved)
+		case len(b) > limit.FreeBytes && !large:
+			large = true
+			rd.closeIfRefused(k.window.ReserveAhead(rd.ctx, protocol.MaxBodyBytes))
 			small, begun := buf, b
 			buf = limit.TakeBuffer(protocol.MaxBodyBytes)
 			b = append(*buf, begun...)
@@ -125,18 +137,19 @@ func (k *Socket) readMessage(r io.Reader) ([]byte, error) {
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // objectSpaces has the memory of the objects of requests. It is used again when a handler has returned, so the
-// callbacks of a handler must not use request.o or the objects in it.
+// callbacks of a handler must not use Request.O or the objects in it.
 var objectSpaces = sync.Pool{New: func() any { return new(protocol.ObjectSpace) }}
 
 // receive parses one message and dispatches it. Without an id a request cannot be answered, so the socket
 // is closed.
-func (k *Socket) receive(data []byte) {
+func (rd *reader) receive(data []byte) {
+	k := rd.k
 	space := objectSpaces.Get().(*protocol.ObjectSpace)
 	defer func() {
 		*space = protocol.ObjectSpace{}
 		objectSpaces.Put(space)
 	}()
-	parsed := k.handler.limits.ParseTurn(len(data), &k.reader.Stopwatch)
+	parsed := k.handler.limits.ParseTurn(len(data), &rd.Stopwatch)
 	o, bad := space.Parse(data, "message")
 	parsed()
 	if bad != nil {
@@ -145,7 +158,7 @@ func (k *Socket) receive(data []byte) {
 			k.closeWith(wire.CloseProtocol, bad.Message)
 			return
 		}
-		k.refuse(k.openRequest(&Request{ID: id, at: time.Now()}), bad)
+		k.refuse(rd.open(&Request{ID: id, at: time.Now()}), bad)
 		return
 	}
 	id, ok := o.Number("id", 1, protocol.MaxNumber-1)
@@ -155,7 +168,7 @@ func (k *Socket) receive(data []byte) {
 	}
 	r := &Request{ID: uint64(id), O: o, weight: len(data), sum: crc32.Checksum(data, castagnoli), at: time.Now()}
 	r.do, _ = o.Str("do")
-	k.dispatch(k.openRequest(r))
+	rd.dispatch(rd.open(r))
 	r.O = nil
 }
 
@@ -181,74 +194,63 @@ func findID(data []byte) (uint64, bool) {
 	}
 }
 
-// openRequest counts a request as open. It blocks while the window is full, which also stops the reading.
-func (k *Socket) openRequest(r *Request) *Request {
-	r.weight += requestBytes
-	k.mu.Lock()
-	for k.closeCode == 0 && !k.closed && k.openRequests > 0 &&
-		(k.openRequests >= protocol.Window || k.openBytes-k.reserved+r.weight > WindowBytes) {
-		k.awaitChange()
+// dispatch checks the id and the verb of a request and calls its handler.
+func (rd *reader) dispatch(r *Request) {
+	k := rd.k
+	if r.ID <= rd.lastID && k.ids.IsPending(r.ID, r.sum) {
+		// The client has sent the request twice. The answer to the first copy is that to both.
+		k.Push(Item{answer: true, weight: r.weight, Send: func() error { return nil }})
+		return
 	}
-	k.openRequests++
-	k.mu.Unlock()
-	more := r.weight - k.reserved // what was reserved for reading the message goes over to the request
-	k.reserved = 0
-	k.reserve(more)
+	verb := Verbs[r.do]
+	r.known = verb != nil || r.do == "hello"
+	r.repeat = r.ID < k.helloID
+	switch {
+	case r.do == "hello":
+		rd.answerHello(r)
+		return
+	case !rd.helloDone:
+		r.O.Refuse("do", "must be hello in the first request")
+	case (r.ID <= rd.lastID || r.ID == k.helloID) && !rd.mayRepeat(r):
+		r.O.Refuse("id", "must be greater than %d, the id of the last request", max(rd.lastID, k.helloID))
+	case r.do == "":
+		r.O.Refuse("do", "is missing")
+	case verb == nil:
+		r.O.Refuse("do", "unknown verb %q", r.do)
+	}
+	rd.lastID = max(rd.lastID, r.ID)
+	if bad := r.O.Fault.Err; bad != nil {
+		k.refuse(r, bad)
+		return
+	}
+	k.ids.Begin(r.ID, r.sum)
+	verb(k, r)
+}
+
+// mayRepeat reports whether the request was answered with unknown_outcome, and marks it as repeated. The
+// log recognises it by its id.
+func (rd *reader) mayRepeat(r *Request) bool {
+	ok := rd.k.ids.TakeRepeat(r.ID)
+	r.repeat = r.repeat || ok
+	return ok
+}
+
+// open counts a request in the window. It blocks while the window is full, which also stops the reading.
+func (rd *reader) open(r *Request) *Request {
+	r.weight += requestBytes
+	rd.closeIfRefused(rd.k.window.Open(rd.ctx, r.weight))
 	return r
 }
 
-// awaitChange is how the reader waits for changed. Callers hold mu.
-func (k *Socket) awaitChange() {
-	defer k.reader.Waited(time.Now())
-	k.changed.Wait()
+// expectAnswer adds the expected size of its answer to an open request. It blocks while the window is full.
+func (rd *reader) expectAnswer(r *Request, bytes int) {
+	r.answer, r.weight = bytes, r.weight+bytes
+	rd.closeIfRefused(rd.k.window.Grow(rd.ctx, bytes))
 }
 
-// awaitAnswers waits until all requests but the present one are answered. Acquires in a queue count as answered.
-func (k *Socket) awaitAnswers() {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for k.closeCode == 0 && !k.closed && k.openRequests > 1 {
-		k.awaitChange()
-	}
-}
-
-// addWeight adds the expected size of the answer to an open request. It blocks while the window is full.
-func (k *Socket) addWeight(r *Request, more int) {
-	k.mu.Lock()
-	for k.closeCode == 0 && !k.closed && k.openRequests > 1 && k.openBytes+more > WindowBytes {
-		k.awaitChange()
-	}
-	k.mu.Unlock()
-	r.weight += more
-	k.reserve(more)
-}
-
-// reserve adds to the bytes of open requests. It waits until the node's budget has a place for what exceeds FreeBytes,
-// and closes the socket if there is none for long. Only the reader calls it.
-func (k *Socket) reserve(n int) {
-	k.mu.Lock()
-	k.giveBack(-n)
-	more := k.openBytes - limit.FreeBytes - k.taken
-	k.mu.Unlock()
-	if more <= 0 {
-		return
-	}
-	if bad := k.handler.limits.Requests.Take(k.reader.ctx, k.remote.Addr, more); bad != nil {
-		k.closeWith(wire.CloseSlow, bad.Message)
-		return
-	}
-	k.mu.Lock()
-	k.taken += more
-	k.giveBack(0) // requests may have been answered meanwhile
-	k.mu.Unlock()
-}
-
-// giveBack subtracts from the bytes of open requests, and gives back what the budget need not hold for them any more.
-// Callers hold mu.
-func (k *Socket) giveBack(n int) {
-	k.openBytes -= n
-	if spare := k.taken - max(k.openBytes-limit.FreeBytes, 0); spare > 0 {
-		k.taken -= spare
-		k.handler.limits.Requests.Give(k.remote.Addr, spare)
+// closeIfRefused closes the socket if the node's budget has had no room for its requests.
+func (rd *reader) closeIfRefused(bad *wire.Error) {
+	if bad != nil {
+		rd.k.closeWith(wire.CloseSlow, bad.Message)
 	}
 }

@@ -8,8 +8,8 @@ import (
 // shiftWriters is how many writers share a goroutine. With short answers they take about busyTime together.
 const shiftWriters = 16
 
-// writer is a socket, as a shift sees it. RunWriter may block for long.
-type writer interface{ RunWriter() }
+// runner is a writer, as a shift sees it. run may block for long.
+type runner interface{ run() }
 
 // shifts runs writers that start at about the same time, as after a log entry, one after the other. A goroutine for
 // each would cost a tenth of the time of a fan-out. No writer waits for more to come, or for one that blocks. The zero
@@ -20,13 +20,13 @@ type shifts struct {
 }
 
 type shift struct {
-	writers [shiftWriters]writer
+	writers [shiftWriters]runner
 	count   int32 // of the writers; fixed when the shift begins
 	taken   atomic.Int32
 }
 
 // Start runs a writer on another goroutine.
-func (t *shifts) Start(w writer) {
+func (t *shifts) Start(w runner) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.open == nil || t.open.count == shiftWriters {
@@ -56,6 +56,6 @@ func (s *shift) work() {
 	for ; next <= s.count; next = s.taken.Add(1) {
 		w := s.writers[next-1]
 		s.writers[next-1] = nil // or a writer that blocks would keep closed sockets in memory
-		w.RunWriter()
+		w.run()
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 type writerFunc func()
 
-func (f writerFunc) RunWriter() { f() }
+func (f writerFunc) run() { f() }
 
 // Each writer runs once, however many of the others block.
 func TestShifts_NoWriterWaitsForAnother(t *testing.T) {

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/netip"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,13 +13,12 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/gorilla/websocket"
 
+	"conclave/api/internal/inflight"
 	"conclave/api/internal/limit"
-	"conclave/api/internal/metrics"
 	"conclave/api/internal/service"
 	"conclave/api/internal/watch"
 	"conclave/api/internal/web"
 	"conclave/client/wire"
-	"conclave/cluster"
 	"conclave/fsm"
 )
 
@@ -45,99 +42,56 @@ var upgrader = websocket.Upgrader{
 	},
 }
 
-// Socket is one WebSocket connection. Its reader goroutine owns the requests and their order. Its writer
-// runs in a shift, only while there is something to write; it owns the outbox and the stream. mu guards what
-// both use. No socket waits for another one, and the goroutine that applies the log waits for none.
+// Socket is one WebSocket connection: who is on it, and how it ends. Its reader goroutine calls the verbs, which are
+// its methods, in the order of the requests. Its writer runs only while the mailbox has something. No socket waits for
+// another one, and the goroutine that applies the log waits for none.
 type Socket struct {
 	handler *Handler
 	hub     *watch.Hub
 	ws      *websocket.Conn
 	room    string
-	token   service.SealedToken // of the upgrade request
-	local   bool                // it needs none: see OnThisMachine
+	remote  limit.Remote
+	lane    service.Lane
 
-	remote limit.Remote
-	lane   service.Lane
-	since  time.Time
+	identity
+	reader reader
+	writer writer
 
-	lastActivity atomic.Int64 // Unix ms; when the client last sent or took something
+	// Each of these guards itself.
+	window       inflight.Window
+	order        inflight.Order[read]
+	ids          inflight.IDs
+	waits        lockWaits
+	helloTimer   helloTimer
+	attachment   attachment
 	sender       ephemeralSender
+	lastActivity atomic.Int64 // Unix ms; when the client last sent or took something
 
-	reader, writer work
+	mu        sync.Mutex // may be held while a lock of the parts above is taken, but not the reverse
+	changed   sync.Cond  // signals a change of tasks or closed
+	tasks     int        // the writer and the goroutines of Start that have not ended
+	joined    bool       // a hello has succeeded
+	closeCode int        // close code to send, 0 while the socket stays open
+	closeText string
+	closed    bool // the writer has stopped for good
+	mail      mailbox
+}
 
-	// Owned by the reader. Hello sets them before other goroutines can see the socket's peer.
-	helloDone       bool
-	who             *service.Principal // of the hello
-	caller          fsm.Caller         // its peer is set with mu, before joined
-	session         string
-	client          string
-	quota           limit.Quota // of the session, if this is a peer
-	helloID         uint64      // id of the request hello
-	newKey          string      // hash of the resume key that the hello has made, "" if it has resumed a peer
-	forgetsRepeats  bool        // see mustRepeat
-	helloBucket     limit.Level // bounds the rate of hellos
-	greeting        bool        // the answer to a join is on its way: see noteGreeted
-	lastID          uint64
-	reserved        int // bytes of OpenBytes that are for a large message which is being read
-	clientCloseCode int // close code that the client sent, 0 for none
-
-	// Owned by the writer.
-	out         Outbox
-	stream      *watch.Stream // nil before hello
-	takenOverAt time.Time     // when the log first named another connection of this client as the peer's
-
-	mu           sync.Mutex
-	changed      sync.Cond // signals a change of any field below
-	tasks        int       // the writer and goroutines of start that have not ended
-	writing      bool      // the writer is one of the tasks
-	hasWork      bool      // the writer must look for something to write
-	watching     bool      // the stream has filters, or may get some in the present round
-	queue        []Item    // written in this order
-	known        bool      // a hello came with a valid token, or needed none
-	stranger     bool      // the token of a hello was refused
-	entering     bool      // a hello has arrived, and the node is working on it
-	joined       bool      // hello has been answered
-	ending       bool      // the client has asked to end the session; the response must precede the close
-	leaving      bool      // the client has asked to leave; the writer does not check the peer any more
-	left         bool      // the log has removed the peer
-	closeCode    int       // close code to send, 0 while the socket stays open
-	closeText    string
-	closed       bool                // the writer has stopped for good
-	openRequests int                 // requests without an answer
-	openBytes    int                 // of these requests
-	taken        int                 // bytes that OpenBytes takes of the server's budget
-	submitted    uint64              // writes submitted
-	completed    uint64              // this many of the first writes have a result
-	early        map[uint64]struct{} // later writes that have one, by their number: refused at once, for instance
-	reads        []read              // in the order sent
-	reading      bool                // runReads is running
-	waits        map[uint64]*service.Wait
-	queuesMoved  bool                // waits may have other places in their queues than the client knows
-	placesDue    bool                // the writer is to tell the client
-	placesAt     int64               // Unix ms; when placesDue was last set
-	underWay     map[uint64]*Request // requests without an answer, by id; also acquires that wait
-	unknown      map[uint64]struct{} // ids answered with unknown_outcome, which this connection may repeat
-	pong         []byte              // payload of the client's ping, nil when it is answered
-	ping         bool                // the writer is to send a ping
-	lastPing     int64               // Unix ms
-	bookmark     bool
-	inbox        watch.Inbox
-	lastWrite    int64 // Unix ms
+// identity is who is on a socket. The handshake sets it, on the reader's goroutine. Other goroutines may read it once
+// they have seen joined, or have been handed a later request.
+type identity struct {
+	caller         fsm.Caller
+	session        string      // "" for an observer
+	quota          limit.Quota // of the session, if this is a peer
+	client         string      // the client's name for itself
+	helloID        uint64      // id of the request hello
+	forgetsRepeats bool        // see mustRepeat
 }
 
 // work measures what one goroutine of a socket does. Its calls to the node take ctx, so that their waits do not count.
 type work struct {
 	limit.Stopwatch
 	ctx context.Context
-}
-
-// Item is one entry of the writer's queue. If answer is set, sending it completes a request of that
-// weight. request is the request that it answers for good, if any.
-type Item struct {
-	Send    func() error
-	answer  bool
-	weight  int
-	request *Request
 }
 
 // ServeSocket answers GET …/socket. The handler returns after the upgrade, so that net/http and gin can
@@ -154,15 +108,19 @@ func (s *Handler) ServeSocket(c *gin.Context) {
 		return // the upgrader has sent the error
 	}
 	k := &Socket{
-		handler: s, hub: s.hub, ws: ws, room: room, token: service.Bearer(c.Request.Header), local: web.OnThisMachine(c),
-		remote: s.limits.RemoteOf(c.Request),
-		lane:   s.node.NewLane(), since: time.Now(), known: !s.svc.ChecksTokens(),
+		handler: s, hub: s.hub, ws: ws, room: room, remote: s.limits.RemoteOf(c.Request), lane: s.node.NewLane(),
 	}
 	k.changed.L = &k.mu
+	k.reader.k, k.reader.token, k.reader.local = k, service.Bearer(c.Request.Header), web.OnThisMachine(c)
+	k.writer.k, k.attachment.k = k, k
 	k.reader.ctx, k.writer.ctx = k.reader.In(s.hub.Ctx), k.writer.In(s.hub.Ctx)
-	k.out = Outbox{Conn: ws.NetConn(), Stopped: k.isClosing, OnProgress: k.noteActivity, Work: &k.writer.Stopwatch}
-	k.lastWrite = k.since.UnixMilli()
-	k.lastActivity.Store(k.lastWrite)
+	k.writer.out = Outbox{
+		Conn: ws.NetConn(), Stopped: k.isClosing, OnProgress: k.noteActivity, Work: &k.writer.Stopwatch,
+	}
+	k.window.Init(s.limits.Requests, k.remote.Addr)
+	k.helloTimer.since, k.helloTimer.known = time.Now(), !s.svc.ChecksTokens()
+	k.mail.lastWrite = time.Now().UnixMilli()
+	k.noteActivity()
 	allowed := s.front.OriginAllowed(c.Request)
 	if code, reason := s.hub.Add(k, k.remote.Addr); code != 0 {
 		refuseSocket(ws, code, reason)
@@ -171,10 +129,10 @@ func (s *Handler) ServeSocket(c *gin.Context) {
 	if !allowed {
 		k.closeWith(wire.CloseForbidden, "pages of this origin may not call this server; allow them with --cors-origin")
 	}
-	go k.runReader()
+	go k.reader.run()
 }
 
-// RecoverPanic is deferred in every goroutine and callback of a connection. A panic there is logged as an
+// recoverPanic is deferred in every goroutine and callback of a connection. A panic there is logged as an
 // internal error and ends this connection, but not the node.
 func (k *Socket) recoverPanic() {
 	if p := recover(); p != nil {
@@ -204,11 +162,6 @@ func (k *Socket) noteActivity() { k.lastActivity.Store(time.Now().UnixMilli()) }
 func (k *Socket) Start(f func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.startLocked(f)
-}
-
-// startLocked is start for callers that hold mu.
-func (k *Socket) startLocked(f func()) {
 	k.tasks++
 	go func() {
 		defer k.taskDone()
@@ -232,7 +185,7 @@ func (k *Socket) closeWith(code int, text string) {
 	defer k.mu.Unlock()
 	if k.closeCode == 0 {
 		k.closeCode, k.closeText = code, text
-		k.changed.Broadcast()
+		k.window.Stop()
 		k.wakeWriter()
 	}
 }
@@ -243,68 +196,55 @@ func (k *Socket) isClosing() bool {
 	return k.closeCode != 0
 }
 
-// finish ends the socket after the reader has stopped: it detaches the peer, stops the writer and waits
-// for all goroutines.
-func (k *Socket) finish() {
-	c := k.lastCommand()
-	// Set the close code first: after the detach is applied, checkPeer would find that the peer is not this
-	// socket's any more, and would choose another code.
-	if k.clientCloseCode != 0 {
-		k.closeWith(replyCode(k.clientCloseCode), "")
-	}
-	if c != nil {
-		k.hub.CleanUp(k.lane, c)
-	}
-	if k.clientCloseCode != 0 {
-		k.awaitClosed()
-	}
+func (k *Socket) isClosed() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.closed
+}
+
+// stopWriting marks the socket as closed for writing. After an error it closes the connection too, which
+// ends the reader.
+func (k *Socket) stopWriting(err error) {
 	k.mu.Lock()
 	k.closed = true
 	if k.closeCode == 0 {
 		k.closeCode = wire.CloseSlow // ends a long round of the writer
 	}
-	waits := k.waits
-	k.waits = nil
+	k.window.Stop()
 	k.changed.Broadcast()
 	k.mu.Unlock()
-	_ = k.ws.Close()
-	for _, w := range waits {
-		w.Forget()
+	if err != nil {
+		_ = k.ws.Close()
 	}
+}
+
+// finish ends the socket after the reader has stopped: it detaches the peer, stops the writer and waits
+// for all goroutines. clientCode is the close code that the client has sent, 0 for none.
+func (k *Socket) finish(clientCode int) {
+	c := k.attachment.lastCommand(clientCode)
+	// Set the close code first: after the detach is applied, the writer would find that the peer is not this
+	// socket's any more, and would choose another code.
+	if clientCode != 0 {
+		k.closeWith(replyCode(clientCode), "")
+	}
+	if c != nil {
+		k.hub.CleanUp(k.lane, c)
+	}
+	if clientCode != 0 {
+		k.awaitClosed()
+	}
+	k.stopWriting(net.ErrClosed)
+	k.waits.forgetAll()
 	k.mu.Lock()
 	for k.tasks > 0 {
 		k.changed.Wait()
 	}
-	k.giveBack(k.openBytes)
 	k.mu.Unlock()
-	if k.stream != nil { // the writer has stopped, so this goroutine may use it
-		k.stream.Close()
+	k.window.Release()
+	if st := k.writer.stream; st != nil { // the writer has stopped, so this goroutine may use it
+		st.Close()
 	}
 	k.hub.Remove(k, k.remote.Addr)
-}
-
-// lastCommand is the command that ends the peer's attachment when its socket closes: leave if the client
-// has asked for it, else detach. It is nil if the peer is not this socket's any more.
-func (k *Socket) lastCommand() *fsm.Command {
-	k.mu.Lock()
-	peer := k.joined && !k.left && k.caller.Kind == fsm.CallerPeer
-	switch k.closeCode {
-	case wire.CloseReplaced, wire.CloseSessionEnded, wire.CloseRemoved:
-		peer = false // another connection has the peer, or it is gone
-	}
-	k.leaving = k.leaving || k.clientCloseCode == websocket.CloseNormalClosure
-	leaves := k.leaving
-	k.mu.Unlock()
-	if !peer {
-		return nil
-	}
-	c := &fsm.Command{
-		Kind: fsm.CommandDetach, Room: k.room, Session: k.session, Caller: k.caller, Target: k.caller.Peer,
-	}
-	if leaves {
-		c.Kind, c.Reason = fsm.CommandLeave, "left"
-	}
-	return c
 }
 
 // replyCode is the code that answers a client's close frame. It is the client's own, except that 1005 may
@@ -325,90 +265,6 @@ func (k *Socket) awaitClosed() {
 	}
 }
 
-// The methods of watcher follow.
-
-func (k *Socket) WatchedRoom() string { return k.room }
-
-// Wake has the writer look for events. A socket without filters is woken only if it may have lost its
-// peer: otherwise each join would wake all peers of a full room.
-func (k *Socket) Wake(list []watch.RoomChange) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if len(k.waits) > 0 && (list == nil || slices.ContainsFunc(list, func(n watch.RoomChange) bool { return n.Queues })) {
-		k.queuesMoved = true
-		k.tellPlaces(time.Now().UnixMilli())
-	}
-	if k.joined && (k.watching || list == nil || MayEndAttachment(list, k.caller.Peer)) {
-		k.wakeWriter()
-	}
-}
-
-// MayEndAttachment reports whether any of the changes may end a peer's attachment.
-func MayEndAttachment(list []watch.RoomChange, peer string) bool {
-	return slices.ContainsFunc(list, func(n watch.RoomChange) bool {
-		_, moved := slices.BinarySearch(n.Moved, peer)
-		return moved || n.Ended
-	})
-}
-
-func (k *Socket) Offer(b *cluster.Burst, m *metrics.Set) {
-	if k.inbox.Wants.Load() == nil {
-		return
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if !k.closed && k.inbox.Put(b, k.caller.Peer, m) {
-		k.wakeWriter()
-	}
-}
-
-func (k *Socket) Drain() { k.closeWith(wire.CloseDraining, "this node is draining") }
-
-// Kill closes the TCP connection. It does so on a goroutine of its own, since a TLS connection may block
-// while it sends its close alert.
-func (k *Socket) Kill() { go func(conn net.Conn) { _ = conn.Close() }(k.ws.NetConn()) }
-
-func (k *Socket) Tick(t watch.TickInfo) {
-	pace := &k.hub.Pace
-	now := t.Now.UnixMilli()
-	silent := time.Duration(now-k.lastActivity.Load()) * time.Millisecond
-	k.mu.Lock()
-	k.tellPlaces(now)
-	stranger := k.stranger
-	helloInTime := k.joined || k.entering || t.Now.Sub(k.since) < pace.Greeting
-	if silent >= pace.Ping && now-k.lastPing >= pace.Ping.Milliseconds() {
-		k.ping, k.lastPing = true, now
-		k.wakeWriter()
-	}
-	// A tick comes ten times per Ping. 70 % leaves room for two late ticks, so a client waits for Ping at most.
-	if k.joined && now-k.lastWrite >= pace.Ping.Milliseconds()*7/10 {
-		k.bookmark = true
-		k.wakeWriter()
-	}
-	k.mu.Unlock()
-	switch {
-	case !helloInTime && stranger:
-		k.closeWith(wire.CloseUnauthenticated, "no valid token arrived in time")
-	case !helloInTime:
-		k.closeWith(wire.CloseProtocol, "no hello arrived in time; send it as the first request")
-	case t.Leaderless:
-		k.closeWith(wire.CloseNoQuorum, "this node sees no leader")
-	}
-	if silent >= 3*pace.Ping {
-		k.Kill()
-	}
-}
-
-// Origin implements watcher. The user is "" before the hello.
-func (k *Socket) Origin() (user string, from netip.Addr) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.joined {
-		user = k.caller.User
-	}
-	return user, k.remote.Addr
-}
-
 // State is what a socket has in progress. Tests check its bounds.
 type State struct {
 	Peer                    string
@@ -421,8 +277,9 @@ type State struct {
 func (k *Socket) State() State {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return State{
-		Peer: k.caller.Peer, Writing: k.writing, Closed: k.closed, OpenRequests: k.openRequests, OpenBytes: k.openBytes,
-		Queued: len(k.queue), UnderWay: len(k.underWay), Completed: k.completed,
-	}
+	s := State{Peer: k.caller.Peer, Writing: k.mail.writing && !k.closed, Closed: k.closed, Queued: len(k.mail.queue)}
+	s.OpenRequests, s.OpenBytes = k.window.Size()
+	_, s.Completed = k.order.Writes()
+	s.UnderWay = k.ids.Pending()
+	return s
 }

@@ -21,7 +21,7 @@ type Request struct {
 	do     string
 	O      *protocol.Object // nil when the handler has returned
 	answer int              // about how many bytes the answer has, if it may be large
-	weight int              // bytes that count towards WindowBytes until the answer is sent
+	weight int              // bytes that count towards the window until the answer is sent
 	sum    uint32           // checksum of the message, which tells a repeat from another request with the same id
 	repeat bool             // the client has sent it before, so the log may have applied it
 	writes bool             // it is a command for the log
@@ -79,62 +79,6 @@ func withComputingVerbs(handlers map[string]func(*Socket, *Request)) map[string]
 	return handlers
 }
 
-// dispatch checks the id and the verb of a request and calls its handler.
-func (k *Socket) dispatch(r *Request) {
-	if r.ID <= k.lastID && k.isUnderWay(r) {
-		// The client has sent the request twice. The answer to the first copy is that to both.
-		k.Push(Item{answer: true, weight: r.weight, Send: func() error { return nil }})
-		return
-	}
-	verb := Verbs[r.do]
-	r.known = verb != nil || r.do == "hello"
-	r.repeat = r.ID < k.helloID
-	switch {
-	case r.do == "hello":
-		k.answerHello(r)
-		return
-	case !k.helloDone:
-		r.O.Refuse("do", "must be hello in the first request")
-	case (r.ID <= k.lastID || r.ID == k.helloID) && !k.mayRepeat(r):
-		r.O.Refuse("id", "must be greater than %d, the id of the last request", max(k.lastID, k.helloID))
-	case r.do == "":
-		r.O.Refuse("do", "is missing")
-	case verb == nil:
-		r.O.Refuse("do", "unknown verb %q", r.do)
-	}
-	k.lastID = max(k.lastID, r.ID)
-	if bad := r.O.Fault.Err; bad != nil {
-		k.refuse(r, bad)
-		return
-	}
-	k.mu.Lock()
-	if k.underWay == nil {
-		k.underWay = make(map[uint64]*Request)
-	}
-	k.underWay[r.ID] = r
-	k.mu.Unlock()
-	verb(k, r)
-}
-
-// isUnderWay reports whether the same message was sent before on this connection and has no answer yet.
-func (k *Socket) isUnderWay(r *Request) bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	first := k.underWay[r.ID]
-	return first != nil && first.sum == r.sum
-}
-
-// mayRepeat reports whether the request was answered with unknown_outcome, and marks it as repeated. The
-// log recognises it by its id.
-func (k *Socket) mayRepeat(r *Request) bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	_, ok := k.unknown[r.ID]
-	delete(k.unknown, r.ID)
-	r.repeat = r.repeat || ok
-	return ok
-}
-
 // command makes a command of this socket's peer. The client's name and the request's id identify it, so
 // that the log answers a repeat from memory. The checksum tells a repeat from another request with the
 // same id. A repeated hello may have another token or other filters; therefore its checksum covers only
@@ -178,9 +122,11 @@ func (k *Socket) admit(r *Request, c *fsm.Command) bool {
 		k.refuse(r, bad)
 		return false
 	}
+	// Writes without a result may still change what the caller may do. Then only the log can decide about this one.
+	submitted, completed := k.order.Writes()
 	var err error
 	r.ticket, err = k.handler.svc.Admit(k.reader.ctx, c, service.Arrival{
-		From: k.remote, Session: k.session, Quota: k.quota, Repeat: r.repeat, Pipelined: !k.isIdle(),
+		From: k.remote, Session: k.session, Quota: k.quota, Repeat: r.repeat, Pipelined: submitted > completed,
 	})
 	if err != nil {
 		k.refuse(r, k.clientError(r, err))
@@ -188,45 +134,17 @@ func (k *Socket) admit(r *Request, c *fsm.Command) bool {
 	return err == nil
 }
 
-// isIdle reports whether all writes have their results. Others may still change what the caller may do: then only the
-// log can decide about the next write.
-func (k *Socket) isIdle() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.submitted == k.completed
-}
-
 // submitChecked submits a command that has passed admit, or needs no such check. verb is that of the client's
 // request, "" if there is none. Reads sent after it wait until done has returned; done must not block.
 func (k *Socket) submitChecked(verb string, c *fsm.Command, done func(*fsm.Result, error)) {
-	k.mu.Lock()
-	k.submitted++
-	number := k.submitted
-	k.mu.Unlock()
+	number := k.order.Submit()
 	k.submitTraced(verb, c, func(res *fsm.Result, err error) {
 		defer k.recoverPanic()
 		done(res, err)
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		k.complete(number)
-		k.startReads()
-	})
-}
-
-// complete notes that a write has its result. An overloaded node refuses a write at once, while earlier ones are under
-// way; the reads after them still have to wait. Callers hold mu.
-func (k *Socket) complete(number uint64) {
-	if number != k.completed+1 {
-		if k.early == nil {
-			k.early = make(map[uint64]struct{})
+		if k.order.Complete(number) {
+			k.Start(k.runReads)
 		}
-		k.early[number] = struct{}{}
-		return
-	}
-	for more := true; more; _, more = k.early[k.completed+1] {
-		k.completed++
-		delete(k.early, k.completed)
-	}
+	})
 }
 
 // writeOne handles all verbs that are a single write.
@@ -244,8 +162,7 @@ func (k *Socket) writeOne(r *Request) {
 func (k *Socket) txn(r *Request) {
 	c := k.command(r, fsm.CommandTxn)
 	c.Txn = r.O.Transaction(k.caller)
-	r.answer = protocol.AnswerSize(c.Txn)
-	k.addWeight(r, r.answer)
+	k.reader.expectAnswer(r, protocol.AnswerSize(c.Txn))
 	k.submit(r, c, func(res *fsm.Result) {
 		k.answer(r, func(b []byte) []byte { return protocol.AppendTxnResult(b, c.Txn, res) })
 	})
@@ -317,33 +234,27 @@ func (k *Socket) leave(r *Request) {
 		k.refuse(r, bad)
 		return
 	}
-	k.awaitAnswers()
+	k.window.AwaitEarlier(k.reader.ctx)
 	if k.caller.Kind != fsm.CallerPeer {
 		k.answer(r, emptyBody)
 		k.closeWith(websocket.CloseNormalClosure, "left")
 		return
 	}
-	// From now on checkPeer must not close the socket when the peer is gone. If the leave fails, finish ends the
+	// From now on the writer must not close the socket when the peer is gone. If the leave fails, finish ends the
 	// peer's attachment.
-	k.setLeaving(true, false)
+	k.attachment.setLeaving(true, false)
 	c := k.command(r, fsm.CommandLeave)
 	c.Target, c.Reason = k.caller.Peer, "left"
 	k.submitChecked(r.do, c, func(res *fsm.Result, err error) {
 		if err := protocol.Outcome(res, err); err != nil {
-			k.setLeaving(false, false)
+			k.attachment.setLeaving(false, false)
 			k.refuse(r, k.clientError(r, err))
 			return
 		}
-		k.setLeaving(true, true)
+		k.attachment.setLeaving(true, true)
 		k.answer(r, emptyBody)
 		k.closeWith(websocket.CloseNormalClosure, "left")
 	})
-}
-
-func (k *Socket) setLeaving(leaving, left bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.leaving, k.left = leaving, left
 }
 
 func (k *Socket) pingVerb(r *Request) {
@@ -352,7 +263,7 @@ func (k *Socket) pingVerb(r *Request) {
 		return
 	}
 	k.answer(r, func(b []byte) []byte {
-		b = strconv.AppendUint(append(b, `{"rev":`...), k.stream.Cursor, 10)
+		b = strconv.AppendUint(append(b, `{"rev":`...), k.writer.stream.Cursor, 10)
 		return append(protocol.AppendTime(protocol.AppendName(b, "now"), protocol.WallNow()), '}')
 	})
 }

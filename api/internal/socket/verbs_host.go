@@ -32,16 +32,16 @@ func (k *Socket) setRole(r *Request) {
 // other peers. An observer's socket stays open.
 func (k *Socket) end(r *Request) {
 	c := k.command(r, fsm.CommandEnd)
-	k.awaitAnswers()
+	k.window.AwaitEarlier(k.reader.ctx)
 	if !k.admit(r, c) {
 		return
 	}
-	k.setEnding(true)
+	k.attachment.setEnding(true)
 	k.submitChecked(r.do, c, func(res *fsm.Result, err error) {
 		k.handler.svc.Settle(c, r.ticket, res)
 		if err := protocol.Outcome(res, err); err != nil {
 			k.refuseCommand(r, err)
-			k.setEnding(false)
+			k.attachment.setEnding(false)
 			k.Wake(nil) // somebody else may have ended the session in the meantime
 			return
 		}
@@ -50,12 +50,6 @@ func (k *Socket) end(r *Request) {
 			k.closeWith(wire.CloseSessionEnded, "the session has ended")
 		}
 	})
-}
-
-func (k *Socket) setEnding(ending bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.ending = ending
 }
 
 func targetPeer(r *Request) string {

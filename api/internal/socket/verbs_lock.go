@@ -2,8 +2,6 @@ package socket
 
 import (
 	"bytes"
-	"maps"
-	"slices"
 	"strconv"
 
 	"conclave/api/internal/protocol"
@@ -30,7 +28,7 @@ func (k *Socket) acquire(r *Request) {
 	}
 	// Announce the wait before the submit: the grant may be published together with the result.
 	w := k.handler.svc.Grants.Announce(k.room, a.Store, a.Key)
-	if full := k.keepWait(r.ID, w); full != nil {
+	if full := k.waits.add(r.ID, w); full != nil {
 		w.Forget()
 		k.refuse(r, full)
 		return
@@ -39,12 +37,12 @@ func (k *Socket) acquire(r *Request) {
 		k.handler.svc.Settle(c, r.ticket, res)
 		switch err := protocol.Outcome(res, err); {
 		case err != nil:
-			k.dropWait(r.ID)
+			k.waits.forget(r.ID)
 			k.refuseCommand(r, err)
 		case res.Waiting > 0:
 			k.answerWaiting(r, a, w, res)
 		default:
-			k.dropWait(r.ID)
+			k.waits.forget(r.ID)
 			k.answerGranted(r, a, res.Fence, res.Repeated)
 		}
 	})
@@ -55,54 +53,16 @@ func (k *Socket) answerWaiting(r *Request, a *fsm.Acquire, w *service.Wait, res 
 	// The notice completes the request for the window. The answer itself then has no weight.
 	weight := r.weight
 	r.weight = 0
-	k.Push(Item{answer: true, weight: weight, Send: func() error { return k.sendPlace(r.ID, w, res.Waiting) }})
+	k.Push(Item{answer: true, weight: weight, Send: func() error { return k.writer.sendPlace(r.ID, w, res.Waiting) }})
 	w.Queued(k.caller.LockOwner(), res.Session, res.Waiter, func(g fsm.WaitEnd) {
-		k.dropWait(r.ID)
-		k.mu.Lock()
-		k.openRequests++ // the notice has already completed the request once
-		k.mu.Unlock()
+		k.waits.forget(r.ID)
+		k.window.Reopen() // the notice has already completed the request once
 		if g.Refusal != nil {
 			k.refuse(r, protocol.Refusal(g.Refusal))
 			return
 		}
 		k.answerGranted(r, a, g.Fence, false)
 	})
-}
-
-// sendPlace tells the client the place in line of an acquire. Only the writer calls it.
-func (k *Socket) sendPlace(id uint64, w *service.Wait, place int) error {
-	w.Told = place
-	return k.send(0, func(b []byte) []byte {
-		b = strconv.AppendUint(append(b, `{"id":`...), id, 10)
-		b = strconv.AppendInt(append(b, `,"waiting":{"position":`...), int64(place), 10)
-		return append(b, '}', '}')
-	})
-}
-
-// placesEvery is the shortest time, in ms, between two looks at the places of a socket's waits. One lock's queue is
-// told once a second, but a client may wait for many locks.
-const placesEvery = 900
-
-// tellPlaces has the writer tell the client new places in line. Callers hold mu.
-func (k *Socket) tellPlaces(now int64) {
-	if k.queuesMoved && now-k.placesAt >= placesEvery {
-		k.queuesMoved, k.placesDue, k.placesAt = false, true, now
-		k.wakeWriter()
-	}
-}
-
-// writePlaces tells the client the places of those waits that have moved up. It leaves out waits whose first place the
-// client does not know yet, and those that are over in this session: their answer follows.
-func (k *Socket) writePlaces(waits map[uint64]*service.Wait, session *fsm.Session) error {
-	for _, id := range slices.Sorted(maps.Keys(waits)) {
-		w := waits[id]
-		if place := w.PlaceIn(session); w.Told != 0 && place != 0 && place != w.Told {
-			if err := k.sendPlace(id, w, place); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // answerGranted answers an acquire with its fence and the time left. A new lease has its whole TTL left;
@@ -131,31 +91,6 @@ func (k *Socket) answerGranted(r *Request, a *fsm.Acquire, fence uint64, older b
 func (k *Socket) lease(store, key string, fence uint64) fsm.LeaseRef {
 	return fsm.LeaseRef{
 		Room: k.room, Session: k.session, Store: store, Key: key, Fence: fence, Owner: k.caller.LockOwner(),
-	}
-}
-
-// keepWait remembers a wait, so that finish can forget it when the socket closes.
-func (k *Socket) keepWait(id uint64, w *service.Wait) *wire.Error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if len(k.waits) >= maxWaits {
-		return protocol.OverLimit("waiting_acquires", maxWaits, int64(len(k.waits)+1))
-	}
-	if k.waits == nil {
-		k.waits = make(map[uint64]*service.Wait)
-	}
-	k.waits[id] = w
-	return nil
-}
-
-// dropWait forgets a wait that has ended.
-func (k *Socket) dropWait(id uint64) {
-	k.mu.Lock()
-	w := k.waits[id]
-	delete(k.waits, id)
-	k.mu.Unlock()
-	if w != nil {
-		w.Forget()
 	}
 }
 
@@ -220,11 +155,9 @@ func (k *Socket) cancel(r *Request) {
 	}
 	c := k.command(r, fsm.CommandCancel)
 	c.Cancel = &fsm.Cancel{Request: *id}
-	k.mu.Lock()
-	if w := k.waits[*id]; w != nil { // it spares the state machine a search
+	if w := k.waits.get(*id); w != nil { // it spares the state machine a search
 		c.Cancel.Store, c.Cancel.Key = w.At.Store, w.At.Key
 	}
-	k.mu.Unlock()
 	if !k.admit(r, c) {
 		return
 	}

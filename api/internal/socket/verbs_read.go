@@ -12,10 +12,9 @@ import (
 // read is a request that reads after the writes that were sent before it have their results. It holds up
 // no request that was sent after it.
 type read struct {
-	r          *Request
-	afterWrite uint64 // how many writes were sent before it
-	stale      bool
-	minRev     uint64 // the view must have at least this revision
+	r      *Request
+	stale  bool
+	minRev uint64 // the view must have at least this revision
 
 	// Exactly one is set. run answers from a view. quick and slow need no view; slow may block and runs on a
 	// goroutine of its own.
@@ -30,46 +29,16 @@ func (k *Socket) read(r *Request, rd read) {
 		k.refuse(r, bad)
 		return
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	rd.r, rd.afterWrite = r, k.submitted
-	k.reads = append(k.reads, rd)
-	k.startReads()
-}
-
-// startReads runs the reads whose earlier writes all have results. Callers hold mu.
-func (k *Socket) startReads() {
-	if !k.reading && k.readyReads() > 0 {
-		k.reading = true
-		k.startLocked(k.runReads)
+	rd.r = r
+	if k.order.AddRead(rd) {
+		k.Start(k.runReads)
 	}
-}
-
-// readyReads is how many of the queued reads may run now. Callers hold mu.
-func (k *Socket) readyReads() int {
-	n := slices.IndexFunc(k.reads, func(rd read) bool { return rd.afterWrite > k.completed })
-	if n < 0 {
-		n = len(k.reads)
-	}
-	return n
 }
 
 // runReads runs reads in the order in which they were sent. All that are ready when a round begins share
 // one linearizable view.
 func (k *Socket) runReads() {
-	for {
-		k.mu.Lock()
-		n := k.readyReads()
-		if n == 0 || k.closed {
-			k.reading = false
-			k.mu.Unlock()
-			return
-		}
-		batch := k.reads[:n:n]
-		if k.reads = k.reads[n:]; len(k.reads) == 0 {
-			k.reads = nil
-		}
-		k.mu.Unlock()
+	for batch := k.order.NextReads(); batch != nil && !k.isClosed(); batch = k.order.NextReads() {
 		// One read index serves all of them, since it is taken after all were received and after the writes
 		// before them had results.
 		var v *fsm.View
@@ -272,17 +241,17 @@ func (k *Socket) watch(r *Request) {
 			k.refuse(r, k.clientError(r, err))
 			return
 		}
-		k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error { return k.addFilters(r, fs) }})
+		k.pushAnswer(r, func() error { return k.addFilters(r, fs) })
 	}})
 }
 
 // addFilters answers a watch. It runs on the writer's goroutine.
 func (k *Socket) addFilters(r *Request, fs protocol.Filters) error {
-	if bad := slices.Concat(k.stream.Filters, fs).Fits(); bad != nil {
-		return k.sendError(r, bad)
+	if bad := slices.Concat(k.writer.stream.Filters, fs).Fits(); bad != nil {
+		return k.writer.sendError(r, bad)
 	}
-	return k.stream.Add(fs, r.ID, func(v *fsm.View, _ *fsm.Session) error {
-		return k.sendOK(r, protocol.RevBody(v.Rev()))
+	return k.writer.stream.Add(fs, r.ID, func(v *fsm.View, _ *fsm.Session) error {
+		return k.writer.sendOK(r, protocol.RevBody(v.Rev()))
 	})
 }
 
@@ -293,20 +262,20 @@ func (k *Socket) unwatch(r *Request) {
 		r.O.Refuse("watch", "is missing")
 	}
 	k.read(r, read{quick: func() {
-		k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error { return k.removeFilters(r, *id) }})
+		k.pushAnswer(r, func() error { return k.removeFilters(r, *id) })
 	}})
 }
 
 // removeFilters answers an unwatch. It runs on the writer's goroutine.
 func (k *Socket) removeFilters(r *Request, watch uint64) error {
-	if k.stream.RemoveTally(watch) {
-		return k.sendOK(r, emptyBody)
+	if k.writer.stream.RemoveTally(watch) {
+		return k.writer.sendOK(r, emptyBody)
 	}
-	left := k.stream.Filters.Without(watch)
-	if len(left) == len(k.stream.Filters) {
+	left := k.writer.stream.Filters.Without(watch)
+	if len(left) == len(k.writer.stream.Filters) {
 		none := wire.Errorf(wire.NotFound, "watch: request %d has no filters to remove", watch)
-		return k.sendError(r, none.With("watch", watch))
+		return k.writer.sendError(r, none.With("watch", watch))
 	}
-	k.stream.Watch(left)
-	return k.sendOK(r, emptyBody)
+	k.writer.stream.Watch(left)
+	return k.writer.sendOK(r, emptyBody)
 }

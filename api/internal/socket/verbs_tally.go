@@ -26,15 +26,15 @@ func (k *Socket) tally(r *Request) {
 	}
 	scope := tally.Scope{Store: r.O.Store(), Prefix: prefix, ByItem: byItem}
 	k.read(r, read{run: func(*fsm.View) {
-		k.Push(Item{answer: true, weight: r.weight, request: r, Send: func() error {
-			refusal, err := k.stream.AddTally(r.ID, scope)
+		k.pushAnswer(r, func() error {
+			refusal, err := k.writer.stream.AddTally(r.ID, scope)
 			switch {
 			case err != nil:
 				return err
 			case refusal != nil:
-				return k.sendError(r, refusal)
+				return k.writer.sendError(r, refusal)
 			}
-			return k.sendOK(r, emptyBody)
-		}})
+			return k.writer.sendOK(r, emptyBody)
+		})
 	}})
 }
