@@ -99,7 +99,7 @@ func (p *pipeline) AppendEntries(
 	if !p.take(p.requests) {
 		return nil, errPipelineEnded
 	}
-	if more := p.t.extend(req); more {
+	if more := p.t.resize(p.id, req); more {
 		p.end() // in a pipeline raft would send the rest only with its next entry; without one it goes on at once
 		return nil, errFarBehind
 	}

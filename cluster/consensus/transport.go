@@ -24,7 +24,7 @@ import (
 //     and addresses may change. LocalAddr and DecodePeer do the same, so what raft calls a leader's address is its
 //     id.
 //   - Entries go through a pipeline that cannot hang, unlike raft's own (pipeline).
-//   - A follower that is behind gets more entries in each request (extend).
+//   - A follower that is behind gets as many entries in each request as its link allows (resize).
 //   - Followers learn of a commit at once (commitNotifier), and with three voters in advance (promise.go).
 //   - Raft receives a snapshot when it has arrived completely, and never an outdated one (incoming.go).
 //   - Terms that no election can have reached are refused (requests.go).
@@ -53,6 +53,7 @@ type transport struct {
 
 	oneAtATime bool // see Config
 	distances  distances
+	limits     requestLimits
 	promises   promises
 	heard      atomic.Pointer[time.Time] // see Raft.Heard
 
@@ -89,8 +90,8 @@ func (t *transport) Consumer() <-chan raft.RPC { return t.consumer }
 // serve starts to pass requests to r. It is called once. A test may leave r nil.
 func (t *transport) serve(r *raft.Raft) {
 	if r != nil {
-		t.raft.Store(r)
 		t.timeout = r.ReloadableConfig().HeartbeatTimeout
+		t.raft.Store(r)
 	}
 	t.running.Go(t.receive)
 }
@@ -340,13 +341,17 @@ func (t *transport) published(index uint64) {
 func (t *transport) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
-	t.extend(req)
+	t.resize(id, req)
 	t.limitCommit(req)
 	f := t.notifier.sending(id, target, req)
 	began := time.Now()
 	err := t.Transport.AppendEntries(id, target, req, resp)
-	if r := t.raft.Load(); r != nil && lastCovered(req) == 0 { // a heartbeat
-		t.distances.record(t.self, id, r.GetConfiguration().Configuration().Servers, time.Since(began), err)
+	switch r, took := t.raft.Load(), time.Since(began); {
+	case r == nil:
+	case lastCovered(req) == 0: // a heartbeat
+		t.distances.record(t.self, id, r.GetConfiguration().Configuration().Servers, took, err)
+	default:
+		t.limits.record(id, req.Entries, took, t.timeout, err)
 	}
 	err = t.checkAnswer(id, resp.Term, err)
 	t.notifier.answered(f, req, resp, err)

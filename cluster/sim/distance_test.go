@@ -98,6 +98,37 @@ func TestDistance_FollowerCatchesUp_NoRace(t *testing.T) {
 	}
 }
 
+// Each request must arrive within a timeout. If one is too large for the link, sending it again would never help.
+func TestDistance_FollowerCatchesUpOverASlowLink_NoRace(t *testing.T) {
+	const bandwidth, missed = 1 << 20, 3 << 20
+	for _, size := range []int{4 << 10, 60 << 10} { // raft's own 16 entries would arrive in time; they would not
+		t.Run(fmt.Sprint("entries of ", size, " bytes"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				opts := distant(7, 10*time.Millisecond)
+				opts.Configure = func(cfg *cluster.Config) { cfg.Timeout = rpcTimeout }
+				c := Start(t, opts)
+				leader, away := c.settled(), c.Followers()[0]
+				c.Kill(away)
+				put := fsm.Operation{Kind: fsm.OpPut, Key: "k", Value: fmt.Appendf(nil, `"%0*d"`, size, 0)}
+				for range missed / size {
+					if _, err := c.Node(leader).Do(t.Context(), single(hall, put)); err != nil {
+						t.Fatal(err)
+					}
+				}
+				c.Net.mu.Lock()
+				c.Net.hosts[c.Server(away).Name].bandwidth = bandwidth
+				c.Net.mu.Unlock()
+				want := c.Node(leader).View().Index()
+				c.Restart(away)
+				time.Sleep(20 * time.Second) // raft waits up to 10 s before it tries again
+				if got := c.Node(away).View().Index(); got < want {
+					t.Errorf("the follower has entry %d of %d", got, want)
+				}
+			})
+		})
+	}
+}
+
 // perTrip is more entries than a leader makes in a round trip.
 const perTrip = 12
 

@@ -75,6 +75,7 @@ type host struct {
 	addr      string
 	paused    chan struct{} // closed on resume; nil while running
 	lag       time.Duration // of the raft messages that it receives
+	bandwidth int           // bytes of log entries that it receives in a second; 0 means no limit
 	transport *transport    // nil while no process listens
 	channel   *channel
 	calls     map[string]int // raft requests that this host is handling, by the host that sent them
@@ -228,6 +229,21 @@ func (n *Network) lagOf(h *host) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return h.lag
+}
+
+// transferTime returns how long the log entries of a raft request take to reach a host, in addition to its delay.
+func (n *Network) transferTime(to *host, request any) time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	req, ok := request.(*raft.AppendEntriesRequest)
+	if !ok || to.bandwidth == 0 {
+		return 0
+	}
+	size := 0
+	for _, e := range req.Entries {
+		size += len(e.Data)
+	}
+	return time.Duration(size) * time.Second / time.Duration(to.bandwidth)
 }
 
 // Swap exchanges the addresses of two hosts, as it may happen to pods that restart.

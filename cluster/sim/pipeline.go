@@ -116,6 +116,7 @@ func (p *pipe) carry(c *pipedCall) bool {
 	limit := time.AfterFunc(stallLimit, func() { close(stop) })
 	defer limit.Stop()
 	if !net.depart(from, stop) || p.t.closed() || f.lost && !f.answer ||
+		!net.sleep(net.transferTime(p.to, c.sent), stop) ||
 		!net.travel(from, p.to, time.Until(c.start.Add(f.delay+net.lagOf(p.to))), f.atCut, stop) {
 		return false
 	}

@@ -201,7 +201,7 @@ func (t *transport) carry(
 	if !net.depart(from, stop) || t.closed() {
 		return
 	}
-	if f.lost && !f.answer || !net.travel(from, to, f.delay+net.lagOf(to), f.atCut, stop) {
+	if f.lost && !f.answer || !net.travel(from, to, f.delay+net.lagOf(to)+net.transferTime(to, args), f.atCut, stop) {
 		return
 	}
 	// If the request breaks the connection, it does not arrive. If the answer does, the request was handled. The

@@ -1,6 +1,8 @@
 package tcp
 
 import (
+	"errors"
+	"net"
 	"testing"
 	"time"
 
@@ -49,4 +51,26 @@ type endless struct{}
 func (endless) Read(b []byte) (int, error) {
 	clear(b)
 	return len(b), nil
+}
+
+// A pipeline takes its connection from the pool. The deadline of that connection's last request must not apply to it.
+func TestPipeline_OutlivesTheDeadlineOfAnEarlierRequest(t *testing.T) {
+	near, far := net.Pipe()
+	defer near.Close()
+	read := make(chan error, 1)
+	go func() {
+		_, err := far.Read(make([]byte, 1))
+		read <- errors.Join(err, far.Close())
+	}()
+	conn := &sendingConn{Conn: near, patience: time.Minute}
+	past, future := time.Unix(1, 0), time.Now().Add(time.Minute)
+	if err := errors.Join(conn.SetDeadline(past), conn.SetWriteDeadline(future)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := conn.Write([]byte{1}); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-read; err != nil {
+		t.Error(err)
+	}
 }
