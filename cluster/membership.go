@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -146,6 +147,16 @@ func (n *Node) changeMembers(ctx context.Context, r memberRequest) error {
 // change makes a membership change. It returns nil when the change is committed, and errNotLeader if the caller
 // should ask the next leader.
 func (l *leadership) change(ctx context.Context, r memberRequest) error {
+	err := l.tryChange(ctx, r)
+	if _, refused := errors.AsType[*fsm.Refusal](err); refused {
+		// A refusal is final, and a newer leader may have changed the members.
+		return cmp.Or(l.confirmLeading(ctx), err)
+	}
+	return err
+}
+
+// tryChange is like change, but its refusals rest on what this node knows.
+func (l *leadership) tryChange(ctx context.Context, r memberRequest) error {
 	if r.IfConfig != 0 && r.IfConfig != l.n.configIndex() {
 		refusal := refuse(fsm.CodeConflict, "the configuration has changed")
 		refusal.Details.Rev = l.n.configIndex()

@@ -59,7 +59,7 @@ func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
 		}
 		to = best
 	case to.ID == l.n.self.ServerID():
-		return nil
+		return l.confirmLeading(ctx)
 	case to.Suffrage != raft.Voter:
 		return refuse(fsm.CodeConflict, "%s is not a voter", nodeOf(to.ID))
 	case !l.responds(to.ID):

@@ -205,6 +205,44 @@ func TestRenew_DeposedLeaderRefusesNothing_NoRace(t *testing.T) {
 	})
 }
 
+// Nor may it answer an operator from its own list of members, or claim to be the leader that the operator wants.
+func TestMembers_DeposedLeaderAnswersNothing_NoRace(t *testing.T) {
+	type ask func(ctx context.Context, old *cluster.Node, added string, config uint64) error
+	for name, ask := range map[string]ask{
+		"a member that its successor has added": func(ctx context.Context, n *cluster.Node, id string, _ uint64) error {
+			return n.RemoveMember(ctx, id, false, 0)
+		},
+		"its successor's configuration": func(ctx context.Context, n *cluster.Node, _ string, config uint64) error {
+			return n.Demote(ctx, n.ID(), config)
+		},
+		"a transfer to itself": func(ctx context.Context, n *cluster.Node, _ string, _ uint64) error {
+			return n.Transfer(ctx, n.ID())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := Start(t, promiseOptions(3))
+				old, follower := c.settled(), c.Node(c.Followers()[0])
+				added := c.Server(c.Add()).Name
+				c.Isolate(old)
+				if _, err := follower.Do(t.Context(), putKey(0)); err != nil {
+					t.Fatal(err)
+				}
+				if err := follower.AddMember(t.Context(), added, c.Net.Addr(added), true, 0); err != nil {
+					t.Fatal(err)
+				}
+				if c.Node(old).OwnStatus().Leader != c.Server(old).Name {
+					t.Fatal("the old leader has stepped down already")
+				}
+				err := ask(t.Context(), c.Node(old), added, follower.OwnStatus().ConfigIndex)
+				if _, ok := errors.AsType[*cluster.UnavailableError](err); !ok {
+					t.Errorf("got %v, want unavailable", err)
+				}
+			})
+		})
+	}
+}
+
 // A follower's read index may be only promised. If the entry is lost with the leader, the log may not grow that far.
 func TestRead_PromisedIndexIsNeverReached_NoRace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
