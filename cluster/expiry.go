@@ -197,7 +197,10 @@ func (t *timers) dropNeedless() {
 	defer t.mu.Unlock()
 	t.heap = append(slices.Clone(kept), t.heap...)
 	heap.Init(&t.heap)
-	t.cleanAt = max(minCleanAt, 2*len(t.heap))
+	// The checks that have arrived meanwhile may be needless too.
+	if t.cleanAt = max(minCleanAt, 2*len(kept)); len(t.heap) >= t.cleanAt {
+		t.wake.send()
+	}
 }
 
 // nextCheck returns the time until the next check. While something is scheduled, that is at the latest when the
