@@ -24,7 +24,7 @@ func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
 			t.Log(strings.TrimSpace(what))
 		}
 	}
-	if caught != 18 {
-		t.Errorf("%d of 18 defects were tried:\n%s", caught, out)
+	if caught != 19 {
+		t.Errorf("%d of 19 defects were tried:\n%s", caught, out)
 	}
 }

@@ -84,6 +84,19 @@ func TestBroken(t *testing.T) {
 			t.Errorf("%d seeds without %s, and every node started", most, test.guards)
 		})
 	}
+	t.Run("forgetPromises in storms", func(t *testing.T) {
+		defer consensus.Break("forgetPromises")()
+		const most = 400
+		for seed := range uint64(most) {
+			s, opts := DistantStorm(seed + 1)
+			_, wrong := Trial(t, s, opts)
+			if slices.ContainsFunc(wrong, func(err error) bool { return strings.Contains(err.Error(), "stale read") }) {
+				t.Logf("caught without the reads' wait for a promise, by seed %d of the distant storms", seed+1)
+				return
+			}
+		}
+		t.Errorf("%d distant storms without the reads' wait for a promise, and no read was stale", most)
+	})
 	for _, schedule := range promiseSchedules {
 		t.Run(schedule.defect, func(t *testing.T) {
 			breaks := consensus.Break
