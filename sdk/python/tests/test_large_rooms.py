@@ -1,5 +1,8 @@
 """What the scenarios leave open about choosing what to watch, kept messages, tallies and a host's calls."""
 
+import asyncio
+import dataclasses
+
 import pytest
 from nodes import token
 
@@ -44,6 +47,30 @@ async def test_kept_messages_with_chosen_topics(node, name):
         assert (message.data, message.name) == ("hello", "Ada")
         assert [await room.delete_message("chat", message.id) for _ in range(2)] == [True, False]
         assert await anext(lists) == []
+
+
+async def test_pages_of_messages(node, backend, http):
+    async with node.join(backend.name, keep={"chat/1": 10}) as sender:
+        for n in range(7):
+            await sender.send("chat/1", n)
+    async with node.join(backend.name, watch=Watch(messages=2)) as room:
+        await asyncio.gather(room.load_older("chat/1", 2), room.load_older("chat/1", 2))
+        assert [message.data for message in room.kept("chat/1")] == [3, 4, 5, 6]
+        assert backend.kept("chat/1", limit=4) == room.kept("chat/1")
+    older = await http.kept("chat/1", before=room.kept("chat/1")[0].id)
+    assert [message.data for message in older] == [0, 1, 2]
+    assert backend.delete_message("chat/1", older[0].id)
+    assert not await http.delete_message("chat/1", older[0].id)
+
+
+async def test_a_backend_counts_items_as_the_servers_do(secure, name):
+    async with secure.join(name) as ada, secure.join(name, token=token("host", "bob")) as bob:
+        for key in ("up/ada/q1", "up/ada/q7", "up/ada/x/q7", "up/ada"):
+            await ada.set(key, True)
+        await bob.set("up/bob/q7", True)
+        live = await first(bob.tally_items("up/"), bool)
+        assert (live.counts, live.other, live.users) == ({"q1": 1, "q7": 2, "x/q7": 1}, 1, 2)
+        assert dataclasses.replace(secure.client.room(name).tally_items("up/"), rev=live.rev) == live
 
 
 async def test_tallies_end_with_their_streams(node, backend):

@@ -13,7 +13,7 @@ from ._async_lock import AsyncLock
 from ._credentials import Token
 from ._draft import Draft
 from ._http_async import AsyncTransport
-from ._model import Entry, Peer, to_entry
+from ._model import Entry, KeptMessage, Peer, Tally, to_entry
 from ._operations import WriteOptions, item_list
 from ._remote import Reads, Remote
 from ._transaction import AsyncTransaction
@@ -48,6 +48,13 @@ class AsyncStore:
         """Return the values of all keys that start with `prefix`. A large store is read in pages, not atomically."""
         entries, _ = await self._remote.entries(prefix)
         return {entry["key"]: entry["value"] for entry in entries}
+
+    async def tally_items(self, prefix: str) -> Tally:
+        """Count keys by what follows the prefix and one segment: `up/ada/q7` counts for `q7`.
+
+        It reads the entries as `to_dict` does, so it counts only those that the caller may read.
+        """
+        return await self._remote.tally_items(prefix)
 
     async def set(self, key: str, value: object, **options: Unpack[WriteOptions]) -> None:
         """Replace the value."""
@@ -184,6 +191,14 @@ class AsyncRoom(AsyncStore):
     async def end(self) -> None:
         """End the session, which deletes its data and disconnects its peers."""
         await self._remote.end()
+
+    async def kept(self, topic: str, *, before: str | None = None, limit: int = 50) -> list[KeptMessage]:
+        """Return the last `limit` messages that a topic keeps, or the last before the id `before`, oldest first."""
+        return await self._remote.kept(topic, before, limit)
+
+    async def delete_message(self, topic: str, message_id: str) -> bool:
+        """Delete a kept message for everybody, and return whether it existed."""
+        return await self._remote.delete_message(topic, message_id)
 
     async def peers(self) -> list[Peer]:
         """Return everybody in the room, in the order in which they joined."""

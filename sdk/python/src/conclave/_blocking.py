@@ -12,7 +12,7 @@ from ._blocking_lock import BlockingLock
 from ._draft import Draft
 from ._http import Transport
 from ._http_blocking import BlockingTransport, finish
-from ._model import Entry, Peer, to_entry
+from ._model import Entry, KeptMessage, Peer, Tally, to_entry
 from ._operations import WriteOptions, item_list
 from ._remote import Reads, Remote
 from ._transaction import Transaction, not_async
@@ -47,6 +47,13 @@ class BlockingStore:
         """Return the values of all keys that start with `prefix`. A large store is read in pages, not atomically."""
         entries, _ = finish(self._remote.entries(prefix))
         return {entry["key"]: entry["value"] for entry in entries}
+
+    def tally_items(self, prefix: str) -> Tally:
+        """Count keys by what follows the prefix and one segment: `up/ada/q7` counts for `q7`.
+
+        It reads the entries as `to_dict` does, so it counts only those that the caller may read.
+        """
+        return finish(self._remote.tally_items(prefix))
 
     def set(self, key: str, value: object, **options: Unpack[WriteOptions]) -> None:
         """Replace the value."""
@@ -183,6 +190,14 @@ class BlockingRoom(BlockingStore):
     def end(self) -> None:
         """End the session, which deletes its data and disconnects its peers."""
         finish(self._remote.end())
+
+    def kept(self, topic: str, *, before: str | None = None, limit: int = 50) -> list[KeptMessage]:
+        """Return the last `limit` messages that a topic keeps, or the last before the id `before`, oldest first."""
+        return finish(self._remote.kept(topic, before, limit))
+
+    def delete_message(self, topic: str, message_id: str) -> bool:
+        """Delete a kept message for everybody, and return whether it existed."""
+        return finish(self._remote.delete_message(topic, message_id))
 
     def peers(self) -> list[Peer]:
         """Return everybody in the room, in the order in which they joined."""

@@ -141,6 +141,7 @@ class Core:
 
     def _replace(self, snapshot: Replica) -> None:
         old, new = self.replica.entries, snapshot.entries
+        snapshot.note_cuts(None if "kept_last" in self.ignored else self.selection.kept_last)
         self.replica, self.complete, self._snapshot = snapshot, True, None
         changed = [at for at in old | new if at not in old or at not in new or old[at]["rev"] != new[at]["rev"]]
         self.changes.publish(changed)

@@ -19,6 +19,8 @@ class ConclaveError(Exception):
         message: The cause, for people.
         retry: `never` if the call must not be repeated, `safe` if it was not applied, `unknown` if it may have been.
         details: More about the error, such as `limit`, `max` and `actual`.
+        reason: The rule of the policy that has refused the call, such as `exists`, `value`, `own` or `every`.
+        retry_after: How many seconds the servers ask the caller to wait, for example in slow mode (`every`).
     """
 
     def __init__(
@@ -29,6 +31,8 @@ class ConclaveError(Exception):
         self.message = message
         self.retry: Retry = retry
         self.details: Mapping[str, Any] = details or {}
+        self.reason: str | None = self.details.get("reason")
+        self.retry_after: float | None = retry_after(self) or None
 
     def __str__(self) -> str:
         return f"{self.code}: {self.message}"

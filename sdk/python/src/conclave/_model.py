@@ -86,19 +86,22 @@ class KeptMessage:
 
 @dataclass(frozen=True)
 class Tally:
-    """How often each value occurs among the keys under a prefix.
+    """How often each value, or each item, occurs among the keys under a prefix.
 
     Attributes:
         counts: The number of keys with each value. Strings appear as they are, and other scalars as their JSON text.
         other: The number of keys with an object, an array, a value over 256 bytes, or none of the 64 most frequent.
+            A tally by item lists about 1,000 short items.
         total: The number of keys under the prefix.
         rev: The revision at which the counts are exact.
+        users: In a tally by item, the number of different people who have written the keys.
     """
 
     counts: dict[str, int]
     other: int
     total: int
     rev: int
+    users: int | None = None
 
 
 @dataclass(frozen=True)

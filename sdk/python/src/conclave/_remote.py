@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, TypeVar
@@ -15,7 +16,7 @@ from ._http import Transport
 from ._http_blocking import finish
 from ._http_lock import HttpLock, held_in
 from ._json import Object, check_size, dumps
-from ._model import Peer, Place, to_peer
+from ._model import KeptMessage, Peer, Place, Tally, to_kept, to_peer
 from ._operations import WriteOptions, lacks_result, message, operation
 from ._time import backoff, now
 
@@ -80,6 +81,13 @@ class Remote:
             page = await self.transport.request("GET", path, query={**query, "after": page["next"]}, timeout=timeout)
             items += page[field]
         return items, rev
+
+    async def tally_items(self, prefix: str) -> Tally:
+        entries, rev = await self.entries(prefix)
+        counts = Counter(entry["key"].removeprefix(prefix).partition("/")[2] for entry in entries)
+        other = counts.pop("", 0)
+        users = {entry["by"]["user"] for entry in entries if entry["by"].get("user")}
+        return Tally(dict(counts), other, len(entries), rev, len(users))
 
     async def write(self, do: str, key: str, options: WriteOptions, **fields: object) -> Object:
         segment("key", key)
@@ -202,6 +210,20 @@ class Remote:
             await self._write_one(Operation.of({"do": "send", **body}), self.transport.timeout)
         else:
             await self.transport.request("POST", f"{self.room_path}/messages", body)
+
+    async def kept(self, topic: str, before: str | None, limit: int) -> list[KeptMessage]:
+        path = f"{self.room_path}/messages/{segment('topic', topic)}"
+        found: list[Object] = []
+        cursor: str | None = before or "end"
+        while cursor and len(found) < limit:  # the servers also limit a page's size in bytes
+            query = {"before": cursor, "limit": min(limit - len(found), 1000)}
+            page = await self.transport.request("GET", path, query=query)
+            found, cursor = page["messages"] + found, page.get("next")
+        return [to_kept(m) for m in found]
+
+    async def delete_message(self, topic: str, message_id: str) -> bool:
+        path = f"{self.room_path}/messages/{segment('topic', topic)}/{segment('message_id', message_id)}"
+        return bool((await self.transport.request("DELETE", path)).get("existed"))
 
 
 class Reads:

@@ -2,8 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
+
 from ._json import Object
 from ._model import Place
+
+
+@dataclass
+class Older:
+    """Where the next page of a topic's older messages ends."""
+
+    before: str
+    waits: dict[object, set[str]] = field(default_factory=dict)  # for each request, the ids deleted since it began
 
 
 class Replica:
@@ -13,6 +23,7 @@ class Replica:
         self.peers: dict[str, Object] = {}
         self.holders: dict[Place, dict[int, str]] = {}  # the owners of each lock, by fence
         self.kept: dict[str, dict[str, Object]] = {}  # the messages of each topic by id, oldest first
+        self.older: dict[str, Older] = {}  # the topics whose lists may lack older messages
 
     def add_page(self, page: Object) -> None:
         for store, entries in page["stores"].items():
@@ -22,6 +33,17 @@ class Replica:
             self.holders[lock["store"], lock["key"]] = {h["fence"]: h["owner"] for h in lock["holders"]}
         for message in page.get("messages", ()):
             self.apply(message)
+
+    def note_cuts(self, last: int | None) -> None:
+        """Note which topics of a complete snapshot the servers may have cut to their last messages."""
+        self.older = {topic: Older(next(iter(kept))) for topic, kept in self.kept.items() if len(kept) == last}
+
+    def prepend(self, topic: str, page: Object, deleted: set[str]) -> None:
+        self.kept[topic] = {m["id"]: m for m in page["messages"] if m["id"] not in deleted} | self.kept[topic]
+        if page.get("next"):
+            self.older[topic].before = page["next"]
+        else:
+            del self.older[topic]
 
     def apply(self, event: Object) -> None:
         match event["type"], event.get("state"):
@@ -44,8 +66,11 @@ class Replica:
                 self.kept.setdefault(event["topic"], {})[event["id"]] = event
             case "message_deleted", _:
                 self.kept.get(event["topic"], {}).pop(event["id"], None)
+                if older := self.older.get(event["topic"]):
+                    for deleted in older.waits.values():
+                        deleted.add(event["id"])
             case "session", "ended":  # everything ends with it, without events of its own
-                self.entries, self.peers, self.holders, self.kept = {}, {}, {}, {}
+                self.entries, self.peers, self.holders, self.kept, self.older = {}, {}, {}, {}, {}
 
 
 def place_of(event: Object) -> Place:

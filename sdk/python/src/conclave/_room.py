@@ -161,6 +161,31 @@ class ConclaveRoom(Store):
             raise bad_request("the servers are too old for kept messages")
         return list(self._core.replica.kept.get(topic, {}).values())
 
+    def has_older(self, topic: str) -> bool:
+        """Report whether the servers may keep older messages than `kept(topic)` has, because of `Watch.messages`."""
+        return topic in self._core.replica.older
+
+    async def load_older(self, topic: str, limit: int = 50) -> None:
+        """Add up to `limit` older messages, at most 1,000, to the start of `kept(topic)`.
+
+        Calls that overlap add the same page once. After a long outage, the list has only the last messages again.
+        """
+        core, wait = self._core, object()
+        core.home.check("load_older")
+        while older := core.replica.older.get(topic):
+            # A response is not ordered with the events, so it may have a message whose deletion has already arrived.
+            before, older.waits[wait] = older.before, set()
+            try:
+                page = await self._call("messages", topic=topic, before=before, limit=min(limit, 1000))
+            finally:
+                deleted = older.waits.pop(wait)
+            if core.replica.older.get(topic) is not older:
+                continue  # a snapshot has replaced the list, so this page may not connect to it
+            if older.before == before:
+                core.replica.prepend(topic, page, deleted)
+                core.kept_changes.publish(None)
+            return
+
     async def delete_message(self, topic: str, message_id: str) -> bool:
         """Delete a kept message for everybody, and return whether it existed."""
         return bool((await self._call("delete_message", topic=topic, message=message_id)).get("existed"))

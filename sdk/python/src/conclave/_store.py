@@ -102,6 +102,11 @@ class Store:
         self._core.home.check("a tally")
         return self._core.tallies.follow(self._store, prefix)
 
+    def tally_items(self, prefix: str) -> Stream[Tally | None]:
+        """Like `tally`, but count by what follows the prefix and one segment: `up/ada/q7` counts for `q7`."""
+        self._core.home.check("a tally")
+        return self._core.tallies.follow(self._store, prefix, "item")
+
     async def set(self, key: str, value: object, **options: Unpack[WriteOptions]) -> None:
         """Replace the value. Of several unconditional `set`s of one key that wait in a row, only the last is sent."""
         await self._write("put", key, options, value=value)

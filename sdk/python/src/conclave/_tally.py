@@ -6,6 +6,7 @@ import asyncio
 import copy
 from dataclasses import dataclass, field
 
+from ._arguments import present
 from ._connection import Connection
 from ._errors import ConclaveError, retry_after
 from ._json import Object, dumps
@@ -31,9 +32,9 @@ class Tallies:
         self._connection = connection
         self._open: dict[str, _Subscription] = {}  # by request, so that the streams of one prefix share it
 
-    def follow(self, store: str, prefix: str) -> Stream[Tally | None]:
+    def follow(self, store: str, prefix: str, by: str | None = None) -> Stream[Tally | None]:
         self._prune()
-        body = dumps({"do": "tally", "store": store, "prefix": prefix})
+        body = dumps({"do": "tally", "store": store, "prefix": prefix, **present(by=by)})
         tally = self._open.setdefault(body, _Subscription())
         stream = tally.feed.subscribe(lambda result: [copy.deepcopy(result)], lambda _: None, tally.latest)
         if self._connection.status == "closed":
@@ -71,8 +72,8 @@ class Tallies:
         result = frame["tally"]
         for tally in self._open.values():
             if tally.request and tally.request.id == frame["for"]:
-                hidden = result["counts"] is None
-                tally.publish(None if hidden else Tally(*(result[f] for f in ("counts", "other", "total", "rev"))))
+                fields = [result.get(name) for name in ("counts", "other", "total", "rev", "users")]
+                tally.publish(None if result["counts"] is None else Tally(*fields))
 
     def _prune(self) -> None:
         """End the tallies whose streams are all closed or unreferenced."""

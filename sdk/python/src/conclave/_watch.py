@@ -32,6 +32,7 @@ class Watch:
         own_locks: Receive only the lock events of this peer.
         interval: Receive at most one update per this many seconds, from 0.01 to 10. Each update is a consistent state.
             No message is skipped, and this client's own writes show immediately.
+        messages: Receive only the last so many kept messages of each topic. `load_older` fetches earlier ones.
     """
 
     keys: Sequence[str] | None = None
@@ -40,6 +41,7 @@ class Watch:
     peer_count: bool = False
     own_locks: bool = False
     interval: float | None = None
+    messages: int | None = None
 
 
 class Selection:
@@ -49,6 +51,7 @@ class Selection:
         if not isinstance(watch, Watch) or not isinstance(watch.stores or {}, Mapping):
             raise bad_request("watch: must be a conclave.Watch, and its stores must be a dict")
         self.throttled = watch.interval is not None
+        self.kept_last = watch.messages
         self._peer_count = watch.peer_count
         self._topics = _patterns("topics", watch.topics)
         self._stores: dict[str, list[str]] | None = None
@@ -64,6 +67,7 @@ class Selection:
         self.hello = present(
             watch=[{}] if self._stores is None and watch.topics is None else filters,
             kept=True,
+            kept_last=watch.messages,
             peer_count=watch.peer_count or None,
             own_locks=watch.own_locks or None,
             interval_ms=millis("watch.interval", watch.interval),

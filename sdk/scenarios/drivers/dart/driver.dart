@@ -77,9 +77,12 @@ class Client {
         return {'count': room.peerCount};
       case 'tally':
         final prefix = call['prefix'] as String;
-        room.tally(prefix).listen((tally) => notify('tally', {'prefix': prefix, 'value': encodeJson(tally?.counts)}));
+        final tallies = call['by'] == 'item' ? room.tallyItems(prefix) : room.tally(prefix);
+        tallies.listen((t) => notify('tally', {'prefix': prefix, 'value': encodeJson(t?.counts), 'users': t?.users}));
       case 'kept':
-        return {'value': encodeJson(room.kept(topic).map((m) => m.data).toList())};
+        return {'value': encodeJson(room.kept(topic).map((m) => m.data).toList()), 'has_older': room.hasOlder(topic)};
+      case 'load_older':
+        await room.loadOlder(topic, limit: call['count'] as int);
       case 'delete_message':
         await room.deleteMessage(topic, room.kept(topic).firstWhere((m) => encodeJson(m.data) == call['value']).id);
       case 'subscribe':
@@ -161,6 +164,7 @@ class Client {
         keys: (call['keys'] as List<Object?>?)?.cast(),
         peerCount: call['peer_count'] == true,
         interval: call['interval_ms'] == null ? null : Duration(milliseconds: call['interval_ms'] as int),
+        messages: call['kept_last'] as int?,
       ),
     );
     room.statusChanges.listen(

@@ -64,10 +64,21 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
 
             "tally" -> background {
                 val prefix = call.text("prefix")
-                room.tally(prefix).collect { tell("tally", "prefix" to prefix, "value" to toJson(it?.counts).toText()) }
+                fun report(counts: Map<String, Int>?, users: Int?) =
+                    tell("tally", "prefix" to prefix, "value" to toJson(counts).toText(), "users" to users)
+                if ("by" in call) {
+                    room.tallyItems(prefix).collect { report(it?.counts, it?.users) }
+                } else {
+                    room.tally(prefix).collect { report(it?.counts, null) }
+                }
             }
 
-            "kept" -> return fields("value" to JsonArray(room.kept<JsonElement>(topic).value.map { it.data }).toText())
+            "kept" -> return fields(
+                "value" to JsonArray(room.kept<JsonElement>(topic).value.map { it.data }).toText(),
+                "has_older" to room.hasOlder(topic).value,
+            )
+
+            "load_older" -> room.loadOlder(topic, requireNotNull(call.long("count")).toInt())
 
             "delete_message" -> {
                 val message = room.kept<JsonElement>(topic).value.first { it.data == call.value }
@@ -170,6 +181,7 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
                 keys = call["keys"]?.jsonArray?.map { it.jsonPrimitive.content },
                 peerCount = call.flag("peer_count"),
                 interval = call.long("interval_ms")?.milliseconds,
+                messages = call.long("kept_last")?.toInt(),
             )
             joinTimeout = 120.seconds
             writeTimeout = 120.seconds

@@ -92,7 +92,9 @@ class Client:
 
         begun = time.perf_counter()
         interval = c["interval_ms"] / 1000 if "interval_ms" in c else None
-        watch = conclave.Watch(keys=c.get("keys"), peer_count=c.get("peer_count", False), interval=interval)
+        watch = conclave.Watch(
+            keys=c.get("keys"), peer_count=c.get("peer_count", False), interval=interval, messages=c.get("kept_last")
+        )
         self.room = await conclave.join(
             c["room"], servers=c["servers"], name=c["name"], token=token, timeout=TIMEOUT, watch=watch
         )
@@ -123,12 +125,16 @@ class Client:
 
     async def tally(self, c: Fields) -> None:
         def report(tally: conclave.Tally | None) -> None:
-            self._notify("tally", prefix=c["prefix"], value=dumps(tally and tally.counts))
+            self._notify("tally", prefix=c["prefix"], value=dumps(tally and tally.counts), users=tally and tally.users)
 
-        consume(self.room.tally(c["prefix"]), report)
+        consume((self.room.tally_items if c.get("by") else self.room.tally)(c["prefix"]), report)
 
     async def kept(self, c: Fields) -> Fields:
-        return text("value", [message.data for message in self.room.kept(c["topic"])])
+        values = [message.data for message in self.room.kept(c["topic"])]
+        return {**text("value", values), "has_older": self.room.has_older(c["topic"])}
+
+    async def load_older(self, c: Fields) -> None:
+        await self.room.load_older(c["topic"], c["count"])
 
     async def delete_message(self, c: Fields) -> None:
         message = next(m for m in self.room.kept(c["topic"]) if m.data == loads(c["value"]))

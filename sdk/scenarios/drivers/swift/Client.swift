@@ -72,8 +72,13 @@ final class Client {
       let sum = try await store.add(key, value(of: call).double ?? 0, timeout: timeout)
       return JSONValue(fields: [("value", text(store[key])), ("sum", sum)])
     case "peer_count": return ["count": JSONValue(room.peerCount)]
-    case "tally": follow(room.tally(call["prefix"]?.string ?? ""), prefix: call["prefix"])
-    case "kept": return result(JSONValue(try room.kept(topic).map(\.data)))
+    case "tally":
+      let prefix = call["prefix"]?.string ?? ""
+      follow(call["by"] == "item" ? room.tallyItems(prefix) : room.tally(prefix), prefix: call["prefix"])
+    case "kept":
+      let values = JSONValue(try room.kept(topic).map(\.data))
+      return JSONValue(fields: [("value", text(values)), ("has_older", JSONValue(room.hasOlder(topic)))])
+    case "load_older": try await room.loadOlder(topic, limit: call["count"]?.int ?? 0)
     case "delete_message":
       let data = try value(of: call)
       try await room.deleteMessage(topic, id: room.kept(topic).first { $0.data == data }?.id ?? "")
@@ -136,7 +141,7 @@ final class Client {
     tokens = call["tokens"]?.array?.compactMap(\.string) ?? []
     let watch = ConclaveRoom.Watch(
       keys: call["keys"]?.array?.compactMap(\.string), peerCount: call["peer_count"] == true,
-      interval: call["interval_ms"]?.double.map { $0 / 1000 })
+      interval: call["interval_ms"]?.double.map { $0 / 1000 }, messages: call["kept_last"]?.int)
     let options = ConclaveRoom.Options(
       name: call["name"]?.string, joinTimeout: 120, writeTimeout: 120, watch: watch)
     let servers = call["servers"]?.array?.compactMap(\.string) ?? []
@@ -184,7 +189,8 @@ final class Client {
   private func follow(_ tallies: AsyncThrowingStream<ConclaveStore.Tally?, any Error>, prefix: JSONValue?) {
     let listener = Task {
       for try await tally in tallies {
-        notify("tally", [("prefix", prefix), ("value", text(try JSONValue(encoding: tally?.counts)))])
+        let counts = text(try JSONValue(encoding: tally?.counts))
+        notify("tally", [("prefix", prefix), ("value", counts), ("users", tally?.users.map { JSONValue($0) })])
       }
     }
     listeners.append(listener)

@@ -86,7 +86,11 @@ public struct ConclaveError: Error, Equatable, Sendable {
   /// The same error, for a write that the servers may have applied before.
   var mayBeApplied: ConclaveError { ConclaveError(code, message, retry: .unknown, details: details) }
 
-  var retryAfter: TimeInterval { (details["retry_after_ms"]?.double ?? 0) / 1000 }
+  /// The rule of the policy that has refused the call, such as `exists`, `value`, `own` or `every`.
+  public var reason: String? { details["reason"]?.string }
+
+  /// How many seconds the servers ask the caller to wait, for example in slow mode (`every`). Otherwise it is 0.
+  public var retryAfter: TimeInterval { (details["retry_after_ms"]?.double ?? 0) / 1000 }
 }
 
 extension ConclaveError: LocalizedError, CustomStringConvertible {

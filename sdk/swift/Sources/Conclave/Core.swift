@@ -19,13 +19,15 @@ final class Core: Monitor, @unchecked Sendable {
 
   private(set) var status = ConclaveRoom.Status.reconnecting(.unavailable("the room has not connected yet"))
   private(set) var peerID = ""
-  private(set) var replica = Replica()
+  var replica = Replica()
   /// The revision of the local copy, or `nil` while it waits for a snapshot.
   private(set) var rev: Int?
   private var partialSnapshot = Replica()
   /// The number of peers, if the node sends it instead of their list.
   private(set) var peerCount: Int?
   private(set) var serverKeepsMessages = false
+  /// To how many messages the node cuts each topic of a snapshot.
+  private var keptLast: Int?
   private var serverKeepsPresence = false
   private var isNewSession = false
 
@@ -94,6 +96,7 @@ final class Core: Monitor, @unchecked Sendable {
     peerID = welcome["peer"]?.string ?? peerID
     serverKeepsPresence = welcome["features"]?.array?.contains("presence") == true
     serverKeepsMessages = welcome["features"]?.array?.contains("kept_messages") == true
+    keptLast = welcome["ignored"]?.array?.contains("kept_last") == true ? nil : options.watch.messages
     if welcome["options"]?.array?.contains("peer_count") != true { peerCount = nil }
     if isNewPeer {
       lease.end(forGood: false)
@@ -157,6 +160,7 @@ final class Core: Monitor, @unchecked Sendable {
 
   private func showSnapshot(rev: Int) {
     let places = Set(replica.places + partialSnapshot.places)
+    partialSnapshot.noteCuts(to: keptLast)
     (replica, partialSnapshot, self.rev) = (partialSnapshot, Replica(), rev)
     locks.snapshotArrived(rev: rev)
     publish(Array(places), peersChanged: true)

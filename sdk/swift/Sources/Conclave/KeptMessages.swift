@@ -1,3 +1,5 @@
+import Foundation
+
 extension ConclaveRoom {
   /// A message that its topic keeps for late joiners.
   public struct KeptMessage: Identifiable, Equatable, Sendable {
@@ -41,6 +43,37 @@ extension ConclaveRoom {
   public func keptUpdates(_ topic: String) throws -> AsyncStream<[KeptMessage]> {
     _ = try kept(topic)
     return core.states(of: [.kept], read: { $0.replica.kept[Name(topic)] ?? [] })
+  }
+
+  /// Reports whether the servers may keep older messages than ``kept(_:)`` has, because of ``Watch/messages``.
+  public func hasOlder(_ topic: String) -> Bool { core.sync { core.replica.older[Name(topic)] != nil } }
+
+  /// Adds up to `limit` older messages, at most 1,000, to the start of ``kept(_:)``.
+  ///
+  /// Calls that overlap add the same page once. After a long outage, the list has only the last messages again.
+  public func loadOlder(_ topic: String, limit: Int = 50, isolation: isolated (any Actor)? = #isolation) async throws {
+    let (name, wait) = (Name(topic), UUID())
+    defer { core.sync { core.replica.pageWaits[wait] = nil } }
+    while true {
+      // A response is not ordered with the events, so it may have a message whose deletion has already arrived.
+      let before: String? = core.sync {
+        core.replica.pageWaits[wait] = (name, [])
+        return core.replica.older[name]
+      }
+      guard let before else { return }
+      let request: JSONValue = [
+        "do": "messages", "topic": JSONValue(topic), "before": JSONValue(before), "limit": JSONValue(min(limit, 1000)),
+      ]
+      let page = try await write(timeout: nil, isolation: isolation) { _ in request }
+      let isDone: Bool = core.sync {
+        // If a snapshot has replaced the list, this page may not connect to it.
+        guard let deleted = core.replica.pageWaits[wait]?.deleted else { return false }
+        core.replica.prepend(page: page, before: before, to: name, without: deleted)
+        core.notify(.kept)
+        return true
+      }
+      if isDone { return }
+    }
   }
 
   /// Deletes a kept message for everybody. It is no error if the message is absent.

@@ -1,3 +1,5 @@
+import Foundation
+
 /// A name that is compared as bytes, as the servers do. `String` treats the two spellings of "é" as equal.
 package struct Name: Hashable, Comparable, Sendable {
   package let text: String
@@ -46,6 +48,10 @@ struct Replica {
   private(set) var holders: [Place: [Int: String]] = [:]
   /// The kept messages of each topic, oldest first.
   private(set) var kept: [Name: [ConclaveRoom.KeptMessage]] = [:]
+  /// For the topics whose lists may lack older messages, the id before which their next page ends.
+  private(set) var older: [Name: String] = [:]
+  /// The requests for such pages, with the ids of the messages that were deleted since. A snapshot starts without any.
+  var pageWaits: [UUID: (topic: Name, deleted: Set<String>)] = [:]
 
   subscript(place: Place) -> Entry? { stores[place.store]?[place.key] }
 
@@ -68,6 +74,19 @@ struct Replica {
     }
   }
 
+  /// Notes which topics of a complete snapshot the servers may have cut to their last messages.
+  mutating func noteCuts(to last: Int?) {
+    older = kept.compactMapValues { $0.count == last ? $0.first?.id : nil }
+  }
+
+  /// Puts a page before a topic's messages, unless another call has added it.
+  mutating func prepend(page: JSONValue, before id: String, to topic: Name, without deleted: Set<String>) {
+    guard older[topic] == id else { return }
+    let messages = (page["messages"]?.array ?? []).compactMap(ConclaveRoom.KeptMessage.init)
+    kept[topic, default: []].insert(contentsOf: messages.filter { !deleted.contains($0.id) }, at: 0)
+    older[topic] = page["next"]?.string
+  }
+
   mutating func apply(event: JSONValue, type: String, at place: Place?) {
     switch (type, place) {
     case ("put", let place?): stores[place.store, default: [:]][place.key] = Entry(wire: event)
@@ -84,6 +103,7 @@ struct Replica {
     case ("message_deleted", _):
       guard let topic = event["topic"]?.string, let id = event["id"]?.string else { return }
       kept[Name(topic)]?.removeAll { $0.id == id }
+      for (key, wait) in pageWaits where wait.topic == Name(topic) { pageWaits[key]?.deleted.insert(id) }
     default: break
     }
   }

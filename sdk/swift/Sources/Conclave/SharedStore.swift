@@ -10,6 +10,7 @@ public protocol SharedStore: Sendable {
   func values<Value: Decodable & Sendable>(_ key: String, as type: Value.Type) -> AsyncStream<Value?>
   func contentUpdates() -> AsyncStream<JSONValue>
   func tally(_ prefix: String) -> AsyncThrowingStream<ConclaveStore.Tally?, any Error>
+  func tallyItems(_ prefix: String) -> AsyncThrowingStream<ConclaveStore.Tally?, any Error>
   func claimState(_ key: String) -> ConclaveStore.Claim
   func claimUpdates(_ key: String) -> AsyncStream<ConclaveStore.Claim>
   func fetch<Value: Decodable>(

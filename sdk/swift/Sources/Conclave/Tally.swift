@@ -1,14 +1,17 @@
 import Foundation
 
 extension ConclaveStore {
-  /// How often each value occurs among the keys under a prefix.
+  /// How often each value, or each item, occurs among the keys under a prefix.
   public struct Tally: Equatable, Sendable {
     /// The number of keys with each value. Strings appear as they are, and other scalars as their JSON text.
     public let counts: [String: Int]
     /// The number of keys with an object, an array, a value over 256 bytes, or none of the 64 most frequent values.
+    /// A tally by item lists about 1,000 short items.
     public let other: Int
     /// The number of keys under the prefix.
     public let total: Int
+    /// In a tally by item, the number of different people who have written the keys.
+    public let users: Int?
     /// The revision at which the counts are exact.
     public let rev: Int
 
@@ -18,6 +21,7 @@ extension ConclaveStore {
       counts = Dictionary(fields.map { ($0.name, $0.value.int ?? 0) }, uniquingKeysWith: +)
       other = wire["other"]?.int ?? 0
       total = wire["total"]?.int ?? 0
+      users = wire["users"]?.int
       rev = wire["rev"]?.int ?? 0
     }
   }
@@ -25,9 +29,15 @@ extension ConclaveStore {
   /// Returns the counts by value of the keys under a prefix, and then each change. The keys need not be watched.
   ///
   /// The element is `nil` while the policy hides the counts. If the servers refuse the tally, the stream throws.
-  public func tally(_ prefix: String) -> AsyncThrowingStream<Tally?, any Error> {
+  public func tally(_ prefix: String) -> AsyncThrowingStream<Tally?, any Error> { follow(prefix, by: nil) }
+
+  /// Like ``tally(_:)``, but counts by what follows the prefix and one segment: `up/ada/q7` counts for `q7`.
+  public func tallyItems(_ prefix: String) -> AsyncThrowingStream<Tally?, any Error> { follow(prefix, by: "item") }
+
+  private func follow(_ prefix: String, by grouping: JSONValue?) -> AsyncThrowingStream<Tally?, any Error> {
     let (stream, output) = AsyncThrowingStream<Tally?, any Error>.makeStream(bufferingPolicy: .bufferingNewest(1))
-    let body: JSONValue = ["do": "tally", "store": JSONValue(storeName), "prefix": JSONValue(prefix)]
+    var body: JSONValue = ["do": "tally", "store": JSONValue(storeName), "prefix": JSONValue(prefix)]
+    if let grouping { body["by"] = grouping }
     core.sync { TallyFeed(core, body: body, output: output).start() }
     return stream
   }

@@ -20,11 +20,13 @@ extension ConclaveRoom {
     /// The shortest time between two updates, from 0.01 to 10 seconds. Each update is a consistent state. No message is
     /// skipped, and this client's own writes show immediately.
     public var interval: TimeInterval?
+    /// How many of each topic's last kept messages to receive. `loadOlder` fetches earlier ones.
+    public var messages: Int?
 
     /// Creates a choice of what to watch. See the properties for their meaning.
     public init(
       keys: [String]? = nil, stores: [String: [String]]? = nil, topics: [String]? = nil, peerCount: Bool = false,
-      ownLocks: Bool = false, interval: TimeInterval? = nil
+      ownLocks: Bool = false, interval: TimeInterval? = nil, messages: Int? = nil
     ) {
       self.keys = keys
       self.stores = stores
@@ -32,6 +34,7 @@ extension ConclaveRoom {
       self.peerCount = peerCount
       self.ownLocks = ownLocks
       self.interval = interval
+      self.messages = messages
     }
 
     /// Nodes that do not know one of these fields ignore it, and send more.
@@ -39,7 +42,7 @@ extension ConclaveRoom {
       let milliseconds = interval.map { JSONValue(Int(($0 * 1000).rounded())) }
       return [
         ("watch", JSONValue(filters)), ("kept", true), ("peer_count", peerCount ? true : nil),
-        ("own_locks", ownLocks ? true : nil), ("interval_ms", milliseconds),
+        ("own_locks", ownLocks ? true : nil), ("interval_ms", milliseconds), ("kept_last", messages.map { JSONValue($0) }),
       ]
     }
 

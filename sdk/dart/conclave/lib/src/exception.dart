@@ -27,6 +27,15 @@ final class ConclaveException implements Exception {
   /// More about the cause, such as `limit`, `max` and `actual`.
   final Map<String, Object?> details;
 
+  /// The rule of the policy that has refused the call, such as `exists`, `value`, `own` or `every`.
+  String? get reason => details['reason'] as String?;
+
+  /// How long the servers ask the caller to wait, for example in slow mode (`every`).
+  Duration? get retryAfter => switch (details['retry_after_ms']) {
+    final num milliseconds => Duration(milliseconds: milliseconds.ceil()),
+    _ => null,
+  };
+
   @override
   String toString() => 'ConclaveException($code): $message';
 }
@@ -56,4 +65,4 @@ ConclaveException errorFromWire(Map<String, Object?> error) {
 }
 
 /// Returns how many milliseconds the servers want the client to wait.
-int retryAfter(ConclaveException e) => (e.details['retry_after_ms'] as num? ?? 0).ceil();
+int retryAfter(ConclaveException e) => e.retryAfter?.inMilliseconds ?? 0;

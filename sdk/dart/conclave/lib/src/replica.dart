@@ -11,6 +11,16 @@ final _exactValues = Expando<Object>();
 /// Returns the value of an entry of the local copy with all its digits.
 Object? exactValue(ConclaveEntry entry) => _exactValues[entry] ?? entry.value;
 
+/// Where the next page of a topic's older messages ends.
+final class _Older {
+  _Older(this.before);
+
+  String before;
+
+  /// For each request for that page, the ids of the messages that were deleted since it began.
+  final waits = <Set<Object?>>[];
+}
+
 final class _State {
   final stores = <String, Map<String, ConclaveEntry>>{};
   final peers = <String, ConclavePeer>{};
@@ -18,6 +28,9 @@ final class _State {
 
   /// The kept messages of each topic by id, oldest first.
   final kept = <String, Map<String, ConclaveKeptMessage>>{};
+
+  /// The topics whose lists may lack older messages.
+  final older = <String, _Older>{};
 
   Iterable<Place> get places => stores.entries.expand((s) => s.value.keys.map((key) => (store: s.key, key: key)));
 
@@ -36,10 +49,13 @@ final class _State {
 
 /// The local copy of a room. It always shows one whole revision.
 final class Replica {
-  Replica(this._hub, {required this.rounds});
+  Replica(this._hub, {required this.rounds, this.keptLast});
 
   /// Whether the application sees all fractions as doubles.
   final bool rounds;
+
+  /// To how many messages the servers cut each topic of a snapshot.
+  final int? keptLast;
   final Hub _hub;
   _State _state = _State();
   _State? _pages;
@@ -54,6 +70,30 @@ final class Replica {
   int? peerCount;
 
   List<ConclaveKeptMessage> kept(String topic) => List.unmodifiable(_state.kept[topic]?.values ?? const <Never>[]);
+
+  bool hasOlder(String topic) => _state.older.containsKey(topic);
+
+  /// Puts the page that [read] returns before the kept messages of [topic].
+  Future<void> loadOlder(String topic, Future<Json> Function(String before) read) async {
+    final older = _state.older[topic];
+    if (older == null) return;
+    // A response is not ordered with the events, so it may have a message whose deletion has already arrived.
+    final (before, deleted) = (older.before, <Object?>{});
+    older.waits.add(deleted);
+    final page = await read(before).whenComplete(() => older.waits.remove(deleted));
+    // A snapshot has replaced the list, so this page may not connect to it.
+    if (_state.older[topic] != older) return loadOlder(topic, read);
+    if (older.before != before) return; // another call has added this page
+    final newer = _state.kept.remove(topic)!;
+    _objects(page['messages']).where((message) => !deleted.contains(message['id'])).forEach(_state.keep);
+    (_state.kept[topic] ??= {}).addAll(newer);
+    if (page['next'] case final String next) {
+      older.before = next;
+    } else {
+      _state.older.remove(topic);
+    }
+    _hub.emit((kept: topic));
+  }
 
   Map<String, ConclavePeer> get peers => _state.peers;
 
@@ -84,6 +124,9 @@ final class Replica {
       if (frame['more'] == true) return;
       rev = frame['rev'] as int;
       changed.addAll([..._state.places, ...next.places, Topic.peers, Topic.locks, Topic.snapshot]);
+      for (final MapEntry(key: topic, value: messages) in next.kept.entries) {
+        if (messages.length == keptLast) next.older[topic] = _Older(messages.keys.first);
+      }
       _state = next;
       _pages = null;
     }
@@ -139,6 +182,9 @@ final class Replica {
         _state = _State();
       case {'type': 'message_deleted', 'topic': final String topic}:
         _state.kept[topic]?.remove(event['id']);
+        for (final deleted in _state.older[topic]?.waits ?? const <Set<Object?>>[]) {
+          deleted.add(event['id']);
+        }
         changed.add((kept: topic));
       case {'type': 'message', 'id': String(), 'topic': final String topic, 'from': final Json from}:
         _state.keep(event);

@@ -1,4 +1,5 @@
 import 'dart:async';
+import 'dart:math';
 
 import 'address.dart';
 import 'batch.dart';
@@ -80,7 +81,7 @@ interface class ConclaveRoom extends ConclaveStore {
       ...selection.hello,
     });
     final hub = Hub();
-    final replica = Replica(hub, rounds: roundFractions);
+    final replica = Replica(hub, rounds: roundFractions, keptLast: watch.messages);
     final urls = socketUrls(room, servers);
     final connection = Connection(
       urls,
@@ -188,6 +189,18 @@ interface class ConclaveRoom extends ConclaveStore {
   Stream<List<ConclaveKeptMessage>> watchKept(String topic) =>
       _core.hub.state((kept: _checkKept(topic)), [(kept: topic), Topic.snapshot], () => _core.replica.kept(topic));
 
+  /// Whether the servers may keep older messages than [kept] has, because of [ConclaveWatch.messages].
+  bool hasOlder(String topic) => _core.connection.hasFeature('message_pages') && _core.replica.hasOlder(topic);
+
+  /// Adds up to [limit] older messages, at most 1,000, to the start of [kept].
+  ///
+  /// Calls that overlap add the same page once. After a long outage, the list has only the last messages again.
+  Future<void> loadOlder(String topic, {int limit = 50}) async {
+    if (!hasOlder(topic)) return;
+    final request = {'do': 'messages', 'topic': topic, 'limit': min(limit, 1000)};
+    await _core.replica.loadOlder(topic, (before) => _call({...request, 'before': before}));
+  }
+
   String _checkKept(String topic) {
     if (!_core.connection.hasFeature('kept_messages')) throw badRequest('the servers are too old for kept messages');
     return _core.selection.checkTopic(topic);
@@ -205,7 +218,7 @@ interface class ConclaveRoom extends ConclaveStore {
   /// Ends the session, which deletes its data and closes the room for everybody.
   Future<void> end() => _call({'do': 'end'});
 
-  Future<void> _call(Json request) async => _core.writer.add(Write.alone(request), _core.timeout);
+  Future<Json> _call(Json request) async => _core.writer.add(Write.alone(request), _core.timeout);
 
   /// Shows the others a value that changes often, such as a cursor. It is sent at most 20 times a second.
   void setPresence(Object? value) => _presence.set(value);

@@ -73,8 +73,13 @@ class ConclaveStore {
   ///
   /// The value is null while the policy hides the counts. If the servers refuse the tally, the stream ends with the
   /// error. The same prefix returns the same stream.
-  Stream<ConclaveTally?> tally(String prefix) {
-    final request = encodeRequest({'do': 'tally', 'store': _store, 'prefix': prefix});
+  Stream<ConclaveTally?> tally(String prefix) => _tally(prefix, null);
+
+  /// Like [tally], but counts by what follows [prefix] and one segment: under `up/`, `up/ada/q7` counts for `q7`.
+  Stream<ConclaveTally?> tallyItems(String prefix) => _tally(prefix, 'item');
+
+  Stream<ConclaveTally?> _tally(String prefix, String? by) {
+    final request = encodeRequest({'do': 'tally', 'store': _store, 'prefix': prefix, 'by': ?by});
     return _core.hub.stream((tally: request), (out) => TallyFeed(_core, request, out).start());
   }
 

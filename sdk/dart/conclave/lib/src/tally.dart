@@ -9,23 +9,28 @@ import 'json.dart';
 import 'model.dart';
 import 'requests.dart';
 
-/// How often each value occurs among the keys under a prefix.
+/// How often each value, or each item, occurs among the keys under a prefix.
 final class ConclaveTally {
   /// Reads a tally from the server's JSON.
   ConclaveTally.fromJson(Map<String, Object?> json)
     : counts = Map.unmodifiable(json['counts'] as Map<String, Object?>),
       other = json['other'] as int,
       total = json['total'] as int,
+      users = json['users'] as int?,
       rev = json['rev'] as int;
 
   /// The number of keys with each value. Strings appear as they are, and other scalars as their JSON text.
   final Map<String, int> counts;
 
   /// The number of keys with an object, an array, a value over 256 bytes, or none of the 64 most frequent values.
+  /// A tally by item lists about 1,000 short items.
   final int other;
 
   /// The number of keys under the prefix.
   final int total;
+
+  /// In a tally by item, the number of different people who have written the keys.
+  final int? users;
 
   /// The revision at which the counts are exact.
   final int rev;

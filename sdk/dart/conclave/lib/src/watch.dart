@@ -14,6 +14,7 @@ final class ConclaveWatch {
     this.peerCount = false,
     this.ownLocks = false,
     this.interval,
+    this.messages,
   });
 
   /// The patterns to watch in the default store. Reading another key from the local copy throws `bad_request`, and so
@@ -36,6 +37,9 @@ final class ConclaveWatch {
   /// The shortest time between two updates, from 10 ms to 10 s. Each update is a consistent state. No message is
   /// skipped, and this client's own writes show immediately.
   final Duration? interval;
+
+  /// How many of each topic's last kept messages to receive. `loadOlder` fetches earlier ones.
+  final int? messages;
 }
 
 /// What a client watches. The local copy knows nothing about the rest, so it must not answer for it.
@@ -57,6 +61,7 @@ final class Selection {
   Json get hello => {
     'watch': _stores == null && _topics == null ? [<String, Object?>{}] : _filters.toList(),
     'kept': true,
+    'kept_last': ?_watch.messages,
     if (_watch.peerCount) 'peer_count': true,
     if (_watch.ownLocks) 'own_locks': true,
     'interval_ms': ?_watch.interval?.inMilliseconds,

@@ -1,6 +1,8 @@
 package conclave
 
 import kotlinx.serialization.json.JsonObject
+import kotlin.time.Duration
+import kotlin.time.Duration.Companion.milliseconds
 
 /** Whether a failed call may be made again. */
 public enum class Retry {
@@ -27,13 +29,19 @@ public open class ConclaveException(
     public val details: JsonObject = JsonObject(emptyMap()),
     cause: Throwable? = null,
 ) : Exception(message, cause) {
-    internal val retryAfter: Long get() = details.long("retry_after_ms") ?: 0
+    internal val pauseMillis: Long get() = details.long("retry_after_ms") ?: 0
 
     /** Returns the same error for a write that the servers may have applied before. */
     internal fun mayBeApplied() = ConclaveException(code, message, Retry.UNKNOWN, details, cause)
 
     override fun toString(): String = "ConclaveException($code): $message"
 }
+
+/** The rule of the policy that has refused the call, such as `exists`, `value`, `own` or `every`. */
+public val ConclaveException.reason: String? get() = details.string("reason")
+
+/** How long the servers ask the caller to wait, for example in slow mode (`every`). */
+public val ConclaveException.retryAfter: Duration? get() = details.long("retry_after_ms")?.milliseconds
 
 /** Thrown by [ConclaveStore.withLock] if the lock is lost before its block has ended. Its code is `stale_fence`. */
 public class LockLost(key: String, reason: String) :

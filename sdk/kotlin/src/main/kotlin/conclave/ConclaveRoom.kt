@@ -153,6 +153,18 @@ public class ConclaveRoom internal constructor(core: Core, writeTimeout: Duratio
         }
     }
 
+    /** Follows whether the servers may keep older messages than [kept] has, because of `messages` in [Watch]. */
+    override fun hasOlder(topic: String): StateFlow<Boolean> =
+        View(core.state, listOf("older", topic), { it.older[topic] }) { it != null }
+
+    /**
+     * Adds up to [limit] older messages, at most 1,000, to the start of [kept]. Calls that overlap add the same page
+     * once. After a long outage, the list has only the last messages again.
+     */
+    override suspend fun loadOlder(topic: String, limit: Int): Unit = core.older.load(topic) { before ->
+        call(fields("do" to "messages", "topic" to topic, "before" to before, "limit" to minOf(limit, 1_000)))
+    }
+
     private fun <T> orReport(decode: () -> T): T? = try {
         decode()
     } catch (e: ConclaveException) {

@@ -45,7 +45,10 @@ public open class ConclaveStore internal constructor(
      * Emits the counts by value of the keys under a prefix, and then each change. The keys need not be watched. It
      * emits `null` while the policy hides the counts, fails if the servers refuse, and completes when the room ends.
      */
-    override fun tally(prefix: String): Flow<Tally?> = core.tallies.follow(store, prefix)
+    override fun tally(prefix: String): Flow<Tally?> = core.tallies.byValue(store, prefix)
+
+    /** Like [tally], but counts by what follows the prefix and one segment: `up/ada/q7` counts for `q7`. */
+    override fun tallyItems(prefix: String): Flow<ItemTally?> = core.tallies.follow(store, prefix, "item")
 
     /** Returns a key's value, or `null` if the key is absent. Throws `wrong_type` if the value is not a [T]. */
     public inline fun <reified T> get(key: String): T? = get(key, serializer<T>())

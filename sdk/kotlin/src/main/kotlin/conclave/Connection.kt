@@ -72,7 +72,7 @@ internal class Connection(private val core: Core, private val urls: List<HttpUrl
             core.disconnected(error)
             val pause = backoff(failures++)
             if (successor == null) withTimeoutOrNull(pause) { wakeups.receive() }
-            delay(error.retryAfter)
+            delay(error.pauseMillis)
         }
     }
 

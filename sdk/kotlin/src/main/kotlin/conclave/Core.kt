@@ -34,6 +34,7 @@ internal class Core(room: String, options: RoomOptions) {
     val values = Values(options.json)
     val watch = options.watch
     val tallies = Tallies(this)
+    val older = OlderMessages(this)
     val liveness: Liveness = Liveness(this)
     val requests: Requests = Requests(liveness::expect)
     val replica = Replica(this)
@@ -115,6 +116,7 @@ internal class Core(room: String, options: RoomOptions) {
         val peerCount = state.value.peerCount.takeIf { welcome.lists("options", "peer_count") }
         state.value = state.value.copy(self = welcome.string("peer"), peerCount = peerCount)
         keepsMessages = welcome.lists("features", "kept_messages")
+        older.keptLast = watch.messages.takeUnless { welcome.lists("ignored", "kept_last") }
         requests.connected(socket)
         lease.connected(helloSentAt, welcome.long("grace_ms"))
         clock.connected(welcome, helloSentAt)

@@ -210,7 +210,7 @@ internal class Locks(private val core: Core) {
         } catch (e: ConclaveException) {
             val waitsLonger = e.code == "lock_timeout" && Clock.now() - sentAt > LONGEST_WAIT - 60_000
             if (e.retry != Retry.SAFE && !(waitsLonger && grant.waitLeft > 0)) throw e
-            return delay(e.retryAfter + backoff(1))
+            return delay(e.pauseMillis + backoff(1))
         }
         grant.fence = fence
         var isUnsure = request.hasWaited || core.replica.grants[grant.place] != fence

@@ -41,7 +41,7 @@ internal class Presence(private val core: Core) {
                 isRefused = false
             } catch (e: ConclaveException) {
                 if (e.retry == Retry.SAFE) {
-                    delay(maxOf(e.retryAfter, INTERVAL))
+                    delay(maxOf(e.pauseMillis, INTERVAL))
                     resend()
                 } else {
                     // Cursors move all the time, so a run of refusals is reported once.

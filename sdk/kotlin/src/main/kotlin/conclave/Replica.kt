@@ -11,6 +11,8 @@ internal data class State(
     val peerCount: Int? = null,
     /** The kept messages of each topic, oldest first. */
     val kept: Map<String, List<KeptMessage<JsonElement>>> = emptyMap(),
+    /** For the topics whose lists may lack older messages, the id before which their next page ends. */
+    val older: Map<String, String> = emptyMap(),
     val self: String? = null,
     /** Whether this peer may believe that it still has its claims. See [Lease]. */
     val trusted: Boolean = true,
@@ -81,7 +83,8 @@ internal class Replica(private val core: Core) {
             val after = stores[name].orEmpty()
             (before.keys + after.keys).filter { before[it] != after[it] }.map { Change(name, it, after[it]) }
         }
-        core.publish(old.copy(stores = stores, peers = peers, kept = kept), changes.sortedBy { it.entry?.rev })
+        val next = old.copy(stores = stores, peers = peers, kept = kept, older = core.older.replaced(kept))
+        core.publish(next, changes.sortedBy { it.entry?.rev })
         core.locks.replaced(rev)
         core.presence.replaced()
     }
@@ -107,6 +110,7 @@ internal class Replica(private val core: Core) {
                     val topic = event.string("topic").orEmpty()
                     val list = lists.getOrPut(topic) { old.kept[topic].orEmpty().toMutableList() }
                     if (type == "message") list.add(event.toKept()) else list.removeAll { it.id == id }
+                    if (type == "message_deleted") core.older.deleted(topic, id)
                 }
 
                 "peer" -> {

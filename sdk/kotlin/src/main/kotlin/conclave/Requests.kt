@@ -61,7 +61,7 @@ internal class Requests(private val onSent: () -> Unit) {
                 return start(body, Lifetime.PEER).response.await()
             } catch (e: ConclaveException) {
                 if (e.retry != Retry.SAFE) throw e
-                delay(e.retryAfter + Random.nextLong(50, 250))
+                delay(e.pauseMillis + Random.nextLong(50, 250))
             }
         }
     }
@@ -132,7 +132,7 @@ internal class Requests(private val onSent: () -> Unit) {
             error.retry == Retry.UNKNOWN && error.code == "unknown_outcome"
         }
         if (undecided && request.lifetime != Lifetime.SOCKET) {
-            val pause = fields("retry_after_ms" to error.retryAfter + backoff(request.repeats))
+            val pause = fields("retry_after_ms" to error.pauseMillis + backoff(request.repeats))
             socket?.fail(ConclaveException(error.code, error.message, Retry.SAFE, pause))
             return
         }

@@ -38,6 +38,10 @@ public interface SharedRoom : SharedStore {
 
     public fun <T> kept(topic: String, serializer: KSerializer<T>): StateFlow<List<KeptMessage<T>>>
 
+    public fun hasOlder(topic: String): StateFlow<Boolean>
+
+    public suspend fun loadOlder(topic: String, limit: Int = 50)
+
     public suspend fun deleteMessage(topic: String, id: String)
 
     public suspend fun removePeer(id: String, bar: Boolean = true)

@@ -23,6 +23,8 @@ public interface SharedStore {
 
     public fun tally(prefix: String): Flow<Tally?>
 
+    public fun tallyItems(prefix: String): Flow<ItemTally?>
+
     public fun <T> get(key: String, serializer: KSerializer<T>): T?
 
     public fun <T> value(key: String, serializer: KSerializer<T>): StateFlow<T?>

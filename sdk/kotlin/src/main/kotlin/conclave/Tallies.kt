@@ -3,6 +3,7 @@ package conclave
 import kotlinx.coroutines.channels.Channel
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.flow
+import kotlinx.coroutines.flow.map
 import kotlinx.coroutines.launch
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.json.int
@@ -18,10 +19,21 @@ import kotlinx.serialization.json.jsonPrimitive
  */
 public data class Tally(val counts: Map<String, Int>, val other: Int, val total: Int, val rev: Long)
 
+/**
+ * How many keys under a prefix each item has.
+ *
+ * @property counts the number of keys for each of the most frequent items, about 1,000 if they are short.
+ * @property other the number of keys with a rarer item, or with none.
+ * @property total the number of keys under the prefix.
+ * @property users the number of different people who have written the keys.
+ * @property rev the revision at which the counts are exact.
+ */
+public data class ItemTally(val counts: Map<String, Int>, val other: Int, val total: Int, val users: Int, val rev: Long)
+
 /** The tallies that have a collector. Each ends with its socket, so it is requested again after every `hello`. */
 internal class Tallies(private val core: Core) {
     private class Subscription(val body: JsonObject) {
-        val results = Channel<Tally?>(Channel.CONFLATED)
+        val results = Channel<ItemTally?>(Channel.CONFLATED)
 
         /** The id of the request on the present socket. */
         var id: Long? = null
@@ -29,9 +41,12 @@ internal class Tallies(private val core: Core) {
 
     private val open = mutableSetOf<Subscription>()
 
+    fun byValue(store: String, prefix: String): Flow<Tally?> =
+        follow(store, prefix, null).map { it?.run { Tally(counts, other, total, rev) } }
+
     /** Any thread may collect the result. Everything else in this class runs on the room's dispatcher. */
-    fun follow(store: String, prefix: String): Flow<Tally?> = flow {
-        val tally = Subscription(fields("do" to "tally", "store" to store, "prefix" to prefix))
+    fun follow(store: String, prefix: String, by: String?): Flow<ItemTally?> = flow {
+        val tally = Subscription(fields("do" to "tally", "store" to store, "prefix" to prefix, "by" to by))
         val begun = core.scope.launch {
             open += tally
             start(tally)
@@ -70,7 +85,7 @@ internal class Tallies(private val core: Core) {
                 if (e.retry == Retry.NEVER) {
                     tally.results.close(e)
                 } else {
-                    core.later(maxOf(e.retryAfter, 1_000)) { start(tally) }
+                    core.later(maxOf(e.pauseMillis, 1_000)) { start(tally) }
                 }
             }
         }
@@ -84,8 +99,8 @@ internal class Tallies(private val core: Core) {
 
     fun receive(id: Long?, result: JsonObject) {
         val tally = result.obj("counts")?.let { counts ->
-            val (other, total) = listOf("other", "total").map { result.getValue(it).jsonPrimitive.int }
-            Tally(counts.mapValues { it.value.jsonPrimitive.int }, other, total, result.long("rev") ?: 0)
+            val (other, total, users) = listOf("other", "total", "users").map { result.long(it)?.toInt() ?: 0 }
+            ItemTally(counts.mapValues { it.value.jsonPrimitive.int }, other, total, users, result.long("rev") ?: 0)
         }
         open.find { it.id == id }?.results?.trySend(tally)
     }

@@ -17,6 +17,7 @@ import kotlin.time.Duration
  * @param ownLocks receive only the lock events of this peer.
  * @param interval the shortest time between two updates, from 10 ms to 10 s. Each update is a consistent state. No
  *   message is skipped, and this client's own writes show immediately.
+ * @param messages receive only the last so many kept messages of each topic. [ConclaveRoom.loadOlder] fetches more.
  */
 public class Watch(
     keys: List<String>? = null,
@@ -25,7 +26,18 @@ public class Watch(
     private val peerCount: Boolean = false,
     private val ownLocks: Boolean = false,
     private val interval: Duration? = null,
+    internal val messages: Int? = null,
 ) {
+    @Deprecated("Programs that were compiled against 0.4.0 call it.", level = DeprecationLevel.HIDDEN)
+    public constructor(
+        keys: List<String>? = null,
+        stores: Map<String, List<String>>? = null,
+        topics: List<String>? = null,
+        peerCount: Boolean = false,
+        ownLocks: Boolean = false,
+        interval: Duration? = null,
+    ) : this(keys, stores, topics, peerCount, ownLocks, interval, null)
+
     private val topicPatterns = topics?.toList()
 
     /** The patterns by store, or `null` if all keys are watched. */
@@ -37,6 +49,7 @@ public class Watch(
     internal fun hello() = fields(
         "watch" to if (keyPatterns == null && topicPatterns == null) listOf(fields()) else filters(),
         "kept" to true,
+        "kept_last" to messages,
         "peer_count" to true.takeIf { peerCount },
         "own_locks" to true.takeIf { ownLocks },
         "interval_ms" to interval?.inWholeMilliseconds,

@@ -173,7 +173,7 @@ internal class Writer(private val core: Core) {
         val condemned = step?.takeIf { writes.size > 1 }?.let { batch.condemned(it, error) }.orEmpty()
         if (error.retry == Retry.SAFE) {
             writes.forEach { it.refusal = error }
-            delay(error.retryAfter + 1 + backoff(minOf(attempts++, 4)))
+            delay(error.pauseMillis + 1 + backoff(minOf(attempts++, 4)))
         } else if (error.code == "conflict" && cause?.isConditional == true) {
             cause.refusal = error
             cause.conflicts++
