@@ -23,6 +23,7 @@ export const questions: Record<string, string[]> = {
   'create a JWT in my backend': ['guides/web.html#sign-a-token', 'guides/access.html#tokens'],
   'verify a webhook signature': ['webhooks.html#what-a-receiver-gets', 'source/sdk/server/index.html#webhooks'],
   'chat history for late joiners': ['guides/chat.html#a-chat-that-late-joiners-see', 'messages.html#kept-messages'],
+  deadline: ['guides/crowd.html#a-timed-poll-with-a-deadline'],
   'live cursors': ['source/sdk/client/index.html#presence', 'messages.html#messages'],
   'websocket close codes': ['websocket.html#close-codes', 'reference/websocket.html#close-codes'],
   'what happens on reconnect?': ['source/sdk/client/index.html#connection-and-reconnects', 'lifecycle.html#a-peer'],

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -83,7 +82,7 @@ func race(peers []*client.Room, f func(i int, peer *client.Room)) {
 func TestGuides(t *testing.T) {
 	th := newTheatre(t)
 	races := map[string]func(*testing.T, *theatre){
-		"pinned": racePinned, "spotlight": raceSpotlight, "poll": racePoll, "hands": raceHands,
+		"pinned": racePinned, "spotlight": raceSpotlight, "hands": raceHands,
 		"stage": raceStage, "breakout": raceBreakout, "timer": raceTimer,
 		"election": raceElection, "queue": raceQueue,
 	}
@@ -159,80 +158,6 @@ func raceSpotlight(t *testing.T, th *theatre) {
 	}
 	if _, err := Spotlight(ctx, peers[0], Spot{"pnobody", "camera"}, seen); !errors.Is(err, client.ErrNotFound) {
 		t.Errorf("a spotlight on nobody: %v", err)
-	}
-}
-
-func racePoll(t *testing.T, th *theatre) {
-	ctx := patience(t)
-	peers := th.peers(t, "poll", 9)
-	opened := 0
-	var mu sync.Mutex
-	race(peers, func(_ int, peer *client.Room) {
-		switch err := OpenPoll(ctx, peer, "p", "a", "b", "c"); {
-		case err == nil:
-			mu.Lock()
-			opened++
-			mu.Unlock()
-		case !errors.Is(err, ErrExists):
-			t.Error(err)
-		}
-	})
-	if opened != 1 {
-		t.Errorf("the poll was opened %d times", opened)
-	}
-
-	// Everybody clicks three times, on whatever; somebody closes meanwhile.
-	counted := map[string]int{}
-	race(peers, func(i int, peer *client.Room) {
-		var all sync.WaitGroup
-		for range 3 {
-			choice := []string{"a", "b", "c"}[rand.IntN(3)]
-			all.Go(func() {
-				switch err := Vote(ctx, peer, "p", choice); {
-				case err == nil:
-					mu.Lock()
-					counted[choice]++
-					mu.Unlock()
-				case !errors.Is(err, ErrVoted) && !errors.Is(err, ErrNoPoll):
-					t.Error(err)
-				}
-			})
-		}
-		all.Wait()
-		if i == 8 {
-			if err := ClosePoll(ctx, peer, "p"); err != nil {
-				t.Error(err)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			total, err := Count(ctx, peer, "p")
-			if err != nil || total["a"]+total["b"]+total["c"] > 9 {
-				t.Errorf("%v, %v", total, err)
-			}
-		}
-	})
-	if err := Vote(ctx, peers[0], "p", "a"); !errors.Is(err, ErrVoted) && !errors.Is(err, ErrNoPoll) {
-		t.Errorf("a late vote: %v", err)
-	}
-	if err := Vote(ctx, peers[0], "p", "d"); !errors.Is(err, ErrVoted) && !errors.Is(err, ErrNoPoll) {
-		t.Errorf("a vote for what is no choice: %v", err)
-	}
-	total, err := Count(ctx, peers[1], "p")
-	if err != nil {
-		t.Fatal(err)
-	}
-	votes, err := peers[2].List(ctx, client.Prefix(pollKey("p", "vote", "")))
-	if err != nil {
-		t.Fatal(err)
-	}
-	listed := map[string]int{"a": 0, "b": 0, "c": 0}
-	for _, vote := range votes.Entries {
-		listed[*decode[string](vote.Value)]++
-	}
-	for choice, n := range total {
-		if n != counted[choice] || n != listed[choice] {
-			t.Errorf("%s: the count is %d, %d were told that theirs counts, %d votes are kept", choice, n, counted[choice], listed[choice])
-		}
 	}
 }
 

@@ -1,7 +1,7 @@
 // Command guides runs the code of a guide against a cluster:
 //
 //	go run ./cmd/conclave dev     # in one terminal
-//	go run ./docs/guides poll     # in another
+//	go run ./docs/guides timer    # in another
 //
 // Each guide has a page and a Go file with the same name. The file has the functions that an app would have, which the
 // page quotes. It also has a function that uses them with a few peers: see play. The tests run these on three nodes,
@@ -10,6 +10,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -24,7 +25,7 @@ import (
 type play func(ctx context.Context, peers []*client.Room, say func(format string, args ...any)) error
 
 var plays = map[string]play{
-	"pinned": playPinned, "spotlight": playSpotlight, "poll": playPoll, "hands": playHands,
+	"pinned": playPinned, "spotlight": playSpotlight, "hands": playHands,
 	"stage": playStage, "breakout": playBreakout, "timer": playTimer, "election": playElection, "queue": playQueue,
 }
 
@@ -61,4 +62,13 @@ func run(name string) error {
 		peers = append(peers, peer)
 	}
 	return plays[name](ctx, peers, func(format string, args ...any) { fmt.Printf(format+"\n", args...) })
+}
+
+// decode reads a value that this app has written.
+func decode[T any](value json.RawMessage) *T {
+	v := new(T)
+	if err := json.Unmarshal(value, v); err != nil {
+		panic("the room holds what this app has not written: " + err.Error())
+	}
+	return v
 }

@@ -6,7 +6,6 @@ import { movePeer } from '../src/breakout.js'
 import { lead, showSlide } from '../src/election.js'
 import { callFirstHand, raiseHand } from '../src/hands.js'
 import { pinMessage, unpinMessage } from '../src/pinned.js'
-import { vote } from '../src/poll.js'
 import { addJob, doNextJob } from '../src/queue.js'
 import { spotlight } from '../src/spotlight.js'
 import { onStage } from '../src/stage.js'
@@ -43,19 +42,6 @@ test('pins of several people at once are all there', async () => {
   await allSee(r => r.get('pinned').length === 6)
   await Promise.all(rooms.map((r, i) => unpinMessage(r, `m${i}0`)))
   await allSee(r => r.get('pinned').length === 3)
-})
-
-test('everybody has one vote', async () => {
-  await rooms[0]!.transact(s => {
-    s['poll/lunch/open'] = true
-    s['poll/lunch/count/soup'] = 0
-  })
-  await allSee(r => r.get('poll/lunch/open'))
-  const votes = await Promise.all(
-    rooms.flatMap(r => [vote(r, 'lunch', 'soup'), vote(r, 'lunch', 'soup')]),
-  )
-  expect(votes.filter(Boolean)).toHaveLength(3)
-  await allSee(r => r.get('poll/lunch/count/soup') === 3)
 })
 
 test('hands are called in their order', async () => {

@@ -37,22 +37,25 @@ test('the servers accept the signed token, if the file of the secret ends with a
 const clicks = {
   breakout: ['red: 0', 'blue: 0', 'red: 0', 'red: 1'],
   chat: ['Send', 'Ada: Hello', 'Delete'],
-  crowd: ['Ask', 'soup: 0', 'soup: 1', '1 in the room'],
+  crowd: ['Why? (0)', 'Why? (1)', 'Why? (0)', 'Older', 'Message 0', 'Applaud', 'Bravo!'],
   election: ['Lead', 'Next', 'Slide 2'],
   hands: ['Raise', 'Waiting: Ada', 'Call', 'Speaking: Ada'],
   pinned: ['Pin', 'Unpin Welcome'],
-  poll: ['Open', 'soup: 0', 'soup: 1'],
   queue: ['Add', '1 waiting, 0 done', 'Work', '0 waiting, 1 done'],
   spotlight: ['Show Ada', 'Ada is in the spotlight'],
   stage: ['Ask for the stage', 'On stage: Ada'],
   timer: ['Start', /\d+ seconds left/],
 }
 
-test.skipIf(!hasBrowser)('the components work in an empty room', async () => {
+test.skipIf(!hasBrowser)('the components work', async () => {
   const files = await serveFiles(folder)
   onTestFinished(() => void files.close())
   const cluster = await Cluster.start(['--cors-localhost'])
   onTestFinished(() => cluster.stop())
+  const { WebSocket } = new Network()
+  const host = await joinRoom<any>('show', { servers: cluster.servers, keep: { chat: 99 }, WebSocket })
+  onTestFinished(() => host.leave())
+  await Promise.all([host.set('q/1', 'Why?'), ...Array.from({ length: 51 }, (_, i) => host.send('chat', `Message ${i}`))])
   const browser = await startBrowser()
   onTestFinished(() => browser.close())
   const names = Object.keys(clicks)

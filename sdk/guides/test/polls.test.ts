@@ -1,13 +1,12 @@
-// The polls of the guides, under the policies that their pages show.
+// Planning poker, under the policy that its page shows.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type ConclaveError, joinRoom, type Room, type Tally } from '@conclave/client'
+import { type ConclaveError, joinRoom, type Room } from '@conclave/client'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { type Cluster, sleep } from '../../test/cluster.js'
 import { FaultProxy } from '../../test/proxy.js'
 import { clusterWithTokens, setPolicy, sign } from '../../test/tokens.js'
-import * as crowd from '../src/crowd.js'
 import { reveal, startRound, vote } from '../src/reveal.js'
 
 // For a long run: POLL_ROOMS=5 POLL_ROUNDS=40, or POLL_GUESTS=900 POLL_ROUNDS=1.
@@ -20,10 +19,8 @@ const rooms: Room<any>[] = []
 let cluster: Cluster
 beforeAll(async () => {
   cluster = await clusterWithTokens(['--address-share', '100'])
-  for (const page of ['poll', 'crowd']) {
-    const text = readFileSync(join(import.meta.dirname, `../../../docs/guides/${page}.md`), 'utf8')
-    await setPolicy(cluster, `${page}*`, parse(/```yaml\n(.*?)```/s.exec(text)![1]!))
-  }
+  const text = readFileSync(join(import.meta.dirname, '../../../docs/guides/poll.md'), 'utf8')
+  await setPolicy(cluster, 'poll*', parse(/```yaml\n(.*?)```/s.exec(text)![1]!))
 })
 afterAll(() => cluster?.stop())
 afterEach(() => Promise.all(rooms.splice(0).map(room => room.leave())))
@@ -76,25 +73,4 @@ test('a host on a slow connection reveals every acknowledged vote', { timeout },
     if (process.env.POLL_ROUNDS) console.log(`${name}: ${rounds} rounds, ${late} votes while the host revealed`)
   }
   await Promise.all(Array.from({ length: Number(POLL_ROOMS) }, (_, i) => play(`poll${i}`)))
-})
-
-test('a crowd sees the counts after the close, and never a vote', async () => {
-  const host = await enter('crowd', 'host', 'host', crowd.options)
-  const guests = await Promise.all(['ada', 'bob', 'kim'].map(user => enter('crowd', user, 'guest', crowd.options)))
-  const [ada] = guests as [Room<any>]
-  const seen: (Tally | undefined)[] = []
-  ada.onTally('vote/', tally => seen.push(tally))
-  await crowd.ask(host, ['pizza', 'soup'])
-  await Promise.all(guests.map((guest, i) => crowd.vote(guest, i ? 'soup' : 'pizza')))
-  await expect(crowd.vote(ada, 'soup')).rejects.toMatchObject({ code: 'forbidden' })
-  await expect(ada.read('vote/bob')).rejects.toMatchObject({ code: 'forbidden' })
-  expect(await ada.read('vote/ada')).toBe('pizza')
-  await until(() => ada.peerCount === 4 && seen.length)
-  expect(seen.filter(Boolean)).toEqual([])
-
-  await crowd.close(host)
-  await until(() => seen.at(-1))
-  expect(seen.at(-1)).toMatchObject({ counts: { pizza: 1, soup: 2 }, total: 3 })
-  await crowd.ask(host, ['tea', 'coffee'])
-  await until(() => !seen.at(-1))
 })

@@ -1,0 +1,16 @@
+// crowd-results.ts
+import type { Backend } from '@conclave/server'
+import type { Show } from './crowd.js'
+
+/** Returns the result in a webhook delivery. A delivery may arrive twice, so store it under its `id`. */
+export async function pollResult(backend: Backend, request: Request, secret: string) {
+  const event = await backend.receiveWebhook<Show>(request, { secret })
+  if (event.type !== 'key.ended' || event.test) return undefined
+  const state = event.data.stores?.default
+  if (!state) throw new Error(`the result of ${event.data.room} was too large for the outbox`)
+  const votes = Object.keys(state).filter(key => key.startsWith('vote/'))
+  const counts = Object.values(state)
+    .flatMap(entry => (entry?.key.startsWith('choice/') ? entry : []))
+    .map(({ key, value }) => [value, votes.filter(vote => vote.endsWith(key.slice('choice'.length))).length])
+  return { id: event.id, room: event.data.room, counts: Object.fromEntries(counts) }
+}
