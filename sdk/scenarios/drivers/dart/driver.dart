@@ -26,7 +26,13 @@ Future<void> respond(Client client, Json call) async {
     final e = thrown is ConclaveException ? thrown : ConclaveException('driver', '$thrown\n$trace');
     write({
       'id': call['id'],
-      'error': {'code': e.code, 'retry': e.retry.name, 'message': e.message},
+      'error': {
+        'code': e.code,
+        'retry': e.retry.name,
+        'message': e.message,
+        'reason': e.reason,
+        'retry_after_ms': e.retryAfter?.inMilliseconds,
+      },
     });
   }
 }

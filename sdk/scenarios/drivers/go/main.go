@@ -95,6 +95,9 @@ func describe(err error) fields {
 	}
 	if refusal, ok := errors.AsType[*client.Error](err); ok {
 		e["code"], e["retry"] = refusal.Code, refusal.Retry
+		if errors.Is(err, client.ErrSlowMode) {
+			e["reason"], e["retry_after_ms"] = refusal.Details["reason"], refusal.Details["retry_after_ms"]
+		}
 	}
 	return e
 }

@@ -2,6 +2,8 @@ package driver
 
 import conclave.ConclaveException
 import conclave.fields
+import conclave.reason
+import conclave.retryAfter
 import conclave.string
 import conclave.toText
 import kotlinx.coroutines.CoroutineStart
@@ -32,7 +34,13 @@ fun main() = runBlocking {
             } catch (e: Exception) {
                 val known = e as? ConclaveException
                 val retry = known?.retry?.name?.lowercase() ?: "never"
-                "error" to fields("code" to (known?.code ?: "driver"), "retry" to retry, "message" to e.toString())
+                "error" to fields(
+                    "code" to (known?.code ?: "driver"),
+                    "retry" to retry,
+                    "message" to e.toString(),
+                    "reason" to known?.reason,
+                    "retry_after_ms" to known?.retryAfter?.inWholeMilliseconds,
+                )
             }
             output("id" to call["id"], response)
         }

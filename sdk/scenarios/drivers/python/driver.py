@@ -257,7 +257,8 @@ async def respond(client: Client, call: Fields) -> None:
     try:
         write({"id": call["id"], "ok": await getattr(client, call["do"])(call) or {}})
     except conclave.ConclaveError as error:
-        write({"id": call["id"], "error": {"code": error.code, "retry": error.retry, "message": error.message}})
+        fields = {"code": error.code, "retry": error.retry, "message": error.message, "reason": error.reason}
+        write({"id": call["id"], "error": {**fields, "retry_after_ms": round((error.retry_after or 0) * 1000)}})
 
 
 async def main() -> None:

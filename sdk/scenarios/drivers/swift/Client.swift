@@ -33,7 +33,10 @@ final class Client {
       } catch {
         let error = error as? ConclaveError ?? ConclaveError(.internal, "\(error)")
         let fields = [("code", error.code.rawValue), ("retry", error.retry.rawValue), ("message", error.message)]
-        emit([("id", call["id"]), ("error", JSONValue(fields: fields.map { ($0, JSONValue($1)) }))])
+        var refusal = JSONValue(fields: fields.map { ($0, JSONValue($1)) })
+        refusal["reason"] = error.reason.map { JSONValue($0) }
+        refusal["retry_after_ms"] = JSONValue(Int(error.retryAfter * 1000))
+        emit([("id", call["id"]), ("error", refusal)])
       }
     }
     if call["do"] == "join" { joining = task }

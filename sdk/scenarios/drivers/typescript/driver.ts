@@ -211,7 +211,8 @@ async function run(call: Call) {
     write({ id: call.id, ok: (await client.calls[call.do]!(call)) ?? {} })
   } catch (e) {
     if (!(e instanceof ConclaveError)) throw e // the client promises a single error type
-    write({ id: call.id, error: { code: e.code, retry: e.retry, message: e.message } })
+    const { reason, retry_after_ms } = e.details
+    write({ id: call.id, error: { code: e.code, retry: e.retry, message: e.message, reason, retry_after_ms } })
   }
 }
 

@@ -42,7 +42,8 @@ extension ConclaveRoom {
       let milliseconds = interval.map { JSONValue(Int(($0 * 1000).rounded())) }
       return [
         ("watch", JSONValue(filters)), ("kept", true), ("peer_count", peerCount ? true : nil),
-        ("own_locks", ownLocks ? true : nil), ("interval_ms", milliseconds), ("kept_last", messages.map { JSONValue($0) }),
+        ("own_locks", ownLocks ? true : nil), ("interval_ms", milliseconds),
+        ("kept_last", messages.map { JSONValue($0) }),
       ]
     }
 
