@@ -1,4 +1,4 @@
-import type { Claim, ClaimOf, KeyOf, LockOf, PeerOf, Room, Store } from '@conclave/client'
+import type { Claim, ClaimOf, HeldLock, KeyOf, LockOf, PeerOf, Room, Store } from '@conclave/client'
 import { type ChangeEvent, useCallback, useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react'
 import { asText, Editor } from './editor.js'
 import type { StoreOption } from './hooks.js'
@@ -12,10 +12,18 @@ export interface LockState<S = object> {
   waiting: boolean
   /** Who holds it, if that is a peer. */
   holder: PeerOf<S> | undefined
+  /** With `fenced`, while the lock is held: a store whose writes to any key are applied only under the lock. */
+  handle?: Store<S & object>
   /** Waits for the lock. Resolves to whether it was granted. */
   take(options?: { wait?: number }): Promise<boolean>
   /** Releases the lock, or ends the wait. */
   release(): void
+}
+
+/** The options of `useLock`. */
+export interface UseLockOptions extends StoreOption {
+  /** Take the lock as `room.fenced` does: only `handle` can write the locked key. */
+  fenced?: boolean
 }
 
 /** The hooks for what only one person has at a time. */
@@ -30,9 +38,10 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** The lock of a key. It is released when the component is unmounted. */
-  function useLock(key: LockOf<S>, options?: StoreOption): LockState<S> {
+  function useLock(key: LockOf<S>, options?: UseLockOptions): LockState<S> {
     const room = storeOf(useRoom(), options)
-    const [taken, setTaken] = useState<{ room: Store<S>; key: string; state: 'waiting' | 'mine' }>()
+    const method = options?.fenced ? 'fenced' : 'lock'
+    const [taken, setTaken] = useState<{ room: Store<S>; key: string; state: 'waiting' | 'mine'; handle?: Store<S> }>()
     // The effect that releases the lock of an earlier room or key runs only after this render.
     const state = taken?.room === room && taken.key === key ? taken.state : 'free'
     const current = useRef<{ controller: AbortController; granted: Promise<boolean>; release(): void }>(undefined)
@@ -58,18 +67,14 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
         }
         setTaken({ room, key, state: 'waiting' })
         const granted = new Promise<boolean>((resolve, reject) => {
-          room
-            .lock(
-              key,
-              async held => {
-                resolve(true)
-                if (current.current === mine) setTaken({ room, key, state: 'mine' })
-                const lost = new Promise(done => held.signal.addEventListener('abort', done, { once: true }))
-                await Promise.race([released, lost])
-                forget() // `room.lock` still waits for the release, which takes seconds on a dead connection
-              },
-              { wait, signal: controller.signal },
-            )
+          const hold = async (held: HeldLock & { store?: Store<S> }) => {
+            resolve(true)
+            if (current.current === mine) setTaken({ room, key, state: 'mine', handle: held.store })
+            const lost = new Promise(done => held.signal.addEventListener('abort', done, { once: true }))
+            await Promise.race([released, lost])
+            forget() // `room.lock` still waits for the release, which takes seconds on a dead connection
+          }
+          room[method](key, hold, { wait, signal: controller.signal })
             .catch(e => {
               if (e.code === 'locked' || e.code === 'lock_timeout') resolve(false)
               else reject(e)
@@ -80,7 +85,7 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
         const mine = (current.current = { controller, release: free, granted })
         return granted
       },
-      [room, key],
+      [room, key, method],
     )
 
     // biome-ignore lint/correctness/useExhaustiveDependencies: another room or key releases the lock
@@ -89,6 +94,7 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
       mine: state === 'mine',
       waiting: state === 'waiting',
       holder,
+      handle: state === 'mine' ? (taken?.handle as Store<S & object>) : undefined,
       take,
       release,
     }

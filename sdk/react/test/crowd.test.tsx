@@ -118,3 +118,15 @@ test('useMessages begins with the last messages, and loads older ones', async ()
   await act(() => Promise.all([bob.current.loadOlder(), bob.current.loadOlder()]))
   expect([bob.current.messages.map(m => m.data), bob.current.hasOlder]).toEqual([[1, 2, 3], false])
 })
+
+test('a fenced useLock has a handle, which alone can write the key, and only while the lock is held', async () => {
+  const { result } = await enter({ room: 'fenced' }, () => ({ ...useLock('pen', { fenced: true }), room: useRoom() }))
+  await act(() => result.current.take())
+  const { handle, room } = result.current
+  await act(() => handle!.set('pen', 1))
+  await act(() => expect(room.set('pen', 2, { deadline: 500 })).rejects.toMatchObject({ code: 'locked' }))
+  act(() => result.current.release())
+  await until(() => !result.current.holder)
+  expect(result.current.handle).toBeUndefined()
+  await expect(handle!.set('other', 1)).rejects.toMatchObject({ code: 'stale_fence' })
+})
