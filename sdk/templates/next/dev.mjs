@@ -24,6 +24,8 @@ const conclave = await startConclave({
   process.exit(1)
 })
 for (const { id, url, pid } of conclave.nodes) console.log(`Conclave node ${id}: ${url}, pid ${pid}`)
+const operator = conclave.tokenFor('developer', 'operator')
+console.log(`Conclave's console, signed in for 12 hours: ${conclave.servers[0]}/console/#/?token=${operator}`)
 if (values.lan) console.log(`On a phone, open http://${new URL(conclave.servers[0]).hostname}:${values.port}`)
 
 // In production, `conclave init` writes the same variables to app.env.

@@ -4,8 +4,16 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import type { Page } from 'playwright-core'
 import { afterAll, expect, onTestFinished } from 'vitest'
 import { binary, freePorts, sleep } from '../../test/cluster.js'
+
+/** Opens the link to the console that an app has printed, which must show the rooms without asking for a token. */
+export async function expectConsole(page: Page, output: string) {
+  await page.goto(/Conclave's console.*: (\S+)/.exec(output)![1]!)
+  await page.getByRole('switch', { name: 'Allow changes' }).waitFor()
+  await page.getByRole('heading', { level: 1, name: 'Rooms' }).waitFor()
+}
 
 /** Returns functions that generate and run apps in a temporary directory, as a user would in a terminal. */
 export function workbench() {

@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, startBrowser } from '../../test/browser.js'
 import { binary, freePorts } from '../../test/cluster.js'
-import { workbench } from './apps.js'
+import { expectConsole, workbench } from './apps.js'
 
 const { folder, run, write, start } = workbench()
 
@@ -71,7 +71,7 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
 
     // One app runs as in development, the other as it is built for production.
     const script = template === 'react' ? 'dev' : 'preview'
-    const { url, stop } = await start(app, 'npm', 'run', script, '--', '--port', `${await freePorts(1)}`)
+    const { url, output, stop } = await start(app, 'npm', 'run', script, '--', '--port', `${await freePorts(1)}`)
     const page = await race(url)
 
     const secret = '.conclave/data/dev.secret'
@@ -88,6 +88,7 @@ describe.skipIf(!hasBrowser)('in an app of conclave new', { timeout: 600_000 }, 
     const flags = '--keys .conclave/data/keys.yaml --key dev --user ada --role host --room lobby'.split(' ')
     const host = await run(app, binary(), 'token', 'new', ...flags)
     await expectToSurviveOddValues(page, servers[0], host.stdout.trim())
+    await expectConsole(page, output())
     await stop()
     if (template === 'react') await expectUsualWorkflows(app)
   })

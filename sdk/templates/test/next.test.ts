@@ -3,7 +3,7 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, startBrowser } from '../../test/browser.js'
 import { binary, freePorts } from '../../test/cluster.js'
-import { workbench } from './apps.js'
+import { expectConsole, workbench } from './apps.js'
 
 const { run, write, start } = workbench()
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true })
@@ -83,6 +83,7 @@ test.skipIf(!hasBrowser)('three people play planning poker', { timeout: 900_000 
     await bob.locator('.felt').hover({ position: { x: 120 + (x % 50), y: 120 } })
   }
 
+  await expectConsole(await browser.newPage(), output())
   await killLeader(app, output())
   await button(cy, '13').click()
   await button(ada, '3').click()

@@ -11,7 +11,7 @@ export function conclave(...flags: string[]): Plugin {
   async function serve({ config, middlewares }: ViteDevServer | PreviewServer, host?: string | boolean) {
     const { CONCLAVE_HTTP_PORT = '7410', CONCLAVE_PEER_PORT = '7510' } = process.env
     const ports = ['--http-port', CONCLAVE_HTTP_PORT, '--peer-port', CONCLAVE_PEER_PORT]
-    const { servers, key } = (shared.conclave ??= await startConclave({
+    const { servers, key, tokenFor } = (shared.conclave ??= await startConclave({
       root: config.root,
       nodes: 3,
       policy: 'policy.yaml',
@@ -19,6 +19,8 @@ export function conclave(...flags: string[]): Plugin {
       log: console.log,
     }))
     console.log(`Conclave is ready: ${servers}`)
+    const operator = tokenFor('developer', 'operator')
+    console.log(`Conclave's console, signed in for 12 hours: ${servers[0]}/console/#/?token=${operator}`)
     Object.assign(process.env, { CONCLAVE_SERVER: `${servers}`, CONCLAVE_KEY: key.id, CONCLAVE_SECRET: key.secret })
     middlewares.use('/api/token', (request, response, next) => tokenRoute(request, response).catch(next))
   }
