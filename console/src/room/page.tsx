@@ -16,6 +16,7 @@ import { SendMessage } from './acts.js'
 import { Connection } from './connection.js'
 import { useNodeIsReady } from './ready.js'
 import { Locks } from './locks.js'
+import { Messages } from './messages.js'
 import { Past } from './past.js'
 import { People } from './people.js'
 import { useRoomInfo } from './reads.js'
@@ -24,20 +25,21 @@ import { State } from './state.js'
 import { RoomWatch, type Seen } from './watch.js'
 
 const parts = { state: 'State', people: 'People', locks: 'Locks', timeline: 'Timeline' }
+const allParts = { ...parts, messages: 'Messages' }
 
 const narrowScreen = matchMedia('(max-width: 900px)')
 const isNarrow = signalOf(narrowScreen, 'change', () => narrowScreen.matches)
 
-/** One room, live. A phone shows one of its four parts at a time. */
+/** One room, live. A phone shows one of its parts at a time. */
 export function RoomPage({ name }: { name: string }) {
   useTitle(name)
   const [watch] = useState(() => new RoomWatch(name))
   const seen = useSignal(watch.seen)
   const info = useRoomInfo(name, seen)
   const narrow = useSignal(isNarrow)
-  const [part, setPart] = useState<keyof typeof parts>('state')
+  const [part, setPart] = useState<keyof typeof allParts>('state')
   const [search, setSearch] = useState('')
-  const shows = (which: keyof typeof parts) => !narrow || part === which
+  const shows = (which: keyof typeof allParts) => !narrow || part === which
   const showHistory = (key: string) => {
     setSearch(key)
     setPart('timeline')
@@ -51,6 +53,8 @@ export function RoomPage({ name }: { name: string }) {
   }, [seen.error, mutate, probe])
 
   const ended = seen.session === null && seen.revisions.length > 0
+  const hasMessages = seen.kept.length > 0 || part === 'messages'
+  const options = (hasMessages ? allParts : parts) as typeof allParts
   const fullness = !ended && <Fullness seen={seen} info={info} />
   return (
     <>
@@ -73,7 +77,7 @@ export function RoomPage({ name }: { name: string }) {
       {(seen.session || ended) && (
         <>
           {!narrow && fullness}
-          {narrow && <Choice label="Parts of the room" options={parts} value={part} onChange={setPart} />}
+          {narrow && <Choice label="Parts of the room" options={options} value={part} onChange={setPart} />}
           <div className="room">
             <div>
               {shows('state') && <State watch={watch} seen={seen} showHistory={showHistory} />}
@@ -82,6 +86,7 @@ export function RoomPage({ name }: { name: string }) {
             <div>
               {shows('people') && <People watch={watch} seen={seen} />}
               {shows('locks') && <Locks watch={watch} seen={seen} total={info?.counts.locks} />}
+              {hasMessages && shows('messages') && <Messages room={name} seen={seen} />}
             </div>
           </div>
           {narrow && fullness}

@@ -5,6 +5,7 @@ import type { History, PastEvent } from '../shapes.js'
 import { Signal } from '../signal.js'
 import { throttle } from '../ui/time.js'
 import type { Copy } from './copy.js'
+import { followKept, type Kept } from './kept.js'
 import { forgetGone } from './known.js'
 import { type Earlier, type Revision, Timeline } from './timeline.js'
 
@@ -19,6 +20,8 @@ export interface Seen {
   entries: readonly Entry[]
   peers: readonly Peer[]
   presence: ReadonlyMap<string, unknown>
+  /** Newest first, like the revisions. */
+  kept: readonly Kept[]
   /** Newest first. */
   revisions: readonly Revision[]
   earlier?: Earlier
@@ -38,6 +41,7 @@ export class RoomWatch {
     entries: [],
     peers: [],
     presence: new Map(),
+    kept: [],
     revisions: [],
     changes: 0,
     lockChanges: 0,
@@ -48,6 +52,7 @@ export class RoomWatch {
   readonly attached = new Map<string, number>()
 
   private room?: Source
+  private kept?: ReturnType<typeof followKept>
   private timeline = new Timeline()
   /** The session that the timeline is of. */
   session?: string
@@ -65,7 +70,9 @@ export class RoomWatch {
   /** Follows a room that has its first copy. Returns a function that ends this. */
   follow(room: Room): () => void {
     this.room = room
+    this.kept = followKept(room, this.publish)
     const stops = [
+      this.kept.stop,
       room.onSnapshot(() => this.snapshot(room)),
       room.onEvent((event, before) => this.event(room, event, before)),
       room.onPresence(this.publish),
@@ -74,7 +81,7 @@ export class RoomWatch {
     this.snapshot(room)
     return () => {
       for (const stop of stops) stop()
-      this.room = undefined
+      this.room = this.kept = undefined
     }
   }
 
@@ -208,7 +215,8 @@ export class RoomWatch {
     for (const known of [this.names, this.attached]) forgetGone(known, peers)
     const { changes, lockChanges } = this
     const entries = changes === this.seen.get().changes ? this.seen.get().entries : [...this.entries]
-    const past = { revisions: timeline.newestFirst(), earlier: timeline.earlier }
+    const kept = this.kept?.read() ?? []
+    const past = { kept, revisions: timeline.newestFirst(), earlier: timeline.earlier }
     const copiedAt = status === 'connecting' ? room.time : undefined
     this.seen.set({ status, error, session, copiedAt, entries, peers, presence, changes, lockChanges, ...past })
   }, 200)

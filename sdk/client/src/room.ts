@@ -276,6 +276,11 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     return this.core.replica.keptOf(topic) as KeptMessage<MessageOf<S, T>>[]
   }
 
+  /** The topics for which `messages` has at least one message. */
+  keptTopics(): string[] {
+    return [...this.core.replica.keptByTopic].filter(([, list]) => list.length).map(([topic]) => topic)
+  }
+
   /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
   hasOlder(topic: TopicOf<S>): boolean {
     return this.core.replica.older.has(topic)

@@ -483,6 +483,8 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
      * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
      */
     messages<T extends TopicOf<S>>(topic: T): readonly KeptMessage<MessageOf<S, T>>[];
+    /** The topics for which `messages` has at least one message. */
+    keptTopics(): string[];
     /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
     hasOlder(topic: TopicOf<S>): boolean;
     /**

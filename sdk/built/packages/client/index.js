@@ -366,7 +366,7 @@ var Requests = class {
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
-      const r = { ...options, body, K: 0, resolve, reject };
+      const r = { ...options, body, L: 0, resolve, reject };
       const { stop } = options;
       this.u.add(r);
       if (this.z.Ca()) this.fa(r);
@@ -395,7 +395,7 @@ var Requests = class {
       r.m = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
       r.numbered?.(id);
     }
-    r.K = now();
+    r.L = now();
     this.A(r.m.text, (e) => this.u.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
@@ -410,7 +410,7 @@ var Requests = class {
     if (!r) {
       if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.z.n(fromWire(frame.error));
     } else if (frame.waiting) {
-      r.K = Infinity;
+      r.L = Infinity;
       r.waiting?.();
     } else if (frame.error) {
       const e = fromWire(frame.error);
@@ -431,7 +431,7 @@ var Requests = class {
     if (undecided && !r.once) return this.z._b(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
       r.m = void 0;
-      r.K = Infinity;
+      r.L = Infinity;
       const again = () => this.z.Ca() && this.u.has(r) && !r.m && this.fa(r);
       return this.z.Da(again, (50 + wait) * (1 + Math.random()));
     }
@@ -440,7 +440,7 @@ var Requests = class {
   }
   /** Returns when the oldest request that should have a response was sent. */
   mb() {
-    return [...this.u].reduce((oldest, r) => Math.min(oldest, r.K), Infinity);
+    return [...this.u].reduce((oldest, r) => Math.min(oldest, r.L), Infinity);
   }
   o(which, e) {
     for (const r of this.u) {
@@ -471,11 +471,11 @@ var Tokens = class {
     if (typeof source === "function") {
       if (resumes && !this.ha) return void 0;
       try {
-        token = await (this.L = Promise.race(this.L ? [this.L, source()] : [source()]));
+        token = await (this.M = Promise.race(this.M ? [this.M, source()] : [source()]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.L = void 0;
+        this.M = void 0;
       }
       this[_a = "$b"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
@@ -542,7 +542,7 @@ var Connection = class {
     this.wake = () => {
       const { status } = this;
       if (status === "connected") this.F.Yb(pingTimeout2);
-      else if (status === "reconnecting" ? !this.M && !this.Ga : status === "connecting" && this.dd)
+      else if (status === "reconnecting" ? !this.N && !this.Ga : status === "connecting" && this.dd)
         this.tb();
     };
     this.ia = new Tokens(options.token);
@@ -567,7 +567,7 @@ var Connection = class {
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
-      return Promise.reject(this.N ?? roomLeft);
+      return Promise.reject(this.O ?? roomLeft);
     return this.w.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
@@ -579,12 +579,12 @@ var Connection = class {
     return this.status === "connected" && this.F.hb;
   }
   send(text) {
-    const { M: socket } = this;
+    const { N: socket } = this;
     this.F.Wb();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.M === socket && this.ka());
+      queueMicrotask(() => this.N === socket && this.ka());
     }
   }
   ec(server) {
@@ -666,8 +666,8 @@ var Connection = class {
     this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
   }
   fc(socket) {
-    this.M = socket;
-    const isCurrent = () => this.M === socket;
+    this.N = socket;
+    const isCurrent = () => this.N === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
       this.G.sb();
@@ -702,7 +702,7 @@ var Connection = class {
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
     this.F.kb(ok.ping_ms ?? 2e4);
     this.ja = 0;
-    this.N = void 0;
+    this.O = void 0;
     this.status = "connected";
     this.w.Vc();
     this.ic(ok.now, this.qb, 5);
@@ -764,15 +764,15 @@ var Connection = class {
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
   hc(e) {
-    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.N?.message;
-    this.N = e;
+    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.O?.message;
+    this.O = e;
     if (this.status === "connected") this.status = "reconnecting";
     this.w.o((r) => r.once, unavailable(e.message));
     if (isNew) this.G.status(this.status, e);
   }
   o(code = givenUp) {
-    const { M: socket } = this;
-    this.M = void 0;
+    const { N: socket } = this;
+    this.N = void 0;
     this.F.lb();
     this.Ga?.();
     this.Ga = void 0;
@@ -818,7 +818,7 @@ var Connection = class {
     clearInterval(this.cc);
     this.rb.forEach(clearTimeout);
     this.o(1e3);
-    this.N = error;
+    this.O = error;
     this.w.o(() => true, error ?? roomLeft);
     this.G.status("closed", error);
   }
@@ -991,7 +991,7 @@ var Replica = class {
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
-    this.O = /* @__PURE__ */ new Map();
+    this.H = /* @__PURE__ */ new Map();
     /** The topics whose lists may lack older messages. */
     this.P = /* @__PURE__ */ new Map();
     /**
@@ -1010,7 +1010,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.O, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.H, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -1021,7 +1021,7 @@ var Replica = class {
   }
   /** Notes which topics of a complete snapshot the servers may have cut to their last messages. */
   hd(last2) {
-    for (const [topic, list] of this.O) if (list.length === last2) this.P.set(topic, { before: list[0].id });
+    for (const [topic, list] of this.H) if (list.length === last2) this.P.set(topic, { before: list[0].id });
   }
   wb(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
@@ -1029,16 +1029,16 @@ var Replica = class {
       case "put":
         return this.jd(at, e);
       case "message":
-        return void (e.id && this.O.set(e.topic, [...this.Oa(e.topic), keptMessage(e)]));
+        return void (e.id && this.H.set(e.topic, [...this.Oa(e.topic), keptMessage(e)]));
       case "message_deleted":
         this.P.get(e.topic)?.deleted?.add(e.id);
-        return void this.O.set(e.topic, this.Oa(e.topic).filter((m) => m.id !== e.id));
+        return void this.H.set(e.topic, this.Oa(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
         return this.kd(at, e);
       case "session":
-        this.O.clear();
+        this.H.clear();
         this.P.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
@@ -1055,7 +1055,7 @@ var Replica = class {
     this.entries.set(at, e);
   }
   Oa(topic) {
-    return this.O.get(topic) ?? none;
+    return this.H.get(topic) ?? none;
   }
   kd(at, e) {
     const old = this.locks.get(at);
@@ -1277,7 +1277,7 @@ var KeyDraft = class {
     this.value?.D();
   }
   get exists() {
-    return this.H() !== void 0;
+    return this.I() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
   Ab(peer, self = peer) {
@@ -1291,7 +1291,7 @@ var KeyDraft = class {
     return this.Q ? this.Q.x : !!this.value && !equal(this.value.value, this.mc);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
-  H() {
+  I() {
     if (this.Q && !this.f) return this.Q.value();
     const value = this.f || this.nc ? this.value?.value : this.entry?.value;
     return value && copy(value);
@@ -1340,7 +1340,7 @@ var _Transaction = class _Transaction {
     this.i = base;
     this.keys = /* @__PURE__ */ new Map();
     /** The keys that were used by the last function. */
-    this.I = /* @__PURE__ */ new Set();
+    this.J = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
     this.Sa = /* @__PURE__ */ new Map();
@@ -1358,8 +1358,8 @@ var _Transaction = class _Transaction {
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.I.has(id)) this.before.set(id, this.Ua(at));
-    this.I.add(id);
+    if (!this.J.has(id)) this.before.set(id, this.Ua(at));
+    this.J.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.i.entry(at), this.i.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
@@ -1367,12 +1367,12 @@ var _Transaction = class _Transaction {
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
   Ua(at) {
     const id = placeId(at);
-    return this.I.has(id) ? this.before.get(id) : this.oc(at);
+    return this.J.has(id) ? this.before.get(id) : this.oc(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
   oc(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.H() : this.i.entry(at)?.value;
+    return key ? key.I() : this.i.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
   pc(at) {
@@ -1396,12 +1396,12 @@ var _Transaction = class _Transaction {
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
   Z(call) {
-    this.I.clear();
+    this.J.clear();
     this.before.clear();
     _Transaction.s = true;
     try {
       const result = call(this);
-      for (const id of this.I) this.keys.get(id).D();
+      for (const id of this.J) this.keys.get(id).D();
       this.od();
       return result;
     } finally {
@@ -1411,7 +1411,7 @@ var _Transaction = class _Transaction {
   od() {
     var _a;
     const { md: created } = this;
-    const made = [...this.I].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
+    const made = [...this.J].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
     this[_a = "Cb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
     for (const { l: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
@@ -1430,7 +1430,7 @@ var _Transaction = class _Transaction {
       entry: (at) => {
         const key = keys.get(placeId(at));
         if (!key) return base.entry(at);
-        const value = key.H();
+        const value = key.I();
         return value === void 0 ? void 0 : { value };
       }
     };
@@ -1515,7 +1515,7 @@ var Writer = class {
     return this.R;
   }
   /** Reports whether any write has no answer yet. */
-  get L() {
+  get M() {
     return this.R || this.waiting.length > 0;
   }
   get m() {
@@ -1541,7 +1541,7 @@ var Writer = class {
           reject
         };
         if (deadline < 2 ** 31) call.p = setTimeout(() => this.qd(), deadline);
-        if (!this.L) this.Xa = 0;
+        if (!this.M) this.Xa = 0;
         this.waiting.push(call);
         if (optimistic) this.Eb(call);
         if (!call.aa) this.ba();
@@ -1566,7 +1566,7 @@ var Writer = class {
       this.y([call], e);
       return this.ca();
     }
-    this.S.x(this.j.I);
+    this.S.x(this.j.J);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
   ca() {
@@ -1588,7 +1588,7 @@ var Writer = class {
         while (results.length < calls.length && tx.size < enough && !(splits && tx.Cb)) {
           const before2 = tx.others.length;
           results.push(this.Z(tx, calls[results.length]));
-          uses.push([...tx.I, ...tx.others.slice(before2)]);
+          uses.push([...tx.J, ...tx.others.slice(before2)]);
         }
         calls.length = results.length;
         if (!splits || !tx.Cb || calls.length < 2) return { Ya: tx, results, rd: uses };
@@ -1798,7 +1798,7 @@ var Core = class extends Emitter {
     this.wa = [];
     this.ab = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    this.J = false;
+    this.K = false;
     this.detail = {};
     this.d = new Writer(this, {
       send: async (body) => {
@@ -1811,14 +1811,14 @@ var Core = class extends Emitter {
           const lists = body.if?.some((condition) => "prefix" in condition);
           throw lists ? this.Ib(e, "prefix_conditions") : e;
         } finally {
-          if (!this.J) {
+          if (!this.K) {
             await new Promise((done) => {
               const stop = this.c("complete", () => done(stop()));
             });
           }
         }
       },
-      wc: () => this.e?.status === "connected" && this.J,
+      wc: () => this.e?.status === "connected" && this.K,
       n: (e) => this.n(e),
       x: (places) => this.update(() => {
         for (const p of places) this.Eb(p);
@@ -1855,7 +1855,7 @@ var Core = class extends Emitter {
   Eb(place) {
     this.Jb(place);
     const written = this.d.tc(place);
-    if (written) this.j.set(place, written.H());
+    if (written) this.j.set(place, written.I());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
@@ -1920,7 +1920,7 @@ var Core = class extends Emitter {
   }
   // What the connection tells
   rev() {
-    return this.J ? this.Hb : void 0;
+    return this.K ? this.Hb : void 0;
   }
   ad(ok, anew) {
     const before2 = this.self;
@@ -1938,7 +1938,7 @@ var Core = class extends Emitter {
       this.g("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.J = false;
+      this.K = false;
       this.wa.push({ reset: "reconnected" });
     }
     this.ab = this.d.sc;
@@ -1951,7 +1951,7 @@ var Core = class extends Emitter {
     this.detail.newSession = true;
     this.k.end();
     this.d.o(e);
-    this.J = false;
+    this.K = false;
     this.wa = [];
     this.ab = false;
   }
@@ -1974,13 +1974,13 @@ var Core = class extends Emitter {
     }
     for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
     this.wa.push(frame);
-    if (frame.reset) this.J = false;
+    if (frame.reset) this.K = false;
     if (typeof frame.rev === "number" && !frame.more) {
       this.Hb = frame.rev;
-      if (frame.snapshot) this.J = true;
+      if (frame.snapshot) this.K = true;
     }
     this.update(() => this.Ac());
-    if (frame.snapshot && this.J) {
+    if (frame.snapshot && this.K) {
       this.g("complete");
       this.d.ba();
     }
@@ -2125,7 +2125,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) await Promise.race([before2, aborted]);
       clearTimeout(timer);
-      if (writer.L && !signal?.aborted) {
+      if (writer.M && !signal?.aborted) {
         await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
       }
       const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
@@ -2225,7 +2225,7 @@ async function loadPage(core, topic, older, limit = 50) {
   const { b: replica } = core;
   if (replica.P.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter((m) => !deleted.has(m.id));
-  replica.O.set(topic, [...page, ...replica.Oa(topic)]);
+  replica.H.set(topic, [...page, ...replica.Oa(topic)]);
   if (next) older.before = next;
   else replica.P.delete(topic);
   core.g(`kept ${topic}`);
@@ -2331,7 +2331,7 @@ var Presence = class {
   constructor(core) {
     this.a = core;
     this.values = /* @__PURE__ */ new Map();
-    this.K = -Infinity;
+    this.L = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
     this.za = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
@@ -2377,7 +2377,7 @@ var Presence = class {
   retry() {
     if (this.cb) this.send("all");
   }
-  send(to, pause = this.K + interval - now()) {
+  send(to, pause = this.L + interval - now()) {
     var _a;
     if (this.C === void 0 || this.a.e.status !== "connected") return;
     this.za = to === "all" || this.za === "all" ? "all" : [...this.za, ...to];
@@ -2386,7 +2386,7 @@ var Presence = class {
   fa() {
     const { za: audience, a: core } = this;
     this.stop();
-    this.K = now();
+    this.L = now();
     const to = audience === "all" ? void 0 : { peers: audience };
     const body = { do: "send", topic: presenceTopic, data: this.C, to, ephemeral: true };
     core.e.request(body, { once: true }).then(
@@ -2439,7 +2439,7 @@ var Claim = class {
         const holder = this.Kc(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
-        else if (!mine) key.set(key.exists ? key.H() : self.user ?? true, { bind: true });
+        else if (!mine) key.set(key.exists ? key.I() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       });
       const lost = taken.mine && (this.a.k.Y || taken.holder?.peer !== this.a.self);
@@ -2488,7 +2488,7 @@ var Claim = class {
     this.Jc = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.A((key) => key.Ab(holder.peer, this.a.self) && key.set(key.H(), { bind: true }));
+    void this.A((key) => key.Ab(holder.peer, this.a.self) && key.set(key.I(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   A(run) {
@@ -2783,12 +2783,12 @@ var Store = class _Store {
       key,
       (tx) => {
         this.at(key);
-        const before2 = tx.H();
+        const before2 = tx.I();
         const old = tx.get();
         const returned = refusePromise(change(old));
         if (returned === DELETE) return tx.delete(true);
         if (returned === void 0 || returned === old) return;
-        if (!equal(before2, tx.H()))
+        if (!equal(before2, tx.I()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (old != null && returned !== null && kind(old) !== kind(returned)) {
           throw badRequest(
@@ -2989,7 +2989,7 @@ var Room = class extends Store {
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.e.N;
+    return this.a.e.O;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
@@ -3145,6 +3145,10 @@ var Room = class extends Store {
     this.a.watch.db(topic);
     return this.a.b.Oa(topic);
   }
+  /** The topics for which `messages` has at least one message. */
+  keptTopics() {
+    return [...this.a.b.H].filter(([, list]) => list.length).map(([topic]) => topic);
+  }
   /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
   hasOlder(topic) {
     return this.a.b.P.has(topic);
@@ -3195,7 +3199,7 @@ var Room = class extends Store {
   /** @internal Stops trying to join. */
   giveUp() {
     const { e: connection } = this.a;
-    connection.close(connection.N ?? unreachable(connection.options.servers));
+    connection.close(connection.O ?? unreachable(connection.options.servers));
     this.Rb();
   }
   /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */

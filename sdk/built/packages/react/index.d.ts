@@ -15,6 +15,7 @@ import type { PeerOf } from '../client/index.js';
 import type { ClaimOf } from '../client/index.js';
 import type { Claim } from '../client/index.js';
 import type { LockOf } from '../client/index.js';
+import type { Store } from '../client/index.js';
 import type { ChangeEvent } from 'react';
 import type { PresenceOf } from '../client/index.js';
 import type { UntypedTopicOf } from '../client/index.js';
@@ -66,7 +67,7 @@ export interface RoomHooks<S extends object> {
      */
     useClaim: (key: ClaimOf<S>, options?: StoreOption) => Pick<Claim<S>, 'mine' | 'holder' | 'take' | 'release'>;
     /** Returns the lock of a key. It is released when the component unmounts. */
-    useLock: (key: LockOf<S>, options?: StoreOption) => LockState<S>;
+    useLock: (key: LockOf<S>, options?: UseLockOptions) => LockState<S>;
     /**
      * Returns a text field that one person edits at a time. The field acquires the key's lock when it gets the focus. It
      * releases the lock when it loses the focus or after a minute without input, but only once the text is saved.
@@ -149,6 +150,11 @@ export interface Queue<S = object, D = true> {
     /** Leaves the queue, or removes another peer from it. */
     leave: (peer?: string) => Promise<void>;
 }
+/** The options of `useLock`. */
+export interface UseLockOptions extends StoreOption {
+    /** Take the lock as `room.fenced` does: only `handle` can write the locked key. */
+    fenced?: boolean;
+}
 /** What `useLock` returns. */
 export interface LockState<S = object> {
     /** This client holds the lock. */
@@ -157,6 +163,8 @@ export interface LockState<S = object> {
     waiting: boolean;
     /** Who holds it, if that is a peer. */
     holder: PeerOf<S> | undefined;
+    /** With `fenced`, while the lock is held: a store whose writes to any key are applied only under the lock. */
+    handle?: Store<S & object>;
     /** Waits for the lock. Resolves to whether it was granted. */
     take(options?: {
         wait?: number;

@@ -211,6 +211,7 @@ function createLockHooks(useRoom) {
   }
   function useLock(key, options) {
     const room = storeOf(useRoom(), options);
+    const method = options?.fenced ? "fenced" : "lock";
     const [taken, setTaken] = useState();
     const state = taken?.room === room && taken.key === key ? taken.state : "free";
     const current = useRef(void 0);
@@ -234,17 +235,14 @@ function createLockHooks(useRoom) {
         };
         setTaken({ room, key, state: "waiting" });
         const granted = new Promise((resolve, reject) => {
-          room.lock(
-            key,
-            async (held) => {
-              resolve(true);
-              if (current.current === mine) setTaken({ room, key, state: "mine" });
-              const lost = new Promise((done) => held.signal.addEventListener("abort", done, { once: true }));
-              await Promise.race([released, lost]);
-              forget();
-            },
-            { wait, signal: controller.signal }
-          ).catch((e) => {
+          const hold = async (held) => {
+            resolve(true);
+            if (current.current === mine) setTaken({ room, key, state: "mine", handle: held.store });
+            const lost = new Promise((done) => held.signal.addEventListener("abort", done, { once: true }));
+            await Promise.race([released, lost]);
+            forget();
+          };
+          room[method](key, hold, { wait, signal: controller.signal }).catch((e) => {
             if (e.code === "locked" || e.code === "lock_timeout") resolve(false);
             else reject(e);
           }).finally(forget);
@@ -253,13 +251,14 @@ function createLockHooks(useRoom) {
         const mine = current.current = { controller, release: free, granted };
         return granted;
       },
-      [room, key]
+      [room, key, method]
     );
     useEffect2(() => release, [release, room, key]);
     return {
       mine: state === "mine",
       waiting: state === "waiting",
       holder,
+      handle: state === "mine" ? taken?.handle : void 0,
       take,
       release
     };
