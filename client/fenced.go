@@ -125,7 +125,7 @@ func (f *Fenced) write(ctx context.Context, op operation, opts []WriteOption) (*
 		return nil, err
 	}
 	if len(result.Results) != 1 {
-		return nil, fmt.Errorf("answer to %s: %d results", op.Do, len(result.Results))
+		return nil, fmt.Errorf("response to %s: %d results", op.Do, len(result.Results))
 	}
 	one := result.Results[0]
 	o := &outcome{Value: one.Value, Existed: one.Existed != nil && *one.Existed, Rev: result.Rev}

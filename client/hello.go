@@ -51,11 +51,11 @@ func (r *Room) tryHello(c *conn, token string, limit time.Duration) (*wire.Welco
 		}
 		w := new(wire.Welcome)
 		if err := json.Unmarshal(f.OK, w); err != nil {
-			return nil, fmt.Errorf("answer to hello: %w", err)
+			return nil, fmt.Errorf("response to hello: %w", err)
 		}
 		// The room uses both as bounds: for silence, and for requests in flight.
 		if w.PingMs <= 0 || w.Window <= 0 {
-			return nil, fmt.Errorf("answer to hello: ping_ms %d, window %d", w.PingMs, w.Window)
+			return nil, fmt.Errorf("response to hello: ping_ms %d, window %d", w.PingMs, w.Window)
 		}
 		for _, field := range [...]string{"lasting", "keep"} {
 			if slices.Contains(w.Ignored, field) {

@@ -75,7 +75,7 @@ func (r *Room) run(ctx context.Context, req *request, out any) error {
 	ok, err := r.await(ctx, req)
 	if err == nil && out != nil {
 		if err = decodeAnswer(ok, out); err != nil {
-			err = fmt.Errorf("answer to %s: %w", req.do, err)
+			err = fmt.Errorf("response to %s: %w", req.do, err)
 		}
 	}
 	return err

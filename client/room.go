@@ -305,7 +305,7 @@ func (r *Room) Time(ctx context.Context) (time.Time, error) {
 	}
 	now, err := time.Parse(time.RFC3339, pong.Now)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("answer to ping: %w", err)
+		return time.Time{}, fmt.Errorf("response to ping: %w", err)
 	}
 	return now, nil
 }

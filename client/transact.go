@@ -128,7 +128,7 @@ func (tx *Tx) commit(ctx context.Context, txn txnFunc) (rev uint64, now map[lock
 		}
 		var e *Entry
 		if err := json.Unmarshal(result.Results[i].Entry, &e); err != nil {
-			return 0, nil, fmt.Errorf("answer to txn: %w", err)
+			return 0, nil, fmt.Errorf("response to txn: %w", err)
 		}
 		now[k] = e
 	}

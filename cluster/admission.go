@@ -70,23 +70,23 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 	who, data, err := l.n.channel.Dial(probe, r.PeerAddr, methodProbe, encode(struct{}{}))
 	if err != nil {
 		// It may start later, so the caller can ask again.
-		return refuse(fsm.CodeUnavailable, "no node answers at %s yet: %v", r.PeerAddr, err)
+		return refuse(fsm.CodeUnavailable, "no node responds at %s yet: %v", r.PeerAddr, err)
 	}
 	var found probeAnswer
 	if err := decode(data, &found); err != nil {
-		return refuseField("peer_addr", "no node of this version answers at this address")
+		return refuseField("peer_addr", "no node of this version responds at this address")
 	}
 	switch {
 	case who.Node != r.ID:
 		return refuseField("peer_addr", fmt.Sprintf("the node at this address is called %s, not %s", who.Node, r.ID))
 	case found.isOther(l.n.machine.View().Cluster()):
-		return refuseField("peer_addr", fmt.Sprintf("%s has the data folder of another cluster (%s): empty it",
+		return refuseField("peer_addr", fmt.Sprintf("%s has the data directory of another cluster (%s): empty it",
 			who.Node, cmp.Or(found.Cluster, found.Logged)))
 	case slices.Contains(l.n.machine.View().Former(), string(who.ServerID())):
 		return refuseField("peer_addr", fmt.Sprintf(
-			"%s has the data of the cluster that this one has taken the place of: empty its folder", who.Node))
+			"%s has the data of the cluster that this one has taken the place of: empty its directory", who.Node))
 	case r.Asker != "" && who.ServerID() != raft.ServerID(r.Asker): // the nodes have copies of one configuration
-		return nameRefusal(reasonTaken, "another node called %s, with another data folder, answers at %s: "+
+		return nameRefusal(reasonTaken, "another node called %s, with another data directory, responds at %s: "+
 			"give one of them another --id and another --peer-advertise", r.ID, r.PeerAddr)
 	}
 	if old, ok := l.n.memberNamed(r.ID); ok {
@@ -131,20 +131,20 @@ func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcome
 	until := since.Add(replaceAfter * l.n.timeout)
 	switch {
 	case at.ServerID() == old.ID:
-		return nameRefusal(reasonTaken, "%s is a member already and answers at %s, "+
-			"with another data folder than the node at %s: give that one another --id, or remove the member first",
+		return nameRefusal(reasonTaken, "%s is a member already and responds at %s, "+
+			"with another data directory than the node at %s: give that one another --id, or remove the member first",
 			r.ID, addr, r.PeerAddr)
 	case r.Replace:
 	case l.responds(old.ID), time.Since(l.start) < deadAfter*l.n.timeout: // this leader is too new to know
 		return nameRefusal(reasonSilent, "%s is a member already and may still run, "+
-			"with another data folder than the node at %s: try again", r.ID, r.PeerAddr)
+			"with another data directory than the node at %s: try again", r.ID, r.PeerAddr)
 	case at == newcomer && since.Before(first.Add(l.n.timeout)): // a later heartbeat would mean that old has moved
 	case time.Now().Before(until):
 		next := fmt.Sprintf("the node at %s replaces it at %s, or at once", r.PeerAddr, formatTime(until))
 		if r.Asker == "" {
 			next = "replace it"
 		}
-		return nameRefusal(reasonSilent, "%s is a member already, at %s with another data folder, "+
+		return nameRefusal(reasonSilent, "%s is a member already, at %s with another data directory, "+
 			"and has been silent since %s: %s with conclave cluster join --replace %s %s",
 			r.ID, addr, formatTime(since), next, r.ID, r.PeerAddr)
 	}

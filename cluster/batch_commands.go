@@ -347,7 +347,7 @@ func (b *batcher) observe(p *fsm.Published) {
 			// The incarnation was registered before it sent any batch. It must not register again and restart its
 			// numbers: copies of the old batches may still arrive.
 			b.n.fatal(errors.New("the cluster no longer knows this process: " +
-				"another one runs under its name, its data folder is an old copy, or the node was removed"))
+				"another one runs under its name, its data directory is an old copy, or the node was removed"))
 			return
 		case o.Incarnation != b.n.incarnation:
 		case o.Seq == 0:

@@ -37,7 +37,7 @@ func (n *Node) DebugReport(ctx context.Context, id string, record time.Duration)
 	asking, cancel := context.WithTimeout(ctx, n.timeout)
 	defer cancel()
 	if how, why := n.reach(asking, &Member{ID: id, PeerAddr: string(server.Address)}); how != ReachOK {
-		return nil, &UnavailableError{fmt.Sprintf("%s does not answer (%s): %s", id, how, why)}
+		return nil, &UnavailableError{fmt.Sprintf("%s does not respond (%s): %s", id, how, why)}
 	}
 	ctx, cancel = context.WithTimeout(ctx, record+MaxRecording) // it may record for somebody else first
 	defer cancel()

@@ -100,8 +100,8 @@ func (n *Node) findCluster(ctx context.Context) error {
 		case len(members) > 0:
 			cluster := n.clusterID()
 			if answer.isOther(cluster) && !slices.Contains(answer.Former, cluster) && !answer.has(n.self) {
-				other = fmt.Sprintf("; this node has the data folder of another cluster (%s) than %s at %s (%s): "+
-					"to join that one, stop this node, empty its folder and start it again",
+				other = fmt.Sprintf("; this node has the data directory of another cluster (%s) than %s at %s (%s): "+
+					"to join that one, stop this node, empty its directory and start it again",
 					cluster, who.Node, addr, cmp.Or(answer.Cluster, answer.Logged))
 				continue
 			}
@@ -146,7 +146,7 @@ func (n *Node) findCluster(ctx context.Context) error {
 	var reason string
 	switch founder := empty[0].ServerID; {
 	case len(empty) != expect:
-		reason = fmt.Sprintf("%d empty nodes answer, %d are expected%s", len(empty), expect, silent)
+		reason = fmt.Sprintf("%d empty nodes respond, %d are expected%s", len(empty), expect, silent)
 	case founder != string(n.self.ServerID()):
 		reason = fmt.Sprintf("waiting for %s to found the cluster", founder)
 	default:
@@ -200,7 +200,7 @@ func (n *Node) bootstrap(ctx context.Context, members []memberAddress) error {
 				nodeOf(raft.ServerID(m.ServerID)), m.Addr, err)
 		}
 		if string(who.ServerID()) != m.ServerID {
-			return fmt.Errorf("%s answers at %s, not %s", who.ServerID(), m.Addr, m.ServerID)
+			return fmt.Errorf("%s responds at %s, not %s", who.ServerID(), m.Addr, m.ServerID)
 		}
 	}
 	defer n.lockPromise()()
@@ -322,7 +322,7 @@ func (n *Node) mayPromise(ctx context.Context, held promiseRequest, data []byte,
 // waitsFor tells an operator what a node that holds this promise waits for.
 func (n *Node) waitsFor(held promiseRequest) string {
 	return fmt.Sprintf("%s has promised to found a cluster with %s at %s, and waits for it: "+
-		"start that node with its data folder; if the folder is lost, empty the folder of %s, too",
+		"start that node with its data directory; if the directory is lost, empty the directory of %s, too",
 		n.self.Node, held.By, held.founderAddr(), n.self.Node)
 }
 
@@ -370,7 +370,7 @@ func (n *Node) promiseOf(ctx context.Context, r promiseRequest) ([]byte, error) 
 		err = decode(data, &answer)
 	}
 	if err == nil && string(who.ServerID()) != r.By {
-		err = fmt.Errorf("%s answers at %s", who.ServerID(), addr)
+		err = fmt.Errorf("%s responds at %s", who.ServerID(), addr)
 	}
 	return answer.Promise, err
 }

@@ -148,10 +148,10 @@ func testPromise_IsReplacedOnlyOnceItsFounderHasLeftIt(t *testing.T) {
 	first.holds.Store(&a2) // it asks anew
 	ask(first, a2, "")
 	ask(first, a1, "does not confirm") // that one was late
-	ask(second, b1, "empty the folder of n5")
+	ask(second, b1, "empty the directory of n5")
 
 	first.close()
-	ask(second, b1, "empty the folder of n5")
+	ask(second, b1, "empty the directory of n5")
 	first = newEmptyNode(g, first.self, first.at)
 	first.holds.Store(&b1) // it goes with the second one
 	ask(second, b1, "")
@@ -186,13 +186,13 @@ func testRegression_TheFounderIsGone(t *testing.T) {
 		want := "n2 has promised to found a cluster with n1.11 at " + founder.at
 		eventually(t, "n2 says what it waits for", func() bool {
 			reasons := strings.Join(n2.WhyNotReady(), "\n")
-			return strings.Contains(reasons, empty) && strings.Contains(reasons, want) && strings.Contains(reasons, "empty the folder of n2")
+			return strings.Contains(reasons, empty) && strings.Contains(reasons, want) && strings.Contains(reasons, "empty the directory of n2")
 		})
 	}
 	founder.close()
-	says("1 empty nodes answer, 3 are expected")
+	says("1 empty nodes respond, 3 are expected")
 	newEmptyNode(g, Identity{"n1", "22"}, founder.at) // it comes back without its folder
-	says("2 empty nodes answer, 3 are expected")
+	says("2 empty nodes respond, 3 are expected")
 }
 
 // Raft has written the founder's term, and not its first log entry.

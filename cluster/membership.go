@@ -388,7 +388,7 @@ func (l *leadership) answersAsAdvertised(id raft.ServerID, addr string) bool {
 	}
 	answers := l.memberAnswersAt(id, addr)
 	if !answers && !wrong {
-		l.n.log.Warn("a member does not answer at the address that it advertises", "member", id, "address", addr)
+		l.n.log.Warn("a member does not respond at the address that it advertises", "member", id, "address", addr)
 	}
 	if seen == nil { // this node itself
 		return answers

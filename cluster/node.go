@@ -165,7 +165,7 @@ func Open(cfg Config) (*Node, error) {
 	}
 	if old.any && !old.ended && n.machine.View().Rules() == fsm.FirstRules {
 		n.log.Warn("this directory is from release 0.1.0: as soon as a majority runs this version, " +
-			"that release cannot read the data any more; to keep a way back, stop all nodes and copy their folders")
+			"that release cannot read the data any more; to keep a way back, stop all nodes and copy their directories")
 	}
 	events := make(chan raft.Observation, 64)
 	n.observer = raft.NewObserver(events, false, func(o *raft.Observation) bool {
@@ -315,7 +315,7 @@ func (n *Node) Close(ctx context.Context) error {
 	select {
 	case <-ended:
 	case <-ctx.Done():
-		n.log.Warn("raft does not answer while the node closes: waiting for a disk write")
+		n.log.Warn("raft does not respond while the node closes: waiting for a disk write")
 		// Raft answers when the write that blocks it has ended. Shutdown waits for that too.
 		select {
 		case <-ended:

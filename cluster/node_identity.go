@@ -38,11 +38,11 @@ func identity(stable raft.StableStore, node string, random io.Reader) (Identity,
 	case stored.Called(node):
 		return stored, nil
 	case stored.Node != "":
-		return Identity{}, &FolderError{fmt.Errorf("the data folder belongs to node %q, not %q", stored.givenName(), node)}
+		return Identity{}, &FolderError{fmt.Errorf("the data directory belongs to node %q, not %q", stored.givenName(), node)}
 	}
 	var id [dirIDBytes]byte
 	if _, err := io.ReadFull(random, id[:]); err != nil {
-		return Identity{}, fmt.Errorf("draw a folder id: %w", err)
+		return Identity{}, fmt.Errorf("draw a directory id: %w", err)
 	}
 	self := identityOf(node + "." + hex.EncodeToString(id[:]))
 	if err := stable.Set(keyIdentity, []byte(self.ServerID())); err != nil {

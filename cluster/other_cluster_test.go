@@ -43,11 +43,11 @@ func testNode_with_the_folder_of_another_cluster(t *testing.T) {
 		id := next.leader().View().Cluster()
 		eventually(t, "the node says so", func() bool {
 			why := strings.Join(old.WhyNotReady(), "; ")
-			return strings.Contains(why, "data folder of another cluster ("+former+")") && strings.Contains(why, id) &&
-				strings.Contains(why, "empty its folder")
+			return strings.Contains(why, "data directory of another cluster ("+former+")") && strings.Contains(why, id) &&
+				strings.Contains(why, "empty its directory")
 		})
 		err := next.leader().AddMember(t.Context(), name, old.addr, false, 0)
-		if err == nil || !strings.Contains(err.Error(), "data folder of another cluster") {
+		if err == nil || !strings.Contains(err.Error(), "data directory of another cluster") {
 			t.Errorf("the other cluster takes the node: %v", err)
 		}
 	})

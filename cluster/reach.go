@@ -119,9 +119,9 @@ func (n *Node) reach(ctx context.Context, m *Member) (how, why string) {
 	switch {
 	case err == nil && ok && who.ServerID() != server.ID:
 		if who.Node == m.ID {
-			return ReachOther, fmt.Sprintf("%s with another data folder answers at %s", who.Node, addr)
+			return ReachOther, fmt.Sprintf("%s with another data directory responds at %s", who.Node, addr)
 		}
-		return ReachOther, fmt.Sprintf("%s answers at %s", who.Node, addr)
+		return ReachOther, fmt.Sprintf("%s responds at %s", who.Node, addr)
 	case err == nil:
 		return ReachOK, ""
 	case errno.Is(err, syscall.ECONNREFUSED):
@@ -151,12 +151,12 @@ func (n *Node) noLeader(ctx context.Context) string {
 		case ReachRefused:
 			wrong = append(wrong, fmt.Sprintf("%s refuses connections at %s", m.ID, m.PeerAddr))
 		case ReachTimeout:
-			wrong = append(wrong, fmt.Sprintf("%s does not answer at %s", m.ID, m.PeerAddr))
+			wrong = append(wrong, fmt.Sprintf("%s does not respond at %s", m.ID, m.PeerAddr))
 		default:
 			wrong = append(wrong, fmt.Sprintf("%s: %s", m.ID, m.ReachError))
 		}
 	}
-	text := fmt.Sprintf("%d of %d voters are needed, %d answer", voters/2+1, voters, answering)
+	text := fmt.Sprintf("%d of %d voters are needed, %d respond", voters/2+1, voters, answering)
 	if answering == 1 {
 		text += "s"
 	}

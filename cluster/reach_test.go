@@ -102,7 +102,7 @@ func testStatus_tells_who_is_down_and_who_can_be_stopped(t *testing.T) {
 	expect(leader, "tolerates -", "first refused -", "second refused -", "leader reachable -")
 	eventually(t, "the node says why it is not ready", func() bool {
 		why := strings.Join(leader.WhyNotReady(), "; ")
-		return strings.Contains(why, "2 of 3 voters are needed, 1 answers") && strings.Contains(why, second+" refuses connections at ")
+		return strings.Contains(why, "2 of 3 voters are needed, 1 responds") && strings.Contains(why, second+" refuses connections at ")
 	})
 	eventually(t, "commands are refused at once", func() bool {
 		answer := make(chan error, 1)
@@ -195,7 +195,7 @@ func testMembership_a_node_must_answer_where_it_says(t *testing.T) {
 	node.Node = opened
 	eventually(t, "the leader says what is wrong", func() bool {
 		for _, m := range leader.Status(t.Context()).Members {
-			if m.ID == id && !m.Healthy && m.PeerAddr == addr && m.ReachError == id+" advertises 127.0.0.1:1, and does not answer there" {
+			if m.ID == id && !m.Healthy && m.PeerAddr == addr && m.ReachError == id+" advertises 127.0.0.1:1, and does not respond there" {
 				return true
 			}
 		}

@@ -162,7 +162,7 @@ func (a Asker) ClusterAt(ctx context.Context, addrs []string) (cluster string, e
 			err = decode(data, &answer)
 		}
 		if err != nil {
-			silent = append(silent, fmt.Errorf("%s does not answer: %w", addr, err))
+			silent = append(silent, fmt.Errorf("%s does not respond: %w", addr, err))
 		} else if answer.Cluster != "" {
 			return answer.Cluster, nil
 		}

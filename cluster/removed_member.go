@@ -31,8 +31,8 @@ type FormerMemberError struct{ Cluster string }
 
 func (e *FormerMemberError) Error() string {
 	return fmt.Sprintf("the cluster that this node belonged to was recovered without it, and is %s now: "+
-		"empty this folder, and start the node again to join. "+
-		"Keep a copy of the folder if it may have changes that the recovered node lacked", e.Cluster)
+		"empty this directory, and start the node again to join. "+
+		"Keep a copy of the directory if it may have changes that the recovered node lacked", e.Cluster)
 }
 
 // checkStillMember compares this node with the members that a leader reports. If another node has its name now, this
@@ -119,11 +119,11 @@ const maxGenesis = 64
 func (n *Node) handleRemoved(successor *memberAddress) {
 	switch {
 	case successor != nil && successor.Addr == n.cfg.PeerAddr:
-		n.endMembership(fmt.Errorf("%s has joined with another data folder since this one was used: "+
-			"start it with that folder, or empty this one", n.self.Node))
+		n.endMembership(fmt.Errorf("%s has joined with another data directory since this one was used: "+
+			"start it with that directory, or empty this one", n.self.Node))
 	case successor != nil:
 		n.endMembership(fmt.Errorf("%s was replaced while it was silent: the member of that name is at %s now, "+
-			"with another data folder; give this node another --id and an empty folder", n.self.Node, successor.Addr))
+			"with another data directory; give this node another --id and an empty directory", n.self.Node, successor.Addr))
 	case n.caughtUp.Load():
 		n.endMembership(nil)
 	}

@@ -143,7 +143,7 @@ func (l *leadership) status() Status {
 			}
 			if seen.misplaced() {
 				m.Healthy, m.Reach = false, ReachError
-				m.ReachError = fmt.Sprintf("%s advertises %s, and does not answer there", m.ID, seen.unreachableAt)
+				m.ReachError = fmt.Sprintf("%s advertises %s, and does not respond there", m.ID, seen.unreachableAt)
 			}
 		} else if !m.Leader {
 			m.LastContact = time.Since(l.start)

@@ -68,7 +68,7 @@ func (k knownKeys) RoundTrip(request *http.Request) (*http.Response, error) {
 		Keys []json.RawMessage `json:"keys"`
 	}
 	if json.Unmarshal(text, &set) != nil || set.Keys == nil {
-		return nil, errors.New(`the answer is no key set, which is JSON with "keys": name the service's jwks_uri`)
+		return nil, errors.New(`the response is no key set, which is JSON with "keys": name the service's jwks_uri`)
 	}
 	all := len(set.Keys)
 	set.Keys = slices.DeleteFunc(set.Keys, func(key json.RawMessage) bool {

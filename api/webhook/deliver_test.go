@@ -227,7 +227,7 @@ func TestDeliver_AReceiverThatHangsDelaysNoOther(t *testing.T) {
 			t.Errorf("without any time passing, %d are delivered in %d requests", got, len(w.sent()))
 		}
 		w.pass(answerLimit)
-		if last := w.View().Webhook("hangs").Last; last.Error != "no answer within 15s" {
+		if last := w.View().Webhook("hangs").Last; last.Error != "no response within 15s" {
 			t.Errorf("%+v", last)
 		}
 	})

@@ -118,7 +118,7 @@ func (s *Sender) post(ctx context.Context, to *fsm.WebhookSettings, m Message) (
 // describe returns the text of an error without the URL, and without what the receiver has sent, which may repeat it.
 func describe(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Sprintf("no answer within %v", answerLimit)
+		return fmt.Sprintf("no response within %v", answerLimit)
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return "the receiver's certificate is signed by an unknown authority; " +

@@ -53,10 +53,10 @@ func (m Member) advice() string {
 	case "refused":
 		return "nothing listens at " + m.PeerAddr + ". Its process does not run: start it, and read its log"
 	case "timeout":
-		return "no answer from " + m.PeerAddr +
+		return "no response from " + m.PeerAddr +
 			". Does its process hang? Is the machine up? Does a firewall drop packets?"
 	case "another node answers":
-		return m.ReachError + ". Look for two nodes with one address, a lost data folder, or that of another cluster"
+		return m.ReachError + ". Look for two nodes with one address, a lost data directory, or that of another cluster"
 	}
 	if m.ReachError == "" && m.Differs != "" {
 		return "it differs from the others in --" + strings.ReplaceAll(m.Differs, ",", " and --") +
@@ -91,15 +91,15 @@ func (c *Cluster) explainNoLeader() []string {
 		return []string{c.ID + " is not a member of the cluster, so it does not learn who leads. Ask another node. " +
 			"If it was removed, stop it, or add it again: conclave cluster join " + c.ID + " PEER_ADDRESS"}
 	}
-	verb := "answer"
+	verb := "respond"
 	if answer == 1 {
-		verb = "answers"
+		verb = "responds"
 	}
 	lines := []string{fmt.Sprintf("No leader: %d of %d voters are needed, %d %s.", voters/2+1, voters, answer, verb)}
 	lines = append(lines, missing...)
 	if answer > voters/2 {
 		return append(lines,
-			"Enough voters answer, so one of them should lead within seconds. If none does, read their logs.")
+			"Enough voters respond, so one of them should lead within seconds. If none does, read their logs.")
 	}
 	return append(lines, fmt.Sprintf("Nothing is lost while their disks exist. "+
 		"If those of %s are destroyed, follow docs/lost-majority.md.", strings.Join(lost, " and ")))

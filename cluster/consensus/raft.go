@@ -75,7 +75,7 @@ func Open(cfg Config) (*Raft, error) {
 	r.log.leads = func() bool { return !cfg.WriteFirst && r.transport.leads() }
 	r.log.applied = func() uint64 { return cfg.Machine.View().Index() }
 	if err := prepareIncoming(cfg.Incoming); err != nil {
-		return nil, fmt.Errorf("open the folder for snapshots that arrive: %w", err)
+		return nil, fmt.Errorf("open the directory for snapshots that arrive: %w", err)
 	}
 	cfg.Machine.Observe(r.published)
 	return r, nil

@@ -411,7 +411,7 @@ func (s *snapshotWhileLeading) Read(b []byte) (int, error) {
 func (t *transport) checkAnswer(from raft.ServerID, term uint64, err error) error {
 	if r := t.raft.Load(); r != nil && err == nil {
 		if err = t.terms.checkTerm(r.CurrentTerm(), term); err != nil {
-			err = fmt.Errorf("answer of %s: %w", from, err)
+			err = fmt.Errorf("response of %s: %w", from, err)
 		}
 	}
 	return err

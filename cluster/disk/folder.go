@@ -73,7 +73,7 @@ func Open(dir string, o Options) (*Folder, error) {
 	}
 	d, err := open(dir, o)
 	if err != nil {
-		return nil, fmt.Errorf("open data folder %s: %w", dir, err)
+		return nil, fmt.Errorf("open data directory %s: %w", dir, err)
 	}
 	return d, nil
 }
@@ -131,8 +131,8 @@ var (
 type CopyError struct{ Path string }
 
 func (e *CopyError) Error() string {
-	return e.Path + " is a copy of another data folder, and may lack what this node has confirmed since: " +
-		"empty it, and the node joins again. If you have moved the folder while the node was stopped, " +
+	return e.Path + " is a copy of another data directory, and may lack what this node has confirmed since: " +
+		"empty it, and the node joins again. If you have moved the directory while the node was stopped, " +
 		"start the node once with --accept-copy"
 }
 

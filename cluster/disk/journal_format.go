@@ -19,7 +19,7 @@ type FormatError struct{ Format uint64 }
 
 func (e *FormatError) Error() string {
 	return fmt.Sprintf("the journal has format %d, this program knows up to %d: "+
-		"start the newer version, and stop it in order; the folder is whole", e.Format, journalFormat)
+		"start the newer version, and stop it in order; the directory is whole", e.Format, journalFormat)
 }
 
 // setJournalFormat notes the format of a journal. Call it before the journal gets its mark.

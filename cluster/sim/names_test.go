@@ -69,7 +69,7 @@ func TestRegression_SecondMachineWithAnId(t *testing.T) {
 		c.wantAt("n2", "n2:7500")
 		c.Restart(1)
 		c.AwaitVoter(1)
-		if why := c.ended(second); !strings.Contains(why, "answers at n2:7500") {
+		if why := c.ended(second); !strings.Contains(why, "responds at n2:7500") {
 			t.Errorf("the second n2 ended with %q", why)
 		}
 		c.wantAt("n2", "n2:7500")
@@ -88,7 +88,7 @@ func TestNames_AMemberThatAnswersKeepsItsName(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		if err := c.Node(0).ReplaceMember(ctx, "n2", "n4:7500", false, 0); err == nil || !strings.Contains(err.Error(), "answers at n2:7500") {
+		if err := c.Node(0).ReplaceMember(ctx, "n2", "n4:7500", false, 0); err == nil || !strings.Contains(err.Error(), "responds at n2:7500") {
 			t.Errorf("a member that answers was replaced by an operator: %v", err)
 		}
 		c.wantAt("n2", "n2:7500")
@@ -207,7 +207,7 @@ func TestNames_AnAddressIsNotAName(t *testing.T) {
 			c.Restart(1)
 			c.AwaitVoter(1)
 			c.Restart(second)
-			if why := c.ended(second); !strings.Contains(why, "answers at n4:7500") {
+			if why := c.ended(second); !strings.Contains(why, "responds at n4:7500") {
 				t.Errorf("the second n2 ended with %q", why)
 			}
 			c.wantAt("n2", "n4:7500")

@@ -167,7 +167,7 @@ func (f frame) answer() ([]byte, error) {
 	case tagError:
 		return nil, cluster.RemoteError(f.payload)
 	}
-	return nil, fmt.Errorf("answer with tag %d", f.tag)
+	return nil, fmt.Errorf("response with tag %d", f.tag)
 }
 
 // Handle sets the function that serves requests. Requests that arrive earlier wait.

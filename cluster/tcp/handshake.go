@@ -85,7 +85,7 @@ type WrongPeerError struct {
 }
 
 func (e *WrongPeerError) Error() string {
-	return fmt.Sprintf("wanted %s at %s, %s answers", e.Want, e.Addr, e.Got.ServerID())
+	return fmt.Sprintf("wanted %s at %s, %s responds", e.Want, e.Addr, e.Got.ServerID())
 }
 
 type hello struct {

@@ -242,7 +242,7 @@ func (n *Network) acceptHandshake(raw net.Conn) (_ net.Conn, from cluster.Identi
 	}
 	a := answerHello(h, n.self, n.opts.Cluster)
 	if _, err := conn.Write(a.append(nil)); err != nil {
-		return nil, from, 0, fmt.Errorf("answer handshake: %w", err)
+		return nil, from, 0, fmt.Errorf("respond to handshake: %w", err)
 	}
 	if a.status != statusWelcome {
 		return nil, from, 0, fmt.Errorf("%s of %s wants %q: %s", h.kind, h.from.ServerID(), h.want, a.status)
@@ -319,5 +319,5 @@ type noNodeError struct{ err error }
 
 func (e *noNodeError) Unwrap() error { return e.err }
 func (e *noNodeError) Error() string {
-	return "the port is open, and no node answers: it may be that of --http and not of --peer, or the process hangs"
+	return "the port is open, and no node responds: it may be that of --http and not of --peer, or the process hangs"
 }

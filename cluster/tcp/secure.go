@@ -83,7 +83,7 @@ func (s *security) explain(err error, secure *tls.Conn) error {
 // noTLSError says that the other side did not answer the beginning of TLS. Its process may also have ended.
 type noTLSError struct{ err error }
 
-func (e *noTLSError) Error() string { return fmt.Sprintf("it does not answer with TLS: %v", e.err) }
+func (e *noTLSError) Error() string { return fmt.Sprintf("it does not respond with TLS: %v", e.err) }
 func (e *noTLSError) Unwrap() error { return e.err }
 
 // check returns an error if the other side is not the node that it says it is. It then adds conn to those that

@@ -91,7 +91,7 @@ func (s *server) replyFunc(id uint64) func([]byte, error) {
 func (s *server) reply(id uint64, answer []byte, err error) {
 	f := frame{id: id, tag: tagAnswer, payload: answer}
 	if err == nil && len(answer) > maxPayload {
-		err = fmt.Errorf("answer: %w: %d bytes", errFrameLength, len(answer))
+		err = fmt.Errorf("response: %w: %d bytes", errFrameLength, len(answer))
 	}
 	if err != nil {
 		text := err.Error()

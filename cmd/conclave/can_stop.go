@@ -26,7 +26,7 @@ ask at the same time can both succeed. If nodes can be stopped concurrently, as 
 Kubernetes, run them with serve --stop-wait instead.
 
 The exit code is 124 if the node is still needed after --wait. It is 3 if there is no
-answer or no leader for --patience, and 1 if the cluster has too few voters ever to
+response or no leader for --patience, and 1 if the cluster has too few voters ever to
 spare this one.`,
 		Args: cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {

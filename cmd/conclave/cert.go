@@ -179,7 +179,7 @@ func authority(path, cluster string, named bool, now time.Time) (ca *cert.Author
 		if hasNodeFile(filepath.Dir(path)) {
 			return nil, nil, fmt.Errorf("%s is not there, but files of nodes are: "+
 				"they would not trust nodes of a new authority. "+
-				"Bring %s back, or use another folder", path, authorityFile)
+				"Bring %s back, or use another directory", path, authorityFile)
 		}
 		if ca, err = cert.NewAuthority(cluster, now); err == nil {
 			text, err = ca.PEM()

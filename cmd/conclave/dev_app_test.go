@@ -112,15 +112,15 @@ func TestDev_refuses_flags_that_cannot_work(t *testing.T) {
 		"dev", "--http-port", strconv.Itoa(freePorts(t, dev.Nodes+1)), "--peer-port", strconv.Itoa(freePorts(t, dev.Nodes)),
 	}
 	for want, args := range map[string][]string{
-		"need --auth":           {"--policy", "policy.yaml"},
-		"no such file":          {"--auth", "--policy", filepath.Join(dir, "none")},
-		"LIVEKIT_API_KEY":       {"--auth", "--livekit"},
-		"the folder of a page":  {"--static", filepath.Join(dir, "none")},
-		"serve the nodes' data": {"--static", dir, "--data", filepath.Join(dir, "data")},
-		"want 1 or 3":           {"--nodes", "2"},
-		"0 for free ports":      {"--http-port", "-1"},
-		"use --webhook-file":    {"--webhook", "results.yaml"},
-		"an IPv4 address":       {"--lan-address", "my phone"},
+		"need --auth":             {"--policy", "policy.yaml"},
+		"no such file":            {"--auth", "--policy", filepath.Join(dir, "none")},
+		"LIVEKIT_API_KEY":         {"--auth", "--livekit"},
+		"the directory of a page": {"--static", filepath.Join(dir, "none")},
+		"serve the nodes' data":   {"--static", dir, "--data", filepath.Join(dir, "data")},
+		"want 1 or 3":             {"--nodes", "2"},
+		"0 for free ports":        {"--http-port", "-1"},
+		"use --webhook-file":      {"--webhook", "results.yaml"},
+		"an IPv4 address":         {"--lan-address", "my phone"},
 	} {
 		var out strings.Builder
 		code := run(t.Context(), append(common, args...), nil, &out, &out)

@@ -142,7 +142,7 @@ func (p *prober) ask(ctx context.Context, live bool) (*wire.Ready, error) {
 	ready := &wire.Ready{Ready: live && response.StatusCode == http.StatusOK, Reasons: []string{}}
 	if !live {
 		if err := json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(ready); err != nil {
-			return nil, fmt.Errorf("%s answers %s, not as a node does", p.url+path, response.Status)
+			return nil, fmt.Errorf("%s responds with %s, not as a node does", p.url+path, response.Status)
 		}
 	}
 	if !ready.Ready && len(ready.Reasons) == 0 {

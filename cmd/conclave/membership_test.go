@@ -212,7 +212,7 @@ func TestCluster_transfer_demote_promote(t *testing.T) {
 	eventually(t, "the status tells that there is no leader", func() bool { _, code := status(); return code == cli.ExitUnavailable })
 	out, _ := status()
 	for _, want := range []string{
-		"No leader: 2 of 3 voters are needed, 1 answers.", lost[0].id + ": nothing listens at " + lost[0].peer, "lost-majority.md",
+		"No leader: 2 of 3 voters are needed, 1 responds.", lost[0].id + ": nothing listens at " + lost[0].peer, "lost-majority.md",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the status does not have %q:\n%s", want, out)
@@ -232,7 +232,7 @@ func TestG15_a_second_node_of_one_name_stays_outside(t *testing.T) {
 	before := c.leader().status()
 	twin := c.add("n1", "--join", members[0].peer+","+members[1].peer)
 	twin.start()
-	twin.misnamed("n1 is a member already and answers at " + members[0].peer)
+	twin.misnamed("n1 is a member already and responds at " + members[0].peer)
 	if after := c.leader(members...).status(); after.ConfigIndex != before.ConfigIndex || len(after.Members) != 3 {
 		t.Errorf("the configuration changed from %d to %d: %+v", before.ConfigIndex, after.ConfigIndex, after.Members)
 	}
@@ -261,7 +261,7 @@ func TestRegression_a_node_starts_with_its_folder_of_before(t *testing.T) {
 	node.kill()
 	node.data = right
 	node.start()
-	node.misnamed("start it with that folder, or empty this one")
+	node.misnamed("start it with that directory, or empty this one")
 	node.wipe()
 	node.start()
 	node.ready()
@@ -287,7 +287,7 @@ func TestRegression_a_second_machine_with_the_id_of_a_member(t *testing.T) {
 	waits()
 	first.start()
 	first.ready()
-	second.misnamed(first.id + " is a member already and answers at " + first.peer)
+	second.misnamed(first.id + " is a member already and responds at " + first.peer)
 	eventually(t, first.id+" is healthy", func() bool { return leader.member(first.id).Healthy })
 	if _, stderr, code := c.conclave([]string{leader.url()}, "cluster", "join", "--replace", first.id, second.peer); code == 0 {
 		t.Errorf("a member that answers was replaced: %s", stderr)

@@ -24,7 +24,7 @@ func newNew() *cobra.Command {
 	var template string
 	names := slices.Sorted(maps.Keys(templates.All))
 	cmd := &cobra.Command{
-		Use:   "new FOLDER",
+		Use:   "new DIRECTORY",
 		Short: "Create a starter app from a template",
 		Long: `Write an app into a new or empty directory. This needs no network. The directory may be a fresh
 repository: its README and licence are kept, and its .gitignore is extended. The templates are:
@@ -40,7 +40,7 @@ repository: its README and licence are kept, and its .gitignore is extended. The
   conclave new vendor/conclave --template packages`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || strings.TrimSpace(args[0]) == "" {
-				return cli.Usagef("want one folder, as in: conclave new my-app; a name with spaces needs quotes")
+				return cli.Usagef("want one directory, as in: conclave new my-app; a name with spaces needs quotes")
 			}
 			if !slices.Contains(names, template) {
 				return cli.Usagef("--template: want one of %s, got %q", strings.Join(names, ", "), template)
@@ -77,7 +77,7 @@ func writeApp(dir, template string) error {
 	for _, e := range entries {
 		if !slices.Contains(emptyFolderFiles, e.Name()) && !repositoryFile.MatchString(e.Name()) ||
 			e.Name() == otherReadme {
-			return fmt.Errorf("the folder exists and is not empty (it has %q); name a new or empty one", e.Name())
+			return fmt.Errorf("the directory exists and is not empty (it has %q); name a new or empty one", e.Name())
 		}
 	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {

@@ -48,7 +48,7 @@ func TestNew_refuses_and_changes_nothing(t *testing.T) {
 		"not a directory":                 {page},
 		"react, vanilla":                  {filepath.Join(dir, "app"), "--template", "vue"},
 		"needs quotes":                    {filepath.Join(dir, "my"), "app"},
-		"want one folder":                 {""},
+		"want one directory":              {""},
 	} {
 		if code, out := runNew(t, args...); code != cli.ExitUsage || !strings.Contains(out, want) {
 			t.Errorf("%q: exit %d, %s; want %s", args, code, out, want)

@@ -106,9 +106,9 @@ func TestServe_begins_a_new_cluster_with_a_backup(t *testing.T) {
 	first.args = append(first.args, "--restore", kept)
 	first.start()
 	eventually(t, "the node waits for the others", func() bool {
-		return strings.Contains(first.since(), others[1].peer+" does not answer")
+		return strings.Contains(first.since(), others[1].peer+" does not respond")
 	})
-	for path, want := range map[string]string{"/livez": `"live":true`, "/readyz": others[1].peer + " does not answer"} {
+	for path, want := range map[string]string{"/livez": `"live":true`, "/readyz": others[1].peer + " does not respond"} {
 		res, err := http.Get(first.url() + path)
 		if err != nil {
 			t.Fatal(err)

@@ -14,7 +14,7 @@ func TestRegression_StatusFailsAsSoonAsTheMajorityHasDied(t *testing.T) {
 	c.nodes[1].kill()
 	c.nodes[2].kill()
 	out, _, code := c.conclave(c.urls(0), "cluster", "status")
-	if code != cli.ExitUnavailable || !strings.Contains(out, "2 of 3 voters are needed, 1 answers") {
+	if code != cli.ExitUnavailable || !strings.Contains(out, "2 of 3 voters are needed, 1 responds") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }

@@ -57,8 +57,8 @@ func TestStatus_asks_who_knows_a_leader(t *testing.T) {
 func TestStatus_says_what_to_do_about_each_member(t *testing.T) {
 	for _, test := range []struct{ member, want string }{
 		{`"reach":"refused","peer_addr":"10.0.0.2:7500"`, "n2: nothing listens at 10.0.0.2:7500. Its process does not run"},
-		{`"reach":"timeout","peer_addr":"10.0.0.2:7500"`, "n2: no answer from 10.0.0.2:7500. Does its process hang?"},
-		{`"reach":"another node answers","reach_error":"n3 answers at x"`, "n2: n3 answers at x. Look for two nodes"},
+		{`"reach":"timeout","peer_addr":"10.0.0.2:7500"`, "n2: no response from 10.0.0.2:7500. Does its process hang?"},
+		{`"reach":"another node answers","reach_error":"n3 responds at x"`, "n2: n3 responds at x. Look for two nodes"},
 		{`"reach":"error","reach_error":"no such host"`, "n2: no such host"},
 		{`"reach":"reachable","healthy":true`, ""},
 	} {

@@ -155,7 +155,7 @@ even while the webhook is paused. The exit code is 1 unless the receiver respond
 			if err != nil {
 				return err
 			}
-			err = conn.Print(cmd.OutOrStdout(), a, func(w io.Writer) { cli.Row(w, "answer", a) })
+			err = conn.Print(cmd.OutOrStdout(), a, func(w io.Writer) { cli.Row(w, "response", a) })
 			if err == nil && !a.OK {
 				err = &exitcode.Error{Code: cli.ExitRefused}
 			}
@@ -209,7 +209,7 @@ func completeWebhooks(ctx context.Context, h *client.HTTP, _ cli.CommandLine) (n
 
 func printWebhooks(w io.Writer, all []wire.Webhook) {
 	if len(all) > 0 {
-		cli.Row(w, "NAME", "ROOMS", "STATE", "WAITING", "SINCE", "DELIVERED", "DROPPED", "LAST ANSWER")
+		cli.Row(w, "NAME", "ROOMS", "STATE", "WAITING", "SINCE", "DELIVERED", "DROPPED", "LAST RESPONSE")
 	}
 	for _, h := range all {
 		d := h.Dropped
@@ -242,7 +242,7 @@ func printWebhook(w io.Writer, h *wire.Webhook) {
 		cli.Row(w, "warning", h.Warning)
 	}
 	if h.Last != nil {
-		cli.Row(w, "last answer", h.Last.String()+", at "+h.Last.At)
+		cli.Row(w, "last response", h.Last.String()+", at "+h.Last.At)
 		if h.Last.Status == http.StatusRequestEntityTooLarge {
 			cli.Row(w, "", "set max_body below the receiver's limit, and larger results are sent with state_url")
 		}

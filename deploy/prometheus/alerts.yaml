@@ -10,7 +10,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: No node answers that knows a leader. If clients see the same, all writes fail.
+          summary: No node responds that knows a leader. If clients see the same, all writes fail.
           runbook: Run `conclave cluster status`. It says which nodes are down, and what to do (troubleshooting.md#who-is-down).
       - alert: ConclaveNodeDown
         expr: up{job="conclave"} == 0
@@ -62,7 +62,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left for its data. It stops when the disk is full."
-          runbook: Delete what does not belong to the data folder, or enlarge the disk (operations.md#settings).
+          runbook: Delete what does not belong to the data directory, or enlarge the disk (operations.md#settings).
       - alert: ConclaveSlowDisk
         expr: histogram_quantile(0.99, sum by (cluster, instance, le) (rate(conclave_disk_write_duration_seconds_bucket{job="conclave",kind="append"}[5m]))) > 0.25
         for: 10m
@@ -140,7 +140,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The receiver of the webhook {{ $labels.webhook }} has not taken a result for {{ $value | humanizeDuration }}.
-          runbook: Run `conclave webhook list`. It says whether the webhook is paused, and the last answer (webhooks.md).
+          runbook: Run `conclave webhook list`. It says whether the webhook is paused, and the last response (webhooks.md).
       - alert: ConclaveWebhookDrops
         expr: max by (cluster, webhook, reason) (increase(conclave_webhook_dropped_total{job="conclave"}[1h])) > 0
         labels: {severity: warning}
@@ -172,4 +172,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has written no backup for two days."
-          runbook: Its log says why. Look at the folder of --backup-dir (backups.md#back-up).
+          runbook: Its log says why. Look at the directory of --backup-dir (backups.md#back-up).

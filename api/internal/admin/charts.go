@@ -56,7 +56,7 @@ func (s *Handlers) GetCharts(c *gin.Context, in *web.Input) error {
 	select {
 	case g.turn <- struct{}{}:
 	case <-c.Request.Context().Done():
-		return wire.Errorf(wire.Unavailable, "the other nodes have not answered in time")
+		return wire.Errorf(wire.Unavailable, "the other nodes have not responded in time")
 	}
 	if g.nodes == nil || s.cfg.Clock()-g.at >= metrics.GatherEvery {
 		// Others get this answer too, so it must not end with this request. The node bounds the wait.

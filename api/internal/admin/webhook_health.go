@@ -110,19 +110,19 @@ func (s *Handlers) WebhookProblems() (all []wire.WebhookProblem) {
 		if waited := waitedFor(w, now); w.Paused {
 			say("it is paused, with %d waiting. Unless this cluster is a copy: conclave webhook start %s", waiting, w.Name)
 		} else if waited > lateAfter {
-			say("%d waiting, the oldest for %v. For the receiver's answer, run conclave webhook list %s",
+			say("%d waiting, the oldest for %v. For the receiver's response, run conclave webhook list %s",
 				waiting, waited.Round(time.Second), w.Name)
 		}
 		if warning := lastingWarning(v, w); warning != "" {
 			say("%s", warning)
 		}
 		if refusesBodies(w, now) {
-			say("the receiver answers 413, so results are too large for it: set max_body (now %d) below its limit, and "+
+			say("the receiver responds with 413, so results are too large for it: set max_body (now %d) below its limit, and "+
 				"they are sent with state_url", w.Settings.BodyLimit())
 		}
 		if n := w.Counts; n.DroppedAt != 0 && now-n.DroppedAt < droppedUpTo.Milliseconds() {
 			say("it has dropped results, the last at %s. In all: %d because it was full, %d too large, %d too old, "+
-				"%d answered with 410, %d whose state_url ended early", protocol.FormatTime(n.DroppedAt), n.Full,
+				"%d rejected with 410, %d whose state_url ended early", protocol.FormatTime(n.DroppedAt), n.Full,
 				n.TooLarge,
 				n.Expired, n.Gone, n.Evicted)
 		}

@@ -65,19 +65,19 @@ func New(certificates map[string]func() time.Time) *Set {
 	m := &Set{
 		Registry: registry,
 		Requests: counter("conclave_http_requests_total",
-			"HTTP requests answered, by route and status.", "method", "route", "status"),
+			"HTTP requests served, by route and status.", "method", "route", "status"),
 		Seconds: auto.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "conclave_http_request_seconds",
-			Help:    "Time to answer an HTTP request, by route; without sockets and event streams.",
+			Help:    "Time to serve an HTTP request, by route; without sockets and event streams.",
 			Buckets: RequestBuckets,
 		}, []string{"method", "route"}),
 		verbs: auto.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "conclave_socket_request_seconds",
-			Help:    "Time to answer a request over a socket, by verb. An acquire takes as long as it waits for the lock.",
+			Help:    "Time to serve a request over a socket, by verb. An acquire takes as long as it waits for the lock.",
 			Buckets: RequestBuckets,
 		}, []string{"do"}),
 		Errors: counter("conclave_errors_total",
-			"Requests answered with an error, over HTTP and sockets, by the error's code.", "code"),
+			"Requests that ended with an error, over HTTP and sockets, by the error's code.", "code"),
 		Sockets: gauge("conclave_sockets", "Open connections: WebSocket and events."),
 		Full: counter("conclave_connections_refused_total",
 			"Connections (http) and sockets (socket) refused, because the "+

@@ -40,7 +40,7 @@ func WireError(err error) *wire.Error {
 		return wire.Errorf(wire.UnknownOutcome, "%s", unknown.Reason)
 	// The request ended before the cluster answered, so its outcome is unknown.
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return wire.Errorf(wire.UnknownOutcome, "the request ended before the cluster had answered")
+		return wire.Errorf(wire.UnknownOutcome, "the request ended before the cluster had responded")
 	}
 	return wire.Errorf(wire.Internal, "internal error")
 }
@@ -124,7 +124,7 @@ func Marshal(v any) []byte {
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(v); err != nil {
-		panic("api: encode an answer: " + err.Error())
+		panic("api: encode a response: " + err.Error())
 	}
 	return bytes.TrimRight(b.Bytes(), "\n")
 }

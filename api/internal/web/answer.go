@@ -30,7 +30,7 @@ func Answer(c *gin.Context, status int, rev uint64, body []byte) error {
 func (in *Input) AnswerLarge(rev uint64, bytes int, add func([]byte) []byte) error {
 	done, bad := in.Remote.Reserve(in.c.Request.Context(), bytes)
 	if bad != nil && in.writes() {
-		return wire.Errorf(wire.UnknownOutcome, "the write has been applied, but not answered: %s", bad.Message)
+		return wire.Errorf(wire.UnknownOutcome, "the write has been applied, but has no response: %s", bad.Message)
 	}
 	if bad != nil {
 		return bad

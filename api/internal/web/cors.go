@@ -37,7 +37,7 @@ func (s *Front) CORS(c *gin.Context) {
 			c.Abort()
 			advice := "start it with --cors-origin to allow them"
 			if origin == "null" {
-				advice = "serve a page from file:// over HTTP, for example with conclave dev --static FOLDER"
+				advice = "serve a page from file:// over HTTP, for example with conclave dev --static DIRECTORY"
 			}
 			s.Fail(c, wire.Errorf(wire.Forbidden, "pages of the origin %q may not call this server; %s", origin, advice).
 				With("action", "origin"))

@@ -48,7 +48,7 @@ func CheckFolder(flag, path string) error {
 		case err != nil:
 			return Usagef("--%s: %w", flag, err)
 		case !info.IsDir():
-			return Usagef("--%s: %s is a file; want a folder", flag, path)
+			return Usagef("--%s: %s is a file; want a directory", flag, path)
 		}
 		probe, err := os.CreateTemp(path, ".conclave-*")
 		if IsLocalMistake(err) || errno.Is(err, syscall.EROFS) {
@@ -70,7 +70,7 @@ func CheckNewFile(path string) error {
 	case Exists(folder):
 		return nil
 	default:
-		return Usagef("there is no folder %s: %w", folder, cmp.Or(usertext.CheckPath(path), errors.New("create it first")))
+		return Usagef("there is no directory %s: %w", folder, cmp.Or(usertext.CheckPath(path), errors.New("create it first")))
 	}
 }
 

@@ -109,11 +109,11 @@ func checkStatic(static, data string) error {
 		return nil
 	}
 	if _, err := os.ReadDir(static); err != nil {
-		return cli.Usagef("--static: want the folder of a page: %w", err)
+		return cli.Usagef("--static: want the directory of a page: %w", err)
 	}
 	if inside, err := filepath.Rel(realPath(static), realPath(data)); err == nil && !hiddenPath(inside) {
 		return cli.Usagef(
-			"--static would serve the nodes' data; give --data a folder elsewhere, or a hidden one such as .data")
+			"--static would serve the nodes' data; give --data a directory elsewhere, or a hidden one such as .data")
 	}
 	return nil
 }

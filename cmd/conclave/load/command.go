@@ -56,12 +56,12 @@ func Command() *cobra.Command {
 		Use:   "bench",
 		Short: "Measure a running cluster",
 		Long: `Put a load on a running cluster. Print the operations per second, and the quantiles of
-the time from a request to its answer. The run opens its own rooms and ends them
+the time from a request to its response. The run opens its own rooms and ends them
 afterwards. Ctrl-C ends a run early, and prints what was measured until then.
 
-Without --rate each connection sends the next request when the last one is answered,
+Without --rate each connection sends the next request when the last one has its response,
 so a slow cluster gets fewer requests. With --rate operations are due at that rate,
-however fast the cluster answers, and the time of each counts from when it was due. So
+however fast the cluster responds, and the time of each counts from when it was due. So
 a pause of the cluster is in the time of every operation that had to wait, as it would
 be for users.
 
@@ -99,7 +99,7 @@ func (c *loadFlags) flags(cmd *cobra.Command, connections, rooms int) {
 	f.IntVar(&c.inFlight, "in-flight", 1, "requests of each connection at the same time")
 	f.IntVar(&c.rooms, "rooms", rooms, "number of rooms that the connections share")
 	f.Float64Var(&c.rate, "rate", 0,
-		"operations per second of all connections together; 0: as fast as they are answered")
+		"operations per second of all connections together; 0: as fast as they complete")
 }
 
 // The bounds of a benchmark. They protect this machine from a mistyped number.

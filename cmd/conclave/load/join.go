@@ -24,7 +24,7 @@ func newBenchJoin(b *bench) *cobra.Command {
 back, then let them leave; again and again until the time is over, and at least once.
 A round that has begun is finished, and all of it counts.
 
-"join" is the time to connect and get the answer, "resume" the same for a peer that comes
+"join" is the time to connect and get the response, "resume" the same for a peer that comes
 back, "back" the time since its connection was cut: clients wait a random time of up to 100 ms
 before they come back, so that they do not all do so in the same moment. The rates are
 those of the storms alone. "rejoined" are peers that came back as new ones, "resets"

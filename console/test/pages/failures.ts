@@ -46,7 +46,7 @@ test('a room misses nothing when the leader is killed, and leads to another node
   await sees(page.getByRole('alert'), `n${third + 1} has no leader`)
   await sees(page.getByRole('main'), new RegExp(`own copy.*version ${writes}Ada.*${writes - 1}→${writes}`))
   await press(page.getByRole('link', { name: 'See why' }))
-  await sees(page.getByRole('main'), 'No leader: 2 of 3 voters are needed, 1 answers.')
+  await sees(page.getByRole('main'), 'No leader: 2 of 3 voters are needed, 1 responds.')
 
   cluster.revive(own)
   await page.goBack()

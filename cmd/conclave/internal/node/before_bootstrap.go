@@ -35,7 +35,7 @@ func (o *serveOptions) isEmpty() (empty bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	defer closing(&err, "close data folder", dir.Close)
+	defer closing(&err, "close data directory", dir.Close)
 	used, err := inUse(dir)
 	return !used, err
 }

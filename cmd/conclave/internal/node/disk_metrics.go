@@ -26,14 +26,14 @@ func folderMetrics(data string, backups *backupOptions) []prometheus.Collector {
 		gauge("conclave_memory_usable_bytes",
 			"Memory that this process may use: that of the machine, or less if its control group or GOMEMLIMIT says so; "+
 				"0: not known.", func() float64 { return float64(usableMemory()) }),
-		gauge("conclave_disk_free_bytes", "Free space for the data folder.", func() float64 {
+		gauge("conclave_disk_free_bytes", "Free space for the data directory.", func() float64 {
 			free, _ := diskSpace(data)
 			return free
 		}),
 		gauge("conclave_log_bytes", "Size of the log's file, raft.db.", func() float64 {
 			return sizeOnDisk(filepath.Join(data, "raft.db"))
 		}),
-		gauge("conclave_snapshots_bytes", "Size of the snapshots in the data folder.", func() float64 {
+		gauge("conclave_snapshots_bytes", "Size of the snapshots in the data directory.", func() float64 {
 			return sizeOnDisk(filepath.Join(data, "snapshots"))
 		}),
 	}

@@ -81,7 +81,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	if err != nil {
 		return err // it names the folder
 	}
-	defer closing(&err, "close data folder", dir.Close)
+	defer closing(&err, "close data directory", dir.Close)
 	if err := dir.RefuseCopy(o.acceptCopy); err != nil {
 		return err
 	}

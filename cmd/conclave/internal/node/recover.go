@@ -49,7 +49,7 @@ content, and you can run the command again.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if data == "" {
-				return cli.Usagef("--data is missing: name the data folder of the node")
+				return cli.Usagef("--data is missing: name the data directory of the node")
 			}
 			return recoverNode(cmd.Context(), data, yes, cmd.OutOrStdout())
 		},
@@ -62,7 +62,7 @@ content, and you can run the command again.`,
 // recoverNode tells what a stopped node has. With do it makes the node the only voter of a new cluster.
 func recoverNode(ctx context.Context, data string, do bool, out io.Writer) error {
 	if _, err := os.Stat(filepath.Join(data, "raft.db")); errors.Is(err, fs.ErrNotExist) {
-		return cli.Usagef("--data %s: there is no node in this folder", data) // Open would make one
+		return cli.Usagef("--data %s: there is no node in this directory", data) // Open would make one
 	}
 	dir, err := disk.Open(data, disk.Options{})
 	if err != nil {
@@ -93,7 +93,7 @@ func recoverNode(ctx context.Context, data string, do bool, out io.Writer) error
 	fmt.Fprintf(out, `
 %s is the only voter of the new cluster %s now, from revision %d on. Next:
   1. Start %s as always, and wait until it is ready. Clients can go on.
-  2. Empty the folders of the other nodes and start them. They join.
+  2. Empty the directories of the other nodes and start them. They join.
 `, node.Node, view.Cluster(), view.Rev(), node.Node)
 	for _, w := range view.Webhooks() {
 		fmt.Fprintf(out, "Then end the pause of a webhook: conclave webhook start %s\n", w.Name)
@@ -141,8 +141,8 @@ func describeStopped(ctx context.Context, out io.Writer, node *cluster.Stopped) 
 	for i, m := range node.Members {
 		if answers[i] {
 			name, _, _ := strings.Cut(string(m.ID), ".")
-			fmt.Fprintf(out, "Something answers at the address of %s (%s). "+
-				"If %s still has its folder, start %s instead of recovering it.\n",
+			fmt.Fprintf(out, "Something responds at the address of %s (%s). "+
+				"If %s still has its directory, start %s instead of recovering it.\n",
 				name, m.Address, name, node.Node)
 		}
 	}

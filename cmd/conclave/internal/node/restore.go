@@ -29,9 +29,9 @@ func (o *serveOptions) restoreBackup(ctx context.Context, logger *slog.Logger) (
 	if err != nil {
 		return err
 	}
-	defer closing(&err, "close data folder", dir.Close)
+	defer closing(&err, "close data directory", dir.Close)
 	if used, err := inUse(dir); used || err != nil {
-		logger.Warn("--restore is ignored: the data folder is not empty", "data", o.data)
+		logger.Warn("--restore is ignored: the data directory is not empty", "data", o.data)
 		return err
 	}
 	info, err := backupfile.Check(o.restore)
@@ -103,9 +103,9 @@ func (o *serveOptions) findCluster(
 		}
 		if err.Error() != told {
 			told = err.Error()
-			probes.waitFor("--restore waits until all nodes in --join answer: " + strings.ReplaceAll(told, "\n", "; "))
-			logger.Warn("--restore waits until all nodes in --join answer, because one of them may have a cluster: "+
-				"start them with empty folders and without --restore, and take machines that are gone out of --join",
+			probes.waitFor("--restore waits until all nodes in --join respond: " + strings.ReplaceAll(told, "\n", "; "))
+			logger.Warn("--restore waits until all nodes in --join respond, because one of them may have a cluster: "+
+				"start them with empty directories and without --restore, and take machines that are gone out of --join",
 				"reason", strings.ReplaceAll(told, "\n", "; "))
 		}
 		select {

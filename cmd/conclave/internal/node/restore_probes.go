@@ -62,7 +62,7 @@ func (o *serveOptions) answerProbes(
 		p.servers = append(p.servers, s)
 		go func() {
 			if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-				logger.Warn("answer probes", "error", err)
+				logger.Warn("serve probes", "error", err)
 			}
 		}()
 	}

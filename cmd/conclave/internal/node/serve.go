@@ -184,7 +184,7 @@ func (o *serveOptions) check() (err error) {
 	case o.id == "":
 		return cli.Usagef("--id is missing: every node needs a name of its own, such as n1")
 	case o.data == "":
-		return cli.Usagef("--data is missing: name the folder for the node's data")
+		return cli.Usagef("--data is missing: name the directory for the node's data")
 	case o.bootstrapExpect < 0:
 		return cli.Usagef("--bootstrap-expect: want 0 or more, got %d", o.bootstrapExpect)
 	case o.bootstrapExpect > 1 && len(o.join) == 0:

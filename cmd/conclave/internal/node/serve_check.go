@@ -86,7 +86,7 @@ func (o *serveOptions) checkUnused(flags *pflag.FlagSet) error {
 		f := flags.Lookup(flag)
 		listsDefaults := flags.Changed("backup-dir") && f.Value.String() == f.DefValue
 		if f.Changed && o.backups.dir == "" && !listsDefaults {
-			return cli.Usagef("--%s needs --backup-dir, the folder for the backups", flag)
+			return cli.Usagef("--%s needs --backup-dir, the directory for the backups", flag)
 		}
 	}
 	for _, flag := range []string{"acme-url", "acme-email", "acme-ca", "acme-dir", "acme-eab-file"} {

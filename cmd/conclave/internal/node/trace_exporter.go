@@ -170,7 +170,7 @@ func (e *traceExporter) send(ctx context.Context, body []byte) error {
 	defer answer.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, 512)) // also so that the connection can be used again
 	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("%s answers %s: %s", usertext.URL(e.url), answer.Status, text)
+		return fmt.Errorf("%s responds with %s: %s", usertext.URL(e.url), answer.Status, text)
 	}
 	return nil
 }
