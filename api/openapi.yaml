@@ -2980,14 +2980,14 @@ components:
         - {const: 1000, title: left, description: "The peer has left. A client sends this code only to leave."}
         - {const: 4001, title: slow, description: The client does not read its frames fast enough.}
         - {const: 4002, title: draining, description: The node is shutting down.}
-        - {const: 4003, title: no_quorum, description: The node cannot reach a leader.}
-        - {const: 4005, title: full, description: The node accepts no more connections. Another node may.}
-        - {const: 4100, title: unauthenticated, description: The client has no valid token.}
-        - {const: 4101, title: forbidden, description: The origin or the caller is not allowed.}
+        - {const: 4003, title: no_quorum, description: "The node has seen no leader for 10 s or is cut off from it, or the other nodes considered it dead and detached the peer."}
+        - {const: 4005, title: full, description: "The node has too many connections, in total or from this address. Try another node."}
+        - {const: 4100, title: unauthenticated, description: "No valid token arrived in time, or the token was revoked."}
+        - {const: 4101, title: forbidden, description: "The origin is not allowed, or the role may no longer `join` or `observe`."}
         - {const: 4102, title: removed, description: The peer was removed from the room.}
-        - {const: 4103, title: session_ended, description: The session has ended.}
-        - {const: 4104, title: protocol, description: The client has violated the protocol.}
-        - {const: 4105, title: replaced, description: A newer connection has taken over the peer.}
+        - {const: 4103, title: session_ended, description: "The session has ended, and its last event was sent. Observers stay connected for the next session."}
+        - {const: 4104, title: protocol, description: "The client sent a binary frame, a frame above 2 MiB (32 KiB before `hello`) or a frame without a readable `id`, or did not send `hello` in time."}
+        - {const: 4105, title: replaced, description: "A newer connection has taken over the peer. A late `hello` of an older one causes 4003 (rules 5). If both have the same `client`, the server first waits a second, and closes with 4003 instead if the newer one is gone by then."}
 
     RequestID: {type: integer, minimum: 1, maximum: 9007199254740991, description: Increases with each new request.}
     Resume:

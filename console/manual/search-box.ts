@@ -1,5 +1,6 @@
 // The search field. The index is loaded when somebody first uses it.
-import { createSearch, type Found, stemOf } from './search.js'
+import { createSearch, type Found } from './search.js'
+import { stemOf } from './words.js'
 
 const root = new URL('.', import.meta.url)
 const shownResults = 10
@@ -22,7 +23,7 @@ function excerpt({ text, terms }: Found): (Node | string)[] {
 function item(found: Found): HTMLElement {
   const title = found.heading === found.page ? found.page : `${found.page} › ${found.heading}`
   const link = element('a', element('strong', title), element('span', ...excerpt(found)))
-  link.setAttribute('href', new URL(found.url, root).href)
+  link.setAttribute('href', new URL(found.link, root).href)
   return element('li', link)
 }
 

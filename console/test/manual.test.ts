@@ -5,20 +5,25 @@ import { createInterface } from 'node:readline'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { hasBrowser, startBrowser } from '../../sdk/test/browser.js'
-import { createSearch } from '../manual/search.js'
+import { keywords } from '../manual/keywords.js'
+import { createSearch, type Section } from '../manual/search.js'
 import { expectAccessible } from './accessible.js'
+import { broadQuestions } from './broad-questions.js'
+import { definedNames } from './names.js'
 import { questions } from './questions.js'
 import { narrow, wide } from './stage.js'
 
 let docs: ChildProcess
 let site: string
+let sections: Section[]
 let search: ReturnType<typeof createSearch>
 let browser: Browser | undefined
 
 beforeAll(async () => {
   docs = spawn(process.env.CONCLAVE ?? '../bin/conclave', ['docs', '--print'], { stdio: ['ignore', 'pipe', 'ignore'] })
   ;[site] = await once(createInterface(docs.stdout!), 'line')
-  search = createSearch(await (await fetch(`${site}search.json`)).json())
+  sections = await (await fetch(`${site}search.json`)).json()
+  search = createSearch(sections)
 })
 afterAll(async () => {
   docs.kill()
@@ -33,6 +38,34 @@ test.each(Object.entries(questions))('%s', (question, answers) => {
     first.filter(url => answers.includes(url)),
     `found ${first.join(', ')}`,
   ).not.toEqual([])
+})
+
+test('nine in ten of a broad set of questions are answered by one of the first three results', () => {
+  const missed = broadQuestions.filter(([question, answers]) => {
+    return !search(question)
+      .slice(0, 3)
+      .some(({ url }) => answers.test(url))
+  })
+  expect(missed.length, missed.join('\n')).toBeLessThanOrEqual(broadQuestions.length / 10)
+}, 60_000)
+
+test.each(definedNames())(
+  'every $kind finds its own definition first',
+  ({ names, atLeast, page }) => {
+    expect(names.length).toBeGreaterThanOrEqual(atLeast)
+    const missed = names.filter(name => {
+      // A name such as `peers` has several definitions, and all of them precede the other results.
+      const found = search(name).slice(0, 3)
+      const definitions = found.filter((_, i) => found.slice(0, i + 1).every(({ link, url }) => link !== url))
+      return !definitions.some(({ url, text }) => url.startsWith(page) && text.split(/[ ,]/).includes(name))
+    })
+    expect(missed).toEqual([])
+  },
+  120_000,
+)
+
+test('the keywords belong to sections that exist', () => {
+  expect(Object.keys(keywords).filter(url => !sections.some(section => section.url === url))).toEqual([])
 })
 
 test.skipIf(!hasBrowser)(
@@ -64,7 +97,18 @@ test.skipIf(!hasBrowser)(
     )
     await expectAccessible(page)
 
+    await page.goto(`${site}?search=keys_per_store`)
+    await page.locator('.results a').first().click()
+    await page.locator('tr:target', { hasText: 'keys in one store' }).waitFor()
+
     await page.setViewportSize(narrow)
+    for (const url of ['errors.html', 'reference/server.html']) {
+      await page.goto(site + url)
+      const cutOff = await page.$$eval('.table, pre:has([class*=language-])', all =>
+        all.filter(block => block.scrollWidth > block.clientWidth).map(block => block.textContent),
+      )
+      expect(cutOff).toEqual([])
+    }
     await page.emulateMedia({ colorScheme: 'dark' })
     // PAGES=all checks every page, which takes minutes.
     const all = await page.locator('.pages a').allTextContents()

@@ -1,5 +1,16 @@
 /** Questions in an engineer's own words, with the sections that answer them. One must be among the first three results. */
 export const questions: Record<string, string[]> = {
+  'close poll at deadline': ['tasks.html#close-a-poll-at-a-deadline'],
+  'live results': ['tasks.html#show-live-results'],
+  'who is online': ['tasks.html#show-who-is-online'],
+  'max participants': ['limits.html#limits'],
+  'optimistic update': ['clients.html#the-local-copy-and-optimistic-updates'],
+  'validate input': ['guides/web.html#validate-input'],
+  too_large: ['webhooks.html#the-outbox'],
+  'what does stale_fence mean?': ['errors.html#errors'],
+  CONCLAVE_CORS_ORIGIN: ['reference/commands.html#conclave-serve'],
+  webhok: ['webhooks.html#webhooks'],
+  'presense cursers': ['source/sdk/client/index.html#presence'],
   'how do I roll back?': ['upgrade.html#rollback'],
   'rate limits': ['limits.html#rate-limits'],
   'is data persistent?': ['lifecycle.html#persistent-rooms'],

@@ -39,14 +39,6 @@ type group struct {
 	Links []link
 }
 
-// section is what the search finds: the text from one heading to the next.
-type section struct {
-	URL     string `json:"url"`
-	Page    string `json:"page"`
-	Heading string `json:"heading"`
-	Text    string `json:"text"`
-}
-
 // accessible makes what scrolls sideways reachable by keyboard, and turns empty header cells into plain ones.
 var accessible = strings.NewReplacer(
 	"<pre>", `<pre tabindex="0">`, "<table>", `<div class="table" tabindex="0"><table>`, "</table>", "</table></div>",
@@ -73,15 +65,15 @@ var notInAnchor = regexp.MustCompile(`[^\pL\pN _-]`)
 func (p *page) outline(document ast.Node, markup []byte) {
 	used := map[string]int{}
 	for block := document.FirstChild(); block != nil; block = block.NextSibling() {
-		words := plainText(block, markup)
 		heading, ok := block.(*ast.Heading)
 		if !ok {
 			if n := len(p.sections); n > 0 {
-				p.sections[n-1].Text += words + " "
+				p.sections[n-1].add(block, markup, used)
 			}
 			p.addToGroup(block, markup)
 			continue
 		}
+		words := plainText(block, markup)
 		anchor := strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(words), ""), " ", "-")
 		if used[anchor]++; used[anchor] > 1 {
 			anchor = fmt.Sprint(anchor, "-", used[anchor]-1)

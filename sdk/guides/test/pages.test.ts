@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { joinRoom } from '@conclave/client'
 import { build } from 'esbuild'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { hasBrowser, serveFiles, startBrowser } from '../../test/browser.js'
 import { Cluster } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
-import { signToken } from '../src/token.js'
+import { tokenFor } from '../src/token.js'
 
 const sources = join(import.meta.dirname, '../src')
 const folder = mkdtempSync(join(tmpdir(), 'guides-'))
@@ -27,7 +27,8 @@ test('the servers accept the signed token, if the file of the secret ends with a
   writeFileSync(join(folder, 'keys.yaml'), 'keys: [{id: app, secret_file: app.secret, roles: [host, guest]}]')
   const cluster = await Cluster.start(['--auth', 'jwt', '--keys', join(folder, 'keys.yaml')])
   onTestFinished(() => cluster.stop())
-  const token = await signToken('ada', 'standup', join(folder, 'app.secret'))
+  vi.stubEnv('CONCLAVE_SECRET', 's'.repeat(64))
+  const token = await tokenFor('ada', 'standup')
   const room = await joinRoom('standup', { servers: cluster.servers, token, WebSocket: new Network().WebSocket })
   expect(room.self).toMatchObject({ user: 'ada', role: 'guest' })
   await room.leave()

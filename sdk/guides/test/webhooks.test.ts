@@ -45,12 +45,12 @@ const programs = {
   },
 }
 
-test.each(['TypeScript', 'Go'] as const)('the receiver in %s saves a poll, and no forged one', async language => {
+test.each(['TypeScript', 'Go'] as const)('the receiver in %s saves any poll, but no forged one', async language => {
   const [command, ...args] = await programs[language]()
   const [port] = await freePorts(1)
   const cwd = join(dir, language)
   mkdirSync(cwd)
-  const env = { PORT: `${port}`, WEBHOOK_SECRET: receiver.secret }
+  const env = { PORT: `${port}`, WEBHOOK_SECRET: receiver.secret, CONCLAVE_SERVER: cluster.servers.join() }
   const program = spawn(command!, args, { cwd, env, stdio: 'ignore' })
   onTestFinished(() => void program.kill())
   const url = `http://127.0.0.1:${port}`
@@ -58,10 +58,14 @@ test.each(['TypeScript', 'Go'] as const)('the receiver in %s saves a poll, and n
   while ((await fetch(url, { method: 'POST', body }).catch(() => undefined))?.status !== 500) await sleep(50)
   expect(existsSync(join(cwd, 'forged.json'))).toBe(false)
 
-  await receiver.ask(cluster, 'PUT', `/v1/webhooks/${language}`, { url, key: 'results', rooms: language })
-  await poll(language, 'pizza')
-  while (!(await receiver.ask(cluster, 'GET', `/v1/webhooks/${language}`)).delivered) await sleep(50)
-  expect(readFileSync(join(cwd, readdirSync(cwd)[0]!), 'utf8')).toContain('"value":{"ada":"pizza"}')
+  const webhook = `/v1/webhooks/${language}`
+  await receiver.ask(cluster, 'PUT', webhook, { url, key: 'results', rooms: language, max_body: 4096 })
+  for (const [i, choice] of ['pizza', 'more than a body holds '.repeat(500)].entries()) {
+    await poll(language, choice)
+    while (!((await receiver.ask(cluster, 'GET', webhook)).delivered > i)) await sleep(50)
+    const saved = readdirSync(cwd).map(file => readFileSync(join(cwd, file), 'utf8'))
+    expect(saved.join()).toContain(`"value":{"ada":"${choice}"}`)
+  }
 })
 
 test('results arrive once and in order, through five 503, a lost answer, a killed leader and a restart of all', async () => {

@@ -1,0 +1,67 @@
+package site
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/yuin/goldmark/ast"
+	extast "github.com/yuin/goldmark/extension/ast"
+)
+
+// section is what the search finds: the text from one heading to the next.
+type section struct {
+	URL         string       `json:"url"`
+	Page        string       `json:"page"`
+	Heading     string       `json:"heading"`
+	Passages    []string     `json:"passages,omitempty"` // its paragraphs, list items and table rows
+	Code        string       `json:"code,omitempty"`
+	Definitions []definition `json:"definitions,omitempty"`
+}
+
+// definition is a table row whose first cell begins with code, such as an error code or a flag.
+type definition struct {
+	Names   []string `json:"names"`
+	Anchor  string   `json:"anchor"`
+	Passage int      `json:"passage"` // the row's index in Passages
+}
+
+// add appends a block of the page. used counts the anchors of the page's rows.
+func (s *section) add(block ast.Node, markup []byte, used map[string]int) {
+	switch block.Kind() {
+	case ast.KindFencedCodeBlock:
+		s.Code += plainText(block, markup) + " "
+	case ast.KindList, extast.KindTable:
+		for item := block.FirstChild(); item != nil; item = item.NextSibling() {
+			s.add(item, markup, used)
+		}
+	case extast.KindTableHeader:
+	case extast.KindTableRow:
+		s.define(block, markup, used)
+		fallthrough
+	default:
+		s.Passages = append(s.Passages, plainText(block, markup))
+	}
+}
+
+var notInRowAnchor = regexp.MustCompile(`[^\w]+`)
+
+func (s *section) define(row ast.Node, markup []byte, used map[string]int) {
+	first := row.FirstChild().FirstChild()
+	if first == nil || first.Kind() != ast.KindCodeSpan {
+		return
+	}
+	var names []string
+	for n := first; n != nil; n = n.NextSibling() {
+		if n.Kind() == ast.KindCodeSpan {
+			names = append(names, plainText(n, markup))
+		}
+	}
+	// No heading's anchor has a dot.
+	anchor := "row." + strings.Trim(notInRowAnchor.ReplaceAllString(names[0], "-"), "-")
+	if used[anchor]++; used[anchor] > 1 {
+		anchor = fmt.Sprint(anchor, ".", used[anchor])
+	}
+	row.SetAttributeString("id", anchor)
+	s.Definitions = append(s.Definitions, definition{names, anchor, len(s.Passages)})
+}
