@@ -42,7 +42,9 @@ func flagRows(cmd *cobra.Command) (rows []string) {
 		}
 		argument, usage := pflag.UnquoteUsage(f)
 		if !slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
-			usage += "; default: `" + strings.Trim(f.DefValue, "[]") + "`"
+			items := strings.Split(strings.Trim(f.DefValue, "[]"), ",")
+			slices.Sort(items) // a map prints its items in random order
+			usage += "; default: `" + strings.Join(items, ",") + "`"
 		}
 		escape := strings.NewReplacer("|", `\|`, "<", "&lt;", "*", `\*`, "\n", " ")
 		usage, value, _ := strings.Cut(usage, "`")
