@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -22,8 +23,9 @@ func TestVerifier_takes_the_tokens_of_the_migration_pages(t *testing.T) {
 		if parts == nil {
 			t.Fatalf("the page for %s has no code and keys file", vendor)
 		}
+		code := strings.Replace(parts[1], "@conclave/server", "../../sdk/built/packages/server/index.js", 1)
 		text, err := exec.Command("node", "--input-type=module", "-e",
-			parts[1]+"console.log(conclaveToken('demo', 'ada', 'host'))").Output()
+			code+"console.log(await conclaveToken('demo', 'ada', 'host'))").Output()
 		if err != nil {
 			t.Fatal(err)
 		}

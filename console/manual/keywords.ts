@@ -50,8 +50,8 @@ export const keywords: Record<string, string> = {
   'guides/hands.html#raised-hands-in-order': 'raise hand, speaker queue, waiting list',
   'guides/only-one.html#only-one-may-have-it':
     'claim or lock, first to click wins, buzzer, reserve a seat, turn-based game, double booking',
-  'guides/poll.html#a-poll-with-one-vote-per-peer': 'voting, vote only once, prevent double voting',
-  'guides/crowd.html#a-poll-for-ten-thousand': 'large audience, webinar, thousands of users',
+  'guides/access.html#a-secret-poll': 'voting, vote only once, prevent double voting',
+  'guides/crowd.html#a-public-qa': 'questions, upvote, large audience, webinar, thousands of users',
   'guides/result.html#save-the-result-of-a-poll': 'save to my database, export results when a room ends',
   'guides/timer.html#a-shared-timer-started-once': 'synchronized countdown, server time, clock',
   'guides/web.html#nextjs': 'SSR, server components, App Router, hydration',

@@ -55,8 +55,8 @@ func TestPages_quote_the_code(t *testing.T) {
 					t.Errorf("%s.go does not have what the page shows:\n%s", name, block)
 				}
 			}
-			if len(blocks) == 0 || !strings.Contains(index, "("+name+".md)") || !strings.Contains(text, "`go run ./docs/guides "+name+"`") {
-				t.Error("the page shows no code, does not say how to run it, or is not in the index")
+			if !strings.Contains(text, "("+name+".go)") || !strings.Contains(index, "("+name+".md)") || !strings.Contains(text, "`go run ./docs/guides "+name+"`") {
+				t.Error("the page does not link to its code, does not say how to run it, or is not in the index")
 			}
 			for _, section := range []string{"How lost updates are avoided", "On reconnect", "Limits", "Who may write"} {
 				if !strings.Contains(text, "\n## "+section+"\n") {
