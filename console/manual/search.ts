@@ -32,7 +32,7 @@ type Matches = Map<number, { score: number; terms: string[] }>
 
 /** These pages repeat the words of the others, and are rarely what a question is about. */
 const secondary =
-  /^(reference\/|decisions|testing|index|writing-a-client|source\/(CHANGELOG|CONTRIBUTING|sdk\/scen))|#related-/
+  /^(reference\/|decisions|testing|index|writing-a-client|source\/(CHANGELOG|CONTRIBUTING|sdk\/scen))|#(related-|work.*-package|random-hist|tests$|development|what-.*-tested)/
 
 /** These are about one language, vendor, release or feature, and answer a question only if it names that subject. */
 const special =
@@ -50,7 +50,7 @@ function createIndex(sections: Section[]): (stem: string, isBeingTyped: boolean)
     processTerm: stem => stem,
     searchOptions: {
       tokenize: stem => [stem],
-      boost: { page: 0.5, heading: 1.6, keywords: 1.4, lead: 0.4, code: 0.25 },
+      boost: { page: 0.5, heading: 1.6, keywords: 1.6, lead: 0.4, code: 0.25 },
       bm25: { k: 1.2, b: 0.5, d: 0.2 },
     },
   })

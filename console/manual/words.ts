@@ -4,7 +4,7 @@ import { stemmer } from 'stemmer'
 /** The words of a question that say nothing about its subject. `s` and `t` are what follows an apostrophe. */
 const filler = new Set(
   `a about after am an and any are as at be been but by can could did didn do does doesn don for from get gets had happen
-  happens has have how i if in into is isn it its just make many me mean means much my need of on or our possible s
+  happens has have how i if in into is isn it its just  make sure me mean means much my need of on or our possible s
   should so some someone somebody something know now often right see let  still t than that the their them then there these they  this to up use using want was way we were what when
   where which why will with won work works would you your`.split(/\s+/),
 )
@@ -36,6 +36,7 @@ const synonyms = `
   state data
   key entry
   limit max maximum quota cap
+  many number maximum
   size large big
   raise increase
   delete remove clear erase wipe purge
@@ -77,6 +78,8 @@ const synonyms = `
   install setup
   speed fast slow latency performance throughput
   monitor monitoring metrics
+  health healthy
+  release version
   go golang
   typescript ts javascript js
   kotlin android java

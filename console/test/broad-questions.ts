@@ -1,5 +1,10 @@
 /** Each line has a question, and after the arrow a pattern for the sections that answer it. */
 const lines = `
+  how many rooms can I have => #cluster-wide|#capacity-of
+  how do I know if my write succeeded => #writing$|#error-handling
+  preload data before anyone joins => #create-list|server/index.html#rooms
+  check that the cluster is healthy => #monitoring|#who-is-down
+  can two apps share one cluster => #a-tenant
   how do I get started => getting-started|#install-run-test
   add conclave to my existing react project => sdk/index.html#(install|quick)
   what is a room => concepts|#a-session
