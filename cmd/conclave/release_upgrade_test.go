@@ -14,12 +14,14 @@ import (
 	"conclave/cmd/conclave/cli"
 )
 
-// TestUpgradeFromRelease is `make upgrade`. Peers write all the time. After each step, the stories so far must hold.
+// TestUpgradeFromRelease is `make upgrade`. Peers write all the time, and the nodes are a round trip of 10 ms apart, so
+// that entries overlap. After each step, the stories so far must hold.
 func TestUpgradeFromRelease(t *testing.T) {
 	sources, old := builtRelease(t)
 	c := prepareCluster(t, 3)
 	for _, n := range c.nodes {
 		n.program = old
+		interpose(t, n).slow(5 * time.Millisecond)
 	}
 	c.found(append(patientNode, "--compare-interval", "300ms")...)
 	u := &upgradeTrial{testCluster: c}
