@@ -24,6 +24,7 @@ VERSION  ?= $(shell cat VERSION)
 LDFLAGS   = -X main.version=$(VERSION)
 TESTFLAGS ?=
 SOAK     ?= 120
+BUSY     ?= 1m
 FROM     ?= 0.4.0
 
 # LiveKit's server is built once for each version, outside of this repository: its modules are none of ours.
@@ -154,7 +155,7 @@ sim: ## the simulated cluster, and then the whole server, with many seeds: make 
 	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestStorm_Both$$' $(TESTFLAGS) ./internal/stack
 
 faults: ## faults of real processes, disks and networks (some need root): make faults ROUNDS=100 SEED=7
-	ROUNDS=$(ROUNDS) FACTOR=$(FACTOR) SEED=$(SEED) LOADS=all \
+	ROUNDS=$(ROUNDS) FACTOR=$(FACTOR) SEED=$(SEED) BUSY=$(BUSY) LOADS=all \
 	  go test -count=1 -timeout 0 -v -run 'mixed_load|[fF]aults_' $(TESTFLAGS) ./cmd/conclave
 
 upgrade: ## from a release or a commit to this tree, under load: make upgrade FROM=0.1.0
