@@ -67,6 +67,9 @@ func (q *Latest) Add(b *Burst, keep func(*Ephemeral) bool, items, bytes int) (su
 // Len returns how many messages wait.
 func (q *Latest) Len() int { return len(q.items) }
 
+// Bytes returns the size of the waiting messages.
+func (q *Latest) Bytes() int { return q.bytes }
+
 // Take removes and returns as many of the oldest messages as fit into bytes, but at least one if any waits.
 func (q *Latest) Take(bytes int) []*Ephemeral {
 	n, size := 0, 0

@@ -219,7 +219,7 @@ func (e *eventStream) serve(gone <-chan struct{}) {
 			return
 		}
 		e.mu.Lock()
-		e.inbox.Waiting.Return(messages)
+		e.inbox.Return(messages)
 		e.mu.Unlock()
 		if bookmark && st.Bookmark() != nil || st.Rights.IsOver() {
 			return

@@ -189,7 +189,7 @@ func (w *writer) writeEphemeral(messages []*cluster.Ephemeral, v *fsm.View, sess
 	if len(early) > 0 {
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		k.mail.inbox.Waiting.Return(early)
+		k.mail.inbox.Return(early)
 	}
 	return err
 }

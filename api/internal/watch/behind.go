@@ -13,8 +13,12 @@ import (
 // behindEvery is how often the hub looks for streams that keep old data in memory.
 const behindEvery = 500 * time.Millisecond
 
+// freeInboxBytes is the size up to which an inbox is part of the memory of a connection.
+const freeInboxBytes = 32 << 10
+
 // behind bounds the memory that is alive only because streams are in the middle of sending it to clients that read
-// slowly, or not at all: frames that their ring has dropped, outdated snapshots, and sessions that have ended.
+// slowly, or not at all: frames that their ring has dropped, outdated snapshots, sessions that have ended, and
+// ephemeral messages.
 type behind struct {
 	mu      sync.Mutex
 	streams map[*Stream]struct{}
@@ -28,7 +32,9 @@ type holding struct {
 	bytes atomic.Int64
 	view  int // the memory of the session in the stream's last view; only its goroutine uses this
 
-	before oldData // at the last sweep; behind.mu guards it
+	// At the last sweep; behind.mu guards them.
+	before      oldData
+	inboxBefore int
 }
 
 // oldData names something that several streams may hold together. rev is 0 for a whole ring.
@@ -96,21 +102,28 @@ func (b *behind) run(ctx context.Context) {
 func (b *behind) sweep() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	pool := ledger.Pool[[]*Stream]{Max: b.most}
+	charge := func(bytes int, streams ...*Stream) {
+		pool.Reserve(&ledger.Entry[[]*Stream]{Value: streams}, streams[0].caller, bytes, func(victims []*Stream) {
+			for _, s := range victims {
+				s.evict("behind")
+			}
+		})
+	}
 	holders, sizes := map[oldData][]*Stream{}, map[oldData]int{}
 	for s := range b.streams {
 		data, bytes := s.holds.old()
 		if bytes > 0 && data == s.holds.before {
 			holders[data], sizes[data] = append(holders[data], s), max(sizes[data], bytes)
 		}
-		s.holds.before = data
+		inbox := int(s.inbox.bytes.Load())
+		if held := min(inbox, s.holds.inboxBefore); held > freeInboxBytes {
+			charge(2*held, s) // its blocked writer may hold as much again
+		}
+		s.holds.before, s.holds.inboxBefore = data, inbox
 	}
-	pool := ledger.Pool[[]*Stream]{Max: b.most}
 	for data, streams := range holders {
-		pool.Reserve(&ledger.Entry[[]*Stream]{Value: streams}, streams[0].caller, sizes[data], func(victims []*Stream) {
-			for _, s := range victims {
-				s.evict("behind")
-			}
-		})
+		charge(sizes[data], streams...)
 	}
 }
 

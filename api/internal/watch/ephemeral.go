@@ -27,7 +27,7 @@ func (h *Hub) SendEphemeral(v *fsm.View, session *fsm.Session, by fsm.Caller, m 
 	if no != nil {
 		return no
 	}
-	// They have their own bucket, so that moving a cursor does not use up the peer'h writes.
+	// They have their own bucket, so that moving a cursor does not use up the peer's writes.
 	var draws [limit.MaxDraws]limit.Draw
 	list := limit.AppendWrites(draws[:0], &by, session.Room, session.ID, limit.QuotaOf(session), h.svc.TokenQuota, true)
 	if bad := h.limits.Meter.Take(0, list...); bad != nil {
@@ -42,7 +42,8 @@ type Inbox struct {
 	// Wants matches the messages that the watcher wants, nil when there can be none. The stream sets it; the hub's
 	// shards read it.
 	Wants   atomic.Pointer[protocol.Matcher]
-	Waiting cluster.Latest // guarded by mu of the watcher
+	waiting cluster.Latest // guarded by mu of the watcher
+	bytes   atomic.Int64   // of waiting, for the hub
 }
 
 // want takes over what the watcher's present filters match.
@@ -62,20 +63,31 @@ func (b *Inbox) Put(burst *cluster.Burst, self string, m *metrics.Set) bool {
 	}
 	wanted := false
 	// The stream resolves the names of recipients, since it knows the state that the watcher has reached.
-	superseded, lost := b.Waiting.Add(burst, func(e *cluster.Ephemeral) bool {
+	superseded, lost := b.waiting.Add(burst, func(e *cluster.Ephemeral) bool {
 		own := self != "" && e.By.Peer == self
 		public := e.Message.Named() == 0
 		keep := (!own || e.Message.Echo) && (self != "" || public) && match.Passes(e.Event())
 		wanted = wanted || keep
 		return keep
 	}, maxWaiting, maxWaitingBytes)
+	b.bytes.Store(int64(b.waiting.Bytes()))
 	m.Superseded.Add(float64(superseded))
 	m.Lost.Add(float64(lost))
 	return wanted
 }
 
 // Take removes and returns the waiting messages. Callers hold mu of the watcher.
-func (b *Inbox) Take() []*cluster.Ephemeral { return b.Waiting.Take(maxWaitingBytes) }
+func (b *Inbox) Take() []*cluster.Ephemeral {
+	taken := b.waiting.Take(maxWaitingBytes)
+	b.bytes.Store(int64(b.waiting.Bytes()))
+	return taken
+}
+
+// Return puts messages that were taken back to the front. Callers hold mu of the watcher.
+func (b *Inbox) Return(taken []*cluster.Ephemeral) {
+	b.waiting.Return(taken)
+	b.bytes.Store(int64(b.waiting.Bytes()))
+}
 
 // SendEphemeral sends those of the messages that are for the watcher, in one frame. The stream must have
 // sent all events up to v, so that no message comes from a peer that the watcher has not seen join.

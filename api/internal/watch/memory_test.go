@@ -7,6 +7,7 @@ import (
 	"conclave/api/internal/metrics"
 	"conclave/api/internal/service"
 	"conclave/api/internal/tally"
+	"conclave/cluster"
 	"conclave/fsm"
 )
 
@@ -19,7 +20,7 @@ type killable struct {
 func (k *killable) Kill() { k.killed = true }
 
 func streamOf(caller string) *Stream {
-	return &Stream{caller: caller, watcher: new(killable), metrics: metrics.New(nil)}
+	return &Stream{caller: caller, watcher: new(killable), inbox: new(Inbox), metrics: metrics.New(nil)}
 }
 
 func killed(streams ...*Stream) (n int) {
@@ -96,5 +97,30 @@ func TestG12_WatchersThatKeepOldFramesAliveAreEnded(t *testing.T) {
 	}
 	if b.sweep(); killed(honest...) > 0 || killed(hogs...) != 8 {
 		t.Errorf("%d honest connections and %d of Mallory were ended, want 0 and 8", killed(honest...), killed(hogs...))
+	}
+}
+
+func TestG12_WatchersWhoseEphemeralMessagesPileUpAreEnded(t *testing.T) {
+	b := behind{streams: map[*Stream]struct{}{}, most: 1 << 20}
+	waiting := func(caller string, bytes int) *Stream {
+		s := streamOf(caller)
+		message := cluster.NewEphemeral("r", "s1", 1, fsm.By{}, &fsm.Message{Topic: "t", Data: make([]byte, bytes)})
+		s.inbox.Return([]*cluster.Ephemeral{message})
+		b.add(s)
+		return s
+	}
+	var honest, hogs []*Stream
+	for range 10 {
+		honest = append(honest, waiting("ada", 30<<10), waiting("ada", 30<<10), waiting("bob", 100<<10))
+		hogs = append(hogs, waiting("mallory", 100<<10))
+	}
+	b.sweep()
+	for _, s := range honest {
+		if s.caller == "bob" {
+			s.inbox.Take()
+		}
+	}
+	if b.sweep(); killed(honest...) > 0 || killed(hogs...) != 5 {
+		t.Errorf("%d honest connections and %d of Mallory were ended, want 0 and 5", killed(honest...), killed(hogs...))
 	}
 }
