@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -36,10 +37,13 @@ type cluster struct {
 	http, peers []string      // the addresses of the nodes
 	nodes       [nodeCount]*process
 
+	lag          *laggingLink // before the peer port of the last node; nil if no node lags
 	releasePorts []func()
 }
 
-func startCluster(ctx context.Context, binary, dir string, timeout time.Duration) (*cluster, error) {
+// startCluster starts the nodes. With lagging, the last one follows late, so that a client or a scenario fails at once
+// if it takes its node for up to date. That would slow a failover, so it is not for clusters whose leader is killed.
+func startCluster(ctx context.Context, binary, dir string, timeout time.Duration, lagging bool) (*cluster, error) {
 	c := &cluster{binary: binary, dir: dir, timeout: timeout, secret: rand.Text() + rand.Text()}
 	var addresses []string
 	for range 2 * nodeCount {
@@ -53,8 +57,14 @@ func startCluster(ctx context.Context, binary, dir string, timeout time.Duration
 	c.http, c.peers = addresses[:nodeCount], addresses[nodeCount:]
 	keys := "keys: [{id: test, secret_env: SCENARIOS_SECRET, roles: [host, guest, operator]}]"
 	err := os.WriteFile(filepath.Join(dir, "keys.yaml"), []byte(keys), 0o600)
+	if err == nil && lagging {
+		c.lag, err = newLaggingLink(ctx, c.peers[laggingNode])
+	}
 	if err == nil {
 		err = c.startAll(ctx)
+	}
+	if err == nil && lagging {
+		err = c.moveLeaderOffLag(ctx)
 	}
 	if err == nil {
 		var set outcome
@@ -98,8 +108,13 @@ func (c *cluster) restore(ctx context.Context) error {
 
 func (c *cluster) start(i int) error {
 	id := fmt.Sprint("n", i)
+	advertised := slices.Clone(c.peers)
+	if c.lag != nil {
+		advertised[laggingNode] = c.lag.Addr().String()
+	}
 	cmd := exec.CommandContext(context.Background(), c.binary, "serve", "--id", id, "--data", filepath.Join(c.dir, id),
-		"--http", c.http[i], "--peer", c.peers[i], "--join", strings.Join(c.peers, ","), "--bootstrap-expect", "3",
+		"--http", c.http[i], "--peer", c.peers[i], "--peer-advertise", advertised[i],
+		"--join", strings.Join(advertised, ","), "--bootstrap-expect", "3",
 		"--auth", "jwt", "--keys", filepath.Join(c.dir, "keys.yaml"), "--timeout", c.timeout.String(),
 		"--address-share", "100", "--log-level", "warn", "--until-stdin-ends")
 	cmd.Env = []string{"SCENARIOS_SECRET=" + c.secret} // without the developer's CONCLAVE_ variables
@@ -126,7 +141,21 @@ func (c *cluster) leader(ctx context.Context) (node int, err error) {
 	return node, err
 }
 
+// moveLeaderOffLag makes sure that the lagging node follows.
+func (c *cluster) moveLeaderOffLag(ctx context.Context) error {
+	return poll(ctx, func() error {
+		if node, err := c.leader(ctx); err != nil || node != laggingNode {
+			return err
+		}
+		_, err := c.request(ctx, http.MethodPost, "/v1/cluster/transfer", []byte(`{"to":"n0"}`))
+		return errors.Join(errors.New("the lagging node leads"), err)
+	})
+}
+
 func (c *cluster) stop() {
+	if c.lag != nil {
+		defer c.lag.close()
+	}
 	for _, node := range c.nodes {
 		if node != nil {
 			node.kill()

@@ -90,7 +90,7 @@ func newSuite(t *testing.T) *suite {
 		}
 		return path, nil
 	})
-	lazyCluster := func(timeout time.Duration) func() (*cluster, error) {
+	lazyCluster := func(timeout time.Duration, lagging bool) func() (*cluster, error) {
 		return sync.OnceValues(func() (*cluster, error) {
 			path, err := binary()
 			if err != nil {
@@ -98,7 +98,7 @@ func newSuite(t *testing.T) *suite {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 			defer cancel()
-			c, err := startCluster(ctx, path, t.TempDir(), timeout)
+			c, err := startCluster(ctx, path, t.TempDir(), timeout, lagging)
 			if err == nil {
 				t.Cleanup(c.stop)
 			}
@@ -107,8 +107,8 @@ func newSuite(t *testing.T) *suite {
 	}
 	return &suite{
 		// The long timeout keeps a busy machine from causing elections that no scenario has asked for.
-		steady: lazyCluster(3 * time.Second), steadyPlaces: make(chan struct{}, parallelRuns),
-		faulty: lazyCluster(time.Second), faultyPlace: make(chan struct{}, 1),
+		steady: lazyCluster(3*time.Second, true), steadyPlaces: make(chan struct{}, parallelRuns),
+		faulty: lazyCluster(time.Second, false), faultyPlace: make(chan struct{}, 1),
 		drivers: map[*driverSpec]func() (*driver, error){},
 	}
 }

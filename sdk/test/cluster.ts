@@ -1,8 +1,10 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Worker } from 'node:worker_threads'
 
 /** The repository, from which the server is built. */
 const root = join(import.meta.dirname, '..', '..')
@@ -14,6 +16,7 @@ export class Cluster {
   private readonly dir = mkdtempSync(join(tmpdir(), 'conclave-'))
   /** The binary of another release. */
   private program?: string
+  private lag?: Worker
 
   static async start(flags: string[] = [], program?: string): Promise<Cluster> {
     const c = new Cluster()
@@ -24,6 +27,29 @@ export class Cluster {
       c.add(ports[i]!, peers[i]!, ['--bootstrap-expect', '3', '--join', peers.join(), ...flags])
     }
     await c.ready()
+    return c
+  }
+
+  /**
+   * Starts a cluster whose last node follows 15 ms late, so that a test fails at once if it takes its node for up to
+   * date. That would slow a failover, so tests that kill the leader use `start`.
+   */
+  static async startLagging(flags: string[] = []): Promise<Cluster> {
+    const c = new Cluster()
+    const ports = await freePorts(7)
+    const [n1, n2, n3, proxy] = ports.slice(3).map(p => `127.0.0.1:${p}`) as [string, string, string, string]
+    const workerData = { from: ports[6], to: ports[5], ms: 15 }
+    c.lag = new Worker(join(import.meta.dirname, 'lag.mjs'), { workerData })
+    await once(c.lag, 'message')
+    const all = ['--bootstrap-expect', '3', '--join', [n1, n2, proxy].join(), ...flags]
+    c.add(ports[0]!, n1, all)
+    c.add(ports[1]!, n2, all)
+    c.add(ports[2]!, n3, [...all, '--peer-advertise', proxy])
+    await c.ready()
+    while (![0, 1].includes(await c.leader())) {
+      await fetch(`${c.servers[0]}/v1/cluster/transfer`, { method: 'POST', body: '{"to":"n1"}' })
+      await sleep(100)
+    }
     return c
   }
 
@@ -101,6 +127,7 @@ export class Cluster {
 
   async stop() {
     await Promise.all(this.nodes.map((_, i) => this.crash(i)))
+    await this.lag?.terminate()
     rmSync(this.dir, { recursive: true, force: true })
   }
 }

@@ -5,7 +5,7 @@ import { type BaseOptions, joinRoom, type Room } from '../src/index.js'
 
 let cluster: Cluster
 beforeAll(async () => {
-  cluster = await Cluster.start()
+  cluster = await Cluster.startLagging()
 })
 afterAll(() => cluster?.stop())
 

@@ -9,7 +9,7 @@ import { ConclaveError, joinRoom, openRoom } from '../src/index.js'
 
 let cluster: Cluster
 beforeAll(async () => {
-  cluster = await Cluster.start()
+  cluster = await Cluster.startLagging()
 })
 afterAll(() => cluster.stop())
 

@@ -7,7 +7,7 @@ export const until = (what: () => unknown) => vi.waitUntil(what, { timeout: 60_0
 export const patient = { deadline: 120_000 }
 
 /** Gives the tests of a file a cluster, and a new room each. Everybody leaves after a test. */
-export function stage(start = () => Cluster.start()) {
+export function stage(start = () => Cluster.startLagging()) {
   let cluster: Cluster
   let number = 0
   const rooms: Room[] = []

@@ -17,7 +17,7 @@ interface State {
 
 let cluster: Cluster
 beforeAll(async () => {
-  cluster = await Cluster.start()
+  cluster = await Cluster.startLagging()
 })
 afterAll(() => cluster.stop())
 

@@ -9,7 +9,7 @@ declare module 'vitest' {
 
 /** Starts the three nodes that all tests of this package use. */
 export default async function (project: TestProject) {
-  const cluster = await Cluster.start()
+  const cluster = await Cluster.startLagging()
   project.provide('servers', cluster.servers)
   return () => cluster.stop()
 }

@@ -14,7 +14,7 @@ import { startTimer, timeLeft } from '../src/timer.js'
 let cluster: Cluster
 let rooms: Room<any>[]
 beforeAll(async () => {
-  cluster = await Cluster.start()
+  cluster = await Cluster.startLagging()
   rooms = await Promise.all(
     ['Ada', 'Bob', 'Eve'].map(name =>
       joinRoom<any>('guides', {

@@ -11,7 +11,7 @@ const { RoomProvider, useRoom, useValue, useMessages, useTally, usePeerCount, us
 
 let cluster: Cluster
 beforeAll(async () => {
-  cluster = await Cluster.start()
+  cluster = await Cluster.startLagging()
 })
 afterAll(() => cluster?.stop())
 afterEach(() => {

@@ -12,7 +12,7 @@ const { RoomProvider, useEditLock, useLock, useRoom, useSelect, useValue } = cre
 
 let cluster: Cluster
 beforeAll(async () => {
-  cluster = await Cluster.start()
+  cluster = await Cluster.startLagging()
 })
 afterAll(() => cluster?.stop())
 afterEach(cleanup)

@@ -20,7 +20,7 @@ const { RoomProvider, useValue, useSelect, useOthers, useQueue, useEditLock, use
 
 let cluster: Cluster
 beforeAll(async () => {
-  cluster = await Cluster.start()
+  cluster = await Cluster.startLagging()
 })
 afterAll(() => cluster.stop())
 
