@@ -37,7 +37,7 @@ MAKEFLAGS += --no-print-directory
 
 .PHONY: build test quick test-go test-go-norace test-e2e test-hostile test-console test-typescript scenarios
 .PHONY: scenarios-distant
-.PHONY: test-kubernetes manifest
+.PHONY: test-only-go test-kubernetes manifest
 .PHONY: sdk sdk-build race-build bench-build bin/conclave
 .PHONY: livekit livekit-server soak sim faults upgrade bench bench-peers bench-clients fuzz lint lint-new apidiff
 .PHONY: version release dev clean
@@ -82,6 +82,12 @@ test-e2e: bin/conclave ## the program: real processes, the command line, the dep
 # The loads take all CPU time that there is, so `make test` runs them last, and alone.
 test-hostile: ## every hostile load, for a short time
 	ROUNDS=1 $(GO_TEST) -run hostile_clients ./cmd/conclave
+
+# These tests look for root or for another program. `.ci/only-go ./...` runs all tests in this way.
+test-only-go: ## as an ordinary user who has only Go; needs root on Debian
+	.ci/only-go -count=1 ./sdk/scenarios ./access/token ./deploy/...
+	.ci/only-go -count=1 -run 'TestNew_|TestDeploy_|TestProduction_|faults_of_(the_network|a_.*_disk)|bad_disk|namespace' \
+	  ./cmd/conclave
 
 test-kubernetes: bin/conclave ## the Helm chart on a real control plane; needs root and .ci/toolchains kubernetes
 	CONCLAVE=$(CURDIR)/bin/conclave $(GO_TEST) -count=1 ./deploy/charttest
