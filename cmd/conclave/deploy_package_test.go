@@ -15,6 +15,9 @@ func TestDeploy_the_package(t *testing.T) {
 	if _, err := os.Stat("/etc/debian_version"); err != nil {
 		t.Skip("this test needs Debian's tools")
 	}
+	if _, err := exec.LookPath("dpkg-deb"); err != nil {
+		t.Skip("this test needs dpkg-deb")
+	}
 	dir := t.TempDir()
 	shell := func(script string) string {
 		t.Helper()

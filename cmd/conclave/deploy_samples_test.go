@@ -13,6 +13,9 @@ import (
 // Each sample's settings about access are given to a node on loopback, with the files that deploy/README.md creates.
 func TestDeploy_the_samples_require_tokens_and_their_keys(t *testing.T) {
 	t.Parallel()
+	if _, err := exec.LookPath("openssl"); err != nil {
+		t.Skip("this test needs openssl")
+	}
 	dir := t.TempDir()
 	saveFile(t, filepath.Join(dir, "policy.yaml"), "roles: {guest: {join: true}}")
 	script := commandsUnder(t, "../../deploy/README.md", "Keys and policy")[0]

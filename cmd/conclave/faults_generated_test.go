@@ -182,7 +182,16 @@ func (l *generatedLoad) awaitRest() (used, charged time.Duration) {
 	}
 }
 
-func (l *generatedLoad) ask(method, path, body string) string {
+// ask makes a request, again while it is rate_limited.
+func (l *generatedLoad) ask(method, path, body string) (text string) {
+	eventually(l.t, "a request is within the rate limits", func() bool {
+		text = l.askOnce(method, path, body)
+		return !strings.Contains(text, `"code":"rate_limited"`)
+	})
+	return text
+}
+
+func (l *generatedLoad) askOnce(method, path, body string) string {
 	r, err := http.NewRequestWithContext(l.t.Context(), method, l.node.url()+path, strings.NewReader(body))
 	if err != nil {
 		l.t.Fatal(err)
@@ -195,7 +204,7 @@ func (l *generatedLoad) ask(method, path, body string) string {
 	}
 	defer response.Body.Close()
 	text, _ := io.ReadAll(response.Body)
-	if response.StatusCode >= 300 {
+	if response.StatusCode >= 300 && response.StatusCode != http.StatusTooManyRequests {
 		l.t.Fatalf("%s %s: %s", method, path, text)
 	}
 	return string(text)
@@ -216,7 +225,8 @@ func (l *generatedLoad) writer(room string) func(request string) {
 			s.send(request)
 			response := s.response()
 			limited := strings.Contains(response, `"rate_limited"`)
-			if !limited && !strings.Contains(response, `"ok":`) && !l.entry.ends {
+			full := strings.Contains(response, "the cluster's limit of bytes") // many rooms may hold what the entry writes
+			if !limited && !full && !strings.Contains(response, `"ok":`) && !l.entry.ends {
 				l.t.Fatalf("%.100s: %s", request, response)
 			}
 			return !limited

@@ -71,7 +71,8 @@ export function PoliciesPage({ query }: { query: URLSearchParams }) {
   )
 }
 
-const example = `roles:
+const example = `reserve: 10% # needs 0.5.0
+roles:
   host: {all: true}
   guest:
     join: true
