@@ -18,8 +18,8 @@ const WindowBytes = 4 << 20
 // the node's budget.
 //
 // Only the connection's reader may call the methods that take a context. They block while the window is full, which
-// stops the reading, and tell the context's stopwatch. They return an error if the budget has had no room for long: the
-// bytes are counted all the same, and the connection must be closed.
+// stops the reading, and report the wait to the context's stopwatch. They return an error if the wait for the budget
+// times out. The bytes are still counted then, and the connection must be closed.
 type Window struct {
 	budget *limit.Budget
 	from   netip.Addr
@@ -76,7 +76,7 @@ func (w *Window) AwaitEarlier(ctx context.Context) {
 	}
 }
 
-// Reopen counts a request again, without bytes, that was done and gets a second response. It never blocks.
+// Reopen counts a finished request again, without bytes, because it gets a second response. It never blocks.
 func (w *Window) Reopen() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -142,7 +142,7 @@ func (w *Window) reserve(ctx context.Context, bytes int) *wire.Error {
 	return nil
 }
 
-// returnSpare gives the budget what it need not hold any more. Callers hold mu.
+// returnSpare returns to the budget what the window no longer needs. Callers hold mu.
 func (w *Window) returnSpare() {
 	if spare := w.taken - max(w.bytes-limit.FreeBytes, 0); spare > 0 {
 		w.taken -= spare

@@ -30,7 +30,7 @@ func (k *Socket) refuse(r *Request, e *wire.Error) {
 	k.pushAnswer(r, func() error { return k.writer.sendError(r, e) })
 }
 
-// agentThatForgetsRepeats is the `agent`, as JSON, of the TypeScript clients of 41fff5e and bc2f171.
+// agentThatForgetsRepeats is the `agent`, as JSON, of the TypeScript clients of releases 0.2.0 and 0.3.0.
 const agentThatForgetsRepeats = `"js"`
 
 // mustRepeat reports whether a refusal must be withheld, so that the client reconnects and repeats the same request.
@@ -87,7 +87,7 @@ func (k *Socket) Push(it Item) {
 
 func emptyBody(b []byte) []byte { return append(b, '{', '}') }
 
-// sendOK, sendError and send add one frame to the outbox, which the writer flushes.
+// sendOK and sendError add one frame to the outbox, which the writer flushes.
 func (w *writer) sendOK(r *Request, body func([]byte) []byte) error {
 	w.k.handler.metrics.Answered(r.label(), r.at)
 	done, bad := w.k.remote.Reserve(w.ctx, r.answer)
@@ -110,7 +110,7 @@ func (w *writer) sendError(r *Request, e *wire.Error) error {
 	})
 }
 
-// bytes is about how large the frame will be, 0 for a small one.
+// send adds one frame to the outbox. bytes is about how large the frame will be, 0 for a small one.
 func (w *writer) send(bytes int, appendTo func([]byte) []byte) error {
 	buf := limit.TakeBuffer(bytes)
 	b := appendTo(*buf)

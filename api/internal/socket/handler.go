@@ -1,9 +1,9 @@
 // Package socket is one WebSocket, from the upgrade to the close: the hello, the verbs, their responses, and the frames
 // of its watch.
 //
-// It guarantees that each request is answered once, that the writes of a connection keep their order, and that its reads
-// see its earlier writes. No socket may wait for another one. Package api routes to it. Each socket owns its reader's
-// goroutine and those that it starts, and waits for them before it leaves the hub.
+// It guarantees that each request is answered once, that the writes of a connection keep their order, and that its
+// reads see its earlier writes. No socket may wait for another one. Package api routes to it. Each socket owns its
+// reader's goroutine and those that it starts, and waits for them before it leaves the hub.
 package socket
 
 import (

@@ -101,8 +101,9 @@ func (h *handshake) checkObserver() error {
 	return err
 }
 
-// catchUp waits until this node has every revision that a client can know. A greater one is of another cluster, or a
-// mistake: then the session is over, or the stream begins with a snapshot. To wait for it would keep the client out.
+// catchUp brings this node up to date if it lacks the client's revision. It does not wait for rev itself: a revision
+// that is still ahead after a linearizable read comes from another cluster or is a mistake, and waiting would keep the
+// client out. Then the session is over, or the stream begins with a snapshot.
 func (h *handshake) catchUp(rev uint64) error {
 	k := h.k
 	if k.handler.node.View().Rev() >= rev {

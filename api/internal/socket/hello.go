@@ -15,7 +15,7 @@ import (
 // maxClient bounds the client's name for itself (`client` in hello), in bytes.
 const maxClient = 128
 
-// hello is the first request of a socket. Unknown members are ignored, so that newer clients may send more. The answer
+// hello is the first request of a socket. Unknown fields are ignored, so that newer clients may send more. The answer
 // names them, because one may be misspelt.
 type hello struct {
 	ignored []string
@@ -142,9 +142,10 @@ func (rd *reader) refuseHello(r *Request, e *wire.Error) {
 	}
 }
 
-// noteGreeted notes in the log that the client has the answer to its join. The client has answered a ping, which
-// follows that answer. From then on, a hello with the same client and id is that of another client: two tabs have the
-// same name. Without this, the second would get the peer of the first. A later request of the client says the same.
+// noteGreeted records in the log that the client has received the response to its join, which its pong proves: the ping
+// follows that response. From then on, a hello with the same client and id comes from another client, such as a second
+// tab with the same name, and must not get this peer. Any later write proves the same, and makes the command
+// unnecessary.
 func (rd *reader) noteGreeted() {
 	k := rd.k
 	if !rd.greeting {

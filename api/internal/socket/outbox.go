@@ -30,7 +30,7 @@ type Outbox struct {
 	wrote      bool             // a frame was added since the owner last reset this
 }
 
-// Frame adds a text frame. It makes outbox a sink; the revision is for event streams.
+// Frame adds a text frame. It makes Outbox a sink for a watch.Stream; only event streams need the revision.
 func (o *Outbox) Frame(_ uint64, payload []byte) error { return o.putFrame(opText, payload) }
 
 // FrameInParts adds a text frame of size bytes without ever having it in memory as a whole.
@@ -95,7 +95,7 @@ func (o *Outbox) checkStopped() error {
 	return nil
 }
 
-// Flush writes all that is gathered.
+// Flush writes the buffered frames.
 func (o *Outbox) Flush() error {
 	if o.buf == nil {
 		return nil

@@ -91,9 +91,9 @@ func (rd *reader) run() {
 	}
 }
 
-// readMessage reads one message. The buffer grows with what has arrived, so an announced length costs no memory. The
-// result is the caller's: values are never copied again. A message of more than FreeBytes waits for a place in the
-// node's budget, and must then arrive within BodyTimeout.
+// readMessage reads one message. An announced length costs no memory. Once more than FreeBytes have arrived, the
+// message waits for MaxBodyBytes of the node's budget, and must then arrive within BodyTimeout. The result is the
+// caller's: values are never copied again.
 func (rd *reader) readMessage(r io.Reader) ([]byte, error) {
 	k := rd.k
 	buf := limit.TakeBuffer(0)

@@ -218,8 +218,8 @@ func (k *Socket) stopWriting(err error) {
 	}
 }
 
-// finish ends the socket after the reader has stopped: it detaches the peer, stops the writer and waits
-// for all goroutines. clientCode is the close code that the client has sent, 0 for none.
+// finish ends the socket after the reader has stopped: it detaches or removes the peer, stops the writer and waits for
+// all goroutines. clientCode is the close code that the client has sent, 0 for none.
 func (k *Socket) finish(clientCode int) {
 	c := k.attachment.lastCommand(clientCode)
 	// Set the close code first: after the detach is applied, the writer would find that the peer is not this

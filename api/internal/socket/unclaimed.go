@@ -7,13 +7,13 @@ import (
 	"conclave/fsm"
 )
 
-// settleTime is how long after an unknown outcome the command certainly is not applied any more. Package
-// cluster gives up after a few seconds.
+// settleTime is the time after an unknown outcome from which the command can no longer be applied. Package cluster
+// gives up after a few seconds.
 const settleTime = 15 * time.Second
 
 // DetachUnclaimed cleans up after a join or an attach whose outcome is unknown. If it was applied and no
-// socket serves the peer, the peer would stay attached to this node for ever. So after settleTime the peer
-// is detached unless a socket serves it.
+// socket serves the peer, the peer would stay attached to this node for ever. So after the given delay the peer is
+// detached unless a socket serves it.
 func (s *Handler) DetachUnclaimed(c *fsm.Command, after time.Duration) {
 	time.AfterFunc(after, func() {
 		if s.hub.Ctx.Err() != nil {
@@ -33,8 +33,8 @@ func (s *Handler) DetachUnclaimed(c *fsm.Command, after time.Duration) {
 	})
 }
 
-// findPeer is the peer that the command made or attached, nil if there is none. The key that was drawn for
-// it identifies a new peer.
+// findPeer is the peer that the command made or attached, nil if there is none. A new peer is identified by the hash of
+// its resume key.
 func findPeer(session *fsm.Session, c *fsm.Command) (found *fsm.Peer) {
 	switch {
 	case session == nil:

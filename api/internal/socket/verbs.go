@@ -20,7 +20,7 @@ type Request struct {
 	ID     uint64
 	do     string
 	O      *protocol.Object // nil when the handler has returned
-	answer int              // about how many bytes the answer has, if it may be large
+	answer int              // expected bytes of the answer, if it may be large
 	weight int              // bytes that count towards the window until the answer is sent
 	sum    uint32           // checksum of the message, which tells a repeat from another request with the same id
 	repeat bool             // the client has sent it before, so the log may have applied it
@@ -39,8 +39,8 @@ func (r *Request) label() string {
 }
 
 // Verbs has the handler of each verb except hello. Handlers run on the reader's goroutine in the order in
-// which the requests were sent. Each reads the members of its request, refuses what is wrong, and makes
-// sure that the request is answered exactly once.
+// which the requests were sent. Each reads the fields of its request, refuses what is wrong, and makes sure that the
+// request is answered exactly once.
 var Verbs = withComputingVerbs(map[string]func(*Socket, *Request){
 	"get":         (*Socket).get,
 	"list":        (*Socket).list,
@@ -172,7 +172,7 @@ func (k *Socket) setSelf(r *Request) {
 	if !k.requirePeer(r) {
 		return
 	}
-	// A member that is left out stays unchanged; an empty string clears it.
+	// A field that is left out stays unchanged; an empty string clears it.
 	c := k.command(r, fsm.CommandSetPeer)
 	c.Target = k.caller.Peer
 	c.SetPeer = &fsm.SetPeer{
@@ -277,8 +277,8 @@ func (k *Socket) requirePeer(r *Request) bool {
 	return true
 }
 
-// submitTraced submits a command of a socket's request, and makes a span of it. It has no name if it is the server's
-// own.
+// submitTraced submits a command and records a span for it. name is "" for the server's own commands, which get no
+// span.
 func (k *Socket) submitTraced(name string, c *fsm.Command, done func(*fsm.Result, error)) {
 	if name == "" || k.handler.cfg.Tracer == nil {
 		k.lane.Submit(c, done)

@@ -83,8 +83,8 @@ func (k *Socket) answerRead(rd read, v *fsm.View, err error) {
 	rd.run(v)
 }
 
-// readSession queues a read of the socket's session. It takes the members consistency and min_rev.
-// may refuses callers that may not read what the request is about.
+// readSession queues a read of the socket's session. It takes the fields consistency and min_rev. may refuses callers
+// that may not read what the request is about.
 func (k *Socket) readSession(
 	r *Request, may func(*service.Sight) error, run func(*fsm.View, *fsm.Session, *service.Sight),
 ) {
@@ -160,7 +160,7 @@ func (k *Socket) peers(r *Request) {
 }
 
 // locks answers with a page of the locks of one store or of all, or with the lock that is named. The time
-// left of leases comes from the leader. The writer asks for it, because only then the answer has a place in memory.
+// left of leases comes from the leader. The writer asks for it, once memory is reserved for the answer.
 func (k *Socket) locks(r *Request) {
 	if r.O.Has("key") {
 		k.oneLock(r)

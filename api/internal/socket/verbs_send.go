@@ -44,8 +44,9 @@ type ephemeralSender struct {
 	confirming atomic.Bool // a refusal waits for a linearizable read
 }
 
-// mayBeOutdated reports whether the caller lacks the right to send a message in a view that may be behind, as just
-// after its role was raised. Only one such refusal at a time is checked, so that a forbidden cursor stays cheap.
+// mayBeOutdated reports whether a message is forbidden in a view that may be stale, as just after the caller's role was
+// raised. If so, it sets sender.confirming, and confirmRefusal must follow. Only one refusal at a time is confirmed, so
+// that a stream of forbidden cursor positions stays cheap.
 func (k *Socket) mayBeOutdated(v *fsm.View, session *fsm.Session, m *fsm.Message) bool {
 	if !k.handler.svc.ChecksTokens() {
 		return false
@@ -80,7 +81,7 @@ func mayNow(v *fsm.View, session *fsm.Session, m *fsm.Message, by fsm.Caller) bo
 	return no == nil
 }
 
-// SendEphemeral sends an ephemeral message and answers its request.
+// sendEphemeral sends an ephemeral message and answers its request.
 func (k *Socket) sendEphemeral(r *Request, v *fsm.View, session *fsm.Session, m *fsm.Message) {
 	k.remote.Wrote(k.room, k.caller.User, len(m.Data))
 	if err := k.handler.hub.SendEphemeral(v, session, k.caller, m); err != nil {

@@ -9,8 +9,8 @@ import (
 	"conclave/fsm"
 )
 
-// cause finds who is to pay for some work with frames: the author of the largest. The zero value means the room's
-// writers who are no peers.
+// cause tracks who is charged for the work on some frames: the author of the largest frame. The zero value stands for
+// the room's writers that are not peers.
 type cause struct {
 	peer  string
 	bytes int

@@ -24,10 +24,10 @@ const tallyKeyBytes = 512
 // tallyValueBytes is what a request pays for each value that has to be ranked for it.
 const tallyValueBytes = 16
 
-// restPerItemByte is how long a watcher gets no new counts by item, for each byte of the last ones: a second for 2 KiB.
+// restPerItemByte is the pause after a watcher was sent counts by item, for each byte of them: a second for 2 KiB.
 const restPerItemByte = time.Second / (2 << 10)
 
-// After ranking its tallies, a feed rests for so many times as long as that has taken.
+// After ranking its tallies, a feed rests for a multiple of the time that the ranking took, up to longestRest.
 const (
 	restFactor          = 16
 	saturatedRestFactor = 64

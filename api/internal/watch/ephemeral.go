@@ -121,7 +121,8 @@ func (s *Stream) SendEphemeral(
 	return early, s.sendList(0, ephemeralHead, slices.Values(encoded), []byte("]}"))
 }
 
-// seesPresence reports whether a message is no presence value, or that of a peer whom the watcher may see.
+// seesPresence reports whether the watcher may see a message's sender, if the message is a presence value. It is true
+// for all other messages.
 func (s *Stream) seesPresence(e *cluster.Ephemeral) bool {
 	sight := s.Rights.sight()
 	return e.Message.Topic != presence.Topic || e.By.Peer == "" || sight.SeesPeer(e.By.Peer)

@@ -9,7 +9,7 @@ import (
 )
 
 // partSink is a sink that can write a frame of size bytes from its parts, so that a large one takes no memory for each
-// watcher. Those of connections are.
+// watcher. Sockets and event streams implement it.
 type partSink interface {
 	FrameInParts(rev uint64, size int, parts iter.Seq[[]byte]) error
 }

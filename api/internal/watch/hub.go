@@ -48,13 +48,13 @@ type Hub struct {
 	waits     *limit.Places // of the requests that wait for a lock
 	seed      maphash.Seed
 	shards    [hubShards]Shard
-	loops     sync.WaitGroup // the shards' goroutines
+	loops     sync.WaitGroup // the goroutines of the hub and its feeds
 	Presence  *presence.Values
 	behind    behind
 	tallies   tallyMemory
 	unobserve []func() // each ends an observation of the node
 
-	policiesRev uint64 // of the last publication; only observe uses it
+	policiesRev uint64 // of the last publication; only Observe uses it
 
 	// Ctx bounds the calls of sockets to the node. It is cancelled when the hub stops.
 	Ctx  context.Context
@@ -420,7 +420,7 @@ func (h *Hub) Remove(w Watcher, from netip.Addr) {
 	h.donePending()
 }
 
-// donePending counts one pending less. Callers hold mu.
+// donePending decrements pending, and lets Drain go on at 0. Callers hold mu.
 func (h *Hub) donePending() {
 	h.pending--
 	if h.draining && h.pending == 0 {
@@ -428,7 +428,7 @@ func (h *Hub) donePending() {
 	}
 }
 
-// BeginWait counts a request that waits for a lock. Close waits until EndWait was called for each.
+// BeginWait counts a request that waits for a lock. Drain waits until EndWait was called for each.
 func (h *Hub) BeginWait(client netip.Addr) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -485,8 +485,8 @@ func (h *Hub) submitCleanUp(lane service.Lane, c *fsm.Command, applied chan stru
 }
 
 // Drain closes all watchers, waits until they have ended and their peers are detached, then stops the hub.
-// When ctx ends first, drain closes the connections at once; it still waits for commands that are
-// submitted, which have their own deadline. It may be called twice.
+// When ctx ends first, Drain closes the connections at once; it still waits for commands that are submitted, which have
+// their own deadline. It may be called twice.
 func (h *Hub) Drain(ctx context.Context) error {
 	h.mu.Lock()
 	if !h.draining {

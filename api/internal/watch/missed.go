@@ -27,7 +27,7 @@ type missedIndex struct {
 	resumes  int // since the last index was dropped
 	expiry   *time.Timer
 	ring     *fsm.Ring
-	from, to uint64                // the index covers the revisions after from, and up to to
+	from, to uint64                // the index covers the revisions in (from, to]
 	revs     map[interest][]uint64 // ascending; under everybody are the events that concern all followers
 }
 
@@ -64,8 +64,8 @@ func (s *Stream) pullMissed(next stretch) error {
 	return err
 }
 
-// find returns the revisions after the first and up to the second that may match the interests. ok is false if there
-// is no index yet, if there are more than maxMissed, or if the ring has dropped some of the frames.
+// find returns the revisions in (after, upTo] that may match the interests. ok is false if there is no index yet, if
+// there are more than maxMissed, or if the ring has dropped some of the frames.
 func (x *missedIndex) find(ring *fsm.Ring, after, upTo uint64, interests []interest) (revs []uint64, ok bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -43,7 +43,7 @@ type Snapshot struct {
 	listed  int    // in the array that is open
 }
 
-// PageSize is about how large a page can be. A lock has no bound of its own, and is never divided.
+// pageSize is about how large a page can be. A lock has no bound of its own, and is never divided.
 func (s *Snapshot) pageSize() int {
 	largest := 0
 	s.Match.Locks(s.Session, func(_, _ string, l *lock.Lock) bool {

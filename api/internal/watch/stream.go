@@ -33,18 +33,17 @@ var (
 
 // sink is where a stream writes.
 type sink interface {
-	// Frame writes one frame of docs/websocket.md, "WebSocket". rev is the revision that the watcher has reached with it:
-	// that of events, of a bookmark or of the last page of a snapshot; 0 for others. frame may block while the watcher
-	// is slow. It does not keep payload.
+	// Frame writes one frame of docs/websocket.md. rev is the revision that the watcher has reached with it: that of
+	// events, of a bookmark or of the last page of a snapshot; 0 for others. Frame may block while the watcher is slow.
+	// It does not keep payload.
 	Frame(rev uint64, payload []byte) error
 }
 
-// Stream sends a watcher all events of a room after cursor that its filters let through, in the order of
-// revisions. It pulls them from the room's ring, and has no queue of its own. One goroutine uses it at a
-// time.
+// Stream sends a watcher all events of a room after Cursor that its filters let through, in the order of revisions. It
+// pulls them from the room's ring, and has no queue of its own. One goroutine uses it at a time.
 //
-// Invariant: the watcher has been sent everything up to cursor that its filters let through, and nothing
-// beyond it. What it has is of session.
+// Invariant: the watcher has been sent everything up to Cursor that its filters let through, and nothing beyond it. All
+// of that belongs to Session.
 type Stream struct {
 	hub     *Hub
 	node    service.Node
@@ -63,7 +62,7 @@ type Stream struct {
 	// Pinned ends the stream with its session, as for a peer. Otherwise it goes on with the room's next session.
 	Pinned  bool
 	Session string    // "" until the room has had one
-	ring    *fsm.Ring // of session; nil before the first session, and after one has ended
+	ring    *fsm.Ring // of Session; nil before the first session, and after one has ended
 	Cursor  uint64
 
 	Filters protocol.Filters
@@ -74,8 +73,8 @@ type Stream struct {
 	presenceDue   bool                 // the stream was resumed, and the watcher lacks the current presence values
 	earlyPresence []*cluster.Ephemeral // values that wait until the stream has reached the join of their senders
 
-	// Self is the watcher's peer, "" for an observer. peer is that peer in the last view; it decides which messages
-	// are for the watcher.
+	// Self is the watcher's peer, "" for an observer. Peer is that peer in the last view; it decides which messages are
+	// for the watcher.
 	Self string
 	Peer *fsm.Peer
 
@@ -93,8 +92,7 @@ type Stream struct {
 	peerCountRev uint64
 }
 
-// NewStream makes the stream of a watcher, without filters. The caller must remove all filters (watch(nil))
-// when the watcher ends.
+// NewStream makes the stream of a watcher, without filters. The caller must call Close when the watcher ends.
 func (h *Hub) NewStream(room string, out sink, in *Inbox, to limit.Remote, by fsm.Caller) *Stream {
 	st := &Stream{
 		node: h.node, metrics: h.metrics, room: room, backlog: h.cfg.Backlog, out: out, inbox: in, remote: to,
@@ -125,7 +123,7 @@ func (s *Stream) Watch(fs protocol.Filters) {
 
 // View is the latest view with this stream's session and its ring, both nil if the session is not live.
 // The ring is fetched only if the present one is closed: that takes a lock which the goroutine that
-// applies the log needs too. The view has no other room, because it stays in memory while the sink blocks.
+// applies the log needs too. The view contains only this room, because it stays in memory while the sink blocks.
 func (s *Stream) View() (*fsm.View, *fsm.Session, *fsm.Ring) {
 	pinned := ""
 	if s.Pinned {
@@ -139,7 +137,8 @@ func (s *Stream) View() (*fsm.View, *fsm.Session, *fsm.Ring) {
 	return v.OfRoom(s.room), session, ring
 }
 
-// latest is Stream.View for a reader that has the ring known, and wants only the session pinned unless that is "".
+// latest implements Stream.View. known is the caller's present ring, or nil. Unless pinned is "", only the session with
+// that id counts as live.
 func latest(node service.Node, room string, known *fsm.Ring, pinned string) (*fsm.View, *fsm.Session, *fsm.Ring) {
 	for {
 		v := node.View()

@@ -12,14 +12,14 @@ import (
 	"conclave/internal/ledger"
 )
 
-// The bounds of tallies. A prefix that the policy names is not refused for the second one, so that readers who count
+// The bounds of tallies. maxRoomTallies does not apply to a prefix that the policy names, so that readers who count
 // prefixes of their own choice cannot keep a poll from being shown.
 const (
 	maxTallies     = 32 // of one connection
 	maxRoomTallies = 64 // different ones in one room on one node
 )
 
-// freeTallyBytes is the size up to which a tally is part of the memory of a connection. That of a usual poll is smaller.
+// freeTallyBytes is the size up to which a tally is part of the memory of a connection. A typical poll needs less.
 const freeTallyBytes = 2 << 10
 
 // tallyMemory is the pool of all tallies of a node. Its lock is taken after that of a feed.
@@ -119,7 +119,8 @@ func (f *feed) addTally(user *watchedTally, named bool) (counted int, _ *wire.Er
 	return counted, nil
 }
 
-// makeRoomFor ends a tally of which every user has more in this room than caller would have, if there is one.
+// makeRoomFor ends a tally whose users all have more tallies in this room than caller would have. It reports whether
+// there was one.
 func (f *feed) makeRoomFor(caller string) bool {
 	var victim *sharedTally
 	most := f.talliesOf[caller] + 1

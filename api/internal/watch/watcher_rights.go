@@ -22,9 +22,9 @@ type watcherRights struct {
 	now     service.Sight // as of the latest view
 	at      service.Sight // as of the last frame
 	had     service.Sight // with which the watcher's snapshot was made
-	moved   bool          // at has differed from had, so that events were left out that had would have let through, or the reverse
+	moved   bool          // some frames were filtered with other rights than those of the snapshot
 
-	since, policiesRev uint64 // now has not changed after the revision since; of the view that it is from
+	since, policiesRev uint64 // the revision from which now is unchanged; the PoliciesRev of its view
 }
 
 // CutOff is the error of a stream whose watcher may not watch any more.
@@ -125,8 +125,8 @@ func (w *watcherRights) untilChange(frames []*fsm.Frame) (n int, changes bool) {
 // sees reports whether the watcher may see an event of the last frame.
 func (w *watcherRights) sees(e *fsm.Event) bool { return w == nil || w.at.SeesEvent(e) }
 
-// newRole reports whether an observer has another role than the events before the latest view were judged by. No event
-// of its own tells since when, as for a peer. So it gets none of them, but a new snapshot.
+// newRole reports whether an observer's role has changed since the last frame. Unlike a peer, an observer has no event
+// that marks the revision of the change, so it gets a new snapshot instead of the events in between.
 func (w *watcherRights) newRole() bool {
 	return w != nil && w.by.Kind != fsm.CallerPeer && w.now.May.Who.Role != w.at.May.Who.Role
 }
