@@ -18,7 +18,7 @@ export const keywords: Record<string, string> = {
   'cli.html#configuration-file-and-environment-variables': 'configure the server, config file',
   'cli.html#dev': 'run on my laptop, run locally, local development, localhost, test on a phone',
   'clients.html#concurrent-writes-and-transactions':
-    'difference between set and change, two users edit at the same time, race condition, overwrite, conflict resolution, several keys atomically, batch',
+    'compare-and-swap, CAS, difference between set and change, two users edit at the same time, race condition, overwrite, conflict resolution, several keys atomically, batch',
   'clients.html#offline-and-reconnecting': 'queued writes, network loss, lose connection, goes offline, flaky Wi-Fi',
   'clients.html#error-handling': 'handle errors, catch, write failed, retry',
   'clients.html#locks': 'lock holder crashes or disconnects, release a lock, deadlock',
@@ -31,7 +31,7 @@ export const keywords: Record<string, string> = {
   'errors.html#errors': '401, 403, 404, 409, 413, 503, error codes, HTTP status',
   'getting-started.html#getting-started': 'try it out quickly, first steps, tutorial, quick start, hello world',
   'getting-started.html#a-web-app':
-    'starter template, scaffold, example app, plain HTML, vanilla JavaScript, script tag, CDN',
+    'getting started with React, starter template, scaffold, example app, plain HTML, vanilla JavaScript, script tag, CDN',
   'guarantees.html#guarantees': 'consistency model',
   'guarantees.html#g1-durable': 'durability, data loss, survive a server restart or crash, saved to disk',
   'guarantees.html#g2-linearizable': 'strong consistency, stale reads, eventual consistency',
@@ -117,13 +117,13 @@ export const keywords: Record<string, string> = {
   'sizing.html#zones-and-regions':
     'latency between continents, Europe and US, distant users, multi-region, geographic, data centers',
   'tasks.html#show-who-is-online':
-    'user metadata, profile picture, attendance, count users, somebody leaves, list of participants, connected users, presence, user joined or left, nickname',
+    'same user in two tabs, several tabs, user metadata, profile picture, attendance, count users, somebody leaves, list of participants, connected users, presence, user joined or left, nickname',
   'tasks.html#create-list-and-delete-rooms':
     'preload state before anybody joins, prepare a room, does a room exist, delete all data, GDPR, end a session, seed initial data',
   'tasks.html#increment-a-counter': 'atomic increment, likes, score',
   'tasks.html#keep-data-private':
     'students see only their own answers, secret values, private state, hide answers from other users, per-user state',
-  'troubleshooting.html#who-is-down': 'cluster status, no leader, unhealthy node',
+  'troubleshooting.html#who-is-down': 'cluster status, no leader, no leader is elected, unhealthy node',
   'troubleshooting.html#when-a-node-stops-itself': 'disk full, corruption, node does not start',
   'troubleshooting.html#find-the-source-of-load-and-inspect-a-room': 'high CPU, who changed a key',
   'upgrade.html#upgrades-and-rollback': 'new version, update the server, backward compatibility',
@@ -134,11 +134,11 @@ export const keywords: Record<string, string> = {
   'writes.html#writes': 'append to a list or array, update one field, nested object, partial update',
   'source/sdk/index.html#install': 'npm package, add the SDK to an existing app, yarn, pnpm',
   'source/sdk/client/index.html#conclaveclient':
-    'store a value, connect from the browser, read the current state, unsubscribe, send and receive a message, join a room, set and get a value, listen for changes, JavaScript SDK',
+    'store a value, connect from the browser, read the current state, unsubscribe, send and receive a message, join a room, joinRoom, set and get a value, listen for changes, JavaScript SDK',
   'source/sdk/client/index.html#one-type-for-the-whole-room': 'TypeScript types, type safety',
   'source/sdk/client/index.html#presence': 'live cursors, mouse position, who is typing',
   'source/sdk/client/index.html#connection-and-reconnects':
-    'same user in two tabs, reconnect, page refresh, connection status, cannot connect, leave a room, React Native, Expo, Node.js, several tabs',
+    'reconnect, page refresh, connection status, cannot connect, leave a room, React Native, Expo, Node.js',
   'source/sdk/client/index.html#tokens': 'token expires, refresh a token',
   'source/sdk/client/index.html#what-a-host-can-do':
     'client learns that the session has ended, end the meeting, server time',
@@ -164,7 +164,7 @@ export const keywords: Record<string, string> = {
   'tasks.html#join-several-rooms': 'multiple rooms on one page',
   'tasks.html#follow-changes-from-your-backend': 'listen on the server, bot, AI agent',
   'tasks.html#change-the-shape-of-your-state': 'schema migration, versioning',
-  'tasks.html#find-the-current-user-and-their-role': 'am I the host, my user ID',
+  'tasks.html#find-the-current-user-and-their-role': 'am I the host, my user ID, make somebody a host, co-host',
   'tasks.html#find-out-who-wrote-a-value': 'author, who changed a key, timestamp',
   'tasks.html#choose-between-a-key-a-message-and-presence': 'difference, state or events, data modeling',
   'tasks.html#expire-or-clean-up-a-key': 'bind a key to a peer, new round, clear all, delete on disconnect',
