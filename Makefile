@@ -39,7 +39,7 @@ MAKEFLAGS += --no-print-directory
 .PHONY: scenarios-distant
 .PHONY: test-only-go test-kubernetes manifest
 .PHONY: sdk sdk-build race-build bench-build bin/conclave
-.PHONY: livekit livekit-server soak sim faults upgrade bench bench-peers bench-clients fuzz lint lint-new apidiff
+.PHONY: livekit livekit-server soak sim faults upgrade bench bench-peers bench-network bench-clients fuzz lint lint-new apidiff
 .PHONY: version release dev clean
 
 build: ## bin/conclave, a static binary
@@ -94,6 +94,9 @@ test-kubernetes: bin/conclave ## the Helm chart on a real control plane; needs r
 
 manifest: ## generates deploy/kubernetes/conclave.yaml from the Helm chart
 	go test -count=1 -v -run TestManifest ./deploy/charttest -update
+
+bench-network: ## the same with 2, 10 and 40 ms between the nodes; needs root
+	cd bench && go run . -workloads far -raw results/network.json -page ../docs/benchmarks.md $(BENCHFLAGS)
 
 bench-build: ## compiles the module bench with its tests
 	cd bench && go vet ./...

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/florianl/go-nfqueue/v2"
+	"golang.org/x/sys/unix"
 )
 
 // workVariable is set in the network namespace, and names the directory with the servers that were built outside of it.
@@ -29,7 +30,7 @@ func inNamespace(ctx context.Context, work string) error {
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("the workloads far-* need root for a network namespace; choose others with -workloads: %w", err)
+		return fmt.Errorf("the workloads far-* need root, for a network namespace: %w", err)
 	}
 	return cmd.Wait()
 }
@@ -92,7 +93,7 @@ func byNetem(ctx context.Context, ports []int, delay time.Duration) (func(), err
 // back small writes, which slows every pipeline. The queue has its own process, so the load cannot make it late.
 func byQueue(ctx context.Context, ports []int, delay time.Duration) (func(), error) {
 	holder := exec.CommandContext(context.WithoutCancel(ctx), "/proc/self/exe", "hold", delay.String())
-	holder.Stderr = os.Stderr
+	holder.Stderr, holder.Env = os.Stderr, append(os.Environ(), "GOMAXPROCS=1")
 	holder.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	ready, err := holder.StdoutPipe()
 	if err != nil {
@@ -154,11 +155,22 @@ func holdPackets(ctx context.Context, args []string, ready io.Writer) error {
 	if err != nil {
 		return err
 	}
+	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK) // Go's own timers round up to a millisecond
+	if err != nil {
+		return err
+	}
+	timer := os.NewFile(uintptr(fd), "timer")
+	defer timer.Close()
 	fmt.Fprintln(ready)
 	for p := range held {
-		for wait := time.Until(p.due); wait > 0; wait = time.Until(p.due) {
-			spec := syscall.NsecToTimespec(int64(wait)) // Go's own timers round up to a millisecond
-			_ = syscall.Nanosleep(&spec, nil)
+		if wait := time.Until(p.due); wait > 0 {
+			once := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(wait))}
+			if err := unix.TimerfdSettime(fd, 0, &once, nil); err != nil {
+				return err
+			}
+			if _, err := timer.Read(make([]byte, 8)); err != nil {
+				return err
+			}
 		}
 		if err := queue.SetVerdict(p.id, nfqueue.NfAccept); err != nil {
 			return err

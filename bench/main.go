@@ -66,7 +66,7 @@ func main() {
 func bench(ctx context.Context) error {
 	var (
 		only = flag.String("workloads", "",
-			"run only the workloads with these comma-separated `names` or prefixes (put-1$: only that); empty: all")
+			"run only the workloads with these comma-separated `names` or prefixes (put-1$: only that); empty: all but far-*")
 		against = flag.String("systems", "conclave,etcd,nats",
 			"comma-separated `systems` to run, in this order; NAME=PATH is another build of Conclave")
 		rounds = flag.Int("rounds", 3, "how often each workload runs on each system")
@@ -229,8 +229,9 @@ func build(work string, names, conclaveFlags []string) ([]*system, error) {
 }
 
 func wanted(name, only string) bool {
-	return only == "" ||
-		slices.ContainsFunc(strings.Split(only, ","), func(o string) bool { return strings.HasPrefix(name+"$", o) })
+	return only == "" && !strings.HasPrefix(name, "far-") ||
+		only != "" &&
+			slices.ContainsFunc(strings.Split(only, ","), func(o string) bool { return strings.HasPrefix(name+"$", o) })
 }
 
 // onConclave runs f on a new cluster of Conclave.

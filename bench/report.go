@@ -18,10 +18,12 @@ import (
 // product is the system that the others are compared with.
 const product = "Conclave"
 
-// The markers of the part of a page that this program writes.
+// The markers of the parts of a page that this program writes.
 const (
 	pageBegin = "<!-- bench: begin -->"
 	pageEnd   = "<!-- bench: end -->"
+	farBegin  = "<!-- far: begin -->" // for results that have only workloads with distance
+	farEnd    = "<!-- far: end -->"
 )
 
 // machine describes this machine.
@@ -174,7 +176,10 @@ func (r *results) publish(page, plotFile string) error {
 			return fmt.Errorf("plot: %w", err)
 		}
 	}
-	return writePage(page, pageBegin, pageEnd, r.table())
+	if slices.ContainsFunc(r.Runs, func(r run) bool { return !strings.HasPrefix(r.Workload, "far-") }) {
+		return writePage(page, pageBegin, pageEnd, r.table())
+	}
+	return writePage(page, farBegin, farEnd, r.table())
 }
 
 // writePage puts a text between two markers of a page, or on stdout without a page.
