@@ -97,10 +97,10 @@ func TestSocket_largeFramesComeAfterHello(t *testing.T) {
 func testSocket_largeFramesComeAfterHello(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.dial("r")
-	c.write(`{"id":1,"do":"hello","v":1,"client":"c","more":"` + strings.Repeat("m", socket.GreetingBytes) + `"}`)
+	c.write(`{"id":1,"do":"hello","v":1,"client":"c","more":"` + strings.Repeat("m", socket.MaxHelloBytes) + `"}`)
 	s.wantClose(c, wire.CloseProtocol)
 	c = s.join("r", "")
-	c.must(nil, "put", fmt.Sprintf(`"key":"k","value":%q`, strings.Repeat("v", socket.GreetingBytes)))
+	c.must(nil, "put", fmt.Sprintf(`"key":"k","value":%q`, strings.Repeat("v", socket.MaxHelloBytes)))
 }
 
 // Hundreds of large texts that were parsed at the same time kept the processors from the goroutines that write the log,

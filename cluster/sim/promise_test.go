@@ -35,6 +35,7 @@ func promiseFromOneDisk(t testing.TB, c *Cluster, h *History) { oneDisk(t, c, h)
 func promiseToReplica(t testing.TB, c *Cluster, _ *History) {
 	pairIsNoMajority(t, c, c.addMember(true))
 }
+
 func promiseAmongFour(t testing.TB, c *Cluster, _ *History) { pairIsNoMajority(t, c, c.Followers()[0]) }
 
 func promiseAfterGrowth(t testing.TB, c *Cluster, h *History) {

@@ -167,7 +167,7 @@ await sh -c 'conclave get life "$(tail -n 1 "$WORK/keys")" --server https://room
 clients
 crash b
 crash d
-says 'No leader: 2 of 3 voters are needed, 1 answers'
+says 'No leader: 2 of 3 voters are needed, 1 responds'
 cp "$WORK/stored" "$WORK/keys" # the last writes may not have reached the node that is left
 rm -r "$(state b)/data" "$(state d)/data"
 systemctl stop conclave

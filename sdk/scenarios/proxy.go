@@ -73,7 +73,7 @@ func (p *proxy) handler(node int, address string) http.HandlerFunc {
 		}
 		upgrade := websocket.IsWebSocketUpgrade(r)
 		p.mu.Lock()
-		if p.silent == whoeverIsNext {
+		if p.silent == whoeverIsNext && upgrade { // the Go client first asks any node for its version, over HTTP
 			p.silent = node
 		}
 		down, silent, open := p.down, p.silent == node, p.openConnections()

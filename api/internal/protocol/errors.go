@@ -92,7 +92,7 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 		}
 	}
 	if d.RetryAfter != 0 {
-		e.With("retry_after_ms", int(d.RetryAfter))
+		e = e.With("retry_after_ms", int(d.RetryAfter))
 	}
 	if d.Fence != 0 {
 		e.With("fence", d.Fence)

@@ -221,7 +221,7 @@ func (e *eventStream) serve(gone <-chan struct{}) {
 		e.mu.Lock()
 		e.inbox.Return(messages)
 		e.mu.Unlock()
-		if bookmark && st.Bookmark() != nil || st.Rights.IsOver() {
+		if bookmark && st.Bookmark() != nil || st.Rights.PeerIsGone() {
 			return
 		}
 		flushing := time.Now()

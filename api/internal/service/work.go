@@ -53,8 +53,8 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 }
 
 // Settle corrects what a command was charged when its result r is known; r is nil if the outcome is
-// unknown. It must be called for every command that writes values. Those that only release or cancel over a
-// socket cost about what was estimated.
+// unknown. It must be called for every command that writes or releases. One that only cancels a wait
+// costs about what was estimated.
 func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
 	if r != nil && r.Refusal != nil && !r.Repeated {
 		s.Recent.Refused(s.node.View(), c, r.Refusal)

@@ -90,12 +90,12 @@ func emptyBody(b []byte) []byte { return append(b, '{', '}') }
 // sendOK and sendError add one frame to the outbox, which the writer flushes.
 func (w *writer) sendOK(r *Request, body func([]byte) []byte) error {
 	w.k.handler.metrics.Answered(r.label(), r.at)
-	done, bad := w.k.remote.Reserve(w.ctx, r.answer)
+	done, bad := w.k.remote.Reserve(w.ctx, r.answerBytes)
 	if bad != nil {
 		return watch.ErrSlow
 	}
 	defer done()
-	return w.send(r.answer, func(b []byte) []byte {
+	return w.send(r.answerBytes, func(b []byte) []byte {
 		b = strconv.AppendUint(append(b, `{"id":`...), r.ID, 10)
 		return append(body(append(b, `,"ok":`...)), '}')
 	})

@@ -237,7 +237,7 @@ func (h *handshake) startStream() {
 		k.caller.Kind, k.caller.Peer, k.caller.Gen = fsm.CallerPeer, h.entered.Peer, h.entered.Gen
 		k.caller.Token = nil // what a peer may do is up to the session
 		k.mu.Unlock()
-		if k.reader.greeting = !h.resumesPeer(); k.reader.greeting {
+		if k.reader.awaitsPong = !h.resumesPeer(); k.reader.awaitsPong {
 			k.attachment.newKey = fsm.HashKey(h.key)
 		}
 	}

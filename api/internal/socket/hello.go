@@ -148,10 +148,10 @@ func (rd *reader) refuseHello(r *Request, e *wire.Error) {
 // unnecessary.
 func (rd *reader) noteGreeted() {
 	k := rd.k
-	if !rd.greeting {
+	if !rd.awaitsPong {
 		return
 	}
-	rd.greeting = false
+	rd.awaitsPong = false
 	if submitted, _ := k.order.Writes(); submitted <= 1 {
 		c := &fsm.Command{
 			Kind: fsm.CommandGreeted, Room: k.room, Session: k.session, Caller: k.caller, Client: k.client,

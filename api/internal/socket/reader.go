@@ -21,8 +21,8 @@ import (
 // requestBytes is about how much memory a request takes besides its text.
 const requestBytes = 512
 
-// A client may send GreetingBytes in one message before it has joined or observes the room.
-const GreetingBytes = limit.FreeBytes
+// A client may send MaxHelloBytes in one message before it has joined or observes the room.
+const MaxHelloBytes = limit.FreeBytes
 
 var errTooLarge = errors.New("the message is too large")
 
@@ -35,7 +35,7 @@ type reader struct {
 	local       bool                // the client needs none: see web.OnThisMachine
 	helloBucket limit.Level         // bounds the rate of hellos
 	helloDone   bool
-	greeting    bool // the answer to a join is on its way: see noteGreeted
+	awaitsPong  bool // the answer to a join is on its way: see noteGreeted
 	lastID      uint64
 }
 
@@ -99,7 +99,7 @@ func (rd *reader) readMessage(r io.Reader) ([]byte, error) {
 	buf := limit.TakeBuffer(0)
 	b := *buf
 	defer func() { limit.GiveBuffer(buf, b) }()
-	most, large := GreetingBytes, false
+	most, large := MaxHelloBytes, false
 	if rd.helloDone {
 		most = protocol.MaxBodyBytes
 	}
@@ -244,7 +244,7 @@ func (rd *reader) open(r *Request) *Request {
 
 // expectAnswer adds the expected size of its answer to an open request. It blocks while the window is full.
 func (rd *reader) expectAnswer(r *Request, bytes int) {
-	r.answer, r.weight = bytes, r.weight+bytes
+	r.answerBytes, r.weight = bytes, r.weight+bytes
 	rd.closeIfRefused(rd.k.window.Grow(rd.ctx, bytes))
 }
 

@@ -22,9 +22,9 @@ import (
 	"conclave/fsm"
 )
 
-// lingerTime is how long a client may take to answer a close frame. Until then the server reads on and
+// closeTimeout is how long a client may take to answer a close frame. Until then the server reads on and
 // drops what arrives: closing at once could discard the close frame before the client has read it.
-const lingerTime = 5 * time.Second
+const closeTimeout = 5 * time.Second
 
 // busyTime is how long a socket works at most before other goroutines have their turn. One client can have hundreds of
 // requests in a row, and Go would let each such socket keep a processor for 10 ms from the goroutines that write the

@@ -17,17 +17,17 @@ import (
 
 // Request is one request of a client, from its message to its answer.
 type Request struct {
-	ID     uint64
-	do     string
-	O      *protocol.Object // nil when the handler has returned
-	answer int              // expected bytes of the answer, if it may be large
-	weight int              // bytes that count towards the window until the answer is sent
-	sum    uint32           // checksum of the message, which tells a repeat from another request with the same id
-	repeat bool             // the client has sent it before, so the log may have applied it
-	writes bool             // it is a command for the log
-	ticket service.Ticket
-	at     time.Time // when it arrived
-	known  bool      // there is such a verb
+	ID          uint64
+	do          string
+	O           *protocol.Object // nil when the handler has returned
+	answerBytes int              // expected bytes of the answer, if it may be large
+	weight      int              // bytes that count towards the window until the answer is sent
+	sum         uint32           // checksum of the message, which tells a repeat from another request with the same id
+	repeat      bool             // the client has sent it before, so the log may have applied it
+	writes      bool             // it is a command for the log
+	ticket      service.Ticket
+	at          time.Time // when it arrived
+	known       bool      // there is such a verb
 }
 
 // label is the verb as metrics show it. Clients may send any word.

@@ -105,6 +105,7 @@ func (k *Socket) release(r *Request) {
 		return
 	}
 	k.submitChecked(r.do, c, func(res *fsm.Result, err error) {
+		k.handler.svc.Settle(c, r.ticket, res)
 		if err := protocol.Outcome(res, err); err != nil {
 			k.refuse(r, k.clientError(r,
 				k.handler.svc.ExplainNotHolder(&k.caller, k.room, op.Store, op.Key, op.Fence, err)))

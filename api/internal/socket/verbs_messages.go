@@ -20,7 +20,7 @@ func (k *Socket) messages(r *Request) {
 	}
 	limit, _ := r.O.Number("limit", 1, protocol.MaxPage)
 	k.readSession(r, service.ReceiveTopic(topic), func(v *fsm.View, session *fsm.Session, _ *service.Sight) {
-		r.answer = min(session.KeptBytes(), protocol.MaxPageBytes)
+		r.answerBytes = min(session.KeptBytes(), protocol.MaxPageBytes)
 		k.answer(r, func(b []byte) []byte {
 			return protocol.AppendKeptBefore(b, session, topic, before, cmp.Or(int(limit), protocol.MaxPage), v.Rev())
 		})

@@ -124,7 +124,7 @@ func (k *Socket) get(r *Request) {
 	k.readSession(r, service.ReadKey(op.Store, op.Key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) {
 		e := session.Entry(op.Store, op.Key)
 		if e != nil {
-			r.answer = len(e.Value)
+			r.answerBytes = len(e.Value)
 		}
 		k.answer(r, func(b []byte) []byte {
 			b = append(b, `{"entry":`...)
@@ -141,7 +141,7 @@ func (k *Socket) get(r *Request) {
 func (k *Socket) list(r *Request) {
 	store, p := r.O.Store(), r.O.Page(true)
 	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) {
-		r.answer = protocol.PageSize(session)
+		r.answerBytes = protocol.PageSize(session)
 		k.answer(r, func(b []byte) []byte {
 			b = service.AppendEntries(append(b, `{"entries":`...), session, x, store, p)
 			return append(protocol.AppendNumber(b, "rev", v.Rev()), '}')
@@ -152,7 +152,7 @@ func (k *Socket) list(r *Request) {
 func (k *Socket) peers(r *Request) {
 	p := r.O.Page(false)
 	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) {
-		r.answer = protocol.PageSize(session)
+		r.answerBytes = protocol.PageSize(session)
 		k.answer(r, func(b []byte) []byte {
 			return service.PagePeers(append(b, `{"peers":`...), session, x, p, false).EndAt(v.Rev())
 		})
@@ -174,7 +174,7 @@ func (k *Socket) locks(r *Request) {
 		p.Prefix = r.O.Store() + "/"
 	}
 	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) {
-		r.answer = service.FindLocks(session, x, p).Memory()
+		r.answerBytes = service.FindLocks(session, x, p).Memory()
 		k.answer(r, func(b []byte) []byte {
 			found := service.FindLocks(session, x, p)
 			found.Left = k.handler.svc.TimeLeft(k.writer.ctx, found.LeaseRefs())
@@ -195,7 +195,7 @@ func (k *Socket) oneLock(r *Request) {
 				})
 			return
 		}
-		r.answer = protocol.LockMemory(l)
+		r.answerBytes = protocol.LockMemory(l)
 		k.answer(r, func(b []byte) []byte {
 			left := k.handler.svc.TimeLeft(k.writer.ctx, protocol.LeaseRefs(nil, session, store, key, l))
 			b = protocol.AppendLock(append(b, `{"locks":[`...), session, store, key, l,

@@ -20,7 +20,7 @@ func (k *Socket) sendVerb(r *Request) {
 	}
 	v := k.handler.node.View()
 	if session, err := protocol.LiveSession(v, k.room, k.session); err == nil {
-		if k.mayBeOutdated(v, session, m) {
+		if k.beginConfirmation(v, session, m) {
 			k.confirmRefusal(r, m)
 			return
 		}
@@ -44,10 +44,10 @@ type ephemeralSender struct {
 	confirming atomic.Bool // a refusal waits for a linearizable read
 }
 
-// mayBeOutdated reports whether a message is forbidden in a view that may be stale, as just after the caller's role was
-// raised. If so, it sets sender.confirming, and confirmRefusal must follow. Only one refusal at a time is confirmed, so
-// that a stream of forbidden cursor positions stays cheap.
-func (k *Socket) mayBeOutdated(v *fsm.View, session *fsm.Session, m *fsm.Message) bool {
+// beginConfirmation reports whether a message is forbidden in a view that may be stale, as just after the caller's role
+// was raised. If so, it sets sender.confirming, and confirmRefusal must follow. Only one refusal at a time is
+// confirmed, so that a stream of forbidden cursor positions stays cheap.
+func (k *Socket) beginConfirmation(v *fsm.View, session *fsm.Session, m *fsm.Message) bool {
 	if !k.handler.svc.ChecksTokens() {
 		return false
 	}

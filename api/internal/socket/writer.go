@@ -66,7 +66,7 @@ func (w *writer) run() {
 	k := w.k
 	defer k.taskDone()
 	defer k.recoverPanic()
-	var cut *watch.CutOff
+	var cut *watch.AccessLost
 	for {
 		rnd, ok := w.nextRound()
 		if !ok {
@@ -228,7 +228,7 @@ func (w *writer) finishRound(rnd *round) {
 	}
 }
 
-// sendClose writes the close frame. The client then has lingerTime to answer it.
+// sendClose writes the close frame. The client then has closeTimeout to answer it.
 func (w *writer) sendClose(code int, text string) error {
 	if len(text) > 120 { // a control frame holds 125 bytes, the code included
 		text = strings.ToValidUTF8(text[:120], "")
@@ -238,7 +238,7 @@ func (w *writer) sendClose(code int, text string) error {
 		err = w.out.Flush()
 	}
 	if err == nil {
-		err = w.k.ws.SetReadDeadline(time.Now().Add(lingerTime))
+		err = w.k.ws.SetReadDeadline(time.Now().Add(closeTimeout))
 	}
 	return err
 }

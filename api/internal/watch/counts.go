@@ -114,7 +114,7 @@ func (s *Stream) sendFinalCounts(final *counts) error {
 	if final == nil || s.Pinned && final.session.ID != s.Session {
 		return nil
 	}
-	sight := s.Rights.sight()
+	sight := s.Rights.atView()
 	switch peer := final.session.Peer(s.Self); {
 	case s.Self != "" && peer == nil, s.Self == "" && s.Rights != nil && s.Rights.since > final.rev:
 		return nil
@@ -149,7 +149,7 @@ func (s *Stream) AddTally(request uint64, scope tally.Scope) (refusal *wire.Erro
 	if _, _, err := s.Follow(); err != nil {
 		return nil, err
 	}
-	sight := s.Rights.sight()
+	sight := s.Rights.atView()
 	minimums := minimumsOf(&sight.May, scope, access.Whatever)
 	if len(minimums) == 0 && !sight.May.MayAll(access.Read, scope.Store, scope.Prefix, nil) {
 		no := fsm.ForbiddenTally(scope.Store, scope.Prefix)
@@ -190,7 +190,7 @@ func (s *Stream) RemoveTally(request uint64) bool {
 // followed its room.
 func (s *Stream) SendCounts() error {
 	w := s.follower
-	if w == nil || s.Rights.IsOver() {
+	if w == nil || s.Rights.PeerIsGone() {
 		return nil
 	}
 	w.feed.mu.Lock()
@@ -228,7 +228,7 @@ func (s *Stream) sendPeerCount(now *counts) error {
 		return nil
 	}
 	count := "0"
-	if sight := s.Rights.sight(); !sight.SeesPeer("") {
+	if sight := s.Rights.atView(); !sight.SeesPeer("") {
 		count = "null"
 	} else if now.session != nil {
 		count = strconv.Itoa(now.session.Counts().Peers)
@@ -247,7 +247,7 @@ func (s *Stream) sendTally(t *watchedTally, now *counts) error {
 	if !counted || now.rev <= t.rev && t.sent != 0 || s.isOver(now) {
 		return nil // the stream has already looked at these counts, or at newer ones
 	}
-	result := s.visibleResult(t.scope, results, now.session, s.Rights.sight())
+	result := s.visibleResult(t.scope, results, now.session, s.Rights.atView())
 	if t.scope.ByItem && result.Rev > 0 && hashOf(result) != t.sent {
 		// Each watcher rests by itself. A result that the feed held back would be older than the state in which the
 		// conditions of a right are evaluated, and might have been hidden.

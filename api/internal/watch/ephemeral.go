@@ -124,7 +124,7 @@ func (s *Stream) SendEphemeral(
 // seesPresence reports whether the watcher may see a message's sender, if the message is a presence value. It is true
 // for all other messages.
 func (s *Stream) seesPresence(e *cluster.Ephemeral) bool {
-	sight := s.Rights.sight()
+	sight := s.Rights.atView()
 	return e.Message.Topic != presence.Topic || e.By.Peer == "" || sight.SeesPeer(e.By.Peer)
 }
 

@@ -96,7 +96,7 @@ func (s *Stream) merge(frames []*fsm.Frame) *merged {
 		event *fsm.Event    // nil if a later one has replaced it
 		base  *fsm.Replaced // the value that the watcher has, if it can be sent a delta
 	}
-	m := &merged{sight: s.Rights.current(), involved: map[string]bool{}, oldestBase: math.MaxUint64}
+	m := &merged{sight: s.Rights.atFrame(), involved: map[string]bool{}, oldestBase: math.MaxUint64}
 	var list []passed
 	latest := map[[2]string]int{} // indexes of list, by store and key
 	for _, f := range frames {
@@ -161,7 +161,7 @@ func (m *merged) add(f *fsm.Frame, e *fsm.Event, base *fsm.Replaced, s *Stream) 
 
 // suits reports whether a stream would merge the same frames to the same events.
 func (m *merged) suits(s *Stream) bool {
-	sight := s.Rights.current()
+	sight := s.Rights.atFrame()
 	return !m.personal && (s.Self == "" || s.Peer != nil && !m.involved[s.Self]) && s.resumedAt < m.oldestBase &&
 		(s.Rights == nil || !s.Rights.moved) && sight.May.SeesAlike(&m.sight.May)
 }

@@ -192,7 +192,7 @@ func (s *Stream) Add(fs protocol.Filters, request uint64, tell func(*fsm.View, *
 }
 
 // Follow sends all events up to the latest view, and returns that view with its session. It fails if the
-// sink fails, with ErrSlow, or with a *CutOff.
+// sink fails, with ErrSlow, or with a *AccessLost.
 func (s *Stream) Follow() (*fsm.View, *fsm.Session, error) { return s.FollowDue(true) }
 
 // FollowDue is Follow. But unless all is set, a stream with an interval withholds events until its interval is over.
@@ -467,7 +467,7 @@ func (s *Stream) Reset(why protocol.Reset, request uint64) error {
 // Snapshot sends what fs let through of v.
 func (s *Stream) Snapshot(v *fsm.View, session *fsm.Session, fs protocol.Filters, request uint64) error {
 	snap := Snapshot{
-		Session: session, sight: s.Rights.sight(), Match: fs.Matcher(), request: request, rev: v.Rev(), Out: s.out,
+		Session: session, sight: s.Rights.atView(), Match: fs.Matcher(), request: request, rev: v.Rev(), Out: s.out,
 		Remote: s.remote, options: s.options, self: s.Self,
 	}
 	if session != nil {

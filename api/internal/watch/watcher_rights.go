@@ -27,23 +27,23 @@ type watcherRights struct {
 	since, policiesRev uint64 // the revision from which now is unchanged; the PoliciesRev of its view
 }
 
-// CutOff is the error of a stream whose watcher may not watch any more.
-type CutOff struct {
+// AccessLost is the error of a stream whose watcher may not watch any more.
+type AccessLost struct {
 	Code int // the close code
 	no   *fsm.Refusal
 }
 
-func (e *CutOff) Error() string { return e.no.Message }
+func (e *AccessLost) Error() string { return e.no.Message }
 
-// cutOffFor returns the error for a refused watcher.
-func cutOffFor(no *fsm.Refusal) *CutOff {
+// accessLost returns the error for a refused watcher.
+func accessLost(no *fsm.Refusal) *AccessLost {
 	switch {
 	case no.Code == fsm.CodeUnauthenticated:
-		return &CutOff{wire.CloseUnauthenticated, no}
+		return &AccessLost{wire.CloseUnauthenticated, no}
 	case no.Details.Reason == "barred":
-		return &CutOff{wire.CloseRemoved, no}
+		return &AccessLost{wire.CloseRemoved, no}
 	}
-	return &CutOff{wire.CloseForbidden, no}
+	return &AccessLost{wire.CloseForbidden, no}
 }
 
 // look takes the rights as of a view. session is the one in which the watcher is, nil if it has ended.
@@ -58,7 +58,7 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 	}
 	may, no := v.Rights(room, &w.by)
 	if no != nil {
-		return cutOffFor(no)
+		return accessLost(no)
 	}
 	if was := &w.now.May.Who; w.policiesRev != v.PoliciesRev() || was.Role != may.Who.Role ||
 		!maps.Equal(was.Vars, may.Who.Vars) {
@@ -67,7 +67,7 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 	w.now = service.Sight{May: may, Self: w.by.Peer}
 	if err := service.Observe(&w.now); err != nil {
 		no, _ := errors.AsType[*fsm.Refusal](err)
-		return cutOffFor(no)
+		return accessLost(no)
 	}
 	if !w.started {
 		w.started, w.at, w.had = true, w.now, w.now // also for a peer that is gone: the zero value would allow everything
@@ -75,8 +75,8 @@ func (w *watcherRights) look(v *fsm.View, room string, session *fsm.Session) err
 	return nil
 }
 
-// IsOver reports whether the watcher was a peer that is gone.
-func (w *watcherRights) IsOver() bool { return w != nil && w.gone }
+// PeerIsGone reports whether the watcher was a peer that is gone.
+func (w *watcherRights) PeerIsGone() bool { return w != nil && w.gone }
 
 // reach takes the rights as of a frame.
 func (w *watcherRights) reach(f *fsm.Frame) {
@@ -143,16 +143,16 @@ func (w *watcherRights) shown() {
 	}
 }
 
-// sight returns what the watcher sees of the latest view.
-func (w *watcherRights) sight() service.Sight {
+// atView returns what the watcher sees of the latest view.
+func (w *watcherRights) atView() service.Sight {
 	if w == nil {
 		return service.Sight{}
 	}
 	return w.now
 }
 
-// current returns what the watcher sees as of the last frame.
-func (w *watcherRights) current() service.Sight {
+// atFrame returns what the watcher sees as of the last frame.
+func (w *watcherRights) atFrame() service.Sight {
 	if w == nil {
 		return service.Sight{}
 	}

@@ -388,8 +388,9 @@ function condemned({ calls, uses, operations }: Flight, { code, details }: Concl
   const isOfOneWrite =
     code === 'limit_exceeded'
       ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit as string)
-      : // The servers may judge a policy's condition without computing the values before it.
-        /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && details.reason !== 'condition'
+      : // The servers may judge a policy's `while` and `exists` without the writes before it.
+        /^(forbidden|locked|stale_fence|bad_request)$/.test(code) &&
+        !/^(condition|exists)$/.test(details.reason as string)
   if (!op || !isOfOneWrite) return []
   const place = placeId(op as unknown as Place)
   const users = calls.filter((_, i) => uses[i]!.some(used => used === op || used === place))

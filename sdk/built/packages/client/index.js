@@ -1764,8 +1764,8 @@ var Writer = class {
 function condemned({ ta: calls, rd: uses, sd: operations }, { code, details }) {
   const op = operations?.[details.index];
   const isOfOneWrite = code === "limit_exceeded" ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : (
-    // The servers may judge a policy's condition without computing the values before it.
-    /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && details.reason !== "condition"
+    // The servers may judge a policy's `while` and `exists` without the writes before it.
+    /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists)$/.test(details.reason)
   );
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);

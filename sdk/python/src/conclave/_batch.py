@@ -150,5 +150,5 @@ def _is_of_one_write(error: ConclaveError) -> bool:
     if error.code == "limit_exceeded":
         return error.details.get("limit") in _LIMITS_OF_ONE_WRITE
     if error.code == "forbidden":  # the servers may judge a condition without computing the values before it
-        return error.details.get("reason") != "condition"
+        return error.details.get("reason") not in ("condition", "exists")
     return error.code in ("locked", "stale_fence", "wrong_type", "bad_request")

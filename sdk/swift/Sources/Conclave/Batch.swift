@@ -71,7 +71,7 @@ struct Batch {
       switch error.code {
       case .limitExceeded: Self.limitsOfOneWrite.contains(error.details["limit"]?.string ?? "")
       // The servers may judge a condition without computing the values before it.
-      case .forbidden: error.details["reason"] != "condition"
+      case .forbidden: error.details["reason"] != "condition" && error.details["reason"] != "exists"
       default: [.locked, .staleFence, .wrongType, .badRequest].contains(error.code)
       }
     guard isOfOneWrite, steps.indices.contains(index), let cause = steps[index].writes.last else { return [] }

@@ -143,7 +143,7 @@ final class Batch {
     final isOfOneWrite = switch (refusal.code) {
       'limit_exceeded' => _limitsOfOneWrite.contains(refusal.details['limit']),
       // The servers may judge a condition without computing the values before it.
-      'forbidden' => refusal.details['reason'] != 'condition',
+      'forbidden' => !const {'condition', 'exists'}.contains(refusal.details['reason']),
       'locked' || 'stale_fence' || 'wrong_type' || 'bad_request' => true,
       _ => false,
     };

@@ -80,7 +80,7 @@ internal class Batch(private val state: State, private val keepsOrder: Boolean, 
             "limit_exceeded" -> error.details.string("limit") in limitsOfOneWrite
 
             // The servers may judge a condition without computing the values before it.
-            "forbidden" -> error.details.string("reason") != "condition"
+            "forbidden" -> error.details.string("reason") !in setOf("condition", "exists")
 
             else -> error.code in setOf("locked", "stale_fence", "wrong_type", "bad_request")
         }
