@@ -8,4 +8,4 @@ roles:
     read: true
     write: hand/$user
     send: [chat, ~presence]
-    receive: [chat, ~presence]
+    receive: [chat, mute, ~presence]
