@@ -136,10 +136,6 @@ func holdPackets(ctx context.Context, args []string, ready io.Writer) error {
 	if err := queue.Con.SetReadBuffer(64 << 20); err != nil {
 		return err
 	}
-	// A network is never late because the nodes are busy.
-	if err := command(ctx, "chrt --all-tasks --fifo --pid 1 %d", os.Getpid()); err != nil {
-		log.Printf("the delay will vary with the load: %v", err)
-	}
 	type packet struct {
 		id  uint32
 		due time.Time
