@@ -16,9 +16,16 @@ type Pace struct {
 // ChecksMessages reports whether a message can be refused although May allows it.
 func (p *Policy) ChecksMessages() bool { return p != nil && p.checksMessages }
 
-// JudgeSend decides about a message with this data, which is compact JSON. Of the lines that allow it, the one with the
-// shortest "every" wins. Built-in roles have no lines.
-func (p *Policy) JudgeSend(who Who, topic string, data []byte, state State) (v Verdict, pace Pace) {
+// The fields of a message with which it is not kept, although its topic keeps messages. Nobody could delete it, so a
+// line with "value" or "every" does not allow that. They are the Member of such a Verdict.
+const (
+	BypassTo        = "to"
+	BypassEphemeral = "ephemeral"
+)
+
+// JudgeSend decides about a message with this data, which is compact JSON. bypass is BypassTo, BypassEphemeral or "".
+// Of the lines that allow it, the one with the shortest "every" wins. Built-in roles have no lines.
+func (p *Policy) JudgeSend(who Who, topic string, data []byte, bypass string, state State) (v Verdict, pace Pace) {
 	given := lazyValue{data: data}
 	for i, rules := 0, p.rulesFor(who.Role, Send); i < len(rules); i++ {
 		r := &rules[i]
@@ -31,6 +38,8 @@ func (p *Policy) JudgeSend(who Who, topic string, data []byte, state State) (v V
 			if v.Line == "" {
 				v = Verdict{r.line, MemberValue}
 			}
+		case bypass != "" && (r.value != nil || r.every > 0):
+			v = Verdict{r.line, bypass}
 		case r.every == 0:
 			return Verdict{Line: r.line}, Pace{}
 		case !v.OK() || r.every < pace.Every:

@@ -13,7 +13,6 @@ import (
 
 	"conclave/access/token"
 	"conclave/api/internal/protocol"
-	"conclave/api/internal/socket"
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
@@ -290,7 +289,7 @@ func TestG13_EachVerb(t *testing.T) { memnet.Bubble(t, testG13_EachVerb) }
 func testG13_EachVerb(t *testing.T) {
 	s, keys := newGuarded(t)
 	sockets := s.sockets()
-	for do := range socket.Verbs {
+	for do := range socketVerbs(t) {
 		if _, ok := verbRules[do]; !ok {
 			t.Errorf("%s is not in the table", do)
 		}

@@ -207,27 +207,6 @@ func testCharts_APointForEachMinute(t *testing.T) {
 	if p := s.metrics.Chart.UpTo(r)[0]; p.WritesPerS < 2 || p.WriteP50Ms <= 0 || p.Sockets != 1 {
 		t.Errorf("after two writes in a second: %+v", p)
 	}
-
-	var log metrics.ChartLog
-	at := func(d time.Duration) metrics.Reading { // 2 writes a second; 9 of 10 take up to 0.5 ms, the others 2 to 5 ms
-		r := metrics.Reading{At: wallStart.Add(d), Commands: 2 * d.Seconds(), Writes: make([]uint64, len(metrics.RequestBuckets)+1)}
-		for i := range r.Writes {
-			if r.Writes[i] = uint64(r.Commands); i < 3 {
-				r.Writes[i] = uint64(r.Commands) * 9 / 10
-			}
-		}
-		return r
-	}
-	for i := range 100 {
-		log.Add(at(time.Duration(i) * time.Minute))
-	}
-	points := log.UpTo(at(99*time.Minute + 5*time.Second))
-	first := wire.Point{
-		At: protocol.FormatTime(wallStart.Add(40 * time.Minute).UnixMilli()), WritesPerS: 2, WriteP50Ms: 0.28, WriteP99Ms: 4.7,
-	}
-	if len(points) != metrics.PointsKept+1 || points[0] != first || points[metrics.PointsKept].WritesPerS != 2 {
-		t.Errorf("got %d points, from %+v to %+v", len(points), points[0], points[len(points)-1])
-	}
 }
 
 // During an upgrade, nodes get the reports of both versions.

@@ -2,15 +2,26 @@ package api
 
 import (
 	"fmt"
+	"iter"
 	"net/http"
 	"testing"
 	"time"
 
 	"conclave/api/internal/protocol"
-	"conclave/api/internal/socket"
 	"conclave/api/internal/watch"
 	"conclave/fsm"
 )
+
+// nowhere takes all frames.
+type nowhere struct{}
+
+func (nowhere) Frame(uint64, []byte) error { return nil }
+
+func (nowhere) FrameInParts(_ uint64, _ int, parts iter.Seq[[]byte]) error {
+	for range parts {
+	}
+	return nil
+}
 
 // A watch that finds nothing has a short answer, which does not count as reading. So it must not look at a whole room.
 func TestG12_Regression_AWatchOfFewKeysIsCheap(t *testing.T) {
@@ -24,8 +35,7 @@ func TestG12_Regression_AWatchOfFewKeysIsCheap(t *testing.T) {
 		s.do("PUT", "/v1/rooms/"+room, string(body)+`}}}`).want(201)
 		session := s.node.View().Session(room)
 		return fastest(func() {
-			out := &socket.Outbox{Conn: nowhere{}, Stopped: func() bool { return false }, OnProgress: func() {}}
-			all := watch.Snapshot{Session: session, Match: manyFilters(protocol.MaxFilters).Matcher(), Out: out, Remote: s.limits.RemoteOf(new(http.Request))}
+			all := watch.Snapshot{Session: session, Match: manyFilters(protocol.MaxFilters).Matcher(), Out: nowhere{}, Remote: s.limits.RemoteOf(new(http.Request))}
 			if err := all.Send(); err != nil {
 				t.Fatal(err)
 			}

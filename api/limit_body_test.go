@@ -15,7 +15,6 @@ import (
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
-	"conclave/api/internal/socket"
 	"conclave/client/wire"
 	"conclave/internal/memnet"
 )
@@ -97,10 +96,10 @@ func TestSocket_largeFramesComeAfterHello(t *testing.T) {
 func testSocket_largeFramesComeAfterHello(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	c := s.dial("r")
-	c.write(`{"id":1,"do":"hello","v":1,"client":"c","more":"` + strings.Repeat("m", socket.MaxHelloBytes) + `"}`)
+	c.write(`{"id":1,"do":"hello","v":1,"client":"c","more":"` + strings.Repeat("m", 32<<10) + `"}`)
 	s.wantClose(c, wire.CloseProtocol)
 	c = s.join("r", "")
-	c.must(nil, "put", fmt.Sprintf(`"key":"k","value":%q`, strings.Repeat("v", socket.MaxHelloBytes)))
+	c.must(nil, "put", fmt.Sprintf(`"key":"k","value":%q`, strings.Repeat("v", 32<<10)))
 }
 
 // Hundreds of large texts that were parsed at the same time kept the processors from the goroutines that write the log,

@@ -15,11 +15,13 @@ info:
     **Numbers.** Revisions, versions and fencing tokens (fences) are integers below 2^53. Durations are integers in
     milliseconds, in fields and parameters that end in `_ms`. Times are RFC 3339 with milliseconds, in UTC.
 
-    **Names.** In a path, each name is one percent-encoded segment, so the key `a/b` is written `a%2Fb`.
+    **Names.** In a path, each name is one percent-encoded segment, so the key `a/b` is written `a%2Fb`. A plus
+    sign is literal in a path, but a space in a query string.
 
     **Validation.** Query parameters and body fields that are not described here are refused with `bad_request`, as is a
     repeated parameter that is not a list. Clients must ignore response fields that they do not know. An unsupported
-    method returns 405 and `bad_request`. A body is limited to 2 MiB.
+    method returns 405 and `bad_request`. A body is limited to 2 MiB. A trailing slash, and a body in a request that
+    takes none, are refused.
 
     **Errors** are problem details (RFC 9457), with a `code` from a fixed list and a `retry` field that says whether a
     retry can help.
@@ -346,6 +348,7 @@ paths:
       operationId: getRoom
       tags: [rooms]
       summary: Get a room's live session
+      description: "Needs `read: true` and `peers: true`, because its counts cover the whole room."
       parameters: &reads
         - {$ref: "#/components/parameters/consistency"}
         - {$ref: "#/components/parameters/min_rev"}
@@ -482,6 +485,7 @@ paths:
       operationId: listStores
       tags: [stores]
       summary: List the stores of a session
+      description: Lists only the stores in which the caller may read every key.
       parameters: *reads
       responses:
         <<: *read
@@ -1900,7 +1904,7 @@ components:
     Pattern: {type: string, description: "A name, or a prefix followed by `*`.", minLength: 1, maxLength: 257, pattern: '^[^*\x00-\x1f\x7f]*\*?$'}
     Owner: {$ref: "#/components/schemas/Key"}
     Label: {type: string, description: At most 256 bytes., maxLength: 256}
-    Value: {description: "Any JSON value, nested at most 128 levels deep, without duplicate field names."}
+    Value: {description: "Any JSON value, nested at most 128 levels deep, without duplicate field names or invalid UTF-8. Unpaired surrogates are preserved."}
     Values: {type: object, description: Values by key., maxProperties: 20000, additionalProperties: {$ref: "#/components/schemas/Value"}}
     Rev: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991}
     Fence: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: "A fencing token. It is the revision at which the lock was granted, or one of the following numbers if several locks are granted together."}
@@ -1951,7 +1955,7 @@ components:
       type: object
       properties:
         field: {type: string, description: "The invalid part of the request: a field such as `then[2].if.rev`, a parameter or a header."}
-        feature: {type: string}
+        feature: {type: string, description: The feature that the request needs and the cluster lacks.}
         reason: {type: string}
         action: {type: string}
         store: {$ref: "#/components/schemas/Store"}
@@ -1973,7 +1977,7 @@ components:
         type: {type: string}
         limit: {type: string}
         max: {type: integer}
-        actual: {type: integer}
+        actual: {type: integer, description: The size that the request would have led to.}
         retry_after_ms: {$ref: "#/components/schemas/Millis"}
         index: {type: integer, minimum: 0, description: The index of the operation in the transaction.}
         request_id: {type: string}
@@ -1985,7 +1989,15 @@ components:
         v: {const: 1, description: The version of the protocol.}
         version: {type: string, description: The version of the binary.}
         node: {type: string}
-        features: {type: array, items: {type: string}, description: The features that the cluster supports beyond version 1.}
+        features:
+          type: array
+          items: {type: string}
+          description: >-
+            The features that the cluster supports beyond version 1. Policies: `claims_and_values`, `tally`, `app_rules`.
+            Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
+            `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,
+            `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
+            (LiveKit's `DeleteRoom` and shutdown).
       required: [v, version, node, features]
     Ready:
       type: object
@@ -2415,7 +2427,7 @@ components:
               if: {$ref: "#/components/schemas/If"}
               fence: {$ref: "#/components/schemas/Fence"}
               ttl_ms: {type: integer, minimum: 1, maximum: 31536000000}
-              bind: {oneOf: [{const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true for the calling peer."}
+              bind: {oneOf: [{const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission."}
             do: {enum: [put, update]}
             value: {$ref: "#/components/schemas/Value"}
           required: [do, key, value]
@@ -2836,7 +2848,12 @@ components:
         total: {type: integer, minimum: 0}
         users: {type: integer, minimum: 0, description: "By item, how many different authors the keys have."}
         rev: {$ref: "#/components/schemas/Rev", description: The revision at which the counts are exact. A stream cannot be resumed from it.}
-        withheld: {enum: [while, min_changes, min_users, forbidden], description: Why `counts` is null.}
+        withheld:
+          enum: [while, min_changes, min_users, forbidden, tally_bytes]
+          description: >-
+            Why `counts` is null: no rule's condition holds, the node has not published a result under the minimum yet,
+            the caller has lost the permission, or the node's memory for tallies is full. A node that begins to count in
+            the middle of a poll usually needs between one and two times the minimum. An empty tally is always shown.
       required: [counts]
     Snapshot:
       description: One page of the state that the filters of a watch match.
@@ -2978,7 +2995,7 @@ components:
       description: After a code from 4000 to 4099, reconnect and resume. Codes from 4100 to 4199 are final.
       oneOf:
         - {const: 1000, title: left, description: "The peer has left. A client sends this code only to leave."}
-        - {const: 4001, title: slow, description: The client does not read its frames fast enough.}
+        - {const: 4001, title: slow, description: "The client does not read its frames fast enough, or did not send `hello` in time."}
         - {const: 4002, title: draining, description: The node is shutting down.}
         - {const: 4003, title: no_quorum, description: "The node has seen no leader for 10 s or is cut off from it, or the other nodes considered it dead and detached the peer."}
         - {const: 4005, title: full, description: "The node has too many connections, in total or from this address. Try another node."}
@@ -2986,7 +3003,7 @@ components:
         - {const: 4101, title: forbidden, description: "The origin is not allowed, or the role may no longer `join` or `observe`."}
         - {const: 4102, title: removed, description: The peer was removed from the room.}
         - {const: 4103, title: session_ended, description: "The session has ended, and its last event was sent. Observers stay connected for the next session."}
-        - {const: 4104, title: protocol, description: "The client sent a binary frame, a frame above 2 MiB (32 KiB before `hello`) or a frame without a readable `id`, or did not send `hello` in time."}
+        - {const: 4104, title: protocol, description: "The client sent a binary frame, a frame above 2 MiB (32 KiB before `hello`) or a frame without a readable `id`."}
         - {const: 4105, title: replaced, description: "A newer connection has taken over the peer. A late `hello` of an older one causes 4003 (rules 5). If both have the same `client`, the server first waits a second, and closes with 4003 instead if the newer one is gone by then."}
 
     RequestID: {type: integer, minimum: 1, maximum: 9007199254740991, description: Increases with each new request.}
@@ -2996,11 +3013,13 @@ components:
       properties:
         session: {$ref: "#/components/schemas/ID"}
         peer: {type: string}
-        key: {type: string, description: The `resume_key` of the peer.}
-        rev: {$ref: "#/components/schemas/Rev", description: "Without it, the stream starts with a snapshot."}
+        key: {type: string, description: "The `resume_key` of the peer, which a resume does not change. A wrong one is `forbidden`, except that the peer's own `client` becomes a new peer."}
+        rev: {$ref: "#/components/schemas/Rev", description: "Without it, the stream starts with a snapshot. The node waits until it has applied this revision."}
       required: [session]
     Filter:
-      description: Selects events. An empty filter selects all of them.
+      description: >-
+        Selects events. An empty filter selects all of them. Without `types`, the other fields determine which types
+        match. An empty list, or a field that applies to none of the `types`, is refused.
       type: object
       properties:
         store: {$ref: "#/components/schemas/Store"}
@@ -3017,8 +3036,8 @@ components:
         do: {const: hello}
         v: {const: 1, description: The version of the protocol.}
         agent: {type: string, description: The name of the client library.}
-        client: {type: string, maxLength: 128, description: "A random name. With `id`, it identifies a retried request."}
-        token: {type: string}
+        client: {type: string, maxLength: 128, description: "A random name. With `id`, it identifies a retried request. Without it, requests cannot be retried on a new connection."}
+        token: {type: string, description: It can also be sent in the header of the upgrade request.}
         name: {$ref: "#/components/schemas/Label"}
         ref: {$ref: "#/components/schemas/Label"}
         data: {$ref: "#/components/schemas/Value"}

@@ -125,3 +125,17 @@ func testHTTP_SpeaksTheSamplesOfRecentRecords(t *testing.T) {
 	x.ask("GET", "/v1/sessions?room="+sampleRoom, "").want(200)
 	compareSamples(t, "http_recent.json", x.list)
 }
+
+func TestRefusals_IncludeAReleaseOverASocket(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s, keys := newGuarded(t)
+		s.setPolicy(keys, `{"roles":{"guest":{"join":true,"lock":"pen"}}}`)
+		ada := s.sockets().join("r", keys.hello("ada", "guest"))
+		ada.fails(wire.NotHolder, "release", `"key":"pen","fence":1`)
+		all := awaitJSON(s, "/v1/rooms/r/refusals", keys.operator(), func(r wire.RefusedWrites) bool { return len(r.Refusals) > 0 })
+		r := all.Refusals[0]
+		if got := fmt.Sprint(r.Count, " ", r.User, " ", r.Do, " ", r.Key, " ", r.Code); got != "1 ada release pen not_holder" {
+			t.Errorf("got %s", got)
+		}
+	})
+}

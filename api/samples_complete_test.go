@@ -14,7 +14,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"conclave/api/internal/protocol"
-	"conclave/api/internal/socket"
 	"conclave/client/wire"
 )
 
@@ -445,7 +444,7 @@ func readAll(t *testing.T, c *contract, dir string) found {
 func wanted(t *testing.T, c *contract) (want []string) {
 	t.Helper()
 	add := func(parts ...any) { want = append(want, strings.TrimSpace(fmt.Sprintln(parts...))) }
-	for do := range socket.Verbs {
+	for do := range socketVerbs(t) {
 		add("asked", do)
 		add("answered", do)
 	}

@@ -151,3 +151,36 @@ func testG12_ABlockedStreamKeepsNoOtherRoomInMemory(t *testing.T) {
 		t.Errorf("got %d frames and %v, want a snapshot and an event", frames, err)
 	}
 }
+
+// Each of the audience has more tallies than each newcomer, but they all share the same two.
+func TestG12_NewcomersDoNotEndTheTalliesOfAnAudience(t *testing.T) {
+	for name, tc := range map[string]struct {
+		rights   string
+		audience int
+	}{
+		"that the policy names": {`"read":"own/*","tally":["up/*","vote/*"]`, 1},
+		"that many share":       {`"read":true`, 3},
+	} {
+		memnet.Run(t, name, func(t *testing.T) {
+			h, keys := newGuarded(t)
+			h.setPolicy(keys, `{"roles":{"host":{"all":true},"guest":{"join":true,`+tc.rights+`}}}`)
+			s := h.sockets()
+			var audience []*wsClient
+			for i := range tc.audience {
+				c := s.join("r", keys.hello(fmt.Sprint("viewer", i), "guest"))
+				c.tally("up/")
+				c.tally("vote/")
+				audience = append(audience, c)
+			}
+			for i := range 70 {
+				s.join("r", keys.hello(fmt.Sprint("newcomer", i), "guest")).do("tally", fmt.Sprintf(`"prefix":"own/%d/"`, i))
+			}
+			s.join("r", keys.hello("host", "host")).must(nil, "put", `"key":"vote/a","value":1`)
+			for _, c := range audience {
+				if f := c.nextTally(); f.Tally.Counts["1"] != 1 {
+					t.Errorf("got %s, want one vote", f.raw)
+				}
+			}
+		})
+	}
+}

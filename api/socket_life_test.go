@@ -199,7 +199,7 @@ func testSocket_Resume(t *testing.T) {
 func TestSocket_NodeComesAndGoes(t *testing.T) {
 	memnet.Run(t, "no hello in time", func(t *testing.T) {
 		s := newSocketServer(t, Config{Pace: protocol.Pace{Greeting: 50 * time.Millisecond, Ping: 200 * time.Millisecond}})
-		s.wantClose(s.dial("slow"), wire.CloseProtocol)
+		s.wantClose(s.dial("slow"), wire.CloseSlow) // it may only be stalled, so it is to come back
 	})
 	memnet.Run(t, "without a leader for long", func(t *testing.T) {
 		s := newSocketServer(t, Config{Pace: protocol.Pace{Leaderless: 50 * time.Millisecond, Ping: 200 * time.Millisecond}})

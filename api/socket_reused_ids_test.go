@@ -15,7 +15,6 @@ import (
 	"conclave/access/token"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
-	"conclave/api/internal/socket"
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
@@ -143,14 +142,6 @@ func testSocket_APanicEndsOnlyItsConnection(t *testing.T) {
 	reader := s.dial("r")
 	reader.write(`{"id":1,"do":"hello","v":1,"token":"planted"}`)
 	wantBroken(reader)
-	for _, plant := range []func(k *socket.Socket){
-		func(k *socket.Socket) { k.Push(socket.Item{Send: func() error { panic("planted") }}) },
-		func(k *socket.Socket) { k.Start(func() { panic("planted") }) },
-	} {
-		c := s.join("r", "")
-		plant(find(s.hub, c.hello.Peer))
-		wantBroken(c)
-	}
 }
 
 // A page that always has the same client name leaves the room's next session too: its earlier leave, which ended the

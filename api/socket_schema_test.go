@@ -11,8 +11,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"conclave/api/internal/protocol"
-	"conclave/api/internal/socket"
 	"conclave/client/wire"
 	"conclave/internal/memnet"
 )
@@ -145,14 +143,17 @@ func mustContract(t *testing.T) *contract {
 	return c
 }
 
+// socketVerbs returns the verbs after hello. A test of package socket shows that SocketResults has exactly the server's.
+func socketVerbs(t *testing.T) map[string]any {
+	verbs := maps.Clone(under(mustContract(t).named("SocketResults"), "properties"))
+	delete(verbs, "hello")
+	return verbs
+}
+
 func TestOpenAPI_describesEveryVerb(t *testing.T) {
-	c := mustContract(t)
-	want := slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(socket.Verbs)), "hello")))
-	if d := cmp.Diff(want, slices.Sorted(maps.Keys(c.requestSchemas()))); d != "" {
+	want := slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(socketVerbs(t))), "hello")))
+	if d := cmp.Diff(want, slices.Sorted(maps.Keys(mustContract(t).requestSchemas()))); d != "" {
 		t.Errorf("SocketRequest (-server +schema):\n%s", d)
-	}
-	if d := cmp.Diff(want, slices.Sorted(maps.Keys(under(c.named("SocketResults"), "properties")))); d != "" {
-		t.Errorf("SocketResults (-server +schema):\n%s", d)
 	}
 }
 
@@ -178,7 +179,7 @@ func TestOpenAPI_describesEveryFieldOfARequest(t *testing.T) {
 func testOpenAPI_describesEveryFieldOfARequest(t *testing.T) {
 	c := mustContract(t)
 	client := newSocketServer(t, unhurried()).join("studio", "")
-	for verb := range socket.Verbs {
+	for verb := range socketVerbs(t) {
 		supported, described := map[string]bool{"id": true, "do": true}, map[string]bool{}
 		for _, fields := range smallestRequests[verb] {
 			refusal := client.fails(wire.BadRequest, verb, `"unknown":1`+comma(fields))
@@ -195,19 +196,6 @@ func testOpenAPI_describesEveryFieldOfARequest(t *testing.T) {
 		if d := cmp.Diff(supported, described); d != "" {
 			t.Errorf("the fields of %s (-server +schema):\n%s", verb, d)
 		}
-	}
-
-	// A hello is not refused for unknown fields, so ask its parser.
-	o, err := protocol.ParseObject([]byte(`{"v":1}`), "hello")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, bad := socket.ParseHello(&socket.Request{ID: 1, O: o}); bad != nil {
-		t.Fatal(bad)
-	}
-	supported := slices.Compact(slices.Sorted(slices.Values(append(o.Asked, "id", "do"))))
-	if d := cmp.Diff(supported, slices.Sorted(maps.Keys(under(c.named("HelloRequest"), "properties")))); d != "" {
-		t.Errorf("the fields of hello (-server +schema):\n%s", d)
 	}
 }
 

@@ -34,7 +34,7 @@ func testSocket_IsNotClosedForGoodWhileTheNodeWorksOnItsHello(t *testing.T) {
 	c := s.dial("r")
 	id := c.send("hello", `"v":1,`+auth.keys.hello("ada", "guest"))
 	<-auth.asked
-	s.wantClose(s.dial("r"), wire.CloseProtocol) // so the time of the earlier socket is over, too
+	s.wantClose(s.dial("r"), wire.CloseSlow) // so the time of the earlier socket is over, too
 	close(auth.goOn)
 	if f := c.answer(id); f.Error != nil {
 		t.Errorf("got %+v", f.Error)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"conclave/client/wire"
@@ -66,8 +67,8 @@ func testOneUserCannotOpenTheGate(t *testing.T, by string) {
 		return c.nextTally().Tally
 	}
 	join("u0").must(nil, "put", `"key":"vote/u0/soup","value":"soup"`)
-	if got := look(); got.Withheld != "min_users" {
-		t.Fatalf("a node that begins in the middle of a poll shows %+v", got)
+	if got := look(); got.Total == nil || *got.Total != 0 {
+		t.Fatalf("a node that begins in the middle of a poll shows %+v, want its empty start", got)
 	}
 	for n := 1; n <= 13; n++ { // eve is one more
 		join(fmt.Sprint("u", n)).must(nil, "put", fmt.Sprintf(`"key":"vote/u%d/soup","value":"soup"`, n))
@@ -75,11 +76,60 @@ func testOneUserCannotOpenTheGate(t *testing.T, by string) {
 		for i := range 5 {
 			eve.must(nil, "put", fmt.Sprintf(`"key":"vote/eve%d/salad","value":"salad"`, i))
 		}
-		got, want := look(), map[bool]int{true: (n+2)/4*4 - 1}[n >= 6]
+		got, want := look(), map[bool]int{true: (n+2)/4*4 - 1}[n >= 2]
 		if got.Counts["soup"] != want {
 			t.Fatalf("after %d honest votes got %+v, want %d", n+1, got, want)
 		}
 	}
+}
+
+func TestG13_TheOnlyViewerGetsTheSameCountsAfterAReconnect(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		h, keys := newGuarded(t)
+		h.setPolicy(keys, `{"roles":{"guest":{"join":true,"write":"vote/$user","tally":{"key":"vote/*","min_users":4}}}}`)
+		s := h.sockets()
+		for n := 1; n <= 11; n++ {
+			s.join("r", keys.hello(fmt.Sprint("u", n), "guest")).must(nil, "put", fmt.Sprintf(`"key":"vote/u%d","value":"soup"`, n))
+			eve := s.join("r", keys.hello("eve", "guest"))
+			if f := eve.tally("vote/"); f.Tally.Total == nil || *f.Tally.Total != n/4*4 {
+				t.Fatalf("after %d votes got %s, want %d", n, f.raw, n/4*4)
+			}
+			eve.must(nil, "leave", "")
+			synctest.Wait()
+		}
+	})
+}
+
+// Guests decide how large the tally of a host is.
+func TestG12_AFullPoolOfTalliesEndsNoConnection(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		h, keys := newGuarded(t)
+		h.setPolicy(keys, `{"profile":"large","roles":{"host":{"all":true},"guest":{"join":true,"write":true}}}`)
+		s := h.sockets()
+		host, guest := s.join("r", keys.hello("host", "host")+`,"watch":[]`), s.join("r", keys.hello("eve", "guest")+`,"watch":[]`)
+		prefix := strings.Repeat("v", 31)
+		for n := range 32 {
+			host.tally(prefix[:n])
+		}
+		for round := range 10 { // each tally then has more than a MiB
+			var set []string
+			for i := range 400 {
+				set = append(set, fmt.Sprintf(`"%s%d-%d":"%0200d"`, prefix, round, i, round*400+i))
+			}
+			guest.must(nil, "merge", `"set":{`+strings.Join(set, ",")+`}`)
+			time.Sleep(time.Second)
+		}
+		f := host.nextTally()
+		for f.Tally.Withheld != "tally_bytes" {
+			f = host.nextTally()
+		}
+		host.must(nil, "put", `"key":"muted/eve","value":true`)
+		host.must(nil, "delete", `"prefix":"`+prefix+`0"`)
+		host.must(nil, "delete", `"prefix":"`+prefix+`1"`)
+		for again := host.nextTally(); again.For != f.For || again.Tally.Total == nil || *again.Tally.Total > 3201; {
+			again = host.nextTally()
+		}
+	})
 }
 
 func TestTally_byItemRestsInProportionToItsSize(t *testing.T) {
@@ -122,6 +172,28 @@ func TestG13_AResultThatWasHiddenIsNotShownAfterARest(t *testing.T) {
 		host.must(nil, "merge", `"set":{"vote/cy/a":true},"delete":["phase"]`)
 		if got := c.nextTally().Tally.Counts["a"]; got != 2 {
 			t.Errorf("got %d votes, want the final 2", got)
+		}
+	})
+}
+
+// No node had a gate for the new minimum before the policy named it.
+func TestG13_ANewMinimumRevealsNoEarlierResult(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		const policy = `{"roles":{"guest":{"join":true,"write":"vote/$user","tally":{"key":"vote/*","min_users":%d}}}}`
+		h, keys := newGuarded(t)
+		s := h.sockets()
+		for n := 1; n <= 10; n++ {
+			minimum := map[int]int{1: 4, 7: 5}[n]
+			if minimum > 0 {
+				h.setPolicy(keys, fmt.Sprintf(policy, minimum))
+			}
+			eve := s.join("r", keys.hello("eve", "guest"))
+			if f := eve.tally("vote/"); f.Tally.Total != nil && *f.Tally.Total == 5 {
+				t.Fatalf("got %s, which is one vote after the result of 4", f.raw)
+			} else if n == 6 && (f.Tally.Total == nil || *f.Tally.Total != 4) {
+				t.Fatalf("got %s, want 4 votes", f.raw)
+			}
+			s.join("r", keys.hello(fmt.Sprint("u", n), "guest")).must(nil, "put", fmt.Sprintf(`"key":"vote/u%d","value":"soup"`, n))
 		}
 	})
 }

@@ -52,6 +52,7 @@ func buildConclave(bin string) (path string, err error) {
 // conclaveSystem returns the system that runs the program at path.
 func conclaveSystem(path string, shape conclaveShape) *system {
 	s := &system{name: "Conclave", version: gitVersion(), nodes: shape.voters + shape.replicas}
+	s.learnsDistance = 4500 * time.Millisecond // the least of eight heartbeats
 	s.plan = func(dir string, clients, peers []int) (*running, error) {
 		r := &running{}
 		var join []string

@@ -5,18 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log"
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/florianl/go-nfqueue/v2"
-	"golang.org/x/sys/unix"
 )
 
 // workVariable is set in the network namespace, and names the directory with the servers that were built outside of it.
@@ -33,6 +29,19 @@ func inNamespace(ctx context.Context, work string) error {
 		return fmt.Errorf("the workloads far-* need root, for a network namespace: %w", err)
 	}
 	return cmd.Wait()
+}
+
+// keepCoresAwake spins on every core at idle priority, until this process ends. The host of a virtual machine can take
+// milliseconds to wake a core that has halted, and a light load would mostly measure that.
+func keepCoresAwake(ctx context.Context) error {
+	for range runtime.NumCPU() {
+		spin := exec.CommandContext(ctx, "chrt", "--idle", "0", "sh", "-c", "while :; do :; done")
+		spin.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		if err := spin.Start(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // command runs a command line without quotes.
@@ -93,7 +102,7 @@ func byNetem(ctx context.Context, ports []int, delay time.Duration) (func(), err
 // back small writes, which slows every pipeline. The queue has its own process, so the load cannot make it late.
 func byQueue(ctx context.Context, ports []int, delay time.Duration) (func(), error) {
 	holder := exec.CommandContext(context.WithoutCancel(ctx), "/proc/self/exe", "hold", delay.String())
-	holder.Stderr, holder.Env = os.Stderr, append(os.Environ(), "GOMAXPROCS=1")
+	holder.Stderr = os.Stderr
 	holder.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	ready, err := holder.StdoutPipe()
 	if err != nil {
@@ -117,60 +126,4 @@ func byQueue(ctx context.Context, ports []int, delay time.Duration) (func(), err
 		return nil, fmt.Errorf("delay packets: %w", err)
 	}
 	return undo, nil
-}
-
-// holdPackets is the process of byQueue. It writes a line once the queue exists.
-func holdPackets(ctx context.Context, args []string, ready io.Writer) error {
-	delay, err := time.ParseDuration(strings.Join(args, ""))
-	if err != nil {
-		return err
-	}
-	const most = 1 << 16
-	queue, err := nfqueue.Open(&nfqueue.Config{
-		NfQueue: 1, MaxQueueLen: most, Copymode: nfqueue.NfQnlCopyMeta, Flags: nfqueue.NfQaCfgFlagGSO,
-	})
-	if err != nil {
-		return err
-	}
-	defer queue.Close()
-	if err := queue.Con.SetReadBuffer(64 << 20); err != nil {
-		return err
-	}
-	type packet struct {
-		id  uint32
-		due time.Time
-	}
-	held := make(chan packet, most)
-	err = queue.RegisterWithErrorFunc(ctx, func(a nfqueue.Attribute) int {
-		held <- packet{*a.PacketID, time.Now().Add(delay)}
-		return 0
-	}, func(err error) int {
-		log.Fatalf("the queue of packets: %v", err)
-		return 1
-	})
-	if err != nil {
-		return err
-	}
-	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK) // Go's own timers round up to a millisecond
-	if err != nil {
-		return err
-	}
-	timer := os.NewFile(uintptr(fd), "timer")
-	defer timer.Close()
-	fmt.Fprintln(ready)
-	for p := range held {
-		if wait := time.Until(p.due); wait > 0 {
-			once := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(wait))}
-			if err := unix.TimerfdSettime(fd, 0, &once, nil); err != nil {
-				return err
-			}
-			if _, err := timer.Read(make([]byte, 8)); err != nil {
-				return err
-			}
-		}
-		if err := queue.SetVerdict(p.id, nfqueue.NfAccept); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -6,17 +6,10 @@ replace conclave => ../
 
 require (
 	conclave v0.0.0-00010101000000-000000000000
-	github.com/florianl/go-nfqueue/v2 v2.0.3
 	github.com/nats-io/nats.go v1.55.0
 	go.etcd.io/etcd/client/v3 v3.7.3
 	golang.org/x/sys v0.51.0
 	gonum.org/v1/plot v0.17.0
-)
-
-require (
-	github.com/josharian/native v1.1.0 // indirect
-	github.com/mdlayher/netlink v1.7.2 // indirect
-	github.com/mdlayher/socket v0.4.1 // indirect
 )
 
 require (

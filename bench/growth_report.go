@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"image/color"
 	"math"
-	"os"
 	"strconv"
 	"strings"
 
@@ -206,15 +205,7 @@ func (g *growth) plot(path string) error {
 			}
 		}
 	}
-	f, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if _, err := img.WriteTo(f); err != nil {
-		return err
-	}
-	return f.Close()
+	return saveSVG(img, path)
 }
 
 // plot returns nil if there are too few points for a line.

@@ -54,7 +54,7 @@ func main() {
 	case "crowd":
 		err = benchCrowd(ctx, os.Args[2:])
 	case "hold":
-		err = holdPackets(ctx, os.Args[2:], os.Stdout)
+		err = holdPackets(os.Args[2:], os.Stdout)
 	default:
 		err = bench(ctx)
 	}
@@ -106,7 +106,7 @@ func bench(ctx context.Context) error {
 	var err error
 	work, isolated := os.LookupEnv(workVariable)
 	if isolated {
-		err = command(ctx, "ip link set lo up")
+		err = errors.Join(command(ctx, "ip link set lo up"), keepCoresAwake(ctx))
 	} else {
 		work, err = os.MkdirTemp("", "conclave-bench-")
 		defer os.RemoveAll(work)
@@ -164,6 +164,7 @@ func (r *results) measure(
 							return err
 						}
 						defer undo()
+						time.Sleep(s.learnsDistance)
 					}
 					f, err = w.run(ctx, r, p)
 					return err

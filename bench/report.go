@@ -13,6 +13,8 @@ import (
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/plotter"
 	"gonum.org/v1/plot/vg"
+	"gonum.org/v1/plot/vg/draw"
+	"gonum.org/v1/plot/vg/vgsvg"
 )
 
 // product is the system that the others are compared with.
@@ -136,14 +138,14 @@ func (r *results) table() string {
 		}
 	}
 	b.WriteString("\nThe same runs, in the order Conclave / etcd / NATS:\n\n" +
-		"| workload | CPU of the nodes per operation, µs | of the client, µs | p99, ms | longest, ms |\n" +
-		"| --- | ---: | ---: | ---: | ---: |\n")
+		"| workload | CPU of the nodes per operation, µs | p99, ms |\n" +
+		"| --- | ---: | ---: |\n")
 	for _, w := range workloads() {
 		if len(r.figures(w, product, figures.cpu)) == 0 {
 			continue
 		}
 		fmt.Fprintf(&b, "| %s |", w.detail)
-		for _, figure := range []func(figures) float64{figures.cpu, figures.client, figures.p99, figures.longest} {
+		for _, figure := range []func(figures) float64{figures.cpu, figures.p99} {
 			var cells []string
 			for _, name := range append([]string{product}, peers...) {
 				cell := "–"
@@ -206,6 +208,7 @@ func (r *results) plot(path string) error {
 	p := plot.New()
 	p.Title.Text = "Times better than etcd and NATS, same machine and run"
 	p.Legend.Top = true // the right of the upper rows is free
+	p.Legend.ThumbnailWidth = vg.Points(40)
 	p.X.Scale, p.X.Tick.Marker = plot.LogScale{}, plot.ConstantTicks{
 		{Value: 0.5, Label: "0.5"},
 		{Value: 1, Label: "1"},
@@ -240,7 +243,7 @@ func (r *results) plot(path string) error {
 				}
 				line.Color = colors[peer]
 				p.Add(line)
-				p.X.Max = max(p.X.Max, high*1.2)
+				p.X.Max = max(p.X.Max, high*1.5)
 				p.X.Min = min(p.X.Min, low*0.8)
 			}
 		}
@@ -266,5 +269,17 @@ func (r *results) plot(path string) error {
 		p.Legend.Add("against "+peer, s)
 	}
 	p.NominalY(names...)
-	return p.Save(18*vg.Centimeter, vg.Length(len(names)+4)*0.8*vg.Centimeter, path)
+	img := vgsvg.New(18*vg.Centimeter, vg.Length(len(names)+4)*0.8*vg.Centimeter)
+	p.Draw(draw.New(img))
+	return saveSVG(img, path)
+}
+
+// saveSVG writes a picture. It names other fonts with the same metrics, because few browsers have the plot's own.
+func saveSVG(img *vgsvg.Canvas, path string) error {
+	var b strings.Builder
+	if _, err := img.WriteTo(&b); err != nil {
+		return err
+	}
+	text := strings.ReplaceAll(b.String(), "Liberation Serif;", "Liberation Serif,Times New Roman,Times,serif;")
+	return os.WriteFile(path, []byte(text), 0o644)
 }

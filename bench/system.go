@@ -29,6 +29,8 @@ type system struct {
 	nodes   int
 	// plan makes the commands that run the nodes, with their data under dir and these ports for clients and for peers.
 	plan func(dir string, clients, peers []int) (*running, error)
+
+	learnsDistance time.Duration // how long its nodes need to notice a longer round trip
 }
 
 // start starts the nodes with their data under dir, and returns once the cluster

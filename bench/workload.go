@@ -33,10 +33,8 @@ type figures struct {
 	SlowestNode float64 `json:"slowest_node_p50_ms,omitempty"` // the highest of the nodes' medians
 }
 
-func (f figures) cpu() float64     { return f.CPU }
-func (f figures) client() float64  { return f.Client }
-func (f figures) longest() float64 { return f.Max }
-func (f figures) p99() float64     { return f.P99 }
+func (f figures) cpu() float64 { return f.CPU }
+func (f figures) p99() float64 { return f.P99 }
 
 // timing is how long a workload runs.
 type timing struct{ warmUp, measure time.Duration }

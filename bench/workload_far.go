@@ -29,7 +29,11 @@ func farWorkloads() []workload {
 		}
 		add("put", "put, 192 clients at random moments", byP50, atRandomMoments(putOwnKey, nil))
 		add("get", "linearizable get beside those puts", bySlowestNode, atRandomMoments(getOwnKey, putOwnKey))
-		add("lock", "lock and unlock, 16 clients on one key", byRate, contendedLock)
+		add("lock", "lock and unlock, 16 clients on one key", byRate,
+			func(ctx context.Context, r *running, p timing) (figures, error) {
+				p.measure = max(p.measure, 250*time.Duration(ms)*time.Millisecond) // longer than a wait for etcd's lock
+				return contendedLock(ctx, r, p)
+			})
 		if ms == 10 {
 			add("put-1024", "put, 1024 clients without a pause", byRate, closedLoop(1024, putOwnKey))
 		}

@@ -20,6 +20,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"conclave/client/wire"
 )
@@ -86,7 +87,13 @@ func NewHTTP(cfg Config) (*HTTP, error) {
 	}
 	h.client = &http.Client{Transport: transport}
 	// A program that makes an HTTP for each request, and does not close it, would run out of files.
-	runtime.AddCleanup(h, (*http.Transport).CloseIdleConnections, transport)
+	// The pointer is weak because cfg.DialContext may lead back to h, which would then never be
+	// freed. A transport that has connections is kept by them.
+	runtime.AddCleanup(h, func(p weak.Pointer[http.Transport]) {
+		if t := p.Value(); t != nil {
+			t.CloseIdleConnections()
+		}
+	}, weak.Make(transport))
 	return h, nil
 }
 
@@ -157,6 +164,9 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 			err = readError(err)
 		}
 		if ended(ctx, err) {
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the server may be silent, so the next call avoids it
+				h.current.CompareAndSwap(server, server+1)
+			}
 			return &InterruptedError{Do: c.name(), MayHaveApplied: c.method != http.MethodGet, Err: ctx.Err()}
 		}
 		unsure = unsure || MayHaveApplied(err)

@@ -40,6 +40,9 @@ func (h *HTTP) TryLock(ctx context.Context, room, key string, opts ...LockOption
 
 func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, opts []LockOption) (*Lock, error) {
 	o, err := newHTTPLockOptions(wait, opts)
+	if err == nil && !o.shared && o.permits <= 1 { // over HTTP, each call is an owner of its own
+		err = heldKey{h, room, lockName{storeName(o.store), key}}.refuseNested(ctx, h.log, o)
+	}
 	if err != nil {
 		return nil, err
 	}

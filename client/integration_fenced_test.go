@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"conclave/client"
 	"conclave/internal/memnet"
@@ -83,4 +84,40 @@ func TestFenced_is_refused_before_the_holder_knows_of_the_loss(t *testing.T) {
 			t.Errorf("the stock is %d, %v", n, err)
 		}
 	})
+}
+
+func TestWithLock_refuses_to_wait_for_its_own_lock(t *testing.T) {
+	type work = func(context.Context, *client.Lock) error
+	type withLock = func(ctx context.Context, key string, w work, opts ...client.LockOption) error
+	for name, open := range map[string]func(*servers) withLock{
+		"Room": func(s *servers) withLock { return s.join("room", 0).WithLock },
+		"HTTP": func(s *servers) withLock {
+			s.join("room", 0)
+			h := s.http()
+			return func(ctx context.Context, key string, w work, opts ...client.LockOption) error {
+				return h.WithLock(ctx, "room", key, w, opts...)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			memnet.Bubble(t, func(t *testing.T) {
+				with, queued := open(startServers(t)), make(chan error, 1)
+				nothing := func(context.Context, *client.Lock) error { return nil }
+				err := with(patience(t), "order", func(ctx context.Context, _ *client.Lock) error {
+					if err := with(ctx, "order", nothing); !errors.Is(err, client.ErrBadRequest) {
+						t.Errorf("a nested call: %v", err)
+					}
+					if err := with(ctx, "order", nothing, client.Wait(time.Second)); !errors.Is(err, client.ErrLockTimeout) {
+						t.Errorf("a nested call with a limit: %v", err)
+					}
+					go func() { queued <- with(context.WithoutCancel(ctx), "order", nothing) }()
+					time.Sleep(time.Second)
+					return with(ctx, "stock", nothing)
+				})
+				if err := errors.Join(err, <-queued); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
 }

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -133,6 +134,31 @@ func testHTTP_does_its_work_on_a_real_cluster(t *testing.T) {
 	}
 	if err := h.EndRoom(ctx, "room", client.InSession(opened.Session)); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestHTTP_keeps_its_lock_when_its_node_falls_silent(t *testing.T) {
+	for silent := range 3 {
+		t.Run(fmt.Sprint("node ", silent), func(t *testing.T) {
+			memnet.Bubble(t, func(t *testing.T) {
+				s := startServers(t)
+				h, err := client.NewHTTP(s.Config())
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer h.Close()
+				l, err := h.Lock(t.Context(), "room", "stage", client.TTL(6*time.Second), client.OpenSession(time.Hour))
+				if err != nil {
+					t.Fatal(err)
+				}
+				s.Port(silent).Hold(true)
+				time.Sleep(20 * time.Second)
+				s.Port(silent).Hold(false)
+				if err := errors.Join(l.Err(), l.Unlock(t.Context())); err != nil {
+					t.Error(err)
+				}
+			})
+		})
 	}
 }
 

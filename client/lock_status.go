@@ -108,6 +108,9 @@ func lostReason(err error) LostReason {
 //
 // It returns the error of work. If the lock was lost before work returned, the error is also
 // ErrStaleFence. If the lock cannot be released, that is not an error: it ends by itself.
+//
+// Locks are not reentrant. With the context of work, a call that would wait for the same lock
+// without a limit fails with ErrBadRequest.
 func (r *Room) WithLock(
 	ctx context.Context, key string, work func(ctx context.Context, l *Lock) error, opts ...LockOption,
 ) error {
@@ -115,7 +118,7 @@ func (r *Room) WithLock(
 	if err != nil {
 		return err
 	}
-	return l.run(ctx, work)
+	return l.run(ctx, heldKey{r, "", lockName{l.store, key}}, work)
 }
 
 // WithLock takes a lock, calls work and releases the lock, as Room.WithLock does.
@@ -126,10 +129,10 @@ func (h *HTTP) WithLock(
 	if err != nil {
 		return err
 	}
-	return l.run(ctx, work)
+	return l.run(ctx, heldKey{h, room, lockName{l.store, key}}, work)
 }
 
-func (l *Lock) run(ctx context.Context, work func(context.Context, *Lock) error) error {
+func (l *Lock) run(ctx context.Context, as heldKey, work func(context.Context, *Lock) error) error {
 	under, cancel := l.Context(ctx)
 	defer cancel()
 	defer func() {
@@ -138,7 +141,7 @@ func (l *Lock) run(ctx context.Context, work func(context.Context, *Lock) error)
 		defer cancel()
 		_ = l.Unlock(release)
 	}()
-	err := work(under, l)
+	err := work(as.enclose(under, l), l)
 	if lost := l.Err(); lost != nil && !errors.Is(lost, ErrReleased) {
 		return errors.Join(lostError(l, lost), err)
 	}

@@ -188,6 +188,10 @@ func (r *Room) answered(f *wire.Frame) {
 		// connection to ask again.
 		req.unsure = true
 		r.conn.hangUp()
+	case !req.read && !req.acquire && req.unsure && shutOut(f.Error):
+		e := *f.Error
+		e.Retry = wire.RetryUnknown
+		r.finish(req, nil, &e)
 	default:
 		r.finish(req, nil, refusalError(f.Error))
 		if f.Error.Code == wire.Unavailable && !req.once {
@@ -222,6 +226,12 @@ func (r *Room) waits() bool {
 // the server (internal) it would not.
 func unknown(e *wire.Error) bool {
 	return e.Code == wire.UnknownOutcome && e.Retry == wire.RetryUnknown
+}
+
+// shutOut reports whether the user may no longer be in the room. The servers check that before they look for an
+// earlier copy of a request, and other rights afterwards.
+func shutOut(e *wire.Error) bool {
+	return e.Code == wire.Forbidden && (e.Details["action"] == "join" || e.Details["reason"] == "barred")
 }
 
 // post sends a request whose answer nobody needs, if there is a connection. It concerns only this

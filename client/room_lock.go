@@ -63,6 +63,9 @@ func (r *Room) lock(ctx context.Context, key string, wait time.Duration, opts []
 		return nil, err
 	}
 	name := lockName{storeName(o.store), key}
+	if err := (heldKey{r, "", name}).refuseNested(ctx, r.log, o); err != nil {
+		return nil, err
+	}
 	until := time.Now().Add(o.wait)
 	if err := r.takeTurn(ctx, name, o.wait); err != nil {
 		return nil, err

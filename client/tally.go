@@ -14,6 +14,7 @@ const (
 	WithheldMinChanges = "min_changes" // this node has not yet seen enough changes
 	WithheldMinUsers   = "min_users"   // this node has not yet seen enough users
 	WithheldForbidden  = "forbidden"   // the caller has lost its right
+	WithheldTallyBytes = "tally_bytes" // this node has no memory for the tally at present
 )
 
 // TallyResult counts the keys under a prefix by their values, or by their items.

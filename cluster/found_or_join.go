@@ -387,7 +387,7 @@ func (n *Node) describeSelf(ctx context.Context) (probeAnswer, error) {
 	view := n.machine.View()
 	a := probeAnswer{
 		Cluster: view.Cluster(), Logged: n.loggedCluster, Promise: promise, Former: view.Former(), Config: index,
-		Addr: n.cfg.PeerAddr,
+		Addr: n.cfg.PeerAddr, CutOff: n.isCutOff(),
 	}
 	for _, s := range n.configuration().Servers {
 		a.Members = append(a.Members, memberAddress{ServerID: string(s.ID), Addr: string(s.Address)})

@@ -131,6 +131,8 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 		methodIntent:     {struct{}{}, true, "it reads"},
 		methodServes:     {struct{}{}, true, "it reads"},
 		methodCall:       {probeAnswer{Cluster: "other", Certain: true}, true, "a node that has other voters ignores it"},
+
+		methodLeaderStatus: {struct{}{}, true, "it reads"},
 	}
 	addr := leader.addr
 	for m := Method(1); m != 0; m++ {
@@ -165,6 +167,7 @@ func testHostile_RequestsInAnothersName(t *testing.T) {
 		"a renewal by a stranger": {methodRenew, renewRequest{}},
 		"the load for a stranger": {methodLoad, struct{}{}},
 		"refusals for a stranger": {methodRefusals, "room"},
+		"a status for a stranger": {methodLeaderStatus, struct{}{}},
 		"spans of a stranger":     {methodTrace, traceRequest{}},
 		"a report for a stranger": {methodDebug, debugRequest{RecordMs: 1000}},
 	} {

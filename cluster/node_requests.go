@@ -36,6 +36,8 @@ const (
 	methodIntent     Method = 23 // to a voter: are you about to stop
 	methodServes     Method = 24 // to a voter: can you serve a linearizable read
 	methodCall       Method = 30 // by address, to a silent member: I lead this cluster, and you belong to it
+
+	methodLeaderStatus Method = 25 // to a voter: ask the leader for the status, since I cannot
 )
 
 type probeAnswer struct {
@@ -48,6 +50,7 @@ type probeAnswer struct {
 	Config  uint64   `cbor:"8,keyasint,omitempty"`  // the log index of the configuration with Members
 	Addr    string   `cbor:"9,keyasint,omitempty"`  // the peer address that the answering node advertises
 	Logged  string   `cbor:"10,keyasint,omitempty"` // the cluster that the log names, also if nothing is applied yet
+	CutOff  bool     `cbor:"11,keyasint,omitempty"` // see Node.CutOff
 }
 
 // memberAddress says where a member, or a node that is to become one, answers.
@@ -169,12 +172,12 @@ func encode(v any) []byte {
 
 // ask sends a request to a member and waits for the answer.
 func (n *Node) ask(ctx context.Context, to raft.ServerID, m Method, req, answer any) error {
-	return n.askUnless(ctx, nil, to, m, req, answer)
+	return n.askUnless(ctx, nil, nil, to, m, req, answer)
 }
 
-// askUnless is like ask, but fails with errNotLeader when changed is closed.
+// askUnless is like ask, but fails with errNotLeader when one of two channels is closed.
 func (n *Node) askUnless(
-	ctx context.Context, changed <-chan struct{}, to raft.ServerID, m Method, req, answer any,
+	ctx context.Context, changed, linkChanged <-chan struct{}, to raft.ServerID, m Method, req, answer any,
 ) error {
 	type outcome struct {
 		data []byte
@@ -187,6 +190,8 @@ func (n *Node) askUnless(
 	case out = <-ch:
 	case <-changed:
 		return errNotLeader
+	case <-linkChanged:
+		return errNotLeader
 	}
 	if out.err != nil {
 		return out.err
@@ -194,14 +199,19 @@ func (n *Node) askUnless(
 	return decode(out.data, answer)
 }
 
-// askLeader asks the leader, and asks again until it gets an answer or ctx ends, or there is no leader for long. If
-// this node leads, serve answers. An error of serve that is not terminal, such as errNotLeader, also leads to another
-// attempt.
+// askLeader asks the leader, and asks again until it gets an answer, ctx ends, there is no leader for long, or this
+// node is cut off from it. If this node leads, serve answers. An error of serve that is not terminal, such as
+// errNotLeader, also leads to another attempt.
 func (n *Node) askLeader(ctx context.Context, m Method, req, answer any, serve func(*leadership) error) error {
 	pause := n.timeout / 200
+	err := error(errNotLeader) // of the last attempt, which may have had an effect
 	for {
 		changed := n.leaderChanged()
-		err := error(errNotLeader)
+		cutOff, linkChanged := n.CutOff()
+		if cutOff {
+			return err
+		}
+		err = errNotLeader
 		if l := n.leads(); l != nil {
 			err = serve(l)
 		} else if id := n.leaderID(); id != "" && id != n.self.ServerID() {
@@ -209,7 +219,7 @@ func (n *Node) askLeader(ctx context.Context, m Method, req, answer any, serve f
 			if m == methodMember { // it may itself change the leader, and must not be repeated without need
 				err = n.ask(attempt, id, m, req, answer)
 			} else { // a silent leader would never answer
-				err = n.askUnless(attempt, changed, id, m, req, answer)
+				err = n.askUnless(attempt, changed, linkChanged, id, m, req, answer)
 			}
 			cancel()
 		}
@@ -240,7 +250,7 @@ func terminal(err error) bool {
 // serve answers the requests of other nodes. It is called in the order of arrival per node, and does not block.
 func (n *Node) serve(from Identity, m Method, req []byte, reply func([]byte, error)) {
 	if m == methodRenew || m == methodMember || m == methodTrace || m == methodDebug || m == methodLoad ||
-		m == methodRefusals || m == methodServes {
+		m == methodRefusals || m == methodServes || m == methodLeaderStatus {
 		if _, member := n.member(from.ServerID()); !member {
 			reply(nil, errNotMember)
 			return
@@ -337,6 +347,8 @@ func (n *Node) serve(from Identity, m Method, req []byte, reply func([]byte, err
 		reply(encode(n.ownIntent()), nil)
 	case methodServes:
 		serveAsync(n, req, reply, n.serveServes)
+	case methodLeaderStatus:
+		serveAsync(n, req, reply, func(ctx context.Context, _ struct{}) (any, error) { return n.leaderStatus(ctx) })
 	case methodSettings:
 		serveAsync(n, req, reply, func(_ context.Context, s Settings) (any, error) { return n.settings.serve(from, s) })
 	case methodLeaderLost:

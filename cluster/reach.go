@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,6 +23,8 @@ const (
 	ReachTimeout    = "timeout" // no answer: the machine is off, the network or a firewall drops packets, or it hangs
 	ReachOther      = "another node answers"
 	ReachError      = "error" // such as an unknown host name, or a certificate that is not accepted
+
+	reachCutOff = "cut off" // it responds, but cannot reach the leader; addReach reports that as ReachError
 )
 
 // addReach says of each member how this node reaches it. It asks all of them, for at most one timeout. A member that
@@ -29,17 +32,32 @@ const (
 func (n *Node) addReach(ctx context.Context, members []Member) {
 	ctx, cancel := context.WithTimeout(ctx, n.timeout)
 	defer cancel()
+	leader, cutOff := "the leader", n.isCutOff()
+	if i := slices.IndexFunc(members, func(m Member) bool { return m.Leader }); i >= 0 {
+		leader += " " + members[i].ID
+	}
+	markCutOff := func(m *Member) {
+		m.Healthy, m.Reach = false, ReachError
+		m.ReachError = "it cannot reach " + leader + ", so it serves no clients. " +
+			"Check the network between them, in both directions"
+	}
 	var asking sync.WaitGroup
 	for i := range members {
 		m := &members[i]
 		switch {
 		case m.Reach != "": // the leader knows it
+		case m.ID == n.self.Node && cutOff:
+			markCutOff(m)
 		case m.ID == n.self.Node:
 			m.Reach = ReachOK
+		case m.Leader && cutOff && (m.Healthy || n.hearsLeader()): // the fault is in the link, not in the leader
+			m.Healthy, m.Reach = true, ReachOK
 		default:
 			asking.Go(func() {
 				m.Reach, m.ReachError = n.reach(ctx, m)
 				switch {
+				case m.Reach == reachCutOff:
+					markCutOff(m)
 				case !m.Healthy || m.Reach == ReachRefused || m.Reach == ReachOther:
 				case m.Lag > caughtUpLag:
 					m.Reach, m.ReachError = ReachCatchingUp, ""
@@ -114,7 +132,7 @@ func (n *Node) reach(ctx context.Context, m *Member) (how, why string) {
 			addr = moved
 		}
 	}
-	who, _, err := n.channel.Dial(ctx, addr, methodProbe, encode(struct{}{}))
+	who, data, err := n.channel.Dial(ctx, addr, methodProbe, encode(struct{}{}))
 	timeout := interface{ Timeout() bool }(nil)
 	switch {
 	case err == nil && ok && who.ServerID() != server.ID:
@@ -123,6 +141,9 @@ func (n *Node) reach(ctx context.Context, m *Member) (how, why string) {
 		}
 		return ReachOther, fmt.Sprintf("%s responds at %s", who.Node, addr)
 	case err == nil:
+		if a := new(probeAnswer); decode(data, a) == nil && a.CutOff {
+			return reachCutOff, ""
+		}
 		return ReachOK, ""
 	case errno.Is(err, syscall.ECONNREFUSED):
 		return ReachRefused, err.Error()

@@ -66,13 +66,16 @@ type Member struct {
 // answers, for at most one timeout each.
 func (n *Node) Status(ctx context.Context) Status {
 	s := n.OwnStatus()
-	asking, cancel := context.WithTimeout(ctx, n.timeout)
-	defer cancel()
 	var theirs Status
-	if s.Leader != "" && n.askLeader(asking, methodStatus, struct{}{}, &theirs, func(l *leadership) error {
-		theirs = l.status()
-		return nil
-	}) == nil {
+	var known bool
+	if n.isCutOff() {
+		theirs, known = n.statusThroughOthers(ctx)
+	} else if s.Leader != "" {
+		var err error
+		theirs, err = n.leaderStatus(ctx)
+		known = err == nil
+	}
+	if known {
 		s.Members, s.Leader, s.Term = theirs.Members, theirs.Leader, max(s.Term, theirs.Term)
 		s.FailureTolerance = theirs.FailureTolerance
 	}
@@ -80,6 +83,17 @@ func (n *Node) Status(ctx context.Context) Status {
 	n.addReach(ctx, s.Members)
 	s.withoutLost()
 	return s
+}
+
+// leaderStatus asks the leader for its status, for at most one timeout.
+func (n *Node) leaderStatus(ctx context.Context) (s Status, err error) {
+	ctx, cancel := context.WithTimeout(ctx, n.timeout)
+	defer cancel()
+	err = n.askLeader(ctx, methodStatus, struct{}{}, &s, func(l *leadership) error {
+		s = l.status()
+		return nil
+	})
+	return s, err
 }
 
 // OwnStatus returns what the node knows without asking others. Of the members' figures it has only its own, unless it
@@ -173,10 +187,11 @@ func (n *Node) WhyNotReady() []string {
 			reasons = append(reasons, "not in a cluster yet: "+*why)
 		}
 	}
-	if n.isCutOff() {
-		reasons = append(reasons, "the node cannot reach the leader, but another voter can: check the network between them")
+	cutOff := n.isCutOff()
+	if cutOff {
+		reasons = append(reasons, "the node cannot reach the leader, which still serves: check the network between them")
 	}
-	if !n.NoLeaderSince().IsZero() {
+	if !n.NoLeaderSince().IsZero() && !cutOff {
 		reason := "no leader is known"
 		if why := n.leaderless.Load(); why != nil {
 			reason += ": " + *why

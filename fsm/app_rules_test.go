@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -170,6 +171,93 @@ func TestMaxKeys_LeavesChangesDeletesAndClaimsAlone(t *testing.T) {
 	}
 	seat.Bind = ada.Peer
 	w.must(single("r", ada, seat))
+}
+
+func TestMaxKeys_JudgesTheResultOfATransaction(t *testing.T) {
+	w := newWorld(t)
+	w.setPolicy("*", `{"roles":{"guest":{"join":true,"read":"a/*","write":[{"key":"a/*","max_keys":2},{"key":"b/*","max_keys":1}]}}}`)
+	ada := w.joinedAs("r", "ada", "guest")
+	txn := func(ops ...Operation) *Refusal {
+		for i := range ops {
+			ops[i].Store = DefaultStore
+		}
+		return w.one(Command{Kind: CommandTxn, Room: "r", Caller: ada, Txn: &Txn{Then: ops, Single: len(ops) == 1}}).Refusal
+	}
+	put, del := func(key string) Operation { return putOp(key, "1") }, func(key string) Operation { return Operation{Kind: OpDelete, Key: key} }
+	if no := cmp.Or(txn(put("a/1"), put("a/2"), put("b/1")), txn(put("a/3"), del("a/1")), txn(put("a/4"), del("a/4"))); no != nil {
+		t.Fatalf("transactions that end within the limit: %v", no)
+	}
+	for _, c := range []struct {
+		ops  []Operation
+		want string
+	}{
+		{[]Operation{put("a/5")}, "a/5 3 of 2"},
+		{[]Operation{del("a/2"), put("a/5"), put("a/6"), put("a/7")}, "a/5 4 of 2 at 1"},
+		{[]Operation{put("b/2"), put("b/3")}, "b/2 2 of 1 at 0"}, // the caller may not count these keys
+	} {
+		no := txn(c.ops...)
+		if no == nil || no.Details.Limit != "max_keys" {
+			t.Fatalf("got %v, want %s", no, c.want)
+		}
+		got := fmt.Sprintf("%s %d of %d", no.Details.Key, no.Details.Actual, no.Details.Max)
+		if no.Details.Index != nil {
+			got += fmt.Sprint(" at ", *no.Details.Index)
+		}
+		if got != c.want {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+	}
+	if keys := w.s.Publish().Session("r").Counts().Keys; keys != 3 {
+		t.Errorf("the refused transactions leave %d keys", keys)
+	}
+}
+
+// Nobody could delete a message that is not kept.
+func TestSend_ARuleWithLimitsAllowsOnlyKeptMessagesOnATopicThatKeeps(t *testing.T) {
+	w := newWorld(t)
+	w.setPolicy("*", `{"keep":{"chat":9,"~*":9},"roles":{"host":{"all":true},"plain":{"send":true},
+		"guest":{"send":{"value":{"max_length":5}}},"slow":{"send":{"topic":"chat","every":"5s"}}}}`)
+	w.must(openLasting("r", Caller{}, 0))
+	reason := func(no *Refusal) string {
+		if no == nil {
+			return "allowed"
+		}
+		return no.Details.Reason
+	}
+	for who, want := range map[[2]string]string{
+		{"guest", "chat"}: "to ephemeral", {"slow", "chat"}: "to ephemeral",
+		{"guest", "whisper"}: "allowed allowed", {"guest", "~presence"}: "allowed allowed",
+		{"plain", "chat"}: "allowed allowed", {"host", "chat"}: "allowed allowed",
+	} {
+		by, op, v := withToken("ada", who[0]), sayOp(who[1], "hi"), w.s.Publish()
+		_, ephemeral := v.Ephemeral(v.Session("r"), op.Message, by)
+		op.Message.Roles = []string{"guest"}
+		if got := reason(w.one(single("r", by, op)).Refusal) + " " + reason(ephemeral); got != want {
+			t.Errorf("%v: got %q, want %q", who, got, want)
+		}
+	}
+}
+
+func TestSlowMode_HeapFollowsCountedBytes(t *testing.T) {
+	for name, shape := range map[string]struct{ users, topics int }{"many users": {5000, 1}, "many topics": {100, 50}} {
+		var lines []string
+		for i := range shape.topics {
+			lines = append(lines, fmt.Sprintf(`{"topic":"t%d","every":"3600s"}`, i))
+		}
+		w := newWorld(t)
+		w.setPolicy("*", `{"roles":{"guest":{"send":[`+strings.Join(lines, ",")+`]}}}`)
+		w.must(openLasting("r", Caller{}, 0))
+		before, empty := heapBytes(), w.s.held.Bytes
+		for i := range shape.users * shape.topics {
+			w.must(single("r", guestOf(fmt.Sprintf("%036d", i/shape.topics)), sayOp(fmt.Sprint("t", i%shape.topics), "hi")))
+		}
+		w.log = nil
+		live, counted := int(heapBytes())-int(before), w.s.held.Bytes-empty
+		if t.Logf("%s: %d bytes live, %d counted", name, live, counted); live > counted*8/5 {
+			t.Errorf("%s: %d bytes of heap for %d that are counted", name, live, counted)
+		}
+		runtime.KeepAlive(w)
+	}
 }
 
 func TestSlowMode_KeepsNoRecordThatIsOver(t *testing.T) {

@@ -46,6 +46,9 @@ func (c *change) attend(ses *Session, left []*Peer) attendance {
 	a := ses.attendance
 	for _, p := range left {
 		a.add(c.s.gen, p, c.wall, ses.Lasting)
+		if c.ended == nil {
+			c.addChurn(copiedPathBytes + visitHead + p.bytes()) // it may also forget a user
+		}
 	}
 	if c.ended != nil {
 		ses.Peers(func(p *Peer) bool {
@@ -98,6 +101,11 @@ func (a *attendance) forgetEarliest(gen uint64) {
 		}
 		return true
 	})
-	a.users.write(gen).Delete(earliest.User)
-	a.bytes -= earliest.bytes()
+	a.forget(gen, earliest.User)
+}
+
+func (a *attendance) forget(gen uint64, user string) {
+	if old, ok := a.users.write(gen).Delete(user); ok {
+		a.bytes -= old.bytes()
+	}
 }

@@ -42,6 +42,9 @@ type change struct {
 	keptSends  uint64         // how many messages the transaction has kept
 	several    bool           // the transaction runs more than one operation
 	blindFault bool           // one of them has failed on a value that the caller may not read
+
+	operationAt int          // the index of the operation that runs
+	created     []createdKey // by the operations so far, if there are several
 }
 
 // begin prepares c for a command or control in a room.

@@ -1,6 +1,10 @@
 package fsm
 
-import "conclave/fsm/jsontext"
+import (
+	"weak"
+
+	"conclave/fsm/jsontext"
+)
 
 // An operation that computes gets the stored value, nil if there is none, and returns the value to
 // store. Both are JSON texts.
@@ -147,7 +151,7 @@ func (c *change) itemsOf(op *Operation, array []byte) *jsontext.ItemIndex {
 	at := place(op.Store, op.Key)
 	x := c.indices[at]
 	if x == nil {
-		x = new(jsontext.ItemIndex)
+		x = c.newItemIndex(len(array))
 		if c.indices == nil {
 			c.indices = make(map[string]*jsontext.ItemIndex)
 		}
@@ -156,6 +160,23 @@ func (c *change) itemsOf(op *Operation, array []byte) *jsontext.ItemIndex {
 	if !x.Read(array) {
 		return nil
 	}
+	return x
+}
+
+// newItemIndex returns an empty index for an array of so many bytes. The index of a long list has twenty times its size,
+// and allocating it costs more than the command is charged. So a command's first array reuses an earlier index, unless
+// it is too small to pay for clearing that, or so large that smaller ones could not. The state refers to the index only
+// weakly, because nobody is charged for its memory.
+func (c *change) newItemIndex(size int) *jsontext.ItemIndex {
+	if len(c.indices) > 0 || size < 4<<10 || size > 128<<10 {
+		return new(jsontext.ItemIndex)
+	}
+	x := c.s.itemIndex.Value()
+	if x == nil {
+		x = new(jsontext.ItemIndex)
+		c.s.itemIndex = weak.Make(x)
+	}
+	x.Reset()
 	return x
 }
 

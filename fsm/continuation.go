@@ -81,6 +81,9 @@ func (b *backupReader) later(at int64) int64 {
 // session changes a session. Its salt is not in the backup.
 func (b *backupReader) session(s *Session, rev uint64) {
 	s.LastEventRev = rev // so a watcher that has seen less gets a snapshot
+	if s.churn > 0 {
+		s.churn += MaxTotal // its entries get other deadlines, so it shares nothing with notices
+	}
 	sum := sha256.Sum256(append(append([]byte(nil), b.Secret...), s.ID...))
 	s.salt = sum[:]
 }

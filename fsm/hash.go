@@ -33,13 +33,13 @@ func (r HashRequest) Hash() [32]byte {
 func withoutBookkeeping(record any) any {
 	switch r := record.(type) {
 	case *sessionRecord:
-		r.LastEventRev, r.SweepAt, r.Opener = 0, 0, ""
+		r.LastEventRev, r.SweepAt, r.Opener, r.Churn = 0, 0, "", 0
 	case *Peer:
 		p := *r
 		p.Key, p.Address, p.Since, p.Hello = "", "", 0, 0
 		return &p
 	case *noticeRecord:
-		r.Notice.Holder, r.Notice.Tenant = "", ""
+		r.Notice.Holder, r.Notice.Tenant, r.Notice.Churn = "", "", 0
 	case *KeptMessage:
 		r.Address, r.Family = "", 0
 	case *lastSendRecord:

@@ -94,12 +94,12 @@ func (s *Session) KeptTopics(prefix string, f func(topic string) bool) {
 func (s *Session) KeptBytes() int { return s.kept.bytes }
 
 // keepRule returns how much a topic keeps; the zero value if it keeps nothing. The policy comes before the opener.
-func (c *change) keepRule(topic string) access.Keep {
-	rule, ok := access.KeepFor(c.policy.policyOrNil().Keeps(), topic)
+func (s *Session) keepRule(policy *access.Policy, topic string) access.Keep {
+	rule, ok := access.KeepFor(policy.Keeps(), topic)
 	if !ok {
-		rule, ok = access.KeepFor(c.ses.kept.rules, topic)
+		rule, ok = access.KeepFor(s.kept.rules, topic)
 	}
-	if all := c.ses.Limits.SessionBytes / keptShare; ok {
+	if all := s.Limits.SessionBytes / keptShare; ok {
 		rule.Bytes = min(cmp.Or(rule.Bytes, all), all)
 	}
 	return rule
@@ -108,7 +108,7 @@ func (c *change) keepRule(topic string) access.Keep {
 // sendAndKeep publishes a message for everybody, and keeps it if its topic has a rule. A topic that has lost its rule
 // drops what it has kept, because that would no longer be its last messages.
 func (c *change) sendAndKeep(sent *Message) *Refusal {
-	rule, e := c.keepRule(sent.Topic), sent.Event(c.by, c.rev)
+	rule, e := c.ses.keepRule(c.policy.policyOrNil(), sent.Topic), sent.Event(c.by, c.rev)
 	if rule.Messages > 0 {
 		m := &KeptMessage{
 			ID: MessageID(c.rev*MaxOperations + c.keptSends), Topic: sent.Topic, Data: slices.Clone(sent.Data), By: c.by,

@@ -2,45 +2,88 @@ package fsm
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
 	"conclave/access"
 )
 
-// withinMaxKeys checks the policy's max_keys for the keys that one operation creates. The edits are sorted. Keys are
-// counted in the session as it is now, so each operation of a transaction sees those of the earlier ones.
+// createdKey is a key that an operation creates, with the limits of which one must hold for it.
+type createdKey struct {
+	store, key string
+	limits     []access.KeyLimit
+	operation  int // its index in the transaction
+}
+
+// withinMaxKeys checks the policy's max_keys for the keys that one operation creates. The edits are sorted. In a
+// transaction of several operations it only notes the keys, because a later operation may delete others.
 func (c *change) withinMaxKeys(store string, edits []edit) *Refusal {
 	r := &c.rights
 	if !r.policy.LimitsKeys() {
 		return nil
 	}
-	counts := map[access.KeyLimit]int{}
-	fits := func(limit access.KeyLimit) bool {
-		limit.Line = ""
-		if _, known := counts[limit]; !known && c.work >= 0 {
-			counts[limit] = c.ses.keysAfter(store, limit, edits, &c.work)
-		}
-		return counts[limit] <= limit.Most
-	}
+	var created []createdKey
 	for i := range edits {
-		e := &edits[i]
-		if e.old != nil || e.value == nil {
-			continue
+		if e := &edits[i]; e.old == nil && e.value != nil {
+			c.touched += len(e.value)
+			if limits := r.policy.KeyLimits(r.Who, store, e.key, e.value, c); limits != nil {
+				created = append(created, createdKey{store, e.key, limits, c.operationAt})
+			}
 		}
-		c.touched += len(e.value)
-		limits := r.policy.KeyLimits(r.Who, store, e.key, e.value, c)
-		allowed := limits == nil || slices.ContainsFunc(limits, fits)
+	}
+	if c.several {
+		c.created = append(c.created, created...)
+		return nil
+	}
+	_, no := c.judgeCreated(created, edits)
+	return no
+}
+
+// resultWithinMaxKeys checks max_keys after the last operation of a transaction. It returns the one that is at fault.
+func (c *change) resultWithinMaxKeys() (operation int, _ *Refusal) {
+	gone := func(k createdKey) bool { return c.ses.Entry(k.store, k.key) == nil }
+	return c.judgeCreated(slices.DeleteFunc(c.created, gone), nil)
+}
+
+// judgeCreated refuses the first key whose limits would all be exceeded after the edits, which are of its store.
+func (c *change) judgeCreated(created []createdKey, edits []edit) (operation int, _ *Refusal) {
+	type scan struct {
+		store, prefix string
+		most          int
+	}
+	counts := map[scan]int{}
+	for i := range created {
+		k := &created[i]
+		allowed := slices.ContainsFunc(k.limits, func(limit access.KeyLimit) bool {
+			at := scan{k.store, limit.Prefix, limit.Most}
+			if _, known := counts[at]; !known && c.work >= 0 {
+				counts[at] = c.ses.keysAfter(k.store, limit, edits, &c.work)
+			}
+			return counts[at] <= limit.Most
+		})
 		if c.work < 0 {
-			return c.overWork()
+			return k.operation, c.overWork()
 		}
 		if !allowed {
-			no := overLimit(access.MemberMaxKeys, limits[0].Most, limits[0].Most+1)
-			no.Details.Store, no.Details.Key = store, e.key
-			return no
+			return k.operation, c.overMaxKeys(k, edits)
 		}
 	}
-	return nil
+	return 0, nil
+}
+
+// overMaxKeys refuses a key. A caller that may not read the prefix learns only that it would have more than the limit.
+func (c *change) overMaxKeys(k *createdKey, edits []edit) *Refusal {
+	limit := k.limits[0]
+	actual := limit.Most + 1
+	if c.rights.MayAll(access.Read, k.store, limit.Prefix, nil) {
+		all, unlimited := access.KeyLimit{Prefix: limit.Prefix, Most: math.MaxInt}, work(math.MaxInt32)
+		actual = c.ses.keysAfter(k.store, all, edits, &unlimited)
+		c.touched += scanCost * actual
+	}
+	no := overLimit(access.MemberMaxKeys, limit.Most, actual)
+	no.Details.Store, no.Details.Key = k.store, k.key
+	return no
 }
 
 // keysAfter returns how many keys a prefix will have after sorted edits. It stops counting above the limit.

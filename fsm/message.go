@@ -6,13 +6,16 @@ import (
 	"conclave/access"
 )
 
+// presenceTopic is for ephemeral messages, also if a pattern of keep matches it.
+const presenceTopic = "~presence"
+
 // send publishes a message as an event. Watchers that come back find it in the ring of the session until it is dropped
 // there. Only a topic that keeps its messages stores it: see kept.go.
 func (c *change) send(m *Message) *Refusal {
 	if c.rights.policy.ChecksMessages() {
 		c.touched += len(m.Data)
 	}
-	pace, no := c.rights.maySend(m, c)
+	pace, no := c.rights.maySend(m, c.ses, false, c)
 	if no != nil {
 		return no
 	}
@@ -29,12 +32,20 @@ func (c *change) send(m *Message) *Refusal {
 	return nil
 }
 
-// maySend decides about a message and its data, and returns its slow mode.
-func (r *Rights) maySend(m *Message, state access.State) (access.Pace, *Refusal) {
+// maySend decides about a message and its data, and returns its slow mode. ses may be nil.
+func (r *Rights) maySend(m *Message, ses *Session, ephemeral bool, state access.State) (access.Pace, *Refusal) {
 	if !r.policy.ChecksMessages() || r.Everywhere(access.Send) {
 		return access.Pace{}, r.allow(access.Send, "", m.Topic, state)
 	}
-	switch verdict, pace := r.policy.JudgeSend(r.Who, m.Topic, m.Data, state); {
+	bypass := ""
+	switch {
+	case !ephemeral && m.Named() == 0, ses == nil, m.Topic == presenceTopic, ses.keepRule(r.policy, m.Topic).Messages == 0:
+	case ephemeral:
+		bypass = access.BypassEphemeral
+	default:
+		bypass = access.BypassTo
+	}
+	switch verdict, pace := r.policy.JudgeSend(r.Who, m.Topic, m.Data, bypass, state); {
 	case verdict.OK():
 		return pace, nil
 	case verdict.Line == "":
@@ -97,8 +108,8 @@ func (v *View) Ephemeral(s *Session, m *Message, caller Caller) (By, *Refusal) {
 	r, no := v.s.rights(s.Room, s, &caller)
 	if no == nil {
 		var pace access.Pace
-		if pace, no = r.maySend(m, asOf{s}); pace.Every > 0 {
-			no = forbiddenBy(reasonEphemeral, access.Send, "", m.Topic)
+		if pace, no = r.maySend(m, s, true, asOf{s}); pace.Every > 0 {
+			no = forbiddenBy(access.BypassEphemeral, access.Send, "", m.Topic)
 		}
 		no = v.s.nameCondition(no, &r, s)
 	}

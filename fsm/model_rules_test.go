@@ -122,6 +122,24 @@ type naiveRequest struct {
 	now           int64
 	before, after naiveShow
 	ended         map[string]string // the first reason for each key
+	several       bool              // operations, whose result alone must be within max_keys
+	created       []naiveCreate
+}
+
+type naiveCreate struct {
+	key   string
+	lines []naiveLine
+}
+
+// overMaxKeys returns the refusal for the keys that were created, if the request leaves these entries.
+func (r *naiveRequest) overMaxKeys(entries map[string]modelEntry) string {
+	fits := func(l naiveLine) bool { return l.maxKeys == 0 || under(entries, l.prefix) <= l.maxKeys }
+	for _, c := range r.created {
+		if _, stays := entries[c.key]; stays && !slices.ContainsFunc(c.lines, fits) {
+			return "max_keys"
+		}
+	}
+	return ""
 }
 
 // lines returns those that match a request, whose conditions hold, and whose variables have a value.
@@ -143,7 +161,6 @@ func (r *naiveRequest) lines(action, key string) (matching []naiveLine) {
 // write applies the changes of one operation. It returns why they are refused, "" if they are not.
 func (r *naiveRequest) write(op *Operation, by changes, deleted string) (refusal string) {
 	next := maps.Clone(r.after.entries)
-	limits := map[string][]naiveLine{} // of the keys that are created
 	for _, key := range slices.Sorted(maps.Keys(by)) {
 		old, existed := next[key]
 		if (by[key] == nil || op.TTL > 0 || op.Bind != "") && r.lines("delete", key) == nil {
@@ -158,7 +175,7 @@ func (r *naiveRequest) write(op *Operation, by changes, deleted string) (refusal
 			return refusal
 		}
 		if !existed {
-			limits[key] = lines
+			r.created = append(r.created, naiveCreate{key, lines})
 		}
 		if op.Kind == OpPut {
 			old = modelEntry{bound: op.Bind}
@@ -169,10 +186,8 @@ func (r *naiveRequest) write(op *Operation, by changes, deleted string) (refusal
 		old.value = *by[key]
 		next[key] = old
 	}
-	for _, lines := range limits {
-		if !slices.ContainsFunc(lines, func(l naiveLine) bool { return l.maxKeys == 0 || under(next, l.prefix) <= l.maxKeys }) {
-			return "max_keys"
-		}
+	if !r.several && r.overMaxKeys(next) != "" {
+		return "max_keys"
 	}
 	if len(next) > len(r.after.entries) && len(next) > r.policy.share(r.user, showKeys) {
 		return "keys_per_store"

@@ -80,7 +80,7 @@ func (c *checkedShow) open() {
 
 // request begins a revision of the model, and commit ends it.
 func (c *checkedShow) request(user string) *naiveRequest {
-	return &naiveRequest{c.policy, user, c.now, c.show, c.show.clone(), map[string]string{}}
+	return &naiveRequest{policy: c.policy, user: user, now: c.now, before: c.show, after: c.show.clone(), ended: map[string]string{}}
 }
 
 func (c *checkedShow) commit(r *naiveRequest) {
@@ -155,12 +155,13 @@ func (c *checkedShow) write(t *rapid.T) {
 	}
 	ops := make([]Operation, rapid.SampledFrom([]int{1, 1, 1, 2, 3}).Draw(t, "operations"))
 	r, want := c.request(caller.User), ""
+	r.several = len(ops) > 1
 	for i := range ops {
 		if ops[i] = c.operation(t, caller); want == "" {
 			want = r.operation(&ops[i])
 		}
 	}
-	if want == "" {
+	if want = cmp.Or(want, r.overMaxKeys(r.after.entries)); want == "" {
 		c.commit(r)
 	} else if len(ops) > 1 || ops[0].Kind == OpAdd || ops[0].TTL > 0 || ops[0].Bind != "" {
 		want = anyRefusal

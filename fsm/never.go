@@ -102,7 +102,7 @@ func (r *Rights) lacksForOperation(op *Operation) (no *Refusal) {
 		}
 		return no
 	}
-	return r.mayUse(op, access.Whatever)
+	return r.mayUse(op, nil, access.Whatever)
 }
 
 func (r *Rights) ever(do access.Action, store, name string) *Refusal {

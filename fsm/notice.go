@@ -48,6 +48,7 @@ type Notice struct {
 	Restored  bool       `cbor:"11,keyasint,omitempty"` // the session has come from a backup or a recovery
 	Holder    string     `cbor:"12,keyasint,omitempty"` // for whom it counts in a full outbox: see holderOf
 	Tenant    string     `cbor:"13,keyasint,omitempty"` // likewise: see tenantOf
+	Churn     uint64     `cbor:"14,keyasint,omitempty"` // that of the state, for NoticeKeyEnded: see contents.churn
 
 	attendance attendance
 	stores     []*store // sorted by name
@@ -72,15 +73,25 @@ func (n *Notice) Entries(f func(store string, e *Entry) bool) {
 	}
 }
 
-// bytes returns what the notice counts towards the limits.
-func (n *Notice) bytes() int {
-	sum := noticeHead + len(n.Room) + n.attendance.bytes
+// bytes returns what the notice counts towards the limits, unless it shares its state: see bytesAfter.
+func (n *Notice) bytes() int { return n.headBytes() + n.stateBytes() }
+
+func (n *Notice) headBytes() int {
+	sum := noticeHead + len(n.Room)
 	if n.Holder != "" {
 		sum += noticeHead + 7*len(n.Holder) + 5*(len(n.Room)+len(n.Tenant)) // the indices of the outbox
+	}
+	if n.Type == NoticeKeyEnded {
+		sum += 3*len(n.Holder) + len(n.Room) + 4*len(n.Session) // the indices of its series
 	}
 	for i := range n.ended {
 		sum += n.ended[i].bytes()
 	}
+	return sum
+}
+
+func (n *Notice) stateBytes() int {
+	sum := n.attendance.bytes
 	for _, st := range n.stores {
 		sum += st.bytes + entryHead*st.entries.len()
 	}

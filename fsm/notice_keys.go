@@ -75,9 +75,10 @@ func (c *change) tellEndedKeys(ses *Session) {
 		if ended == nil {
 			continue
 		}
-		w, n := *hook, c.newNotice(NoticeKeyEnded, c.before, c.holderOf(ses), c.tenantOf(ses))
+		w, n := *hook, c.newNotice(NoticeKeyEnded, c.before, c.authorOf(ended), c.tenantOf(ses))
 		n.ended, n.attendance, n.stores = ended, c.before.attendance, c.before.storesNamed(w.Settings.Stores)
-		c.touched += scanCost * (len(ended) + c.before.stores.len())
+		n.Churn = c.before.churn
+		c.touched += scanCost * (2*len(ended) + c.before.stores.len())
 		c.post(&w, n)
 		c.s.putWebhook(&w)
 	}
@@ -162,9 +163,5 @@ func (r *recordReader) endedKey(data []byte) error {
 		return errOrder
 	}
 	n.ended = append(n.ended, k)
-	o := &r.hooks.hook.outbox
-	before := o.outboxSize
-	o.count(r.state.gen, n, k.bytes())
-	r.state.countOutbox(before, o.outboxSize)
 	return nil
 }

@@ -9,7 +9,12 @@ type outbox struct {
 	// These are computed from the notices, to find whoever holds the most: see outbox.victim.
 	usage    ranking       // of holders in the group "", and of each holder's rooms in the group of its name
 	tenants  ranking       // of tenants in the group "", and of each tenant's holders in the group of its name
-	byHolder tree[*Notice] // by holder and room; then those that are kept before those that wait, the oldest first
+	byHolder tree[*Notice] // by holder and room; then in the order in which they are dropped: see holderKey
+
+	// These have only the notices of NoticeKeyEnded that have a state: see outbox_series.go.
+	series   tree[*Notice] // by session; the oldest first
+	byAuthor tree[*Notice] // by session, then as in byHolder
+	authors  ranking       // of holders in the group of each session, without the state of its first notice
 
 	// These have only the notices of NoticeChanged.
 	changes  tree[*Notice] // those that are kept before those that wait, the oldest first
@@ -51,7 +56,7 @@ func (o *outbox) add(gen uint64, n *Notice) {
 	}
 	to.write(gen).Set(requestKey(n.Number), n)
 	o.byHolder.write(gen).Set(n.holderKey(), n)
-	o.count(gen, n, n.bytes())
+	o.countNotice(gen, n, 1)
 	if n.Type == NoticeChanged {
 		o.indexChanged(gen, n, true)
 	}
@@ -62,7 +67,7 @@ func (o *outbox) remove(gen uint64, from *tree[*Notice], number uint64) *Notice 
 	n, ok := from.write(gen).Delete(requestKey(number))
 	if ok {
 		o.byHolder.write(gen).Delete(n.holderKey())
-		o.count(gen, n, -n.bytes())
+		o.countNotice(gen, n, -1)
 		if n.Type == NoticeChanged {
 			o.indexChanged(gen, n, false)
 		}

@@ -103,7 +103,7 @@ func (o *outbox) victim() *Notice {
 	holder, bytes := o.usage.top("")
 	// One large result that waits is no pile: it is worth more than states that were delivered long ago.
 	if theirs := o.firstOf(holder); bytes > o.bytes/callerShare && bytes > theirs.bytes() {
-		return theirs
+		return o.fairVictim(theirs)
 	}
 	if o.kept.len() > 0 {
 		_, oldest, _ := o.kept.m.Min()
@@ -111,13 +111,18 @@ func (o *outbox) victim() *Notice {
 	}
 	tenant, _ := o.tenants.top("")
 	holder, _ = o.tenants.top(tenant)
-	return o.firstOf(holder)
+	return o.fairVictim(o.firstOf(holder))
 }
 
-// firstOf returns the notice that a holder loses first: the oldest one of its room with the most bytes.
-func (o *outbox) firstOf(holder string) (first *Notice) {
+// firstOf returns the notice that a holder loses first: one of its room with the most bytes.
+func (o *outbox) firstOf(holder string) *Notice {
 	room, _ := o.usage.top(holder)
-	o.byHolder.scan(place(holder, place(room, "")), "", func(_ string, n *Notice) bool {
+	return firstNotice(&o.byHolder, holder, room)
+}
+
+// firstNotice returns the first notice of an index whose key begins with these two names.
+func firstNotice(index *tree[*Notice], group, name string) (first *Notice) {
+	index.scan(place(group, place(name, "")), "", func(_ string, n *Notice) bool {
 		first = n
 		return false
 	})
@@ -173,11 +178,14 @@ func (c *change) tenantOf(ses *Session) string {
 // tenant returns the name of a notice's tenant in outbox.tenants, which is never empty.
 func (n *Notice) tenant() string { return cmp.Or(n.Tenant, "*") }
 
-// holderKey is the key of a notice in outbox.byHolder.
+// holderKey is the key of a notice in outbox.byHolder. Those that are kept come first, then those of NoticeKeyEnded,
+// which users can cause at will, and then the others. Each kind begins with its oldest.
 func (n *Notice) holderKey() string {
 	kind := "w"
 	if n.KeptAt != 0 {
 		kind = "k"
+	} else if n.Type == NoticeKeyEnded {
+		kind = "v"
 	}
 	return place(n.holder(), place(n.Room, kind+requestKey(n.Number)))
 }

@@ -8,6 +8,9 @@ import (
 	"conclave/fsm/jsontext"
 )
 
+// JSON patches are implemented here, because evanphx/json-patch compares numbers as text, deviates from the RFC in
+// other cases, and does not bound its work. Upgrading a library could also make replicas diverge.
+
 // maxPatchSteps bounds the operations of one JSON patch.
 const maxPatchSteps = 1000
 

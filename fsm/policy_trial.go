@@ -30,7 +30,7 @@ func (v *View) Try(room string, by *Caller, do access.Action, store, name string
 		verdict = r.tryWrite(ses, do, store, name, value)
 	case access.Send:
 		var pace access.Pace
-		verdict, pace = r.policy.JudgeSend(r.Who, name, value, asOf{ses})
+		verdict, pace = r.policy.JudgeSend(r.Who, name, value, "", asOf{ses})
 		if wait := ses.waitToSend(name, r.Who.User, pace, v.s.now); wait > 0 {
 			verdict.Member, detail = access.MemberEvery, fmt.Sprintf(", for up to %d ms", wait)
 		}
@@ -77,7 +77,9 @@ var memberProblems = map[string]string{
 	access.MemberMaxKeys: "its max_keys is reached",
 	access.MemberEvery:   "its every makes the user wait",
 	access.MemberOwn:     "its own allows only the user's own messages",
-	reasonEphemeral:      "its every allows no ephemeral message",
+
+	access.BypassTo:        "with its value or every, a topic that keeps messages takes none with to",
+	access.BypassEphemeral: "its every, or its value on a topic that keeps messages, allows no ephemeral message",
 }
 
 func wouldAllow(line, member string) string {

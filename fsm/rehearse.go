@@ -42,7 +42,7 @@ func (c *change) allowedEdits(op *Operation) (edits []edit, no *Refusal) {
 		}
 		return edits, no
 	case op.Kind != OpPut && op.Kind != OpDelete && !op.Kind.Computes():
-		return nil, c.rights.mayUse(op, c)
+		return nil, c.rights.mayUse(op, c.ses, c)
 	}
 	old := c.ses.Entry(op.Store, op.Key)
 	if no = c.mayWrite(op, old); no == nil && op.Bind != "" {
@@ -53,13 +53,13 @@ func (c *change) allowedEdits(op *Operation) (edits []edit, no *Refusal) {
 	return []edit{{key: op.Key, old: old, value: op.Value}}, no
 }
 
-// mayUse decides about an operation that writes no entry.
-func (r *Rights) mayUse(op *Operation, state access.State) *Refusal {
+// mayUse decides about an operation that writes no entry. ses may be nil.
+func (r *Rights) mayUse(op *Operation, ses *Session, state access.State) *Refusal {
 	switch {
 	case op.Kind == OpGet:
 		return r.allow(access.Read, op.Store, op.Key, state)
 	case op.Kind == OpSend:
-		_, no := r.maySend(op.Message, state)
+		_, no := r.maySend(op.Message, ses, false, state)
 		return no
 	case op.Kind == OpDeleteMessage:
 		return r.allow(access.DeleteMessage, "", op.Message.Topic, state)

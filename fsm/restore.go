@@ -131,13 +131,19 @@ type requestID struct {
 }
 
 func newRecordReader(source io.Reader) *recordReader {
-	return &recordReader{from: bufio.NewReaderSize(source, 64<<10), state: NewState()}
+	return &recordReader{
+		from: bufio.NewReaderSize(source, 64<<10), state: NewState(), hooks: webhookReader{entries: map[entryID]*Entry{}},
+	}
 }
 
 var errOrder = errors.New("a record is out of order, comes twice, or is of an unknown kind")
 
 // read reads all records into the state.
-func (r *recordReader) read() error { return r.scan(r.record) }
+func (r *recordReader) read() error {
+	err := r.scan(r.record)
+	r.finishNotice()
+	return err
+}
 
 // scan calls f for each record. It returns an error if the checksum is wrong, so the caller must not use anything
 // before scan has returned.
@@ -254,6 +260,8 @@ func (r *recordReader) record(kind byte, data []byte) error {
 		return r.notice(data)
 	case recordNoticeEntry:
 		return r.noticeEntry(data)
+	case recordNoticeGone:
+		return r.noticeGone(data)
 	case recordEndedKey:
 		return r.endedKey(data)
 	case recordSession:
@@ -374,7 +382,7 @@ func (r *recordReader) session(data []byte) error {
 		Limits: x.Limits, Grace: x.Grace, Linger: x.Linger, Idle: x.Idle, LastEventRev: x.LastEventRev, salt: x.Salt,
 		Lasting: x.Lasting,
 		contents: contents{
-			usedAt: x.UsedAt, tidyAt: r.backup.later(x.TidyAt), userEndedRev: x.UserEndedRev,
+			usedAt: x.UsedAt, tidyAt: r.backup.later(x.TidyAt), userEndedRev: x.UserEndedRev, churn: x.Churn,
 			gen: r.state.gen, joined: x.Joined, emptySince: x.EmptySince, emptyUntil: r.backup.later(x.EmptyUntil),
 			usedRev: x.UsedRev, idleUntil: r.backup.later(x.IdleUntil), remembered: remembered{sweepAt: x.SweepAt},
 		},
@@ -432,7 +440,7 @@ func (r *recordReader) entry(data []byte) error {
 		return errOrder
 	}
 	x.Entry.Expires = r.backup.later(x.Entry.Expires)
-	r.in.put(x.Store, &x.Entry, nil)
+	r.in.put(x.Store, r.hooks.shared(x.Store, &x.Entry), nil)
 	return nil
 }
 

@@ -160,15 +160,14 @@ func Forbidden(do access.Action, store, name string) *Refusal {
 	return &Refusal{Code: CodeForbidden, Message: forbiddenMessage(d.Action), Details: d}
 }
 
-// reasonEphemeral refuses an ephemeral message in slow mode. It would bypass the log, which has the times.
-const reasonEphemeral = "ephemeral"
-
 var memberMessages = map[string]string{
 	access.MemberValue:  "the caller's role does not allow this value",
 	access.MemberExists: "the caller's role allows this key only for an item that exists",
 	access.MemberEvery:  "slow mode: the user has to wait before the next message on this topic",
 	access.MemberOwn:    "the caller's role may only delete the user's own messages",
-	reasonEphemeral:     "slow mode: this topic takes no ephemeral messages from the caller's role",
+
+	access.BypassTo:        "this topic takes no messages with to from the caller's role, because they are not kept",
+	access.BypassEphemeral: "this topic takes no ephemeral messages from the caller's role",
 }
 
 // forbiddenBy refuses an action for which the caller has a line, because of a member of that line.
@@ -357,7 +356,9 @@ func (c *change) redact(no *Refusal, op *Operation) *Refusal {
 		return no
 	}
 	d := &no.Details
-	d.Actual = 0 // it may be the size of what others have written
+	if d.Limit != access.MemberMaxKeys { // see overMaxKeys
+		d.Actual = 0 // it may be the size of what others have written
+	}
 	store, key := op.Store, op.Key
 	if d.Key != "" {
 		store, key = d.Store, d.Key

@@ -100,7 +100,7 @@ var ErrFormat = errors.New("another version of the program has written it")
 // errOtherRules stops a node that has applied entries of the first release, and only then learns that the second one
 // has applied them by its own rules. At its next start it finds that in its log: see Machine.LimitRules.
 var errOtherRules = errors.New("the release 0.2.0 has applied the earlier entries by other rules: " +
-	"start this node again with the same folder, and it does the same")
+	"start this node again with the same directory, and it does the same")
 
 // checkFormat returns an error if a program that knows the rules up to known cannot read the format v.
 func checkFormat(v, known int) error {

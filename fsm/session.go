@@ -26,6 +26,9 @@ type contents struct {
 	kept       kept
 	untold     untold
 	lastSends  lastSends
+	// churn only grows, and only while the cluster has a webhook. Between two states of the session it grows by at least
+	// the memory that the later one does not share with the earlier one. See outbox_series.go.
+	churn uint64
 
 	// These are computed from the fields above, and are not in snapshots. They find what ends with a peer or with time
 	// without a search. Parts of a key are joined by NUL.

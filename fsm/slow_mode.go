@@ -6,7 +6,9 @@ import "conclave/access"
 // any line of the user's role could make the next message wait.
 
 const (
-	lastSendHead = 128 // what a record counts besides its names
+	// lastSendHead is what a record counts besides its names. It is often all that its sender holds, so this includes the
+	// sender's places in the sums by caller.
+	lastSendHead = 512
 
 	// dropsPerSend is more than the one record that a message adds, so those that are over do not pile up.
 	dropsPerSend = 2
@@ -39,7 +41,8 @@ const timeBytes = 8
 
 func (x *lastSend) timeKey(name string) string { return requestKey(uint64(x.Until)) + name }
 
-func lastSendBytes(name string) int { return lastSendHead + len(name) }
+// lastSendBytes counts the name twice, because the sender's address has the user as well.
+func lastSendBytes(name string) int { return lastSendHead + 2*len(name) }
 
 // waitToSend returns for how many more ms a user may not send on a topic. s may be nil.
 func (s *Session) waitToSend(topic, user string, pace access.Pace, now int64) int64 {

@@ -40,6 +40,7 @@ const (
 	recordKept        = 18 // a message, likewise
 	recordLastSend    = 19 // likewise
 	recordEndedKey    = 20 // of the last notice
+	recordNoticeGone  = 21 // likewise
 
 	recordEnd = 255
 )
@@ -128,6 +129,7 @@ type sessionRecord struct {
 
 	Keep   []Keep  `cbor:"23,keyasint,omitempty"`
 	Untold *untold `cbor:"24,keyasint,omitempty"`
+	Churn  uint64  `cbor:"25,keyasint,omitempty"`
 }
 
 type entryRecord struct {
@@ -331,7 +333,7 @@ func (w *recordWriter) session(s *Session) {
 		untold = &s.untold
 	}
 	w.record(recordSession, &sessionRecord{
-		Keep: s.kept.savedRules(), Untold: untold,
+		Keep: s.kept.savedRules(), Untold: untold, Churn: s.churn,
 		Room: s.Room, ID: s.ID, StartedAt: s.StartedAt, StartedRev: s.StartedRev, Profile: s.Profile, Limits: s.Limits,
 		Grace: s.Grace, Linger: s.Linger, Idle: s.Idle, LastEventRev: s.LastEventRev, Joined: s.joined,
 		Lasting: s.Lasting, UsedAt: s.usedAt, TidyAt: s.tidyAt, UserEndedRev: s.userEndedRev,

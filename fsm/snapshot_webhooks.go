@@ -1,5 +1,7 @@
 package fsm
 
+import "slices"
+
 // attendanceRecord is the attendance of a session or of a notice.
 type attendanceRecord struct {
 	Peers int     `cbor:"1,keyasint,omitempty"`
@@ -9,8 +11,9 @@ type attendanceRecord struct {
 
 func (a *attendance) record() attendanceRecord { return attendanceRecord{a.peers, a.visits(), a.cut} }
 
-func (r *attendanceRecord) attendance(gen uint64) attendance {
-	a := attendance{peers: r.Peers, cut: r.Cut}
+// addTo returns a with the users of the record.
+func (r *attendanceRecord) addTo(a attendance, gen uint64) attendance {
+	a.peers, a.cut = r.Peers, r.Cut
 	for _, v := range r.Users {
 		a.set(gen, v)
 	}
@@ -21,6 +24,8 @@ func (r *attendanceRecord) attendance(gen uint64) attendance {
 type noticeRecord struct {
 	Notice     Notice           `cbor:"1,keyasint"`
 	Attendance attendanceRecord `cbor:"2,keyasint"`
+	Continues  bool             `cbor:"3,keyasint,omitempty"` // users and entries are differences: see snapshot_series.go
+	GoneUsers  []string         `cbor:"4,keyasint,omitempty"`
 }
 
 // webhook writes a webhook with its notices about the wanted rooms. A backup has no notices: the cluster of which it
@@ -30,25 +35,60 @@ func (w *recordWriter) webhook(hook *Webhook, wanted func(room string) bool) {
 	if w.backup {
 		return
 	}
-	write := func(n *Notice) bool {
-		if !wanted(n.Room) {
-			return true
+	alone := func(n *Notice) bool {
+		if wanted(n.Room) && !n.inSeries() {
+			w.notice(n)
 		}
-		w.record(recordNotice, &noticeRecord{*n, n.attendance.record()})
-		for i := range n.ended {
-			w.record(recordEndedKey, &n.ended[i])
-		}
-		w.entries(recordNoticeEntry, n.stores...)
 		return w.err == nil
 	}
-	hook.Waiting(0, write)
-	hook.Kept(write)
+	hook.Waiting(0, alone)
+	hook.Kept(alone)
+	var before *Notice
+	hook.outbox.series.scan("", "", func(_ string, n *Notice) bool {
+		switch {
+		case !wanted(n.Room):
+		case n.continues(before):
+			w.continuedNotice(n, before)
+		default:
+			w.notice(n)
+		}
+		before = n
+		return w.err == nil
+	})
+}
+
+// notice writes a notice with its whole state.
+func (w *recordWriter) notice(n *Notice) {
+	w.noticeHead(n, &noticeRecord{Notice: *n, Attendance: n.attendance.record()})
+	w.entries(recordNoticeEntry, n.stores...)
+}
+
+func (w *recordWriter) noticeHead(n *Notice, x *noticeRecord) {
+	w.record(recordNotice, x)
+	for i := range n.ended {
+		w.record(recordEndedKey, &n.ended[i])
+	}
 }
 
 // webhookReader has the webhook and the notice whose records are being read; nil before the first.
 type webhookReader struct {
-	hook   *Webhook
-	notice *Notice
+	hook      *Webhook
+	notice    *Notice // not in the outbox before finishNotice
+	continues bool    // the notice began with the state of the one before it
+
+	entries map[entryID]*Entry // of all series: see shared
+}
+
+// store returns a store of the notice, nil if it has none with this name.
+func (h *webhookReader) store(name string) *store {
+	if h.notice != nil {
+		for _, st := range slices.Backward(h.notice.stores) {
+			if st.name == name {
+				return st
+			}
+		}
+	}
+	return nil
 }
 
 func (r *recordReader) webhook(data []byte) error {
@@ -59,10 +99,11 @@ func (r *recordReader) webhook(data []byte) error {
 	if r.state.webhooks.has(w.Name) {
 		return errOrder
 	}
+	r.finishNotice()
 	// The new cluster may be a copy, which must not call the receivers of the original.
 	w.Paused = w.Paused || r.backup != nil
 	r.state.putWebhook(w)
-	r.hooks = webhookReader{hook: w}
+	r.hooks.hook = w
 	return nil
 }
 
@@ -71,16 +112,29 @@ func (r *recordReader) notice(data []byte) error {
 	if err := decMode.Unmarshal(data, &x); err != nil {
 		return err
 	}
-	w, n := r.hooks.hook, &x.Notice
-	if w == nil || w.Notice(n.Number) != nil {
+	w, n, before := r.hooks.hook, &x.Notice, r.hooks.notice
+	r.finishNotice()
+	if w == nil || w.Notice(n.Number) != nil || x.Continues && before == nil {
 		return errOrder
 	}
-	n.attendance = x.Attendance.attendance(r.state.gen)
-	before := w.outbox.outboxSize
-	w.outbox.add(r.state.gen, n)
-	r.state.countOutbox(before, w.outbox.outboxSize)
-	r.hooks.notice = n
+	if x.Continues {
+		r.continueNotice(&x, before)
+	}
+	n.attendance = x.Attendance.addTo(n.attendance, r.state.gen)
+	r.hooks.notice, r.hooks.continues = new(*n), x.Continues // a copy, which does not keep the record
 	return nil
+}
+
+// finishNotice adds the notice whose records have been read to its outbox.
+func (r *recordReader) finishNotice() {
+	if r.hooks.notice == nil {
+		return
+	}
+	o := &r.hooks.hook.outbox
+	before := o.outboxSize
+	o.add(r.state.gen, r.hooks.notice)
+	r.state.countOutbox(before, o.outboxSize)
+	r.hooks.notice = nil
 }
 
 func (r *recordReader) noticeEntry(data []byte) error {
@@ -88,22 +142,26 @@ func (r *recordReader) noticeEntry(data []byte) error {
 	if err := decMode.Unmarshal(data, &x); err != nil {
 		return err
 	}
-	n := r.hooks.notice
-	if n == nil {
+	h, e := &r.hooks, &x.Entry
+	if h.notice == nil {
 		return errOrder
 	}
-	if len(n.stores) == 0 || n.stores[len(n.stores)-1].name != x.Store {
-		n.stores = append(n.stores, &store{name: x.Store})
+	st := h.store(x.Store)
+	if st == nil {
+		st = &store{name: x.Store}
+		h.notice.stores = append(h.notice.stores, st)
 	}
-	st, bytes := n.stores[len(n.stores)-1], size(x.Entry.Key, x.Entry.Value)
-	if _, double := st.entries.write(r.state.gen).Set(x.Entry.Key, &x.Entry); double {
-		return errOrder
+	if h.notice.inSeries() {
+		e = h.shared(x.Store, e)
+		h.entries[e.id(x.Store)] = e
 	}
-	st.bytes += bytes
-	o := &r.hooks.hook.outbox
-	before := o.outboxSize
-	o.count(r.state.gen, n, bytes+entryHead)
-	r.state.countOutbox(before, o.outboxSize)
+	st.bytes += size(e.Key, e.Value)
+	if old, had := st.entries.write(r.state.gen).Set(e.Key, e); had {
+		if !h.continues {
+			return errOrder
+		}
+		st.bytes -= size(old.Key, old.Value)
+	}
 	return nil
 }
 
@@ -113,6 +171,6 @@ func (r *recordReader) attendance(data []byte) error {
 	if err := decMode.Unmarshal(data, &x); err != nil {
 		return err
 	}
-	r.in.setAttendance(x.attendance(r.state.gen))
+	r.in.setAttendance(x.addTo(attendance{}, r.state.gen))
 	return nil
 }

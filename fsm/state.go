@@ -3,8 +3,11 @@ package fsm
 import (
 	"iter"
 	"strings"
+	"weak"
 
 	"github.com/tidwall/btree"
+
+	"conclave/fsm/jsontext"
 )
 
 // State is the replicated state. Apply reads no clock, uses no random numbers, does no I/O and starts no goroutine. So
@@ -12,7 +15,7 @@ import (
 //
 // Changes copy what they touch. Entries, peers, locks and records of nodes are immutable: a change replaces them.
 // Sessions, stores and trees have a generation. While it is that of the State, they may be changed in place. Publish
-// and marks begin a new generation, and the first change after that makes a copy. So a View costs one allocation, and
+// and marks begin a new generation, and the first change after that makes a copy. So a View costs three allocations, and
 // costs nothing for a session that does not change.
 type State struct {
 	rev, index uint64
@@ -24,6 +27,8 @@ type State struct {
 	rules      int      // see NewestRules; never goes down
 	known      int      // not replicated: the highest rules that the program knows. No rule may ask it
 	gen        uint64   // not replicated: it only says what may be changed in place
+
+	itemIndex weak.Pointer[jsontext.ItemIndex] // not replicated: buffers for newItemIndex
 
 	rooms    tree[*Session] // live sessions by room
 	nodes    tree[*node]
@@ -59,12 +64,13 @@ type State struct {
 func NewState() *State { return &State{gen: 1, rules: FirstRules, known: NewestRules} }
 
 // Publish returns a View of the state as it is now.
-func (s *State) Publish() *View { return &View{s: s.copy()} }
+func (s *State) Publish() *View { return newView(s.copy()) }
 
 // copy returns a copy that later changes of s do not affect.
 func (s *State) copy() *State {
 	s.gen++
 	c := *s
+	c.itemIndex = weak.Pointer[jsontext.ItemIndex]{}
 	return &c
 }
 

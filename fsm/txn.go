@@ -30,8 +30,9 @@ func (c *change) txn(t *Txn, r *Result) *Refusal {
 		r.Ops = make([]OpResult, len(ops))
 	}
 	total := 0
-	c.several, c.blindFault = len(ops) > 1, false
+	c.several, c.blindFault, c.created = len(ops) > 1, false, nil
 	for i := range ops {
+		c.operationAt = i
 		// Each operation sees what the earlier ones wrote.
 		no, next := c.operation(&ops[i], &r.Ops[i]), i
 		if total += r.Ops[i].returned(); no == nil && total > maxResultBytes {
@@ -46,6 +47,11 @@ func (c *change) txn(t *Txn, r *Result) *Refusal {
 			}
 		}
 		return c.redact(t.at(i, no), &ops[i])
+	}
+	if c.created != nil {
+		if i, no := c.resultWithinMaxKeys(); no != nil {
+			return c.redact(t.at(i, no), &ops[i])
+		}
 	}
 	if c.blindFault {
 		no := Forbidden(access.Read, "", "")
@@ -304,6 +310,7 @@ func (c *change) store(name string, e, old *Entry) {
 		c.deadline(entryDeadline(name, e))
 	}
 	c.put(name, e, old)
+	c.addChurn(entryHead + size(e.Key, e.Value))
 	c.emitPut(name, e, old)
 }
 
@@ -325,6 +332,7 @@ func (c *change) opDelete(op *Operation, r *OpResult) *Refusal {
 // delete deletes an entry and emits the event with the reason.
 func (c *change) delete(store string, e *Entry, reason string) {
 	c.remove(store, e)
+	c.addChurn(0)
 	c.emit(&Event{Type: EventDelete, Store: store, Key: e.Key, Reason: reason})
 }
 

@@ -64,24 +64,24 @@ type Peer struct {
 // View is the state as of one revision. It is immutable, and any number of goroutines may read it without a mutex.
 // Nothing that it refers to may be changed.
 type View struct {
-	s    *State
-	only *Session // in place of all rooms: see OfRoom
+	s        *State
+	roomless *State   // what OfRoom keeps of s; made once, because each watcher calls that for each change
+	only     *Session // in place of all rooms: see OfRoom
 }
 
 // OfRoom returns a view that has only one room, the revision and the policies. A reader that may block keeps this one,
 // because a whole view keeps the old state of all rooms in memory.
 func (v *View) OfRoom(room string) *View {
-	s := v.s
-	part := &struct {
-		View
-		state State
-	}{state: State{
+	return &View{s: v.roomless, roomless: v.roomless, only: v.Session(room)}
+}
+
+// newView returns the view of a state that nobody changes any more.
+func newView(s *State) *View {
+	return &View{s: s, roomless: &State{
 		rev: s.rev, index: s.index, now: s.now, wall: s.wall, cluster: s.cluster, restored: s.restored, rules: s.rules,
 		known: s.known, policies: s.policies, policiesRev: s.policiesRev, revocations: s.revocations,
 		revokedRev: s.revokedRev,
 	}}
-	part.View = View{s: &part.state, only: v.Session(room)}
-	return &part.View
 }
 
 // Rev returns the revision of the last change, Index the raft index of the last applied entry, and Now the cluster time

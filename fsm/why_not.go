@@ -42,14 +42,16 @@ func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name s
 			actions[0] = access.Change
 		}
 	}
+	members := []string{reason}
+	if reason == access.BypassTo || reason == access.BypassEphemeral {
+		members = []string{access.MemberEvery, access.MemberValue}
+	}
 	for _, do := range actions {
-		member := reason
-		if reason == reasonEphemeral {
-			member = access.MemberEvery
-		}
-		if line := cmp.Or(r.policy.LineWith(member, r.Who, do, store, name, asOf{v.Session(room)}),
-			r.policy.LineWith(member, r.Who, do, store, name, access.Whatever)); line != "" {
-			return wouldAllow(line, reason)
+		for _, member := range members {
+			if line := cmp.Or(r.policy.LineWith(member, r.Who, do, store, name, asOf{v.Session(room)}),
+				r.policy.LineWith(member, r.Who, do, store, name, access.Whatever)); line != "" {
+				return wouldAllow(line, reason)
+			}
 		}
 		if why := v.WhyNot(room, by, do, store, name); why != "" {
 			return why

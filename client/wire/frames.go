@@ -93,6 +93,6 @@ type Tally struct {
 	Total  *int           `json:"total,omitempty"`
 	Users  *int           `json:"users,omitempty"` // by item: how many different authors the keys have
 	Rev    uint64         `json:"rev,omitempty"`   // at which the counts are exact
-	// Withheld says why there are no counts: while, min_changes, min_users or forbidden.
+	// Withheld says why there are no counts: while, min_changes, min_users, forbidden or tally_bytes.
 	Withheld string `json:"withheld,omitempty"`
 }

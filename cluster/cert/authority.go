@@ -106,7 +106,8 @@ func (a *Authority) Issue(node string, hosts []string, trusted []byte, now time.
 	return a.issue(node, hosts, trusted, now, now.AddDate(nodeYears, 0, 0))
 }
 
-// IssueLasting is like Issue, but the certificate is valid for as long as the authority.
+// IssueLasting is like Issue, but the certificate is valid for as long as the authority. It is for the nodes of
+// conclave init: nothing renews their certificates, and an unattended server must not stop after a year.
 func (a *Authority) IssueLasting(node string, hosts []string, trusted []byte, now time.Time) ([]byte, error) {
 	return a.issue(node, hosts, trusted, now, a.cert.NotAfter)
 }

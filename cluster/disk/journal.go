@@ -13,7 +13,8 @@ import (
 )
 
 // journal is a pair of files for records that are not in raft.db yet. A record is on the disk after one synced write,
-// because the files have their size already.
+// because the files have their size already: they are prefilled with zeros, which avoids inode updates. O_DIRECT
+// brings no measurable gain.
 //
 // Records have numbers without gaps. They fill one file from its start, then the other one. A file is used again when
 // none of its records counts any more; see journalMark.

@@ -1,7 +1,10 @@
 package sim
 
 import (
+	"context"
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,8 +49,13 @@ func TestCutOff_OnlyTheLinkToTheLeaderFails(t *testing.T) {
 					}
 					time.Sleep(300 * time.Millisecond)
 				}
+				c.statusNamesTheLink(t, cut, leader, cut)
+				c.statusNamesTheLink(t, followers[1], leader, cut)
 				c.Net.Heal()
-				c.AwaitReady()
+				began = h.Now()
+				if c.AwaitReady(); h.Now()-began > 2*time.Second {
+					t.Errorf("it was ready %v after the link", h.Now()-began)
+				}
 				c.NewClient(h, "ada").On(cut).put("k")
 				if c.term(leader) != term {
 					t.Error("there was an election")
@@ -55,6 +63,108 @@ func TestCutOff_OnlyTheLinkToTheLeaderFails(t *testing.T) {
 			})
 		})
 	}
+}
+
+// statusNamesTheLink checks that a node's status names the leader, and blames only the links of those that are cut off.
+func (c *Cluster) statusNamesTheLink(t *testing.T, asked, leader int, cut ...int) {
+	t.Helper()
+	s, name := c.Node(asked).Status(t.Context()), c.Server(leader).Name
+	if s.DropStaleLeader(); s.Leader != name {
+		t.Errorf("n%d says that %q leads, want %s", asked+1, s.Leader, name)
+	}
+	for _, m := range s.Members {
+		isCut := slices.ContainsFunc(cut, func(i int) bool { return c.Server(i).Name == m.ID })
+		if m.Healthy == isCut || strings.Contains(m.ReachError, "cannot reach the leader "+name) != isCut {
+			t.Errorf("n%d says of %s: healthy %v, %s, %q", asked+1, m.ID, m.Healthy, m.Reach, m.ReachError)
+		}
+	}
+}
+
+// The leader's entries still arrive, so there is no election, and no follower can tell another that the leader serves.
+func TestCutOff_NoFollowerCanDialTheLeader(t *testing.T) {
+	inBubble(t, ordinary(193), func(t *testing.T, c *Cluster, h *History) {
+		leader, followers := c.settled(), c.Followers()
+		for _, f := range followers {
+			c.Net.Sever(c.Server(f).Name, c.Server(leader).Name)
+		}
+		time.Sleep(6 * time.Second)
+		for _, f := range followers {
+			if len(c.Node(f).WhyNotReady()) == 0 {
+				t.Errorf("n%d is ready, although it cannot write", f+1)
+			}
+		}
+		for i := range 3 {
+			c.statusNamesTheLink(t, i, leader, followers...)
+		}
+		c.NewClient(h, "ada").On(leader).put("k")
+		c.Net.Heal()
+		c.AwaitReady()
+		c.NewClient(h, "bob").On(followers[0]).put("k")
+	})
+}
+
+// A holder has little time to renew its lock through another node, so one that is cut off must not keep it waiting.
+func TestCutOff_RenewalsAndReadsDoNotWait(t *testing.T) {
+	for name, ask := range map[string]func(context.Context, *cluster.Node) error{
+		"a renewal": func(ctx context.Context, n *cluster.Node) error {
+			_, err := n.Renew(ctx, fsm.LeaseRef{Room: hall, Store: store, Key: stage, Fence: 1})
+			return err
+		},
+		"a read": func(ctx context.Context, n *cluster.Node) error {
+			_, err := n.Read(ctx)
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, ordinary(195), func(t *testing.T, c *Cluster, _ *History) {
+				leader, cut := c.settled(), c.Followers()[0]
+				_, changed := c.Node(cut).CutOff()
+				noticed := make(chan time.Time, 1)
+				go func() {
+					select {
+					case <-changed:
+						noticed <- time.Now()
+					case <-t.Context().Done():
+					}
+				}()
+				c.Net.Cut(c.Server(cut).Name, c.Server(leader).Name)
+				time.Sleep(time.Second)
+				pending := ask(t.Context(), c.Node(cut))
+				later := ask(t.Context(), c.Node(cut))
+				for _, err := range []error{pending, later} {
+					if _, ok := errors.AsType[*cluster.UnavailableError](err); !ok {
+						t.Fatalf("got %v, want unavailable", err)
+					}
+				}
+				if waited := time.Since(<-noticed); waited > 0 {
+					t.Errorf("two requests waited for %v after the node knew that it is cut off", waited)
+				}
+			})
+		})
+	}
+}
+
+// A node that is cut off must not invite clients back because one second opinion is missing.
+func TestCutOff_LastsWhileTheOtherVoterHesitates(t *testing.T) {
+	inBubble(t, ordinary(194), func(t *testing.T, c *Cluster, _ *History) {
+		leader, followers := c.settled(), c.Followers()
+		l, cut, other := c.Server(leader).Name, c.Server(followers[0]).Name, c.Server(followers[1]).Name
+		c.Net.Sever(l, cut)
+		c.Net.Sever(cut, l)
+		c.Await("the follower to notice", func() bool { return c.isCutOff(followers[0]) })
+		_, changed := c.Node(followers[0]).CutOff()
+		time.Sleep(time.Second)
+		c.Net.Sever(cut, other)
+		time.Sleep(500 * time.Millisecond) // one check
+		c.Net.Heal()
+		c.Net.Sever(l, cut)
+		c.Net.Sever(cut, l)
+		select {
+		case <-changed:
+			t.Error("the follower was not cut off for a moment")
+		case <-time.After(5 * time.Second):
+		}
+	})
 }
 
 // Clients gain nothing by moving during an election, or while the cluster has no majority.

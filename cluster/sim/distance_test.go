@@ -18,7 +18,7 @@ func TestDistance_RoundTripsOfARequest_NoRace(t *testing.T) {
 		nodes                int
 		trip                 time.Duration
 		onLeader, onFollower float64 // round trips of the median write
-		followerRead         float64 // and of the median read
+		followerRead         float64 // and of the reads: the median with five voters, the p99 with three
 	}{
 		{3, 10 * time.Millisecond, 1.25, 1.25, 1.2},
 		{3, 40 * time.Millisecond, 1.25, 1.25, 1.2},
@@ -37,6 +37,9 @@ func TestDistance_RoundTripsOfARequest_NoRace(t *testing.T) {
 						return float64(quantile(times, part)) / float64(test.trip)
 					}
 					write, slowWrite, read := trips(took.writes, 0.5), trips(took.writes, 0.95), trips(took.reads, 0.5)
+					if test.nodes == 3 {
+						read = trips(took.reads, 0.99)
+					}
 					wantWrite, wantRead := test.onFollower, test.followerRead
 					if node == leader {
 						wantWrite, wantRead = test.onLeader, 1.2

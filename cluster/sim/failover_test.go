@@ -9,8 +9,8 @@ import (
 	"conclave/cluster"
 )
 
-// A leader that dies is replaced at once (docs/decisions.md, "a dead leader is
-// replaced at once"); these tests also show what does not count as a death. Times
+// A leader that dies is replaced at once (docs/design.md, "Leader
+// failure"); these tests also show what does not count as a death. Times
 // are virtual: a bound on them is part of the promise.
 
 // term is the term that a node knows.

@@ -187,6 +187,22 @@ func TestPromise_LeaseThatTheLeaderHasNotApplied_NoRace(t *testing.T) {
 	}
 }
 
+// A follower may acknowledge the end of a lease before the leader has applied it. The next holder may have the lock by
+// then, so the leader must confirm no renewal.
+func TestPromise_ReleaseThatTheLeaderHasNotApplied_NoRace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := Start(t, promiseOptions(3))
+		k := c.NewClient(NewHistory(), "ada").On(c.settled())
+		k.caller.Owner = k.Name
+		fence := k.hold(t, time.Minute)
+		leader, _ := outrunLeader(t, c, k, single(hall, fsm.Operation{Kind: fsm.OpRelease, Key: stage, Fence: fence}))
+		_, err := c.Node(leader).Renew(t.Context(), k.leaseOf(fence))
+		if refusal, ok := errors.AsType[*fsm.Refusal](err); !ok || refusal.Code != fsm.CodeNotHolder {
+			t.Errorf("got %v, want not_holder", err)
+		}
+	})
+}
+
 // A leader that does not know of its successor yet must not tell a holder that it has lost its lock.
 func TestRenew_DeposedLeaderRefusesNothing_NoRace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

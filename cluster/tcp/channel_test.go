@@ -416,11 +416,13 @@ func TestTCPChannel_BoundsWhatItOwes(t *testing.T) {
 	conn, _ = rawDial(t, b, hello{kind: kindChannel, from: cluster.Identity{Node: "z", Dir: "8"}, want: b.id()})
 	w.Reset(conn)
 	large := make([]byte, 4<<20)
-	for i := range 2 * maxQueued / len(large) {
+	// The writer may take up to maxQueued before it blocks, and the kernel a little more.
+	calls := 3 * maxQueued / len(large)
+	for i := range calls {
 		writeFrame(w, frame{id: uint64(i), tag: 1})
 	}
 	w.Flush()
-	for range 2 * maxQueued / len(large) {
+	for range calls {
 		(<-requests)(large, nil)
 	}
 	ended(t, conn)

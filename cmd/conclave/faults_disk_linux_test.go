@@ -83,7 +83,7 @@ func TestG1_faults_of_a_full_disk(t *testing.T) {
 	c := prepareCluster(t, 3)
 	for _, n := range c.nodes {
 		mount := filepath.Join(t.TempDir(), "disk")
-		tmpfs(t, mount, "64m")
+		tmpfs(t, mount, fmt.Sprint(56+8*rounds(t, 1), "m")) // each round makes the log longer
 		n.data = filepath.Join(mount, n.id)
 	}
 	c.found(comparing...)

@@ -54,7 +54,7 @@ var verbLoads = map[string]loadEntry{
 	"append":  {request: func(i int) string { return fmt.Sprintf(`"key":"list","values":[-%d],"unique":true`, i+1) }},
 	"remove":  {request: func(i int) string { return fmt.Sprintf(`"key":"list","values":[%d]`, i) }},
 	"add":     {request: always(`"key":"sum","by":1`)},
-	"patch":   {request: always(`"key":"object","patch":[{"op":"copy","from":"/m1","path":"/m0"}]`)},
+	"patch":   {request: always(`"key":"object","ops":[{"op":"copy","from":"/m1","path":"/m0"}]`)},
 	"delete":  {request: func(i int) string { return []string{`"key":"list"`, `"prefix":"v"`}[i%2] }},
 	"merge":   {request: func(i int) string { return `"store":"wide","set":{` + thousandKeys(i) + `}` }},
 	"replace": {request: func(i int) string { return `"store":"wide","data":{` + thousandKeys(i) + `}` }},

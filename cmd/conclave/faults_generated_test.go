@@ -63,7 +63,7 @@ var loadShapes = map[string]func(*generatedLoad){
 			joined(30, func(i int) string { return fmt.Sprintf(`{"do":"replace","store":"s%d","data":{}}`, i) }) + `]`)
 	},
 	"many rooms": func(l *generatedLoad) {
-		for i := range 170 {
+		for i := 0; i < 170 && !l.full; i++ {
 			room := fmt.Sprint("r", i)
 			write := l.writer(room)
 			l.crowd(room, 1, max(1, min(32, 20_000/(1+len(l.request(0))))), false)
@@ -123,6 +123,7 @@ type generatedLoad struct {
 	padding  int               // spaces in each request
 	sessions map[string]string // by room
 	sockets  int
+	full     bool // the cluster admits no more peers
 
 	policy *policyLoad // if it is set, each hostile socket has the token of another guest
 	keys   string
@@ -219,19 +220,24 @@ func (l *generatedLoad) writer(room string) func(request string) {
 	s := l.dial(room, "operator", false)
 	s.send(`"do":"hello","v":1,"observe":true`)
 	s.response()
+	go s.stayAlive(l.t.Context())
 	return func(request string) {
 		l.t.Helper()
 		eventually(l.t, "a write is within the rate limits", func() bool {
 			s.send(request)
 			response := s.response()
 			limited := strings.Contains(response, `"rate_limited"`)
-			full := strings.Contains(response, "the cluster's limit of bytes") // many rooms may hold what the entry writes
-			if !limited && !full && !strings.Contains(response, `"ok":`) && !l.entry.ends {
+			if !limited && !clusterIsFull(response) && !strings.Contains(response, `"ok":`) && !l.entry.ends {
 				l.t.Fatalf("%.100s: %s", request, response)
 			}
 			return !limited
 		})
 	}
+}
+
+// clusterIsFull reports a refusal that is expected if many rooms hold what an entry writes.
+func clusterIsFull(response string) bool {
+	return strings.Contains(response, "the cluster's limit of bytes")
 }
 
 // furnish gives a room what the entries refer to.
@@ -269,11 +275,19 @@ func (l *generatedLoad) request(i int) string {
 // crowd opens sockets, each of which sends some requests. Stalled ones read nothing after the response to their hello.
 func (l *generatedLoad) crowd(room string, sockets, requests int, stalled bool) {
 	var all []*generatedSocket
+	began := time.Now()
 	for i := range sockets {
+		if time.Since(began) > patience { // by now, the node closes stalled sockets as fast as it admits new ones
+			l.t.Logf("the rate limits have admitted %d of %d sockets in %v", i, sockets, patience)
+			break
+		}
 		s := l.dial(room, "guest", stalled)
 		fields := strings.NewReplacer("SESSION", l.sessions[room], "INTERVAL", fmt.Sprint(10+i)).Replace(l.entry.hello)
 		s.send(fmt.Sprintf(`"do":"hello","v":1,"client":"%0128d",%s`, l.sockets, cmp.Or(fields, `"agent":"load"`)))
-		if response := s.response(); !strings.Contains(response, `"ok":`) {
+		if response := s.response(); clusterIsFull(response) && room != "r" {
+			l.full = true
+			break
+		} else if !strings.Contains(response, `"ok":`) {
 			l.t.Fatalf("hello: %s", response)
 		}
 		all = append(all, s)
@@ -313,8 +327,12 @@ type generatedSocket struct {
 
 func (l *generatedLoad) dial(room, role string, stalled bool) *generatedSocket {
 	s := &generatedSocket{timeout: patience}
+	var from net.Dialer
+	if role != "guest" { // or it would wait for the share of the hostile sockets' address
+		from.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}
+	}
 	dialer := websocket.Dialer{NetDialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := dialNode(ctx, network, addr)
+		conn, err := from.DialContext(ctx, network, addr)
 		if tcp, ok := conn.(*net.TCPConn); ok && stalled {
 			s.timeout, err = 3*time.Second, tcp.SetReadBuffer(16<<10)
 		}
@@ -348,6 +366,18 @@ func (s *generatedSocket) response() string {
 		}
 		if n, _ := io.ReadFull(r, start); bytes.HasPrefix(start[:n], fmt.Appendf(nil, `{"id":%d,`, s.id)) {
 			return string(start[:n])
+		}
+	}
+}
+
+// stayAlive sends pongs for a socket that reads no pings between its requests.
+func (s *generatedSocket) stayAlive(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(5 * time.Second):
+			_ = s.conn.WriteControl(websocket.PongMessage, nil, time.Now().Add(patience))
 		}
 	}
 }

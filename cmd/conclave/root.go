@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"strings"
@@ -63,7 +64,6 @@ Exit codes:
     3  no node could serve the request, or its outcome is unknown
     4  serve: the data directory cannot be used as it is
   124  a wait timed out`,
-		Version:       versionLine(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
@@ -80,7 +80,7 @@ Exit codes:
 		PersistentPostRun: cli.WarnOfDoubts,
 	}
 	root.PersistentFlags().String("config", "", "a YAML `file` that sets flags by name")
-	root.SetVersionTemplate("conclave {{.Version}}\n")
+	addVersionFlag(root)
 	root.AddCommand(
 		newNew(), dev.Command(), setup.Command(), node.ServeCommand(), node.RecoverCommand(),
 		newGet(), newPut(), newUpdate(), newDelete(), newWatch(), newLock(),
@@ -91,4 +91,18 @@ Exit codes:
 	cli.ForgiveFlags(root)
 	root.SetFlagErrorFunc(cli.ExplainFlag)
 	return root, started
+}
+
+// addVersionFlag adds --version. Cobra's own flag needs a template for this wording, and with text/template the linker
+// keeps every exported method. The root cannot run, so cobra calls its help function.
+func addVersionFlag(root *cobra.Command) {
+	wanted := root.Flags().BoolP("version", "v", false, "version for conclave")
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		if *wanted && !cmd.Flags().Changed("help") {
+			fmt.Fprintln(cmd.OutOrStdout(), "conclave", versionLine())
+			return
+		}
+		help(cmd, args)
+	})
 }

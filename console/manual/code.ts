@@ -16,6 +16,11 @@ const languages = { bash, dart, go, json, kotlin, nginx, python, swift, typescri
 for (const [name, language] of Object.entries(languages)) hljs.registerLanguage(name, language)
 hljs.registerAliases('js', { languageName: 'typescript' })
 
+/** Keeps a flag on one line, because browsers would break it between its two dashes. */
+export function markFlag(code: HTMLElement): void {
+  code.classList.toggle('flag', /^--[\w-]{1,28}$/.test(code.textContent!))
+}
+
 export function decorate(code: HTMLElement): void {
   if (hljs.getLanguage(code.className.replace('language-', ''))) hljs.highlightElement(code)
   const button = Object.assign(document.createElement('button'), { type: 'button', textContent: 'Copy' })

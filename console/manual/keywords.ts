@@ -11,6 +11,7 @@ export const keywords: Record<string, string> = {
   'source/deploy/index.html#kubernetes': 'Helm chart, StatefulSet',
   'api.html#names-and-values': 'allowed characters, key name length, room name, data types, JSON',
   'api.html#requests': 'HTTP headers, stale read, ETag',
+  'api.html#retries-and-idempotency': 'duplicate writes, retry from the backend, exactly once',
   'api.html#routes': 'without WebSocket, REST API, endpoints, pagination, list keys, curl',
   'api.html#cors-and-allowed-origins': 'cross-origin error, blocked by the browser, domain',
   'backups.html#back-up': 'backup, automatic backups, export data, snapshot',
@@ -47,10 +48,10 @@ export const keywords: Record<string, string> = {
   'guides/access.html#kick-ban-and-revoke': 'remove a participant, promote to host, change a role, log out',
   'guides/access.html#tokens': 'JWT claims, token lifetime',
   'guides/access.html#signing-keys-and-rotation':
-    'invalid signature, keys file, API key, rotate a secret, JWKS, OIDC, SSO, Auth0, Clerk, Cognito',
+    'invalid signature, keys file, API key, rotate a secret, JWKS, OIDC, SSO, Auth0, Clerk, Cognito, Firebase Auth',
   'guides/chat.html#a-chat-that-late-joiners-see': 'build a chat, message history',
   'guides/election.html#electing-a-leader':
-    'the first person becomes the host, leader election, pick one client, host migration',
+    'the first person becomes the host, leader election, pick one client, host migration, transfer the host role',
   'guides/hands.html#raised-hands-in-order': 'raise hand, speaker queue, waiting list',
   'guides/only-one.html#only-one-may-have-it':
     'one presenter at a time, take turns, exclusive control, screen sharing, claim or lock, first to click wins, buzzer, reserve a seat, turn-based game, double booking',
@@ -65,17 +66,18 @@ export const keywords: Record<string, string> = {
     'where the secret goes, use my own login, generate a JWT, token endpoint, authenticate users',
   'guides/web.html#validate-input': 'validation, schema, sanitize, zod',
   'lifecycle.html#a-session':
-    'linger, automatic cleanup of rooms, room expiry, room lifetime, when a room is deleted, everybody leaves, empty room, data disappeared',
+    'linger, automatic cleanup of rooms, room expiry, room lifetime, when a room is deleted, everybody leaves, empty room',
+  'lifecycle.html#sessions-and-peers': 'data disappeared, state is gone or was reset',
   'lifecycle.html#persistent-rooms':
     'reuse a room next week, recurring meeting, keep data forever, permanent storage, retention, how long data is kept',
   'lifecycle.html#a-peer':
-    'the host leaves , sleep, idle user, timeout, grace period, user closes the tab, detect a disconnect, ghost users',
+    'the host leaves, sleep, idle user, timeout, grace period, user closes the tab, detect a disconnect, ghost users',
   'limits.html#limits':
     'how many people in one room, value too big, storage per room, length of a chat message, max participants, users per room, room size, number of keys, message size, payload, too large',
   'limits.html#cluster-wide-limits': 'how many rooms, number of rooms',
   'limits.html#rate-limits':
     'how often can a client write, debounce, flood, throttling, too many requests, 429, writes per second',
-  'limits.html#custom-limit-profiles': 'raise or change a limit',
+  'limits.html#custom-limit-profiles': 'raise or change a limit, store more keys or items',
   'limits.html#connection-limits': 'concurrent connections, per IP address, NAT',
   'locks.html#locks': 'distributed lock, lock timeout, expiry',
   'lost-majority.html#disaster-recovery-the-majority-is-gone': 'lost quorum, two of three nodes are dead',
@@ -91,6 +93,7 @@ export const keywords: Record<string, string> = {
   'monitoring.html#audit-log': 'who did what',
   'not-supported.html#run-your-code-on-the-server':
     'bad words, content moderation, server-side logic, authoritative game server, cloud functions, hooks',
+  'not-supported.html#rename-or-copy-a-room': 'clone, room template, send to all rooms',
   'not-supported.html#queries-and-sorting': 'SQL, search, order by, ranking',
   'not-supported.html#hosting-on-vercel-fly-or-railway': 'deploy, Heroku, Render, Cloudflare, managed cloud',
   'not-supported.html#collaborative-text-and-offline-editing': 'rich text, document, whiteboard, offline-first',
@@ -102,7 +105,7 @@ export const keywords: Record<string, string> = {
   'operations.html#high-availability-and-failover':
     'a node dies, leader dies, redundancy, how many nodes, a node goes down, server crashes, fault tolerance',
   'operations.html#system-requirements':
-    'do I need a database, dependencies, change the port, listen address, supported platforms, Windows, macOS, ARM, hardware, which ports to open, firewall, disk space',
+    'do I need a database, dependencies, change the port, listen address, supported platforms, Windows, macOS, ARM, hardware, which ports to open, firewall, disk space, data directory grows',
   'policies.html#actions': 'who can send messages, who can end the room, permissions, read-only',
   'policies.html#patterns-and-variables':
     'guests delete the posts of others, protect the keys of other people, only edit their own data, ownership, wildcard',
@@ -119,13 +122,15 @@ export const keywords: Record<string, string> = {
   'tasks.html#show-who-is-online':
     'same user in two tabs, several tabs, user metadata, profile picture, attendance, count users, somebody leaves, list of participants, connected users, presence, user joined or left, nickname',
   'tasks.html#create-list-and-delete-rooms':
-    'preload state before anybody joins, prepare a room, does a room exist, delete all data, GDPR, end a session, seed initial data',
+    'preload state before anybody joins, prepare a room, does a room exist, delete all data, end a session, seed initial data',
+  'tasks.html#erase-a-users-data': 'GDPR, personal data, privacy, right to be forgotten',
   'tasks.html#increment-a-counter': 'atomic increment, likes, score',
   'tasks.html#keep-data-private':
     'students see only their own answers, secret values, private state, hide answers from other users, per-user state',
   'troubleshooting.html#who-is-down': 'cluster status, no leader, no leader is elected, unhealthy node',
   'troubleshooting.html#when-a-node-stops-itself': 'disk full, corruption, node does not start',
-  'troubleshooting.html#find-the-source-of-load-and-inspect-a-room': 'high CPU, who changed a key',
+  'troubleshooting.html#find-the-source-of-load-and-inspect-a-room':
+    'high CPU, who changed a key, which room uses the most memory',
   'upgrade.html#upgrades-and-rollback': 'new version, update the server, backward compatibility',
   'webhooks.html#webhooks': 'notify my backend, callback',
   'webhooks.html#what-a-receiver-gets':
@@ -146,7 +151,7 @@ export const keywords: Record<string, string> = {
   'source/sdk/react/index.html#hooks':
     'my own presence, other users, list of items, render a collection, useState, React hooks, avoid re-renders, selector, connection status',
   'source/sdk/react/index.html#roomprovider':
-    'stuck on joining, error boundary, set up the provider, loading state, Suspense',
+    'room has finished loading, undefined on the first render, stuck on joining, error boundary, set up the provider, loading state, Suspense',
   'source/sdk/react/index.html#when-props-change': 'switch rooms',
   'source/sdk/react/index.html#text-fields': 'lock a field while editing',
   'source/sdk/server/index.html#rooms':
@@ -156,15 +161,17 @@ export const keywords: Record<string, string> = {
     'e2e tests, end-to-end, test with several users, Vitest, Cypress, test my app, integration tests, CI, Playwright, test a policy',
   'source/sdk/testing/index.html#a-fixed-state': 'mock, unit test a component, Storybook',
   'design.html#the-data-directory': 'files on disk, storage engine',
-  'operations.html#add-remove-and-replace-nodes': 'replace a dead node, scale the cluster',
+  'operations.html#add-remove-and-replace-nodes': 'replace a dead node, scale the cluster, from three to five nodes',
   'guides/breakout.html#breakout-rooms': 'move a user to another room, split into groups, teams',
-  'tls.html#tls': 'enable HTTPS, wss',
+  'operations.html#move-a-node': 'move the cluster to other machines or another cloud',
+  'tls.html#tls': 'enable HTTPS, wss, mixed content, certificate has expired',
   'benchmarks.html#throughput-and-latency': 'performance, how fast',
   'tasks.html#control-who-can-join': 'lobby, approve guests, private room, password, lock the room, room is full',
   'tasks.html#join-several-rooms': 'multiple rooms on one page',
   'tasks.html#follow-changes-from-your-backend': 'listen on the server, bot, AI agent',
   'tasks.html#change-the-shape-of-your-state': 'schema migration, versioning',
-  'tasks.html#find-the-current-user-and-their-role': 'am I the host, my user ID, make somebody a host, co-host',
+  'tasks.html#find-the-current-user-and-their-role':
+    'am I the host, my user ID, make somebody a host, co-host, hand over the host role',
   'tasks.html#find-out-who-wrote-a-value': 'author, who changed a key, timestamp',
   'tasks.html#choose-between-a-key-a-message-and-presence': 'difference, state or events, data modeling',
   'tasks.html#expire-or-clean-up-a-key': 'bind a key to a peer, new round, clear all, delete on disconnect',
@@ -199,7 +206,7 @@ export const keywords: Record<string, string> = {
   'source/sdk/dart/index.html#conclave-for-dart-and-flutter': 'Flutter SDK',
   'client.html#the-go-client': 'Go SDK',
   'writing-a-client.html#writing-a-client': 'other languages, Unity, Rust, Ruby, PHP',
-  'clients.html#mobile-apps': 'app in the background, phone locks its screen',
+  'clients.html#mobile-apps': 'app in the background, phone locks its screen, old data after sleep',
   'design.html#design': 'architecture, how it works internally',
   'one-server.html#check-it': 'where are the config files, verify the installation',
   'proxy.html#troubleshooting': 'WebSocket fails behind a proxy, 502',

@@ -1,7 +1,7 @@
 // The script of the manual's pages, which package docs/site serves. They can be read without it.
-import { decorate } from './code.js'
+import { decorate, markFlag } from './code.js'
 import { connectSearch } from './search-box.js'
-import { labelCells } from './tables.js'
+import { labelCells, markLongNames } from './tables.js'
 
 // A link with an id stands for a section that has moved to another page.
 const moved = document.getElementById(location.hash.slice(1))
@@ -17,4 +17,6 @@ if (current) pages.parentElement!.scrollTop = current.offsetTop - innerHeight / 
 
 connectSearch(document.querySelector('search')!)
 for (const code of document.querySelectorAll<HTMLElement>('pre > code')) decorate(code)
+for (const code of document.querySelectorAll<HTMLElement>(':not(pre) > code')) markFlag(code)
 for (const table of document.querySelectorAll('table')) labelCells(table)
+for (const table of document.querySelectorAll('table')) markLongNames(table)

@@ -10,6 +10,7 @@ export interface Section {
   page: string
   heading: string
   passages?: string[]
+  topics?: string[]
   code?: string
   definitions?: { names: string[]; anchor: string; passage: number }[]
 }
@@ -30,9 +31,9 @@ export interface Found {
 /** One word of a question: for each section that has it in some form, a score and the stems that stand for it. */
 type Matches = Map<number, { score: number; terms: string[] }>
 
-/** These pages repeat the words of the others, and are rarely what a question is about. */
+/** These pages and sections repeat the words of the others, and are rarely what a question is about. */
 const secondary =
-  /^(reference\/|decisions|testing|index|writing-a-client|source\/(CHANGELOG|CONTRIBUTING|sdk\/scen))|#(related-|work.*-package|random-hist|tests$|development|what-.*-tested)/
+  /^(reference\/|decisions|testing|index|writing-a-client|source\/(CHANGELOG|CONTRIBUTING|sdk\/scen))|#(from-010|related-|work.*-package|random-hist|tests$|development|what-.*-tested)/
 
 /** These are about one language, vendor, release or feature, and answer a question only if it names that subject. */
 const special =
@@ -104,8 +105,8 @@ function createSpelling(sections: Section[]): (word: string) => string {
 
 export function createSearch(sections: Section[]): (question: string) => Found[] {
   const [match, correct, define] = [createIndex(sections), createSpelling(sections), createDefinitions(sections)]
-  const stemmed = sections.map(({ url, page, heading, passages = [] }) => ({
-    titles: [heading, ...(keywords[url]?.split(', ') ?? [])].map(stemsOf),
+  const stemmed = sections.map(({ url, page, heading, passages = [], topics = [] }) => ({
+    titles: [heading, ...(keywords[url]?.split(', ') ?? []), ...topics].map(stemsOf),
     page: stemsOf(page),
     passages: passages.map(stemsOf),
   }))
@@ -115,7 +116,7 @@ export function createSearch(sections: Section[]): (question: string) => Found[]
     const { url, page, heading, passages = [], code = '' } = sections[id]!
     const stems = stemmed[id]!
     const terms = words.flatMap(word => word.get(id)?.terms ?? [])
-    const rarity = words.map(word => Math.min(3, Math.log(1 + sections.length / word.size)))
+    const rarity = words.map(word => Math.log(1 + sections.length / word.size))
     /** Returns how much of the question a text has. */
     const share = (text: string[]) =>
       sum(words.map((word, i) => (word.get(id)?.terms.some(term => text.includes(term)) ? rarity[i]! : 0))) /

@@ -23,7 +23,8 @@ function prose(parts = []) {
 function comment(symbol, checker) {
   const tags = symbol.getJsDocTags(checker).map(({ name, text }) => {
     const said = prose(text)
-    return name === 'example' ? said : `*${name}* ${said}`
+    if (name === 'param' || name === 'typeParam') return said.replace(/^(\w+) (- )?/, '`$1`: ')
+    return name === 'example' ? said : `**${name[0].toUpperCase()}${name.slice(1)}:** ${said}`
   })
   return [prose(symbol.getDocumentationComment(checker)), ...tags].filter(Boolean)
 }

@@ -3,10 +3,12 @@ import { stemmer } from 'stemmer'
 
 /** The words of a question that say nothing about its subject. `s` and `t` are what follows an apostrophe. */
 const filler = new Set(
-  `a about after am an and any are as at be been but by can could did didn do does doesn don for from get gets had happen
-  happens has have how i if in into is isn it its just  make sure me mean means much my need of on or our possible s
-  should so some someone somebody something know now often right see let  still t than that the their them then there these they  this to up use using want was way we were what when
-  where which why will with won work works would you your`.split(/\s+/),
+  `a able about after am an and any are as at be been but by can could did didn do does doesn don for from get gets had
+  happen happens has have how i if in into is isn it its just know let make me mean means much my need now of often on
+  or our possible right s see should so some somebody someone something still sure t than that the their them then there
+  these they this to up use using want was way we were what when where which why will with won work works would you your`.split(
+    /\s+/,
+  ),
 )
 
 const stems = new Map<string, string | null>([...filler].map(word => [word, null]))
@@ -45,6 +47,7 @@ const synonyms = `
   ban block bar
   write set put save
   change update modify edit
+  write change
   read fetch load retrieve
   watch subscribe listen notify
   send broadcast publish emit
@@ -86,6 +89,9 @@ const synonyms = `
   swift ios iphone
   dart flutter
   order sort
+  two 2
+  three 3
+  five 5
   leave left
   migrate move switch
   tenant customer organization

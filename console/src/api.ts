@@ -70,7 +70,8 @@ export async function send(target: string, request: Request = {}): Promise<{ tex
   const ahead = Date.parse(answer.headers.get('Date') ?? '') + 500 - Date.now()
   clockAhead = Math.abs(ahead) > 2000 ? ahead : 0 // the header has whole seconds
   if (answer.ok) return { text, headers: answer.headers }
-  if (!isProblem) throw new ConclaveError('bad_request', `a proxy has answered ${answer.status} ${answer.statusText}`)
+  if (!isProblem)
+    throw new ConclaveError('bad_request', `a proxy has responded with ${answer.status} ${answer.statusText}`)
   const problem = JSON.parse(text)
   const error = new ConclaveError(problem.code, problem.detail, problem.retry, problem.details)
   if (error.code === 'unauthenticated' && bearer === token.get()) refusal.set(error)

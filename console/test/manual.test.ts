@@ -100,11 +100,12 @@ test.skipIf(!hasBrowser)(
     await page.goto(`${site}?search=keys_per_store`)
     await page.locator('.results a').first().click()
     await page.locator('tr:target', { hasText: 'keys in one store' }).waitFor()
+    expect(await page.$eval('.table', table => table.scrollWidth - table.clientWidth)).toBe(0)
 
     await page.setViewportSize(narrow)
-    for (const url of ['errors.html', 'reference/server.html']) {
+    for (const url of ['errors.html', 'reference/server.html', 'benchmarks.html']) {
       await page.goto(site + url)
-      const cutOff = await page.$$eval('.table, pre:has([class*=language-])', all =>
+      const cutOff = await page.$$eval('.table, pre', all =>
         all.filter(block => block.scrollWidth > block.clientWidth).map(block => block.textContent),
       )
       expect(cutOff).toEqual([])

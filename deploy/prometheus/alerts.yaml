@@ -146,7 +146,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The webhook {{ $labels.webhook }} has dropped results ({{ $labels.reason }}).
-          runbook: Mend the receiver, or raise max_bytes (webhooks.md#delivery).
+          runbook: Fix the receiver, or raise max_bytes (webhooks.md#delivery).
       - alert: ConclaveStateDiffers
         expr: increase(conclave_state_divergence_total{job="conclave"}[1h]) > 0
         labels: {severity: critical}

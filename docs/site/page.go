@@ -3,7 +3,6 @@ package site
 import (
 	"bytes"
 	"fmt"
-	"html/template"
 	"io/fs"
 	"path"
 	"regexp"
@@ -20,10 +19,10 @@ var markdown = goldmark.New(goldmark.WithExtensions(
 	extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute)), extension.Strikethrough,
 ))
 
-// page is one Markdown file. Its exported fields are for the layout.
+// page is one Markdown file.
 type page struct {
 	URL, Title string
-	Body       template.HTML
+	Body       string // HTML
 	Headings   []link // those of the second level
 
 	source   string
@@ -55,7 +54,7 @@ func parse(manual fs.FS, source string, markup []byte) (*page, error) {
 	if err := markdown.Renderer().Render(&html, markup, document); err != nil {
 		return nil, fmt.Errorf("%s: %w", source, err)
 	}
-	p.Body = template.HTML(accessible.Replace(html.String())) // goldmark has escaped the text
+	p.Body = accessible.Replace(html.String()) // goldmark has escaped the text
 	return p, nil
 }
 

@@ -1,10 +1,7 @@
 package site
 
 import (
-	"bytes"
 	"encoding/json"
-	"fmt"
-	"html/template"
 	"io/fs"
 	"path"
 	"strings"
@@ -12,8 +9,6 @@ import (
 
 // contents is the page whose lists of links are the navigation.
 const contents = "docs/README.md"
-
-var layout = template.Must(template.ParseFS(assets, "page/layout.tmpl"))
 
 // urlOf returns where the site has a file of the source tree.
 func urlOf(source string) string {
@@ -74,16 +69,7 @@ func addPages(files map[string]*file, pages []*page, version string) error {
 		}
 	}
 	for _, p := range pages {
-		var html bytes.Buffer
-		err := layout.Execute(&html, struct {
-			*page
-			Root, Version string
-			Navigation    []group
-		}{p, rootOf(p.URL), version, navigation})
-		if err != nil {
-			return fmt.Errorf("%s: %w", p.source, err)
-		}
-		files[p.URL] = newFile(html.Bytes())
+		files[p.URL] = newFile([]byte(p.inLayout(navigation, version)))
 	}
 	index, err := json.Marshal(sections)
 	files["search.json"] = newFile(index)

@@ -15,6 +15,7 @@ type section struct {
 	Page        string       `json:"page"`
 	Heading     string       `json:"heading"`
 	Passages    []string     `json:"passages,omitempty"` // its paragraphs, list items and table rows
+	Topics      []string     `json:"topics,omitempty"`   // the bold words with which its paragraphs begin
 	Code        string       `json:"code,omitempty"`
 	Definitions []definition `json:"definitions,omitempty"`
 }
@@ -38,10 +39,24 @@ func (s *section) add(block ast.Node, markup []byte, used map[string]int) {
 	case extast.KindTableHeader:
 	case extast.KindTableRow:
 		s.define(block, markup, used)
-		fallthrough
+		s.Passages = append(s.Passages, rowText(block, markup))
 	default:
+		if bold, ok := block.FirstChild().(*ast.Emphasis); ok && bold.Level == 2 {
+			s.Topics = append(s.Topics, plainText(bold, markup))
+		}
 		s.Passages = append(s.Passages, plainText(block, markup))
 	}
+}
+
+// rowText writes a table row as a sentence, so that its cells do not run together in a search result.
+func rowText(row ast.Node, markup []byte) string {
+	var cells []string
+	for cell := row.FirstChild(); cell != nil; cell = cell.NextSibling() {
+		if words := plainText(cell, markup); words != "" {
+			cells = append(cells, words)
+		}
+	}
+	return strings.TrimSuffix(strings.Join(cells, " – "), ".") + "."
 }
 
 var notInRowAnchor = regexp.MustCompile(`[^\w]+`)

@@ -99,3 +99,13 @@ func TestSite_RendersLinksAndAnchorsAsTheFilesMeanThem(t *testing.T) {
 		}
 	}
 }
+
+func TestSite_IndexesTopicsAndKeepsCellsApart(t *testing.T) {
+	h := Handler(fstest.MapFS{
+		contents: {Data: []byte("# M\n\n**Disk.** Buy one.\n\n*Not* a **topic**.\n\n| a | b | c |\n| - | - | - |\n| x | | y |\n")},
+	}, "1")
+	want := `"passages":["Disk. Buy one.","Not a topic.","x – y."],"topics":["Disk."]`
+	if got := get(h, "/search.json").Body.String(); !strings.Contains(got, want) {
+		t.Errorf("the index lacks %s:\n%s", want, got)
+	}
+}

@@ -32,6 +32,12 @@ func (x *ItemIndex) Read(array []byte) bool {
 	return ok
 }
 
+// Reset empties the index, and keeps its buffers.
+func (x *ItemIndex) Reset() {
+	x.array, x.items, x.marks, x.round = nil, x.items[:0], x.marks[:0], 0
+	x.values.keys.reset()
+}
+
 // split appends the items of an array to a list. ok is false if the text is anything else or more.
 func (x *ItemIndex) split(items []indexedItem, array []byte) (_ []indexedItem, ok bool) {
 	p := scanner{text: array}

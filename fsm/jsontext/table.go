@@ -24,6 +24,11 @@ var tableSeed = maphash.MakeSeed()
 
 func (t *textTable) len() int { return len(t.ends) }
 
+func (t *textTable) reset() {
+	t.texts, t.ends = t.texts[:0], t.ends[:0]
+	clear(t.slots)
+}
+
 // number returns the number of a text.
 func (t *textTable) number(text []byte) uint32 {
 	if 2*len(t.ends) >= len(t.slots) {

@@ -216,6 +216,8 @@ func checkImports(p pkg) (complaints []string) {
 			if !slices.Contains(ours, path) {
 				say("imports %s: imports go down only (cmd, api, cluster, fsm, lock), so that each layer can be read and tested without those above it", path)
 			}
+		case path == "text/template" || path == "html/template":
+			say("imports %s: with it the linker keeps every exported method, and the binary grows by a third", path)
 		case path == "testing" || path == "testing/synctest" || path == "pgregory.net/rapid":
 			if !slices.Contains(testSupport, p.ImportPath) {
 				say("imports %s in production code: it would register test flags in the binary", path)

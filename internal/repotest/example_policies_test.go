@@ -83,10 +83,17 @@ func problemsOf(text string) (problems []string) {
 		switch {
 		case lines["all"] == true:
 			hosts++
+			continue
 		case policy.Reserve(role) == 0:
 			problems = append(problems, "nothing is reserved from the role "+role)
 		case slices.ContainsFunc([]string{"end", "remove_peer", "set_role"}, func(do string) bool { return lines[do] != nil }):
 			problems = append(problems, "the role "+role+" can throw out the host")
+		}
+		for _, keep := range policy.Keeps() {
+			who := access.Who{User: "ada", Role: role}
+			if verdict, _ := policy.JudgeSend(who, keep.Topics, []byte(`"hi"`), access.BypassTo, access.Whatever); verdict.OK() {
+				problems = append(problems, verdict.Line+" allows messages that no host can delete: give it a value")
+			}
 		}
 	}
 	if hosts == 0 {

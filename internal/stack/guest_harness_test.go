@@ -33,7 +33,9 @@ const webinarPolicy = `{"profile":"small", "reserve":"25%", "keep":{"chat":100},
 		{"store":"notes", "max_keys":2}],
 	"create": {"key":"vote/$user/*", "max_keys":1, "exists":"choice/*", "value":true, "while":{"poll":"single"}},
 	"tally": {"key":"up/*", "min_users":3},
-	"send": {"topic":"chat", "every":"60s", "value":{"max_length":5}, "while":{"muted/$user":null}},
+	"send": [
+		{"topic":"chat", "every":"60s", "value":{"max_length":5}, "while":{"muted/$user":null}},
+		{"topic":"whisper", "every":"60s"}],
 	"receive": "chat",
 	"delete_message": {"topic":"chat", "own":true}}}}`
 

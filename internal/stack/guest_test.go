@@ -95,7 +95,7 @@ func TestGuest_DeletesAndCreatesAgain(t *testing.T) {
 				w.allowed(ada.Put(w.ctx, "up/ada/1", true))
 			}
 			time.Sleep(time.Second)
-			if got, err := tally.Next(w.ctx); err != nil || got.Withheld != "min_users" {
+			if got, err := tally.Next(w.ctx); err != nil || got.Total != 0 {
 				w.t.Errorf("after the changes of one user, the tally is %+v, %v", got, err)
 			}
 			w.allowed(ada.DeleteMessage(w.ctx, "chat", sent.Messages[0].ID))
@@ -127,10 +127,12 @@ func TestGuest_LetsKeysEndByThemselves(t *testing.T) {
 func TestGuest_SendsPastTheLog(t *testing.T) {
 	inWebinar(t, func(w *webinar) {
 		ada, bob, toHost := w.peer("ada", "guest"), w.peer("bob", "guest"), client.ToUsers("host")
-		w.allowed(ada.Send(w.ctx, "chat", "psst", toHost))
+		w.allowed(ada.Send(w.ctx, "whisper", "psst", toHost))
 		w.underTwoLeaders(func() {
-			w.refused("every")(ada.Send(w.ctx, "chat", "psst", toHost))
-			w.refused("every")(ada.Send(w.ctx, "chat", "hi"))
+			w.refused("every")(ada.Send(w.ctx, "whisper", "psst", toHost))
+			w.refused("every")(ada.Send(w.ctx, "whisper", "hi"))
+			w.refused("to")(bob.Send(w.ctx, "chat", "hi", client.ToRoles("guest"))) // no host could delete it
+			w.refused("ephemeral")(w.http("bob", "guest").Send(w.ctx, webinarRoom, "whisper", "hi", client.Ephemeral()))
 			w.refused("value")(bob.Send(w.ctx, "chat", "far too long", toHost))
 			w.allowed(bob.Ping(w.ctx)) // an ephemeral message does not wait for a reconnect
 			w.refused("value")(bob.Send(w.ctx, "chat", "far too long", client.Ephemeral()))

@@ -24,6 +24,7 @@ const (
 const showPolicy = `{"profile":"standard", "reserve":"50%", "keep":{"chat":5}, "roles":{"guest":{
 	"join": true,
 	"read": "q/*",
+	"receive": "chat",
 	"tally": {"key":"up/*", "by":"item", "min_users":2},
 	"write": [{"key":"up/$user/*", "max_keys":2, "exists":"q/*"}, {"store":"s*"}],
 	"send": {"topic":"chat", "every":"1s", "value":{"max_length":3}},
@@ -34,6 +35,8 @@ type showRecord struct {
 	sends    []call   // that were acknowledged
 	refusals []string // see whyRefused
 	tallies  []client.TallyResult
+	pages    []page
+	chats    []chat
 	profile  string
 	notices  []string // that wait in the outbox at the end
 }
@@ -62,6 +65,7 @@ func (h *host) startShow() {
 		h.working.Go(d.cheer)
 	}
 	h.watching.Go(h.newDevice("screen", guest).followUpvotes)
+	h.working.Go(h.newDevice("reader", guest).readChat)
 }
 
 // followUpvotes records the results of a tally by item, until the show ends.

@@ -25,6 +25,7 @@ func (r *Record) checkShow(log *sim.Log) (wrong []error) {
 			s.checkTallies(f.Rev, r.show.tallies)
 		}
 	}
+	s.checkChat(&r.show)
 	if r.show.profile != "standard" || !slices.Equal(r.show.notices, s.notices) {
 		s.complain("the profile is %q, and the webhook has\n%q, want\n%q", r.show.profile, r.show.notices, s.notices)
 	}
@@ -44,12 +45,13 @@ const clockGrain = 2 * time.Millisecond
 
 // showState is the show as the log tells it.
 type showState struct {
-	entries map[string]uint64 // the revision of each key in the default store
-	stores  map[string]bool   // those of the fans, which are never emptied
-	authors map[fsm.MessageID]string
-	putters map[string]bool // the users who have upvoted since the last result of a tally
-	notices []string
-	wrong   []error
+	entries  map[string]uint64 // the revision of each key in the default store
+	stores   map[string]bool   // those of the fans, which are never emptied
+	authors  map[fsm.MessageID]string
+	messages []keptFor       // in the order of the log
+	putters  map[string]bool // the users who have upvoted since the last result of a tally
+	notices  []string
+	wrong    []error
 }
 
 func (s *showState) complain(format string, args ...any) {
@@ -67,6 +69,7 @@ func (s *showState) apply(f *fsm.Frame) {
 		case e.Type == fsm.EventSession:
 			ended = "session"
 		case e.Type == fsm.EventMessage:
+			s.messages = append(s.messages, keptFor{id: e.ID.String(), since: f.Rev})
 			if s.authors[e.ID] = e.By.User; len(e.Data) > len(`"yes"`) {
 				s.complain("%s was sent at rev %d", e.Data, f.Rev)
 			}
@@ -74,6 +77,7 @@ func (s *showState) apply(f *fsm.Frame) {
 			if e.Reason == "deleted" && s.authors[e.ID] != e.By.User {
 				s.complain("%s has deleted a message of %s at rev %d", e.By.User, s.authors[e.ID], f.Rev)
 			}
+			s.messages[s.indexOf(e.ID.String())].until = f.Rev
 		case e.Type == fsm.EventPeer:
 		case e.Store != fsm.DefaultStore:
 			if s.stores[e.Store] = true; e.By.Role == guest && e.Entry.Version == 1 && len(s.stores) > showStores {

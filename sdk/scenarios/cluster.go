@@ -67,10 +67,7 @@ func startCluster(ctx context.Context, binary, dir string, timeout time.Duration
 		err = c.moveLeaderOffLag(ctx)
 	}
 	if err == nil {
-		var set outcome
-		if set, err = c.request(ctx, http.MethodPut, "/v1/policy?rooms=*", []byte(policy)); err == nil {
-			err = set.expected(nil)
-		}
+		err = c.put(ctx, "/v1/policy?rooms=*", []byte(policy))
 	}
 	if err != nil {
 		c.stop()
@@ -202,6 +199,15 @@ func (c *cluster) request(ctx context.Context, method, path string, body []byte)
 		return json.Unmarshal(text, &result.OK)
 	})
 	return result, err
+}
+
+// put makes a PUT request that must succeed.
+func (c *cluster) put(ctx context.Context, path string, body []byte) error {
+	result, err := c.request(ctx, http.MethodPut, path, body)
+	if err != nil {
+		return err
+	}
+	return result.expected(nil)
 }
 
 func (c *cluster) send(

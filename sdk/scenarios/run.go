@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -110,11 +109,12 @@ func (r *run) setUp(ctx context.Context, drivers []*driver) error {
 	maps.Copy(settings, r.scenario.Room)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	opened, err := r.cluster.request(ctx, http.MethodPut, r.path(""), encode(settings))
-	if err == nil {
-		err = opened.expected(nil)
+	if policy := r.scenario.Policy; policy != nil {
+		if err := r.cluster.put(ctx, "/v1/policy?rooms="+url.QueryEscape(r.room), encode(policy)); err != nil {
+			return fmt.Errorf("set the policy: %w", err)
+		}
 	}
-	if err != nil {
+	if err := r.cluster.put(ctx, r.path(""), encode(settings)); err != nil {
 		return fmt.Errorf("open the room: %w", err)
 	}
 	return nil

@@ -26,6 +26,7 @@ type scenario struct {
 	Title    string
 	Rules    []string
 	Room     object            // the body of the PUT that opens the room
+	Policy   object            // the room's own policy, in which the clients have the role host
 	Prefix   string            `json:"room_prefix"`
 	Crowd    int               // how many clients "crowd" stands for
 	Mixed    bool              // it runs once, and the crowd is dealt out to all drivers

@@ -164,11 +164,12 @@ func (s *suite) runGroup(t *testing.T, scenarios []*scenario, specs []*driverSpe
 const distantSample = 6
 
 // atDistance returns copies of scenarios that run at phoneRoundTrip: all, or a sample that depends on SEED and the
-// driver. The sample leaves out those that need a cluster or a process of their own, because they take longest.
+// driver. The sample leaves out those that always run at that distance, and those that need a cluster or a process of
+// their own, because they take longest.
 func atDistance(scenarios []*scenario, driver string) (copies []*scenario) {
 	all := os.Getenv("DISTANT") == "all"
 	for _, sc := range scenarios {
-		if !sc.Distant && sc.Skip[driver] == "" && (all || !sc.has("nodes") && !sc.has("process")) {
+		if sc.Skip[driver] == "" && (all || !sc.Distant && !sc.has("nodes") && !sc.has("process")) {
 			distant := *sc
 			distant.Name, distant.Distant = fmt.Sprint(sc.Name, "@", phoneRoundTrip), true
 			copies = append(copies, &distant)

@@ -33,6 +33,9 @@ func waitedFor(w *fsm.Webhook, now int64) (d time.Duration) {
 
 // refusesBodies reports whether a delivery waits because the receiver finds it too large. The successes of other rooms
 // hide that in Last. A delivery is retried at least every ten minutes.
+//
+// A 413 does not switch to state_url automatically, because a receiver that does not know that field would accept the
+// event and lose its state. The operator sets max_body instead.
 func refusesBodies(w *fsm.Webhook, now int64) bool {
 	const lately = 15 * 60_000
 	waiting, _ := w.Outbox()
@@ -73,8 +76,8 @@ func watchWarning(v *fsm.View, set *fsm.WebhookSettings) string {
 				if p.Rooms != "" {
 					policy = "the policy for " + p.Rooms
 				}
-				return fmt.Sprintf("%s of %s lets users write %s. Each write adds the room's state to the outbox, so they can "+
-					"push out its results", line, policy, keys)
+				return fmt.Sprintf("%s of %s lets users write %s. Each write causes a delivery with the room's state, so they can "+
+					"delay its results", line, policy, keys)
 			}
 		}
 	}

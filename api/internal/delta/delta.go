@@ -17,11 +17,14 @@ import (
 // maxDepth is how many levels a delta descends. Each level reads its part of the text again.
 const maxDepth = 8
 
+// exactDigits is how many decimal digits a float64 always keeps.
+const exactDigits = 15
+
 // What the steps of a comparison cost, in bytes of reading. It may cost workPerByte for each byte of both values, and
 // leastWork. That is about what a cluster spends on the write itself.
 const (
 	partWork    = 8   // listing a field or an item
-	indexWork   = 64  // putting an item into a map, or looking it up there
+	indexWork   = 128 // putting an item into a map, or looking it up there
 	numberWork  = 256 // finding out whether a float64 has a number exactly
 	workPerByte = 6
 	leastWork   = 16 << 10
@@ -63,6 +66,9 @@ func (c *comparison) edit(old, value []byte, depth int) []byte {
 	if depth == 0 || old[0] != value[0] || old[0] != '{' && old[0] != '[' {
 		return nil
 	}
+	if isShortAppend(old, value) {
+		return c.appended(old, value)
+	}
 	before, ok := c.editableParts(old)
 	if !ok {
 		return nil
@@ -86,23 +92,68 @@ func (c *comparison) edit(old, value []byte, depth int) []byte {
 	return d
 }
 
+// isShortAppend reports whether value is the array old with a few more items. Many might repeat a range of the old ones.
+func isShortAppend(old, value []byte) bool {
+	end, more := len(old)-1, len(value)-len(old)
+	return old[0] == '[' && more > 0 && more <= len(old)/4 && value[end] == ',' && bytes.Equal(old[:end], value[:end])
+}
+
+// appended returns the delta of such an array. An append costs a node little, so this lists no items.
+func (c *comparison) appended(old, value []byte) []byte {
+	if !c.spend(len(value)) {
+		return nil
+	}
+	kept, plain := countPlainItems(old)
+	items := append([]byte{'['}, value[len(old):]...)
+	if !plain && !c.eachExact(old, func(_, _ jsontext.Span) { kept++ }) || !c.eachExact(items, func(_, _ jsontext.Span) {}) {
+		return nil
+	}
+	return slices.Concat([]byte("[0,"+strconv.Itoa(kept)+","), items, []byte("]"))
+}
+
+// countPlainItems counts the items of a non-empty array, if all are short numbers without an exponent.
+func countPlainItems(array []byte) (n int, ok bool) {
+	from := 0
+	for i, b := range array[1 : len(array)-1] {
+		if b == ',' {
+			n, from = n+1, i+1
+		} else if b < '-' || b > '9' || i-from >= exactDigits {
+			return 0, false
+		}
+	}
+	return n + 1, true
+}
+
 // editableParts splits an object or array. ok is false if a part is a number that a float64 would round.
 func (c *comparison) editableParts(text []byte) (_ parts, ok bool) {
 	if !c.spend(len(text)) {
 		return parts{}, false
 	}
 	const usualPart = 16 // bytes
-	list, exact := make([]part, 0, min(bytes.Count(text, []byte(","))+1, len(text)/usualPart+8)), true
-	ok = jsontext.EachPart(text, func(name, value jsontext.Span, _ bool) {
+	list := make([]part, 0, min(bytes.Count(text, []byte(","))+1, len(text)/usualPart+8))
+	ok = c.eachExact(text, func(name, value jsontext.Span) {
+		if len(list) == cap(list) { // append grows long lists in small steps
+			list = slices.Grow(list, 3*len(list))
+		}
+		list = append(list, part{int32(name.From), int32(name.To), int32(value.From), int32(value.To)})
+	})
+	return parts{text, list}, ok
+}
+
+// eachExact calls f for the parts of an object or array. It returns false at a number that a float64 would round.
+func (c *comparison) eachExact(text []byte, f func(name, value jsontext.Span)) bool {
+	exact := true
+	ok := jsontext.EachPart(text, func(name, value jsontext.Span, _ bool) {
 		if exact = exact && c.spend(partWork) && !c.wouldRound(value.Of(text)); exact {
-			list = append(list, part{int32(name.From), int32(name.To), int32(value.From), int32(value.To)})
+			f(name, value)
 		}
 	})
-	return parts{text, list}, ok && exact
+	return ok && exact
 }
 
 func (c *comparison) wouldRound(value []byte) bool {
-	if jsontext.Type(value) != "number" || len(value) <= 15 && !bytes.ContainsAny(value, "eE") {
+	isExponent := func(b byte) bool { return b > '9' }
+	if jsontext.Type(value) != "number" || len(value) <= exactDigits && !slices.ContainsFunc(value, isExponent) {
 		return false
 	}
 	const longestFloat = 32 // longer numbers are exact only by padding, and are slow to parse

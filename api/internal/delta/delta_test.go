@@ -183,3 +183,19 @@ func BenchmarkBetween(b *testing.B) {
 		})
 	}
 }
+
+// The write itself only copies the list, so listing its items would cost several times as much.
+func TestBetween_readsAListOfNumbersOnceForAnAppend(t *testing.T) {
+	digit := func(i int) string { return number(i % 10) }
+	old, value := list(30_000, digit), list(30_001, digit)
+	c := comparison{left: len(value) + 100}
+	if d := c.edit([]byte(old), []byte(value), maxDepth); string(d) != "[0,30000,[0]]" || c.left < 0 {
+		t.Errorf("got %q with %d of work left", d, c.left)
+	}
+	for _, rounded := range []string{"9007199254740993", "1e999"} {
+		with := func(array, item string) []byte { return []byte(array[:len(array)-1] + "," + item + "]") }
+		if Between([]byte(old), with(old, rounded)) != nil || Between(with(old, rounded), with(old, rounded+",1")) != nil {
+			t.Errorf("a list with %s has a delta", rounded)
+		}
+	}
+}

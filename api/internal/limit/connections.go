@@ -111,6 +111,9 @@ func (p *Places) setIdle(c *clientConn, idle bool) {
 }
 
 // Listen returns a listener whose connections take places. If secure is set, they use TLS if the server does.
+//
+// Connections are counted here, not in the handlers, because one costs a file descriptor before its first request. The
+// listener also sets the deadline of each write, because http.Server.WriteTimeout would end streams.
 func (s *Limits) Listen(l net.Listener, p *Places, secure bool) net.Listener {
 	return &listener{l, s, p, secure}
 }

@@ -20,8 +20,8 @@ import (
 
 // The kinds of buckets, as the metric names them.
 const (
-	CountPeer  = "peer"  // writes of a peer in its session
-	CountToken = "token" // writes of one token's subject in a room
+	countPeer  = "peer"  // writes of a peer in its session
+	countToken = "token" // writes of one token's subject in a room
 	CountHello = "hello" // hellos of one connection
 
 	CountWork      = "work"       // the work of a peer
@@ -38,7 +38,7 @@ const (
 
 // limitNames are the names of the limits in refusals.
 var limitNames = map[string]string{
-	CountPeer: "writes_per_s", CountToken: "token_writes_per_s", CountHello: "hellos_per_s",
+	countPeer: "writes_per_s", countToken: "token_writes_per_s", CountHello: "hellos_per_s",
 	CountWork: "work_per_s", CountTokenWork: "work_per_s", CountRoomWork: "work_per_s",
 	CountNodeWork: "work_per_s", CountAddressWork: "work_per_s", countBytesOut: "bytes_out_per_s",
 }
@@ -62,8 +62,8 @@ var RefundQuota = Quota{PerS: 100, Burst: 1_000}
 // full again.
 const maxBuckets = 100_000
 
-// SweepBuckets is how often full buckets are removed.
-const SweepBuckets = 10 * time.Second
+// sweepBuckets is how often full buckets are removed.
+const sweepBuckets = 10 * time.Second
 
 // Quota is how fast a bucket fills, and how much it holds. The zero quota means no limit.
 type Quota struct{ PerS, Burst int }
@@ -113,7 +113,7 @@ type Meter struct {
 	Max int // the most buckets
 
 	mu           sync.Mutex // guards the fields below
-	Levels       map[Bucket]Level
+	levels       map[Bucket]Level
 	pendingBytes map[valueKey]int // how many bytes the submitted writes may add to each value
 	sweepAt      time.Duration
 	sweepSize    int // the number of buckets at which sweep removes full ones
@@ -133,7 +133,7 @@ func NewMeter(clock func() time.Duration, refused *prometheus.CounterVec) *Meter
 	}
 	return &Meter{
 		clock: clock, refused: refused, Max: maxBuckets,
-		Levels: map[Bucket]Level{}, pendingBytes: map[valueKey]int{},
+		levels: map[Bucket]Level{}, pendingBytes: map[valueKey]int{},
 	}
 }
 
@@ -150,7 +150,7 @@ func (m *Meter) Take(slack int, draws ...Draw) *wire.Error {
 		if d.Work > 0 && slack > 0 {
 			slack = d.Quota.Burst
 		}
-		after, wait := m.Levels[d.From].Take(now, d.Quota, slack)
+		after, wait := m.levels[d.From].Take(now, d.Quota, slack)
 		if next[i] = after + Level(d.Quota.every())*Level(max(d.Work-1, 0)); wait > longest {
 			longest, empty = wait, d
 		}
@@ -158,7 +158,7 @@ func (m *Meter) Take(slack int, draws ...Draw) *wire.Error {
 	if longest == 0 {
 		m.sweep(now)
 		for i, d := range draws {
-			m.Levels[d.From] = next[i]
+			m.levels[d.From] = next[i]
 		}
 	}
 	m.mu.Unlock()
@@ -173,8 +173,8 @@ func (m *Meter) TryTake(from Bucket, q Quota) bool {
 	now := m.clock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	after, wait := m.Levels[from].Take(now, q, 0)
-	m.Levels[from] = after
+	after, wait := m.levels[from].Take(now, q, 0)
+	m.levels[from] = after
 	return wait == 0
 }
 
@@ -184,11 +184,11 @@ func (m *Meter) Correct(draws ...Draw) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, d := range draws {
-		l := m.Levels[d.From]
+		l := m.levels[d.From]
 		if d.Work > 0 {
 			l = max(l, now)
 		}
-		m.Levels[d.From] = l + Level(d.Quota.every())*Level(d.Work)
+		m.levels[d.From] = l + Level(d.Quota.every())*Level(d.Work)
 	}
 }
 
@@ -203,26 +203,26 @@ func (m *Meter) Refuse(kind string, q Quota, wait time.Duration) *wire.Error {
 
 // sweep removes full buckets, from time to time and when there are many. Callers hold mu.
 func (m *Meter) sweep(now time.Duration) {
-	if now < m.sweepAt && len(m.Levels) < m.sweepSize {
+	if now < m.sweepAt && len(m.levels) < m.sweepSize {
 		return
 	}
 	left := make(map[Bucket]Level)
-	for name, l := range m.Levels {
+	for name, l := range m.levels {
 		if time.Duration(l) > now && len(left) < m.Max/2 {
 			left[name] = l
 		}
 	}
-	m.Levels, m.sweepAt, m.sweepSize = left, now+SweepBuckets, min(max(2*len(left), 1024), m.Max)
+	m.levels, m.sweepAt, m.sweepSize = left, now+sweepBuckets, min(max(2*len(left), 1024), m.Max)
 }
 
 // AppendWrites appends the draws for one write. A caller that is neither a peer nor has a token is not
 // limited: without authentication every caller has every right.
 func AppendWrites(draws []Draw, by *fsm.Caller, room, session string, q, token Quota, ephemeral bool) []Draw {
 	if by.Kind == fsm.CallerPeer && q.PerS > 0 {
-		draws = append(draws, Draw{From: Bucket{CountPeer, session, by.Peer, ephemeral}, Quota: q})
+		draws = append(draws, Draw{From: Bucket{countPeer, session, by.Peer, ephemeral}, Quota: q})
 	}
 	if by.User != "" {
-		draws = append(draws, Draw{From: Bucket{CountToken, room, by.User, ephemeral}, Quota: token})
+		draws = append(draws, Draw{From: Bucket{countToken, room, by.User, ephemeral}, Quota: token})
 	}
 	return draws
 }

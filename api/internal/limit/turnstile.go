@@ -4,12 +4,13 @@ import "time"
 
 const (
 	turnstilePlaces = 64
-	yieldingPlaces  = 8
+	yieldingPlaces  = 4
 	turnstileWait   = 2 * time.Second
 )
 
 // Turnstile bounds the joins and attaches that a node has on their way through the log. When a node is lost, thousands
-// come at once. In one log entry, they and the snapshots after them would hold up all writes for seconds.
+// come at once. In one log entry, they and the snapshots after them would hold up all writes for seconds. A rate limit
+// instead would keep them out for longer than their grace period.
 type Turnstile struct {
 	all      chan struct{}
 	yielding chan struct{} // joins take one of these too while the node is saturated

@@ -38,7 +38,7 @@ type Set struct {
 	Evicted       *prometheus.CounterVec // connections, by the pool of the ledger
 
 	Load  LoadTable // the heaviest rooms, users and addresses
-	Chart ChartLog
+	Chart chartLog
 }
 
 // RequestBuckets are the upper bounds of the histograms of requests, in seconds.

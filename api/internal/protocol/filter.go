@@ -14,7 +14,7 @@ import (
 const (
 	MaxFilters      = 64
 	MaxPatterns     = 1024
-	MaxPatternBytes = 32 << 10 // of all patterns together
+	maxPatternBytes = 32 << 10 // of all patterns together
 )
 
 // typeSet is a set of event types.
@@ -97,8 +97,8 @@ func (fs Filters) Fits() *wire.Error {
 	switch {
 	case patterns > MaxPatterns:
 		return OverLimit("filter_patterns", MaxPatterns, int64(patterns))
-	case bytes > MaxPatternBytes:
-		return OverLimit("filter_bytes", MaxPatternBytes, int64(bytes))
+	case bytes > maxPatternBytes:
+		return OverLimit("filter_bytes", maxPatternBytes, int64(bytes))
 	}
 	return nil
 }

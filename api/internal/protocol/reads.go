@@ -50,6 +50,22 @@ func AnswerSize(t *fsm.Txn) int {
 	return min(values*valueBytes, MaxBodyBytes)
 }
 
+// ValueBytes returns the size of the values in a result, which may be nil.
+func ValueBytes(res *fsm.Result) (bytes int) {
+	if res == nil {
+		return 0
+	}
+	if res.Refusal != nil {
+		return len(res.Refusal.Details.Value)
+	}
+	for i := range res.Ops {
+		if bytes += len(res.Ops[i].Value); res.Ops[i].Entry != nil {
+			bytes += len(res.Ops[i].Entry.Value)
+		}
+	}
+	return bytes
+}
+
 // Reset is the reason why a watcher must drop the state that it has; "" means that it need not.
 type Reset string
 

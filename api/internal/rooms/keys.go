@@ -33,7 +33,7 @@ func (s *Handlers) GetKey(c *gin.Context, in *web.Input) error {
 	}
 	// ?raw answers with the value alone, for scripts; its revision is in the headers.
 	if raw {
-		return web.Answer(c, http.StatusOK, v.Rev(), e.Value)
+		return in.AnswerLarge(v.Rev(), len(e.Value), func(b []byte) []byte { return append(b, e.Value...) })
 	}
 	return in.AnswerLarge(v.Rev(), len(e.Value), func(b []byte) []byte { return protocol.AppendEntry(b, e) })
 }
@@ -64,7 +64,7 @@ func (s *Handlers) PutKey(c *gin.Context, in *web.Input) error {
 	if err != nil {
 		return err
 	}
-	return answerEntry(c, op.Kind, r)
+	return answerEntry(c, in, op.Kind, r)
 }
 
 // PatchKey answers PATCH …/stores/{store}/keys/{key}: the body says how to compute the new value from the
@@ -84,7 +84,7 @@ func (s *Handlers) PatchKey(c *gin.Context, in *web.Input) error {
 	if err != nil {
 		return err
 	}
-	return answerEntry(c, op.Kind, r)
+	return answerEntry(c, in, op.Kind, r)
 }
 
 const patchTypes = "application/json, application/merge-patch+json, application/json-patch+json"
@@ -121,7 +121,7 @@ func entryLifetime(in *web.Input, op *fsm.Operation) {
 
 // answerEntry answers a write of one entry. There is no ETag if the write has left no entry: remove from
 // an absent list makes none.
-func answerEntry(c *gin.Context, kind fsm.OpKind, r *fsm.Result) error {
+func answerEntry(c *gin.Context, in *web.Input, kind fsm.OpKind, r *fsm.Result) error {
 	op := &r.Ops[0]
 	// The result of a repeated request is remembered, so 201 stays 201.
 	status := http.StatusOK
@@ -131,7 +131,7 @@ func answerEntry(c *gin.Context, kind fsm.OpKind, r *fsm.Result) error {
 	if op.Rev != 0 {
 		c.Header("ETag", web.EntityTag(op.Rev))
 	}
-	return web.Answer(c, status, r.Rev, protocol.AppendVerb(nil, kind, r))
+	return in.AnswerLargeWith(status, r.Rev, len(op.Value), func(b []byte) []byte { return protocol.AppendVerb(b, kind, r) })
 }
 
 // DeleteKey answers DELETE …/stores/{store}/keys/{key}. Deleting an absent key succeeds.

@@ -29,6 +29,6 @@ func (s *Handlers) PostTxn(c *gin.Context, in *web.Input) error {
 	if err != nil {
 		return err
 	}
-	return in.AnswerLarge(r.Rev, protocol.AnswerSize(cmd.Txn),
+	return in.AnswerLarge(r.Rev, max(protocol.AnswerSize(cmd.Txn), protocol.ValueBytes(r)),
 		func(b []byte) []byte { return protocol.AppendTxnResult(b, cmd.Txn, r) })
 }

@@ -13,12 +13,12 @@ import (
 
 // answer answers a request with success; body appends the value of "ok". body runs on the writer's
 // goroutine, so an answer takes memory only while it is written.
-func (k *Socket) answer(r *Request, body func([]byte) []byte) {
+func (k *Socket) answer(r *request, body func([]byte) []byte) {
 	k.pushAnswer(r, func() error { return k.writer.sendOK(r, body) })
 }
 
 // refuse answers a request with an error.
-func (k *Socket) refuse(r *Request, e *wire.Error) {
+func (k *Socket) refuse(r *request, e *wire.Error) {
 	if k.mustRepeat(r, e) {
 		k.closeWith(wire.CloseNoQuorum, "repeat the write on a new connection: "+string(e.Code))
 		k.pushAnswer(r, func() error { return nil })
@@ -36,22 +36,22 @@ const agentThatForgetsRepeats = `"js"`
 // mustRepeat reports whether a refusal must be withheld, so that the client reconnects and repeats the same request.
 // "safe" says only that this copy of a write was not applied. Pages that are already deployed take it to mean that no
 // copy was, and would apply the write a second time under a new id.
-func (k *Socket) mustRepeat(r *Request, e *wire.Error) bool {
+func (k *Socket) mustRepeat(r *request, e *wire.Error) bool {
 	return r.repeat && r.writes && e.Retry == wire.RetrySafe && k.forgetsRepeats
 }
 
 // refuseCommand answers a request whose command was refused or failed. For a locked key it first asks the
 // leader how much time the holder has left, on a goroutine of its own.
-func (k *Socket) refuseCommand(r *Request, err error) {
+func (k *Socket) refuseCommand(r *request, err error) {
 	if no, ok := errors.AsType[*fsm.Refusal](err); ok && no.Code == fsm.CodeLocked {
-		k.Start(func() { k.refuse(r, k.clientError(r, k.handler.svc.ExplainLocked(k.hub.Ctx, k.room, err))) })
+		k.start(func() { k.refuse(r, k.clientError(r, k.handler.svc.ExplainLocked(k.hub.Ctx, k.room, err))) })
 		return
 	}
 	k.refuse(r, k.clientError(r, err))
 }
 
 // clientError translates an error for the client. It logs an error that is a bug, and hides its text.
-func (k *Socket) clientError(r *Request, err error) *wire.Error {
+func (k *Socket) clientError(r *request, err error) *wire.Error {
 	e := protocol.WireError(err)
 	if e.Code == wire.Internal {
 		e = k.handler.svc.InternalError(err, "room", k.room, "do", r.do)
@@ -59,25 +59,26 @@ func (k *Socket) clientError(r *Request, err error) *wire.Error {
 	return e
 }
 
-// Item is one entry of the writer's queue.
-type Item struct {
-	Send    func() error // runs on the writer's goroutine
+// item is one entry of the writer's queue.
+type item struct {
+	send    func() error // runs on the writer's goroutine
 	answer  bool         // sending it takes a request of this weight out of the window
 	weight  int
-	request *Request // the request that gets no further answer, if any
+	request *request // the request that gets no further answer, if any
 }
 
 // pushAnswer queues the last answer to a request.
-func (k *Socket) pushAnswer(r *Request, send func() error) {
-	k.Push(Item{answer: true, weight: r.weight, request: r, Send: send})
+func (k *Socket) pushAnswer(r *request, send func() error) {
+	k.push(item{answer: true, weight: r.weight, request: r, send: send})
 }
 
-// Push appends an item to the writer's queue.
-func (k *Socket) Push(it Item) {
+// push appends an item to the writer's queue.
+func (k *Socket) push(it item) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if r := it.request; r != nil {
 		k.ids.End(r.ID, r.sum) // under mu, so that the refusal of a later copy is queued behind this answer
+		k.mail.inbox.AddResults(r.valueBytes)
 	}
 	if !k.closed {
 		k.mail.queue = append(k.mail.queue, it)
@@ -88,25 +89,25 @@ func (k *Socket) Push(it Item) {
 func emptyBody(b []byte) []byte { return append(b, '{', '}') }
 
 // sendOK and sendError add one frame to the outbox, which the writer flushes.
-func (w *writer) sendOK(r *Request, body func([]byte) []byte) error {
+func (w *writer) sendOK(r *request, body func([]byte) []byte) error {
+	return w.respond(r, r.answerBytes+r.valueBytes, func(b []byte) []byte { return body(append(b, `,"ok":`...)) })
+}
+
+func (w *writer) sendError(r *request, e *wire.Error) error {
+	w.k.handler.metrics.Errors.WithLabelValues(string(e.Code)).Inc()
+	return w.respond(r, r.valueBytes, func(b []byte) []byte { return append(append(b, `,"error":`...), protocol.Marshal(e)...) })
+}
+
+// respond waits for a place for about so many bytes in the node's budget, and sends a response with one more field.
+func (w *writer) respond(r *request, bytes int, field func([]byte) []byte) error {
 	w.k.handler.metrics.Answered(r.label(), r.at)
-	done, bad := w.k.remote.Reserve(w.ctx, r.answerBytes)
+	done, bad := w.k.remote.Reserve(w.ctx, bytes)
 	if bad != nil {
 		return watch.ErrSlow
 	}
 	defer done()
-	return w.send(r.answerBytes, func(b []byte) []byte {
-		b = strconv.AppendUint(append(b, `{"id":`...), r.ID, 10)
-		return append(body(append(b, `,"ok":`...)), '}')
-	})
-}
-
-func (w *writer) sendError(r *Request, e *wire.Error) error {
-	w.k.handler.metrics.Answered(r.label(), r.at)
-	w.k.handler.metrics.Errors.WithLabelValues(string(e.Code)).Inc()
-	return w.send(0, func(b []byte) []byte {
-		b = strconv.AppendUint(append(b, `{"id":`...), r.ID, 10)
-		return append(append(append(b, `,"error":`...), protocol.Marshal(e)...), '}')
+	return w.send(bytes, func(b []byte) []byte {
+		return append(field(strconv.AppendUint(append(b, `{"id":`...), r.ID, 10)), '}')
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 type handshake struct {
 	*hello
 	k *Socket
-	r *Request
+	r *request
 
 	who     *service.Principal
 	key     string      // the peer's resume key, of which the log has only a hash
@@ -221,7 +221,7 @@ func (h *handshake) submitAndWait(c *fsm.Command) (res *fsm.Result, err error) {
 	})
 	<-done // package cluster answers every command within a deadline
 	if err != nil && protocol.WireError(err).Code == wire.UnknownOutcome {
-		k.handler.DetachUnclaimed(c, settleTime)
+		k.handler.detachUnclaimed(c, settleTime)
 	}
 	return res, err
 }
@@ -255,7 +255,7 @@ func (h *handshake) startStream() {
 	k.mu.Unlock()
 	// From here on the writer owns the stream. It makes the answer and the snapshot together, since both carry
 	// the same revision.
-	k.Push(Item{answer: true, weight: h.r.weight, Send: func() error {
+	k.push(item{answer: true, weight: h.r.weight, send: func() error {
 		k.writer.stream = st
 		st.SetOptions(h.options, k)
 		if h.resume != nil && h.resume.rev != nil && st.Resume(h.resume.session, *h.resume.rev) {

@@ -40,7 +40,7 @@ type resume struct {
 	rev       *uint64 // nil resumes only the peer, not the stream
 }
 
-func ParseHello(r *Request) (*hello, *wire.Error) {
+func parseHello(r *request) (*hello, *wire.Error) {
 	o := r.O
 	if v, ok := o.Number("v", 1, protocol.MaxNumber-1); ok && v != wire.Version {
 		o.Refuse("v", "must be %d, the version of the protocol that this server speaks", wire.Version)
@@ -92,13 +92,13 @@ func parseResume(o *protocol.Object, observe bool) *resume {
 }
 
 // answerHello handles hello on the reader's goroutine, so requests sent after it wait until it is done.
-func (rd *reader) answerHello(r *Request) {
+func (rd *reader) answerHello(r *request) {
 	k := rd.k
 	if rd.helloDone {
 		k.refuse(r, protocol.BadRequest("do", "hello must be sent only once on a connection"))
 		return
 	}
-	h, bad := ParseHello(r)
+	h, bad := parseHello(r)
 	if bad != nil {
 		rd.refuseHello(r, bad)
 		return
@@ -130,7 +130,7 @@ func (rd *reader) answerHello(r *Request) {
 
 // refuseHello answers hello with an error. The client may send another hello, unless the error is final: then the
 // socket is closed.
-func (rd *reader) refuseHello(r *Request, e *wire.Error) {
+func (rd *reader) refuseHello(r *request, e *wire.Error) {
 	k := rd.k
 	k.helloTimer.noteRefusal(e.Code == wire.Unauthenticated)
 	k.refuse(r, e)
@@ -202,5 +202,6 @@ func (t *helloTimer) overdue(now time.Time, allowed time.Duration) (code int, te
 	case t.stranger:
 		return wire.CloseUnauthenticated, "no valid token arrived in time"
 	}
-	return wire.CloseProtocol, "no hello arrived in time; send it as the first request"
+	// The client may only have been stalled, so the code is not a final one.
+	return wire.CloseSlow, "no hello arrived in time; send it as the first request"
 }

@@ -26,7 +26,7 @@ func FuzzHello(f *testing.F) {
 		if bad != nil {
 			return
 		}
-		h, bad := ParseHello(&Request{ID: 1, O: o})
+		h, bad := parseHello(&request{ID: 1, O: o})
 		if bad != nil {
 			return
 		}

@@ -18,23 +18,23 @@ const (
 	opPong  = 0xA
 )
 
-// Outbox gathers WebSocket frames of one socket and writes them with one system call; large ones it writes in pieces.
+// outbox gathers WebSocket frames of one socket and writes them with one system call; large ones it writes in pieces.
 // gorilla, which does the reading, writes only the control frame that ends a connection after an error. Only one
 // goroutine may use an outbox.
-type Outbox struct {
-	Conn       net.Conn
-	Stopped    func() bool      // reports that the socket is closing, which ends a long round
-	OnProgress func()           // called when the client has taken a whole piece
-	Work       *limit.Stopwatch // is told of waits for the client; may be nil
+type outbox struct {
+	conn       net.Conn
+	stopped    func() bool      // reports that the socket is closing, which ends a long round
+	onProgress func()           // called when the client has taken a whole piece
+	work       *limit.Stopwatch // is told of waits for the client; may be nil
 	buf        *[]byte          // from the pool; nil while there is nothing to write
 	wrote      bool             // a frame was added since the owner last reset this
 }
 
-// Frame adds a text frame. It makes Outbox a sink for a watch.Stream; only event streams need the revision.
-func (o *Outbox) Frame(_ uint64, payload []byte) error { return o.putFrame(opText, payload) }
+// Frame adds a text frame. It makes outbox a sink for a watch.Stream; only event streams need the revision.
+func (o *outbox) Frame(_ uint64, payload []byte) error { return o.putFrame(opText, payload) }
 
 // FrameInParts adds a text frame of size bytes without ever having it in memory as a whole.
-func (o *Outbox) FrameInParts(_ uint64, size int, parts iter.Seq[[]byte]) error {
+func (o *outbox) FrameInParts(_ uint64, size int, parts iter.Seq[[]byte]) error {
 	o.putHeader(opText, size)
 	for part := range parts {
 		if _, err := o.put(part); err != nil {
@@ -45,7 +45,7 @@ func (o *Outbox) FrameInParts(_ uint64, size int, parts iter.Seq[[]byte]) error 
 }
 
 // putFrame adds one unmasked frame, and writes when OutboxBytes have been gathered.
-func (o *Outbox) putFrame(opcode byte, payload []byte) error {
+func (o *outbox) putFrame(opcode byte, payload []byte) error {
 	o.putHeader(opcode, len(payload))
 	if written, err := o.put(payload); !written || err != nil {
 		return err
@@ -53,7 +53,7 @@ func (o *Outbox) putFrame(opcode byte, payload []byte) error {
 	return o.checkStopped()
 }
 
-func (o *Outbox) putHeader(opcode byte, n int) {
+func (o *outbox) putHeader(opcode byte, n int) {
 	b := append(o.buffer(), 0x80|opcode)
 	switch {
 	case n < 126:
@@ -67,9 +67,9 @@ func (o *Outbox) putHeader(opcode byte, n int) {
 }
 
 // put adds bytes of a frame, and reports whether it has written to the connection.
-func (o *Outbox) put(part []byte) (written bool, err error) {
+func (o *outbox) put(part []byte) (written bool, err error) {
 	if len(part) > limit.OutboxBytes {
-		if err = o.Flush(); err == nil {
+		if err = o.flush(); err == nil {
 			err = o.write(part) // not copied: many watchers may be sent the same bytes
 		}
 		return true, err
@@ -78,25 +78,25 @@ func (o *Outbox) put(part []byte) (written bool, err error) {
 	if *o.buf = b; len(b) < limit.OutboxBytes {
 		return false, nil
 	}
-	return true, o.Flush()
+	return true, o.flush()
 }
 
-func (o *Outbox) buffer() []byte {
+func (o *outbox) buffer() []byte {
 	if o.buf == nil {
 		o.buf = limit.TakeBuffer(0)
 	}
 	return *o.buf
 }
 
-func (o *Outbox) checkStopped() error {
-	if o.Stopped() {
+func (o *outbox) checkStopped() error {
+	if o.stopped() {
 		return watch.ErrClosing
 	}
 	return nil
 }
 
-// Flush writes the buffered frames.
-func (o *Outbox) Flush() error {
+// flush writes the buffered frames.
+func (o *outbox) flush() error {
 	if o.buf == nil {
 		return nil
 	}
@@ -109,16 +109,16 @@ func (o *Outbox) Flush() error {
 // write writes bytes in pieces. A whole piece written means that the client is alive: the kernel's buffers hold only a
 // few pieces. Pings cannot show that during a snapshot: on a slow link they wait behind those buffers, even between the
 // parts of a message. The connection itself ends when the client reads nothing for Pace.Stall; see package limit.
-func (o *Outbox) write(rest []byte) error {
-	defer o.Work.Wrote(time.Now(), len(rest))
+func (o *outbox) write(rest []byte) error {
+	defer o.work.Wrote(time.Now(), len(rest))
 	for len(rest) > 0 {
 		piece := rest[:min(len(rest), limit.OutboxBytes)]
-		if _, err := o.Conn.Write(piece); err != nil {
+		if _, err := o.conn.Write(piece); err != nil {
 			return err
 		}
 		rest = rest[len(piece):]
 		if len(piece) == limit.OutboxBytes {
-			o.OnProgress()
+			o.onProgress()
 		}
 	}
 	return nil

@@ -21,8 +21,8 @@ import (
 // requestBytes is about how much memory a request takes besides its text.
 const requestBytes = 512
 
-// A client may send MaxHelloBytes in one message before it has joined or observes the room.
-const MaxHelloBytes = limit.FreeBytes
+// A client may send maxHelloBytes in one message before it has joined or observes the room.
+const maxHelloBytes = limit.FreeBytes
 
 var errTooLarge = errors.New("the message is too large")
 
@@ -99,7 +99,7 @@ func (rd *reader) readMessage(r io.Reader) ([]byte, error) {
 	buf := limit.TakeBuffer(0)
 	b := *buf
 	defer func() { limit.GiveBuffer(buf, b) }()
-	most, large := MaxHelloBytes, false
+	most, large := maxHelloBytes, false
 	if rd.helloDone {
 		most = protocol.MaxBodyBytes
 	}
@@ -137,7 +137,7 @@ func (rd *reader) readMessage(r io.Reader) ([]byte, error) {
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // objectSpaces has the memory of the objects of requests. It is used again when a handler has returned, so the
-// callbacks of a handler must not use Request.O or the objects in it.
+// callbacks of a handler must not use request.O or the objects in it.
 var objectSpaces = sync.Pool{New: func() any { return new(protocol.ObjectSpace) }}
 
 // receive parses one message and dispatches it. Without an id a request cannot be answered, so the socket
@@ -158,7 +158,7 @@ func (rd *reader) receive(data []byte) {
 			k.closeWith(wire.CloseProtocol, bad.Message)
 			return
 		}
-		k.refuse(rd.open(&Request{ID: id, at: time.Now()}), bad)
+		k.refuse(rd.open(&request{ID: id, at: time.Now()}), bad)
 		return
 	}
 	id, ok := o.Number("id", 1, protocol.MaxNumber-1)
@@ -166,7 +166,7 @@ func (rd *reader) receive(data []byte) {
 		k.closeWith(wire.CloseProtocol, "id: must be an integer from 1 on; every request needs one")
 		return
 	}
-	r := &Request{ID: uint64(id), O: o, weight: len(data), sum: crc32.Checksum(data, castagnoli), at: time.Now()}
+	r := &request{ID: uint64(id), O: o, weight: len(data), sum: crc32.Checksum(data, castagnoli), at: time.Now()}
 	r.do, _ = o.Str("do")
 	rd.dispatch(rd.open(r))
 	r.O = nil
@@ -195,14 +195,14 @@ func findID(data []byte) (uint64, bool) {
 }
 
 // dispatch checks the id and the verb of a request and calls its handler.
-func (rd *reader) dispatch(r *Request) {
+func (rd *reader) dispatch(r *request) {
 	k := rd.k
 	if r.ID <= rd.lastID && k.ids.IsPending(r.ID, r.sum) {
 		// The client has sent the request twice. The answer to the first copy is that to both.
-		k.Push(Item{answer: true, weight: r.weight, Send: func() error { return nil }})
+		k.push(item{answer: true, weight: r.weight, send: func() error { return nil }})
 		return
 	}
-	verb := Verbs[r.do]
+	verb := verbs[r.do]
 	r.known = verb != nil || r.do == "hello"
 	r.repeat = r.ID < k.helloID
 	switch {
@@ -229,21 +229,21 @@ func (rd *reader) dispatch(r *Request) {
 
 // mayRepeat reports whether the request was answered with unknown_outcome, and marks it as repeated. The
 // log recognises it by its id.
-func (rd *reader) mayRepeat(r *Request) bool {
+func (rd *reader) mayRepeat(r *request) bool {
 	ok := rd.k.ids.TakeRepeat(r.ID)
 	r.repeat = r.repeat || ok
 	return ok
 }
 
 // open counts a request in the window. It blocks while the window is full, which also stops the reading.
-func (rd *reader) open(r *Request) *Request {
+func (rd *reader) open(r *request) *request {
 	r.weight += requestBytes
 	rd.closeIfRefused(rd.k.window.Open(rd.ctx, r.weight))
 	return r
 }
 
 // expectAnswer adds the expected size of its answer to an open request. It blocks while the window is full.
-func (rd *reader) expectAnswer(r *Request, bytes int) {
+func (rd *reader) expectAnswer(r *request, bytes int) {
 	r.answerBytes, r.weight = bytes, r.weight+bytes
 	rd.closeIfRefused(rd.k.window.Grow(rd.ctx, bytes))
 }

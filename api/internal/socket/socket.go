@@ -69,7 +69,7 @@ type Socket struct {
 
 	mu        sync.Mutex // may be held while a lock of the parts above is taken, but not the reverse
 	changed   sync.Cond  // signals a change of tasks or closed
-	tasks     int        // the writer and the goroutines of Start that have not ended
+	tasks     int        // the writer and the goroutines of start that have not ended
 	joined    bool       // a hello has succeeded
 	closeCode int        // close code to send, 0 while the socket stays open
 	closeText string
@@ -114,8 +114,8 @@ func (s *Handler) ServeSocket(c *gin.Context) {
 	k.reader.k, k.reader.token, k.reader.local = k, service.Bearer(c.Request.Header), web.OnThisMachine(c)
 	k.writer.k, k.attachment.k = k, k
 	k.reader.ctx, k.writer.ctx = k.reader.In(s.hub.Ctx), k.writer.In(s.hub.Ctx)
-	k.writer.out = Outbox{
-		Conn: ws.NetConn(), Stopped: k.isClosing, OnProgress: k.noteActivity, Work: &k.writer.Stopwatch,
+	k.writer.out = outbox{
+		conn: ws.NetConn(), stopped: k.isClosing, onProgress: k.noteActivity, work: &k.writer.Stopwatch,
 	}
 	k.window.Init(s.limits.Requests, k.remote.Addr)
 	k.helloTimer.since, k.helloTimer.known = time.Now(), !s.svc.ChecksTokens()
@@ -158,8 +158,8 @@ func refuseSocket(ws *websocket.Conn, code int, reason string) {
 // noteActivity records that the client is alive.
 func (k *Socket) noteActivity() { k.lastActivity.Store(time.Now().UnixMilli()) }
 
-// Start runs f in a goroutine. finish waits for it.
-func (k *Socket) Start(f func()) {
+// start runs f in a goroutine. finish waits for it.
+func (k *Socket) start(f func()) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.tasks++

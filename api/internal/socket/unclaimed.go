@@ -11,17 +11,17 @@ import (
 // gives up after a few seconds.
 const settleTime = 15 * time.Second
 
-// DetachUnclaimed cleans up after a join or an attach whose outcome is unknown. If it was applied and no
+// detachUnclaimed cleans up after a join or an attach whose outcome is unknown. If it was applied and no
 // socket serves the peer, the peer would stay attached to this node for ever. So after the given delay the peer is
 // detached unless a socket serves it.
-func (s *Handler) DetachUnclaimed(c *fsm.Command, after time.Duration) {
+func (s *Handler) detachUnclaimed(c *fsm.Command, after time.Duration) {
 	time.AfterFunc(after, func() {
 		if s.hub.Ctx.Err() != nil {
 			return // this node is closing: the cluster detaches its peers
 		}
 		v, err := s.node.Read(s.hub.Ctx)
 		if err != nil {
-			s.DetachUnclaimed(c, after)
+			s.detachUnclaimed(c, after)
 			return
 		}
 		if p := findPeer(v.Session(c.Room), c); p != nil && s.servedHere(p) && !s.hasSocketOf(c.Room, p) {

@@ -15,12 +15,13 @@ import (
 	"conclave/fsm"
 )
 
-// Request is one request of a client, from its message to its answer.
-type Request struct {
+// request is one request of a client, from its message to its answer.
+type request struct {
 	ID          uint64
 	do          string
 	O           *protocol.Object // nil when the handler has returned
 	answerBytes int              // expected bytes of the answer, if it may be large
+	valueBytes  int              // of the values in its result that weight does not cover
 	weight      int              // bytes that count towards the window until the answer is sent
 	sum         uint32           // checksum of the message, which tells a repeat from another request with the same id
 	repeat      bool             // the client has sent it before, so the log may have applied it
@@ -31,17 +32,17 @@ type Request struct {
 }
 
 // label is the verb as metrics show it. Clients may send any word.
-func (r *Request) label() string {
+func (r *request) label() string {
 	if r.known {
 		return r.do
 	}
 	return "other"
 }
 
-// Verbs has the handler of each verb except hello. Handlers run on the reader's goroutine in the order in
+// verbs has the handler of each verb except hello. Handlers run on the reader's goroutine in the order in
 // which the requests were sent. Each reads the fields of its request, refuses what is wrong, and makes sure that the
 // request is answered exactly once.
-var Verbs = withComputingVerbs(map[string]func(*Socket, *Request){
+var verbs = withComputingVerbs(map[string]func(*Socket, *request){
 	"get":         (*Socket).get,
 	"list":        (*Socket).list,
 	"put":         (*Socket).writeOne,
@@ -72,7 +73,7 @@ var Verbs = withComputingVerbs(map[string]func(*Socket, *Request){
 	"delete_message": (*Socket).writeOne,
 })
 
-func withComputingVerbs(handlers map[string]func(*Socket, *Request)) map[string]func(*Socket, *Request) {
+func withComputingVerbs(handlers map[string]func(*Socket, *request)) map[string]func(*Socket, *request) {
 	for verb := range fsm.ComputingVerbs() {
 		handlers[verb.Name] = (*Socket).writeOne
 	}
@@ -83,7 +84,7 @@ func withComputingVerbs(handlers map[string]func(*Socket, *Request)) map[string]
 // that the log answers a repeat from memory. The checksum tells a repeat from another request with the
 // same id. A repeated hello may have another token or other filters; therefore its checksum covers only
 // the verb.
-func (k *Socket) command(r *Request, kind fsm.CommandKind) *fsm.Command {
+func (k *Socket) command(r *request, kind fsm.CommandKind) *fsm.Command {
 	r.writes = kind != fsm.CommandJoin
 	sum := r.sum
 	if kind == fsm.CommandJoin {
@@ -101,12 +102,13 @@ func (k *Socket) command(r *Request, kind fsm.CommandKind) *fsm.Command {
 
 // submit checks and charges a command and submits it. If it is applied, then is called with the result; it
 // must not block. Otherwise submit answers the request with the error.
-func (k *Socket) submit(r *Request, c *fsm.Command, then func(*fsm.Result)) {
+func (k *Socket) submit(r *request, c *fsm.Command, then func(*fsm.Result)) {
 	if !k.admit(r, c) {
 		return
 	}
 	k.submitChecked(r.do, c, func(res *fsm.Result, err error) {
 		k.handler.svc.Settle(c, r.ticket, res)
+		r.valueBytes = max(0, protocol.ValueBytes(res)-r.answerBytes)
 		if err := protocol.Outcome(res, err); err != nil {
 			k.refuseCommand(r, err)
 		} else {
@@ -117,7 +119,7 @@ func (k *Socket) submit(r *Request, c *fsm.Command, then func(*fsm.Result)) {
 
 // admit checks the request's form, and has the server admit its command. Otherwise it refuses the request and returns
 // false.
-func (k *Socket) admit(r *Request, c *fsm.Command) bool {
+func (k *Socket) admit(r *request, c *fsm.Command) bool {
 	if bad := r.O.Done(); bad != nil {
 		k.refuse(r, bad)
 		return false
@@ -142,13 +144,13 @@ func (k *Socket) submitChecked(verb string, c *fsm.Command, done func(*fsm.Resul
 		defer k.recoverPanic()
 		done(res, err)
 		if k.order.Complete(number) {
-			k.Start(k.runReads)
+			k.start(k.runReads)
 		}
 	})
 }
 
 // writeOne handles all verbs that are a single write.
-func (k *Socket) writeOne(r *Request) {
+func (k *Socket) writeOne(r *request) {
 	op := r.O.Operation(r.do, k.caller)
 	c := k.command(r, fsm.CommandTxn)
 	c.Txn = protocol.SingleOp(op)
@@ -159,7 +161,7 @@ func (k *Socket) writeOne(r *Request) {
 	})
 }
 
-func (k *Socket) txn(r *Request) {
+func (k *Socket) txn(r *request) {
 	c := k.command(r, fsm.CommandTxn)
 	c.Txn = r.O.Transaction(k.caller)
 	k.reader.expectAnswer(r, protocol.AnswerSize(c.Txn))
@@ -168,7 +170,7 @@ func (k *Socket) txn(r *Request) {
 	})
 }
 
-func (k *Socket) setSelf(r *Request) {
+func (k *Socket) setSelf(r *request) {
 	if !k.requirePeer(r) {
 		return
 	}
@@ -187,7 +189,7 @@ func (k *Socket) setSelf(r *Request) {
 
 // auth gives the caller's peer the role and the variables of another token of its user. On a server without tokens it
 // changes nothing.
-func (k *Socket) auth(r *Request) {
+func (k *Socket) auth(r *request) {
 	if !k.requirePeer(r) {
 		return
 	}
@@ -217,7 +219,7 @@ func (k *Socket) auth(r *Request) {
 }
 
 // answerRole answers with the role that the caller's peer has now.
-func (k *Socket) answerRole(r *Request) {
+func (k *Socket) answerRole(r *request) {
 	role := ""
 	if sess := k.handler.node.View().Session(k.room); sess != nil {
 		if p := sess.Peer(k.caller.Peer); p != nil {
@@ -229,7 +231,7 @@ func (k *Socket) answerRole(r *Request) {
 
 // leave removes the caller's own peer. The connection is closed after the answer, so everything that was sent before is
 // answered first. Meanwhile the socket reads nothing more.
-func (k *Socket) leave(r *Request) {
+func (k *Socket) leave(r *request) {
 	if bad := r.O.Done(); bad != nil {
 		k.refuse(r, bad)
 		return
@@ -257,7 +259,7 @@ func (k *Socket) leave(r *Request) {
 	})
 }
 
-func (k *Socket) pingVerb(r *Request) {
+func (k *Socket) pingVerb(r *request) {
 	if bad := r.O.Done(); bad != nil {
 		k.refuse(r, bad)
 		return
@@ -269,7 +271,7 @@ func (k *Socket) pingVerb(r *Request) {
 }
 
 // requirePeer refuses a verb for observers, and reports whether the caller is a peer.
-func (k *Socket) requirePeer(r *Request) bool {
+func (k *Socket) requirePeer(r *request) bool {
 	if k.caller.Kind != fsm.CallerPeer {
 		k.refuse(r, protocol.BadRequest("do", "only peers may use %s; send hello without observe", r.do))
 		return false

@@ -10,7 +10,7 @@ import (
 
 // removePeer removes a peer from the room, and keeps its user out until the session ends, unless bar is false. The
 // peer's socket is closed with 4102.
-func (k *Socket) removePeer(r *Request) {
+func (k *Socket) removePeer(r *request) {
 	c := k.command(r, fsm.CommandLeave)
 	c.Target, c.Reason = targetPeer(r), "removed"
 	c.Bar = r.O.Flag("bar") || !r.O.Has("bar") // Flag first, so that errors list the field
@@ -18,7 +18,7 @@ func (k *Socket) removePeer(r *Request) {
 }
 
 // setRole gives a peer another role.
-func (k *Socket) setRole(r *Request) {
+func (k *Socket) setRole(r *request) {
 	c := k.command(r, fsm.CommandSetPeer)
 	c.Target = targetPeer(r)
 	c.SetPeer = &fsm.SetPeer{Role: r.O.Optional("role", protocol.MaxPeerName)}
@@ -30,7 +30,7 @@ func (k *Socket) setRole(r *Request) {
 
 // end ends the room's session. A peer gets the response before its socket is closed with 4103, like those of all
 // other peers. An observer's socket stays open.
-func (k *Socket) end(r *Request) {
+func (k *Socket) end(r *request) {
 	c := k.command(r, fsm.CommandEnd)
 	k.window.AwaitEarlier(k.reader.ctx)
 	if !k.admit(r, c) {
@@ -52,7 +52,7 @@ func (k *Socket) end(r *Request) {
 	})
 }
 
-func targetPeer(r *Request) string {
+func targetPeer(r *request) string {
 	id, _ := r.O.Str("peer")
 	if protocol.BadID(id) {
 		r.O.Refuse("peer", "is not the id of a peer")
@@ -61,8 +61,8 @@ func targetPeer(r *Request) string {
 }
 
 // answerAudited responds to a request that affects other people, and writes its line of the audit log.
-func (k *Socket) answerAudited(r *Request, c *fsm.Command, res *fsm.Result) {
-	k.Start(func() { // a log may block
+func (k *Socket) answerAudited(r *request, c *fsm.Command, res *fsm.Result) {
+	k.start(func() { // a log may block
 		k.handler.svc.AuditOverSocket(fmt.Sprintf("%s/%d", k.caller.Peer, r.ID), k.remote, c, res)
 	})
 	k.answer(r, protocol.RevBody(res.Rev))

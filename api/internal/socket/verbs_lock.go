@@ -13,7 +13,7 @@ import (
 // acquire asks for a lock. If the lock is taken and wait_ms allows it, the client is told its place in the
 // queue, and gets the answer when the wait ends. Meanwhile the request holds up no other request and does
 // not count towards the window.
-func (k *Socket) acquire(r *Request) {
+func (k *Socket) acquire(r *request) {
 	if !k.requirePeer(r) {
 		return
 	}
@@ -49,11 +49,11 @@ func (k *Socket) acquire(r *Request) {
 }
 
 // answerWaiting tells the client its place in the queue, and answers the request when the wait ends.
-func (k *Socket) answerWaiting(r *Request, a *fsm.Acquire, w *service.Wait, res *fsm.Result) {
+func (k *Socket) answerWaiting(r *request, a *fsm.Acquire, w *service.Wait, res *fsm.Result) {
 	// The notice completes the request for the window. The answer itself then has no weight.
 	weight := r.weight
 	r.weight = 0
-	k.Push(Item{answer: true, weight: weight, Send: func() error { return k.writer.sendPlace(r.ID, w, res.Waiting) }})
+	k.push(item{answer: true, weight: weight, send: func() error { return k.writer.sendPlace(r.ID, w, res.Waiting) }})
 	w.Queued(k.caller.LockOwner(), res.Session, res.Waiter, func(g fsm.WaitEnd) {
 		k.waits.forget(r.ID)
 		k.window.Reopen() // the notice has already completed the request once
@@ -67,7 +67,7 @@ func (k *Socket) answerWaiting(r *Request, a *fsm.Acquire, w *service.Wait, res 
 
 // answerGranted answers an acquire with its fence and the time left. A new lease has its whole TTL left;
 // for an older one the leader must be asked.
-func (k *Socket) answerGranted(r *Request, a *fsm.Acquire, fence uint64, older bool) {
+func (k *Socket) answerGranted(r *request, a *fsm.Acquire, fence uint64, older bool) {
 	answer := func(left int64) {
 		k.answer(r, func(b []byte) []byte {
 			b = strconv.AppendUint(append(b, `{"fence":`...), fence, 10)
@@ -81,7 +81,7 @@ func (k *Socket) answerGranted(r *Request, a *fsm.Acquire, fence uint64, older b
 		answer(a.Lock.TTL)
 		return
 	}
-	k.Start(func() {
+	k.start(func() {
 		// If the leader does not answer, the time left is 0, so that the holder renews at once.
 		lease := k.lease(a.Store, a.Key, fence)
 		answer(k.handler.node.TimeLeft(k.hub.Ctx, []fsm.LeaseRef{lease})[lease].Milliseconds())
@@ -94,7 +94,7 @@ func (k *Socket) lease(store, key string, fence uint64) fsm.LeaseRef {
 	}
 }
 
-func (k *Socket) release(r *Request) {
+func (k *Socket) release(r *request) {
 	if !k.requirePeer(r) {
 		return
 	}
@@ -117,7 +117,7 @@ func (k *Socket) release(r *Request) {
 
 // renew extends a lease. The leader keeps leases in memory, so this is not a write. It still runs after
 // the writes sent before it.
-func (k *Socket) renew(r *Request) {
+func (k *Socket) renew(r *request) {
 	if !k.requirePeer(r) {
 		return
 	}
@@ -142,7 +142,7 @@ func (k *Socket) renew(r *Request) {
 
 // cancel ends the wait of an earlier acquire. That acquire is answered with lock_timeout, or with its
 // fence if it was granted before.
-func (k *Socket) cancel(r *Request) {
+func (k *Socket) cancel(r *request) {
 	if !k.requirePeer(r) {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // messages responds with a page of the kept messages of a topic: the last ones before an id.
-func (k *Socket) messages(r *Request) {
+func (k *Socket) messages(r *request) {
 	topic, _ := r.O.Str("topic")
 	if wrong := protocol.BadKey(topic); wrong != "" {
 		r.O.Refuse("topic", "%s", wrong)
@@ -19,9 +19,9 @@ func (k *Socket) messages(r *Request) {
 		before = protocol.ParseBefore(text, r.O.Refuse)
 	}
 	limit, _ := r.O.Number("limit", 1, protocol.MaxPage)
-	k.readSession(r, service.ReceiveTopic(topic), func(v *fsm.View, session *fsm.Session, _ *service.Sight) {
+	k.readSession(r, service.ReceiveTopic(topic), func(v *fsm.View, session *fsm.Session, _ *service.Sight) error {
 		r.answerBytes = min(session.KeptBytes(), protocol.MaxPageBytes)
-		k.answer(r, func(b []byte) []byte {
+		return k.writer.sendOK(r, func(b []byte) []byte {
 			return protocol.AppendKeptBefore(b, session, topic, before, cmp.Or(int(limit), protocol.MaxPage), v.Rev())
 		})
 	})

@@ -12,7 +12,7 @@ import (
 // read is a request that reads after the writes that were sent before it have their results. It holds up
 // no request that was sent after it.
 type read struct {
-	r      *Request
+	r      *request
 	stale  bool
 	minRev uint64 // the view must have at least this revision
 
@@ -24,14 +24,14 @@ type read struct {
 }
 
 // read checks the form of a request and queues its read.
-func (k *Socket) read(r *Request, rd read) {
+func (k *Socket) read(r *request, rd read) {
 	if bad := r.O.Done(); bad != nil {
 		k.refuse(r, bad)
 		return
 	}
 	rd.r = r
 	if k.order.AddRead(rd) {
-		k.Start(k.runReads)
+		k.start(k.runReads)
 	}
 }
 
@@ -59,14 +59,14 @@ func (k *Socket) runRead(rd read, v *fsm.View, err error) {
 		rd.quick()
 		return
 	case rd.slow != nil:
-		k.Start(rd.slow)
+		k.start(rd.slow)
 		return
 	case rd.stale:
 		v, err = k.handler.node.Stale()
 	}
 	// Wait on another goroutine, so that the reads behind this one go on.
 	if err == nil && v.Rev() < rd.minRev {
-		k.Start(func() {
+		k.start(func() {
 			v, err := k.handler.node.WaitRev(k.hub.Ctx, rd.minRev)
 			k.answerRead(rd, v, err)
 		})
@@ -84,9 +84,12 @@ func (k *Socket) answerRead(rd read, v *fsm.View, err error) {
 }
 
 // readSession queues a read of the socket's session. It takes the fields consistency and min_rev. may refuses callers
-// that may not read what the request is about.
+// that may not read what the request is about. run writes the response, on the writer's goroutine.
+//
+// The read's own view only shows that this node is up to date, and run gets the writer's, which is no older. Otherwise
+// each response that waits for a slow client would keep another state of all rooms in memory.
 func (k *Socket) readSession(
-	r *Request, may func(*service.Sight) error, run func(*fsm.View, *fsm.Session, *service.Sight),
+	r *request, may func(*service.Sight) error, run func(*fsm.View, *fsm.Session, *service.Sight) error,
 ) {
 	if bad := k.remote.MayRead(); bad != nil {
 		k.refuse(r, bad)
@@ -101,7 +104,8 @@ func (k *Socket) readSession(
 	if n := r.O.Counter("min_rev", 0); n != nil {
 		rd.minRev = *n
 	}
-	rd.run = func(v *fsm.View) {
+	respond := func() error {
+		v := k.writer.view()
 		session, err := protocol.LiveSession(v, k.room, k.session)
 		var x service.Sight
 		if err == nil {
@@ -111,22 +115,22 @@ func (k *Socket) readSession(
 			err = may(&x)
 		}
 		if err != nil {
-			k.refuse(r, k.clientError(r, err))
-			return
+			return k.writer.sendError(r, k.clientError(r, err))
 		}
-		run(v, session, &x)
+		return run(v, session, &x)
 	}
+	rd.run = func(*fsm.View) { k.pushAnswer(r, respond) }
 	k.read(r, rd)
 }
 
-func (k *Socket) get(r *Request) {
+func (k *Socket) get(r *request) {
 	op := r.O.Operation(r.do, k.caller)
-	k.readSession(r, service.ReadKey(op.Store, op.Key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) {
+	k.readSession(r, service.ReadKey(op.Store, op.Key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) error {
 		e := session.Entry(op.Store, op.Key)
 		if e != nil {
 			r.answerBytes = len(e.Value)
 		}
-		k.answer(r, func(b []byte) []byte {
+		return k.writer.sendOK(r, func(b []byte) []byte {
 			b = append(b, `{"entry":`...)
 			if e == nil {
 				b = append(b, "null"...)
@@ -138,22 +142,22 @@ func (k *Socket) get(r *Request) {
 	})
 }
 
-func (k *Socket) list(r *Request) {
+func (k *Socket) list(r *request) {
 	store, p := r.O.Store(), r.O.Page(true)
-	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) {
+	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) error {
 		r.answerBytes = protocol.PageSize(session)
-		k.answer(r, func(b []byte) []byte {
+		return k.writer.sendOK(r, func(b []byte) []byte {
 			b = service.AppendEntries(append(b, `{"entries":`...), session, x, store, p)
 			return append(protocol.AppendNumber(b, "rev", v.Rev()), '}')
 		})
 	})
 }
 
-func (k *Socket) peers(r *Request) {
+func (k *Socket) peers(r *request) {
 	p := r.O.Page(false)
-	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) {
+	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) error {
 		r.answerBytes = protocol.PageSize(session)
-		k.answer(r, func(b []byte) []byte {
+		return k.writer.sendOK(r, func(b []byte) []byte {
 			return service.PagePeers(append(b, `{"peers":`...), session, x, p, false).EndAt(v.Rev())
 		})
 	})
@@ -161,7 +165,7 @@ func (k *Socket) peers(r *Request) {
 
 // locks answers with a page of the locks of one store or of all, or with the lock that is named. The time
 // left of leases comes from the leader. The writer asks for it, once memory is reserved for the answer.
-func (k *Socket) locks(r *Request) {
+func (k *Socket) locks(r *request) {
 	if r.O.Has("key") {
 		k.oneLock(r)
 		return
@@ -173,9 +177,9 @@ func (k *Socket) locks(r *Request) {
 		}
 		p.Prefix = r.O.Store() + "/"
 	}
-	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) {
+	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) error {
 		r.answerBytes = service.FindLocks(session, x, p).Memory()
-		k.answer(r, func(b []byte) []byte {
+		return k.writer.sendOK(r, func(b []byte) []byte {
 			found := service.FindLocks(session, x, p)
 			found.Left = k.handler.svc.TimeLeft(k.writer.ctx, found.LeaseRefs())
 			return found.AppendTo(append(b, `{"locks":`...)).EndAt(v.Rev())
@@ -184,19 +188,17 @@ func (k *Socket) locks(r *Request) {
 }
 
 // oneLock answers with the named lock, or with an empty list if nobody holds or waits for it.
-func (k *Socket) oneLock(r *Request) {
+func (k *Socket) oneLock(r *request) {
 	store, key := r.O.Store(), r.O.Key()
-	k.readSession(r, service.ReadKey(store, key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) {
+	k.readSession(r, service.ReadKey(store, key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) error {
 		l := session.Lock(store, key)
 		if l == nil {
-			k.answer(r,
-				func(b []byte) []byte {
-					return append(protocol.AppendNumber(append(b, `{"locks":[]`...), "rev", v.Rev()), '}')
-				})
-			return
+			return k.writer.sendOK(r, func(b []byte) []byte {
+				return append(protocol.AppendNumber(append(b, `{"locks":[]`...), "rev", v.Rev()), '}')
+			})
 		}
 		r.answerBytes = protocol.LockMemory(l)
-		k.answer(r, func(b []byte) []byte {
+		return k.writer.sendOK(r, func(b []byte) []byte {
 			left := k.handler.svc.TimeLeft(k.writer.ctx, protocol.LeaseRefs(nil, session, store, key, l))
 			b = protocol.AppendLock(append(b, `{"locks":[`...), session, store, key, l,
 				protocol.TimeLeftOf(left, session, store, key))
@@ -205,17 +207,17 @@ func (k *Socket) oneLock(r *Request) {
 	})
 }
 
-func (k *Socket) validate(r *Request) {
+func (k *Socket) validate(r *request) {
 	store, key, fence := r.O.Store(), r.O.Key(), r.O.Fence()
 	if !r.O.Has("fence") {
 		r.O.Refuse("fence", "is missing")
 	}
-	k.readSession(r, service.ReadKey(store, key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) {
+	k.readSession(r, service.ReadKey(store, key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) error {
 		valid, reason := protocol.Holds(session, store, key, fence, ""), ""
 		if !valid {
 			reason = k.handler.svc.HowGrantEnded(k.room, store, key, fence)
 		}
-		k.answer(r, func(b []byte) []byte {
+		return k.writer.sendOK(r, func(b []byte) []byte {
 			return append(protocol.AppendNumber(protocol.AppendValid(b, valid, reason), "rev", v.Rev()), '}')
 		})
 	})
@@ -223,7 +225,7 @@ func (k *Socket) validate(r *Request) {
 
 // watch adds filters to the stream. The writer answers it, since the snapshot and the events around it
 // must be in order.
-func (k *Socket) watch(r *Request) {
+func (k *Socket) watch(r *request) {
 	if bad := k.remote.MayRead(); bad != nil {
 		k.refuse(r, bad)
 		return
@@ -246,7 +248,7 @@ func (k *Socket) watch(r *Request) {
 }
 
 // addFilters answers a watch. It runs on the writer's goroutine.
-func (k *Socket) addFilters(r *Request, fs protocol.Filters) error {
+func (k *Socket) addFilters(r *request, fs protocol.Filters) error {
 	if bad := slices.Concat(k.writer.stream.Filters, fs).Fits(); bad != nil {
 		return k.writer.sendError(r, bad)
 	}
@@ -256,7 +258,7 @@ func (k *Socket) addFilters(r *Request, fs protocol.Filters) error {
 }
 
 // unwatch removes the filters of an earlier watch or of hello, or ends a tally.
-func (k *Socket) unwatch(r *Request) {
+func (k *Socket) unwatch(r *request) {
 	id := r.O.Counter("watch", 1)
 	if id == nil {
 		r.O.Refuse("watch", "is missing")
@@ -267,7 +269,7 @@ func (k *Socket) unwatch(r *Request) {
 }
 
 // removeFilters answers an unwatch. It runs on the writer's goroutine.
-func (k *Socket) removeFilters(r *Request, watch uint64) error {
+func (k *Socket) removeFilters(r *request, watch uint64) error {
 	if k.writer.stream.RemoveTally(watch) {
 		return k.writer.sendOK(r, emptyBody)
 	}

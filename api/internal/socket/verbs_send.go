@@ -8,7 +8,7 @@ import (
 )
 
 // sendVerb handles send: a write, unless the message is ephemeral.
-func (k *Socket) sendVerb(r *Request) {
+func (k *Socket) sendVerb(r *request) {
 	if !r.O.Flag("ephemeral") {
 		k.writeOne(r)
 		return
@@ -56,7 +56,7 @@ func (k *Socket) beginConfirmation(v *fsm.View, session *fsm.Session, m *fsm.Mes
 }
 
 // confirmRefusal decides about a message again, after a linearizable read.
-func (k *Socket) confirmRefusal(r *Request, m *fsm.Message) {
+func (k *Socket) confirmRefusal(r *request, m *fsm.Message) {
 	sent := k.sender.sent.Load()
 	k.read(r, read{slow: func() {
 		v, err := k.handler.node.Read(k.hub.Ctx)
@@ -82,7 +82,7 @@ func mayNow(v *fsm.View, session *fsm.Session, m *fsm.Message, by fsm.Caller) bo
 }
 
 // sendEphemeral sends an ephemeral message and answers its request.
-func (k *Socket) sendEphemeral(r *Request, v *fsm.View, session *fsm.Session, m *fsm.Message) {
+func (k *Socket) sendEphemeral(r *request, v *fsm.View, session *fsm.Session, m *fsm.Message) {
 	k.remote.Wrote(k.room, k.caller.User, len(m.Data))
 	if err := k.handler.hub.SendEphemeral(v, session, k.caller, m); err != nil {
 		k.refuse(r, k.clientError(r, err))

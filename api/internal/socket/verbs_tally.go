@@ -8,7 +8,7 @@ import (
 
 // tally starts a live tally of the keys under a prefix. Like watch, it waits until this node is up to date, and the
 // writer responds to it.
-func (k *Socket) tally(r *Request) {
+func (k *Socket) tally(r *request) {
 	if bad := k.remote.MayRead(); bad != nil {
 		k.refuse(r, bad)
 		return

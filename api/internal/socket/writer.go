@@ -20,13 +20,14 @@ import (
 type writer struct {
 	work
 	k      *Socket
-	out    Outbox
+	out    outbox
 	stream *watch.Stream // nil before hello
+	held   *fsm.View     // that the stream has followed in the present round; nil if it has no session
 }
 
 // mailbox is what other goroutines leave for the writer. Socket.mu guards it.
 type mailbox struct {
-	queue    []Item      // written in this order
+	queue    []item      // written in this order
 	inbox    watch.Inbox // ephemeral messages
 	pong     []byte      // payload of the client's ping, nil when it is answered
 	ping     bool
@@ -51,7 +52,7 @@ func (k *Socket) wakeWriter() {
 
 // round is what the writer writes before it flushes.
 type round struct {
-	items     []Item
+	items     []item
 	ephemeral []*cluster.Ephemeral
 	places    map[uint64]*service.Wait // of which the client may be told a new place in line
 	pong      []byte
@@ -75,7 +76,7 @@ func (w *writer) run() {
 		w.Start()
 		err := w.writeRound(&rnd)
 		if err == nil {
-			err = w.out.Flush()
+			err = w.out.flush()
 		}
 		w.chargeRound(&rnd)
 		w.finishRound(&rnd)
@@ -123,7 +124,14 @@ func (w *writer) writeRound(rnd *round) error {
 		if err != nil {
 			return err
 		}
-		session = now
+		if session = now; session != nil {
+			w.held = v
+		}
+		w.stream.HoldView()
+		defer func() {
+			w.held = nil
+			w.stream.ReleaseView()
+		}()
 		if code, text := w.k.attachment.check(v, session); code != 0 {
 			w.k.closeWith(code, text)
 		} else if err := w.writeEphemeral(rnd.ephemeral, v, session); err != nil {
@@ -136,9 +144,13 @@ func (w *writer) writeRound(rnd *round) error {
 		w.stream.ChargeAuthor(w.Lap())
 	}
 	begun := time.Now()
-	for _, it := range rnd.items {
-		if err := it.Send(); err != nil {
+	for i := range rnd.items {
+		it := &rnd.items[i]
+		if err := it.send(); err != nil {
 			return err
+		}
+		if it.send = nil; it.request != nil { // the rest of the round may take long
+			w.k.mail.inbox.AddResults(-it.request.valueBytes)
 		}
 		if time.Since(begun) > busyTime {
 			begun = time.Now()
@@ -164,6 +176,14 @@ func (w *writer) writeRound(rnd *round) error {
 		return w.out.putFrame(opPing, nil)
 	}
 	return nil
+}
+
+// view returns the state from which the present round answers reads.
+func (w *writer) view() *fsm.View {
+	if w.held != nil {
+		return w.held
+	}
+	return w.k.handler.node.View().OfRoom(w.k.room)
 }
 
 // chargeRound charges the rest of a round: responses to the socket's caller, and events to whoever has caused them.
@@ -235,7 +255,7 @@ func (w *writer) sendClose(code int, text string) error {
 	}
 	err := w.out.putFrame(opClose, websocket.FormatCloseMessage(code, text))
 	if err == nil || errors.Is(err, watch.ErrClosing) {
-		err = w.out.Flush()
+		err = w.out.flush()
 	}
 	if err == nil {
 		err = w.k.ws.SetReadDeadline(time.Now().Add(closeTimeout))

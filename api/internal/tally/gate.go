@@ -31,15 +31,27 @@ func (c *Counter) Released(rev uint64) map[Minimum]Result {
 		return nil
 	}
 	results := make(map[Minimum]Result, len(c.gates))
+	c.releaseIfEmpty(rev)
 	for minimum, g := range c.gates {
-		if c.total == 0 {
-			g.released = new(c.Result(rev))
-		}
 		if g.released != nil {
 			results[minimum] = *g.released
 		}
 	}
 	return results
+}
+
+func (c *Counter) releaseIfEmpty(rev uint64) {
+	for _, g := range c.gates {
+		if c.total == 0 {
+			c.release(g, rev)
+		}
+	}
+}
+
+func (c *Counter) release(g *gate, rev uint64) {
+	if g.released = (&Result{Rev: rev}); !c.replaying {
+		*g.released = c.Result(rev)
+	}
 }
 
 // forgetReleased is called when the last key has been deleted. The next poll must not show the result of the last one,
@@ -65,17 +77,16 @@ func (c *Counter) notePut(user string) {
 
 // passGates is called after the changes of one revision.
 func (c *Counter) passGates(rev uint64) {
+	c.releaseIfEmpty(rev)
 	for minimum, g := range c.gates {
-		if g.changes += c.changes; c.total == 0 {
-			g.released = new(c.Result(rev))
-		}
+		g.changes += c.changes
 		before, now, step := c.versionsBefore, c.versions, uint64(minimum.Changes)
 		if minimum.Users > 0 {
 			before, now, step = uint64(c.usersBefore), uint64(c.users), uint64(minimum.Users)
 		}
 		if now/step > before/step {
 			if g.changes >= minimum.Changes && len(g.users) >= minimum.Users {
-				g.released = new(c.Result(rev))
+				c.release(g, rev)
 			}
 			*g = gate{released: g.released}
 		}

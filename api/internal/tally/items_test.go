@@ -86,7 +86,7 @@ func TestGate_keepsTheResultsOfAllNodesEnoughUsersApart(t *testing.T) {
 				for _, f := range frames { // in place of counting a session
 					c.Apply(f)
 				}
-				c.set.Gate(c.Counter, minimum)
+				c.set.Gate(c.Counter, minimum, someOf(t, frames))
 				nodes = append(nodes, c)
 			}
 			user := rapid.IntRange(0, 15).Draw(t, "user")
@@ -122,5 +122,54 @@ func TestGate_keepsTheResultsOfAllNodesEnoughUsersApart(t *testing.T) {
 	})
 	if releases < 50 {
 		t.Errorf("only %d results were released", releases)
+	}
+}
+
+// A gate that reads recent frames has no result but that of a node which has counted all along. With all frames, it is
+// the same as that node's gate.
+func TestGate_thatBeginsLateCatchesUp(t *testing.T) {
+	partial := 0
+	rapid.Check(t, func(t *rapid.T) {
+		minimum := rapid.SampledFrom([]Minimum{{Users: 2}, {Users: 3}, {Changes: 4}}).Draw(t, "minimum")
+		r, early := &room{entries: map[string]*fsm.Entry{}}, newItemCounter()
+		early.set.Gate(early.Counter, minimum, noFrames)
+		frames, shown := []*fsm.Frame{r.write()}, map[uint64]string{}
+		for range rapid.IntRange(0, 40).Draw(t, "writes") {
+			early.Released(r.rev)
+			var writes []string
+			r.by.User = fmt.Sprint("u", rapid.IntRange(0, 30).Draw(t, "user"))
+			for range rapid.IntRange(0, 2).Draw(t, "keys") {
+				writes = append(writes, fmt.Sprint(r.by.User, "/", rapid.IntRange(0, 1).Draw(t, "item")),
+					rapid.SampledFrom([]string{"true", "true", "true", ""}).Draw(t, "value"))
+			}
+			frames = append(frames, r.write(writes...))
+			early.Apply(frames[len(frames)-1])
+			if result, ok := early.Released(r.rev)[minimum]; ok {
+				shown[result.Rev] = result.Fields
+			}
+		}
+		late := func(recent Recent) counter {
+			c := newItemCounter()
+			for _, f := range frames { // in place of counting a session
+				c.Apply(f)
+			}
+			if c.set.Gate(c.Counter, minimum, recent); c.Result(r.rev) != early.Result(r.rev) {
+				t.Fatalf("the counts are %v afterwards, want %v", c.Result(r.rev), early.Result(r.rev))
+			}
+			return c
+		}
+		all := late(func() []*fsm.Frame { return frames })
+		if got, want := all.Released(r.rev)[minimum], early.Released(r.rev)[minimum]; got.Fields != want.Fields ||
+			all.gates[minimum].changes != early.gates[minimum].changes {
+			t.Fatalf("with all frames the result is %v, want %v", got, want)
+		}
+		if got, ok := late(someOf(t, frames)).Released(r.rev)[minimum]; ok && decode(t, got).Total > 0 {
+			if partial++; shown[got.Rev] != got.Fields {
+				t.Fatalf("%v is none of the results %v", got, shown)
+			}
+		}
+	})
+	if partial < 3 {
+		t.Errorf("only %d gates with some of the frames had a result", partial)
 	}
 }

@@ -24,17 +24,20 @@ func (s *Set) Add(scope Scope) *Counter {
 	return c
 }
 
-// Gate makes a counter keep results that are at least a minimum apart, from now on. It returns how many keys it had to
-// count again for that.
-func (s *Set) Gate(c *Counter, minimum Minimum) (counted int) {
+// Gate makes a counter keep results that are at least a minimum apart. It returns how many keys it had to count again for
+// that, and at least 1 unless the counter had this gate already.
+func (s *Set) Gate(c *Counter, minimum Minimum, recent Recent) (counted int) {
 	if c.gates[minimum] != nil {
 		return 0
 	}
-	if c.gates[minimum] = new(gate); minimum.Users == 0 || c.authors != nil {
-		return 0
+	if minimum.Users > 0 && c.authors == nil {
+		c.count(s.base, true)
+		counted = c.total
 	}
-	c.count(s.base, true)
-	return c.total
+	g := new(gate)
+	counted += c.replay(map[Minimum]*gate{minimum: g}, recent)
+	c.gates[minimum] = g
+	return max(1, counted)
 }
 
 // Remove ends the counting of a scope.
@@ -49,10 +52,11 @@ func (s *Set) Remove(scope Scope) {
 func (s *Set) Reached(session *fsm.Session) { s.base, s.changed = session, nil }
 
 // Recount starts again from a session, after frames were missed or another session has begun.
-func (s *Set) Recount(session *fsm.Session) {
+func (s *Set) Recount(session *fsm.Session, recent Recent) {
 	s.Reached(session)
 	for _, c := range s.counters {
 		c.recount(session)
+		c.replay(c.gates, recent)
 	}
 }
 
@@ -65,22 +69,13 @@ func (s *Set) Apply(f *fsm.Frame) (changed []*Counter) {
 		}
 		old, now := s.replace(e)
 		for _, c := range counting {
-			if c.changes++; c.changes == 1 {
-				c.versionsBefore, c.usersBefore, changed = c.versions, c.users, append(changed, c)
-			}
-			c.add(old, -1)
-			if c.add(now, 1); c.total == 0 {
-				c.forgetReleased()
-			}
-			if c.authors != nil && now.entry != nil && now.entry.By.User != "" {
-				c.notePut(now.entry.By.User)
+			if c.change(old, now); c.changes == 1 {
+				changed = append(changed, c)
 			}
 		}
 	}
 	for _, c := range changed {
-		c.passGates(f.Rev)
-		c.changes = 0
-		c.shrink()
+		c.finish(f.Rev)
 	}
 	return changed
 }

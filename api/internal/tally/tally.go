@@ -33,6 +33,11 @@ type Scope struct {
 	ByItem        bool // by what follows the prefix and one segment, instead of by value
 }
 
+// counts reports whether an event puts or deletes a key of the scope.
+func (s Scope) counts(e *fsm.Event) bool {
+	return (e.Type == fsm.EventPut || e.Type == fsm.EventDelete) && e.Store == s.Store && strings.HasPrefix(e.Key, s.Prefix)
+}
+
 // Result is a tally at one revision.
 type Result struct {
 	Fields string // "counts", "other", "total" and, by item, "users" as JSON fields, without braces
@@ -51,6 +56,7 @@ type Counter struct {
 	fields    string // of the current counts; "" if they have changed
 	fieldsLen int    // of the last ones
 	gates     map[Minimum]*gate
+	replaying bool // gates note only the revisions of their results: see replay
 
 	// Of the revision that is being applied.
 	changes, usersBefore int
@@ -164,7 +170,23 @@ func (c *Counter) add(v vote, n int) {
 	}
 }
 
-func (c *Counter) shrink() {
+// change counts a put or a delete. finish follows the last one of a revision.
+func (c *Counter) change(old, now vote) {
+	if c.changes++; c.changes == 1 {
+		c.versionsBefore, c.usersBefore = c.versions, c.users
+	}
+	c.add(old, -1)
+	if c.add(now, 1); c.total == 0 {
+		c.forgetReleased()
+	}
+	if c.authors != nil && now.entry != nil && now.entry.By.User != "" {
+		c.notePut(now.entry.By.User)
+	}
+}
+
+func (c *Counter) finish(rev uint64) {
+	c.passGates(rev)
+	c.changes = 0
 	if c.names.shrink(); c.authors != nil {
 		c.authors.shrink()
 	}

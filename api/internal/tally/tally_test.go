@@ -26,6 +26,14 @@ func newCounter() counter {
 
 func (c counter) Apply(f *fsm.Frame) { c.set.Apply(f) }
 
+func noFrames() []*fsm.Frame { return nil }
+
+// someOf returns the last of these frames, as many as a ring may still have.
+func someOf(t *rapid.T, frames []*fsm.Frame) Recent {
+	first := rapid.IntRange(0, len(frames)).Draw(t, "first frame")
+	return func() []*fsm.Frame { return frames[first:] }
+}
+
 // room makes the frames of a session's writes.
 type room struct {
 	entries map[string]*fsm.Entry
@@ -85,7 +93,7 @@ func TestGate_keepsTheResultsOfAllNodesApart(t *testing.T) {
 				for _, f := range frames { // in place of counting a session
 					c.Apply(f)
 				}
-				c.set.Gate(c.Counter, Minimum{Changes: minChanges})
+				c.set.Gate(c.Counter, Minimum{Changes: minChanges}, someOf(t, frames))
 				nodes = append(nodes, c)
 			}
 			var writes []string
@@ -130,7 +138,7 @@ func TestGate_forgetsAResultWhoseKeysAreGone(t *testing.T) {
 		},
 	} {
 		r, c := &room{entries: map[string]*fsm.Entry{}}, newCounter()
-		c.set.Gate(c.Counter, Minimum{Changes: 5})
+		c.set.Gate(c.Counter, Minimum{Changes: 5}, noFrames)
 		c.Apply(r.write("a", `"old"`, "b", `"old"`, "c", `"old"`, "d", `"old"`, "e", `"old"`))
 		if got := c.Released(r.rev)[Minimum{Changes: 5}].Fields; !strings.Contains(got, `"old":5`) {
 			t.Fatalf("got %s, want the first poll's result", got)

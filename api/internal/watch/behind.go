@@ -14,11 +14,11 @@ import (
 const behindEvery = 500 * time.Millisecond
 
 // freeInboxBytes is the size up to which an inbox is part of the memory of a connection.
-const freeInboxBytes = 32 << 10
+const freeInboxBytes = 64 << 10
 
 // behind bounds the memory that is alive only because streams are in the middle of sending it to clients that read
-// slowly, or not at all: frames that their ring has dropped, outdated snapshots, sessions that have ended, and
-// ephemeral messages.
+// slowly, or not at all: frames that their ring has dropped, outdated snapshots, sessions that have ended, ephemeral
+// messages, and the results of writes.
 type behind struct {
 	mu      sync.Mutex
 	streams map[*Stream]struct{}
@@ -32,16 +32,31 @@ type holding struct {
 	bytes atomic.Int64
 	view  int // the memory of the session in the stream's last view; only its goroutine uses this
 
+	// The view that the stream's owner uses: see HoldView.
+	viewRing  atomic.Pointer[fsm.Ring]
+	viewRev   atomic.Uint64
+	viewBytes atomic.Int64
+
+	// Counts have the state that was counted, which may be of a later session than that of ring.
+	counts   atomic.Pointer[counts]   // that the stream is sending
+	follower atomic.Pointer[follower] // has those that wait for it
+
 	// At the last sweep; behind.mu guards them.
-	before      oldData
+	before      [holdingParts]oldData
 	inboxBefore int
 }
+
+// holdingParts is how many things a stream can hold: see holding.old.
+const holdingParts = 5
 
 // oldData names something that several streams may hold together. rev is 0 for a whole ring.
 type oldData struct {
 	ring *fsm.Ring
 	rev  uint64
 }
+
+// stateBytes returns about how much memory an old state of a session takes.
+func stateBytes(s *fsm.Session) int { return 2*s.SnapshotBytes() + s.KeptBytes() }
 
 func (s *Stream) setRing(ring *fsm.Ring) {
 	s.ring = ring
@@ -54,15 +69,38 @@ func (h *holding) keep(rev uint64, bytes int) {
 	h.bytes.Store(int64(bytes))
 }
 
+// HoldView notes that the owner keeps the view that Follow has just returned while it writes, until ReleaseView.
+func (s *Stream) HoldView() {
+	s.holds.viewRev.Store(s.viewRev)
+	s.holds.viewBytes.Store(int64(s.holds.view))
+	s.holds.viewRing.Store(s.ring)
+}
+
+// ReleaseView ends HoldView.
+func (s *Stream) ReleaseView() { s.holds.viewRing.Store(nil) }
+
 // old returns what of the holding no other part of the node needs any more.
-func (h *holding) old() (_ oldData, bytes int) {
-	ring, rev, bytes := h.ring.Load(), h.rev.Load(), int(h.bytes.Load())
+func (h *holding) old() (data [holdingParts]oldData, bytes [holdingParts]int) {
+	data[0], bytes[0] = oldPart(h.ring.Load(), h.rev.Load(), int(h.bytes.Load()))
+	data[1], bytes[1] = oldPart(h.viewRing.Load(), h.viewRev.Load()+1, int(h.viewBytes.Load()))
+	if w := h.follower.Load(); w != nil {
+		for i, c := range [...]*counts{h.counts.Load(), w.counts.Load(), w.final.Load()} {
+			if c != nil && c.session != nil {
+				data[i+2], bytes[i+2] = oldPart(c.ring, c.rev+1, stateBytes(c.session))
+			}
+		}
+	}
+	return data, bytes
+}
+
+// oldPart returns zeros while the ring is in use and has not dropped rev.
+func oldPart(ring *fsm.Ring, rev uint64, bytes int) (oldData, int) {
 	if ring == nil {
 		return oldData{}, 0
 	}
 	if closed, _ := ring.Closed(); closed {
 		if last := ring.Last(); last != nil {
-			bytes = max(bytes, 2*last.SnapshotBytes())
+			bytes = max(bytes, stateBytes(last))
 		}
 		return oldData{ring, 0}, bytes + 3*ring.Backlog(0)
 	}
@@ -112,15 +150,17 @@ func (b *behind) sweep() {
 	}
 	holders, sizes := map[oldData][]*Stream{}, map[oldData]int{}
 	for s := range b.streams {
-		data, bytes := s.holds.old()
-		if bytes > 0 && data == s.holds.before {
-			holders[data], sizes[data] = append(holders[data], s), max(sizes[data], bytes)
+		parts, bytes := s.holds.old()
+		for i, data := range parts {
+			if bytes[i] > 0 && data == s.holds.before[i] {
+				holders[data], sizes[data] = append(holders[data], s), max(sizes[data], bytes[i])
+			}
 		}
-		inbox := int(s.inbox.bytes.Load())
+		inbox := int(2*s.inbox.bytes.Load() + s.inbox.results.Load()) // a blocked writer may hold as many messages again
 		if held := min(inbox, s.holds.inboxBefore); held > freeInboxBytes {
-			charge(2*held, s) // its blocked writer may hold as much again
+			charge(held, s)
 		}
-		s.holds.before, s.holds.inboxBefore = data, inbox
+		s.holds.before, s.holds.inboxBefore = parts, inbox
 	}
 	for data, streams := range holders {
 		charge(sizes[data], streams...)

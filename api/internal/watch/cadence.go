@@ -98,7 +98,7 @@ func (c *cadence) releaseCounts() (pause time.Duration) {
 	}
 	now, current := c.feed.sharedCounts(at)
 	for _, w := range c.round.due(at) {
-		w.counts = now
+		w.counts.Store(now)
 		w.watcher.Wake(nil)
 	}
 	c.recount = c.recount || !current

@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"runtime"
 	"time"
 
 	"conclave/api/internal/limit"
@@ -47,6 +48,22 @@ func authorOf(node service.Node, room, peer string) string {
 func (s *Stream) ChargeAuthor(took time.Duration) {
 	s.hub.limits.Throttle.Caused(func() string { return authorOf(s.node, s.room, s.cause.peer) }, took)
 	s.cause = cause{}
+}
+
+// manyEvents take a stream about a tenth of a millisecond to look at.
+const manyEvents = 1000
+
+// inTurn calls scan, which looks at so many events and must not wait for the client. Only one long scan runs per CPU.
+// If all watchers of a huge frame were runnable at once, heartbeats and other rooms would wait for seconds behind them.
+func (s *Stream) inTurn(events int, scan func()) {
+	if events >= manyEvents {
+		began := time.Now()
+		s.hub.turns <- struct{}{}
+		defer func() { <-s.hub.turns }()
+		runtime.Gosched() // or the scans would hand their CPU to each other, ahead of goroutines that the network has woken
+		s.Work.Waited(began)
+	}
+	scan()
 }
 
 // reserve waits for a place in the node's budget of responses.

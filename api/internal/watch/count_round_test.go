@@ -62,8 +62,8 @@ func TestCadence_spreadsCountsAndEndsWithTheNewest(t *testing.T) {
 							t.Fatalf("follower %d waited %v, want %v", w.number, at.Sub(times[i-1]), tc.period)
 						}
 					}
-					if late := times[len(times)-1].Sub(lastChange); w.counts.rev != f.rev || late > 2*tc.period {
-						t.Fatalf("follower %d has revision %d of %d after %v", w.number, w.counts.rev, f.rev, late)
+					if late := times[len(times)-1].Sub(lastChange); w.counts.Load().rev != f.rev || late > 2*tc.period {
+						t.Fatalf("follower %d has revision %d of %d after %v", w.number, w.counts.Load().rev, f.rev, late)
 					}
 				}
 				for _, n := range atOnce {

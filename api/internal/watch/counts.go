@@ -39,7 +39,9 @@ var fieldsSeed = maphash.MakeSeed()
 // counts are the peer count and the tallies of a room at one revision. They are immutable.
 type counts struct {
 	rev     uint64
+	epoch   int          // see feed.epoch
 	session *fsm.Session // nil if the room has none
+	ring    *fsm.Ring    // of session
 	tallies map[tally.Scope]tallyResults
 	policy  *access.Policy // at rev; only in the last counts of a session
 }
@@ -47,15 +49,22 @@ type counts struct {
 type tallyResults struct {
 	exact    tally.Result
 	released map[tally.Minimum]tally.Result
+
+	suspended bool // see tally_memory.go
 }
 
 // count returns the current counts with the given tallies, and how many values it had to rank. Callers hold mu.
 func (f *feed) count(scopes ...tally.Scope) (now *counts, ranked int) {
-	now = &counts{rev: f.rev, session: f.session, tallies: make(map[tally.Scope]tallyResults, len(scopes))}
+	now = &counts{rev: f.rev, epoch: f.epoch, session: f.session, ring: f.ring}
+	now.tallies = make(map[tally.Scope]tallyResults, len(scopes))
 	for _, scope := range scopes {
-		if t := f.tallies[scope]; t != nil { // it may have had to make room
+		switch t := f.tallies[scope]; {
+		case t == nil: // it has had to make room
+		case t.Counter == nil:
+			now.tallies[scope] = tallyResults{suspended: true}
+		default:
 			ranked += t.Unranked()
-			now.tallies[scope] = tallyResults{t.Result(f.rev), t.Released(f.rev)}
+			now.tallies[scope] = tallyResults{exact: t.Result(f.rev), released: t.Released(f.rev)}
 			f.chargeTally(t)
 		}
 	}
@@ -96,14 +105,14 @@ func (f *feed) noteEnd(last *fsm.Session) {
 	if len(frames) == 0 {
 		return
 	}
-	f.updateTallies(frames, from == f.rev, last)
-	end := frames[len(frames)-1]
+	end, complete := frames[len(frames)-1], from == f.rev
 	f.rev, f.session = end.Rev, last
+	f.updateTallies(frames, complete, last)
 	final, _ := f.count(slices.Collect(maps.Keys(f.tallies))...)
 	final.policy = end.Policy
 	for _, c := range f.cadences {
 		for w := range c.counting {
-			w.final = final
+			w.final.Store(final)
 		}
 	}
 }
@@ -148,6 +157,9 @@ func (s *Stream) AddTally(request uint64, scope tally.Scope) (refusal *wire.Erro
 	}
 	if _, _, err := s.Follow(); err != nil {
 		return nil, err
+	}
+	if s.Rights.PeerIsGone() { // forbidden would be final, also for a client that comes back as a new peer
+		return wire.Errorf(wire.Unavailable, "the peer is no longer in the room"), nil
 	}
 	sight := s.Rights.atView()
 	minimums := minimumsOf(&sight.May, scope, access.Whatever)
@@ -194,22 +206,25 @@ func (s *Stream) SendCounts() error {
 		return nil
 	}
 	w.feed.mu.Lock()
-	now := w.counts
+	now := w.counts.Load()
 	switch {
 	case now == nil:
 	case now.rev > s.viewRev:
 		now = nil // the watcher may have lost a right in between
 		w.watcher.Wake(nil)
 	case s.Rights != nil && now.rev < s.Rights.since:
-		now, w.counts = nil, nil // it may have gained one, and the counted keys may have been deleted before
+		w.counts.Store(nil)
+		now = nil // it may have gained one, and the counted keys may have been deleted before
 		w.cadence.requestCounts()
 	default:
-		w.counts = nil
+		w.counts.Store(nil)
 	}
 	w.feed.mu.Unlock()
 	if now == nil {
 		return nil
 	}
+	s.holds.counts.Store(now)
+	defer s.holds.counts.Store(nil)
 	for _, t := range s.tallies {
 		if err := s.sendTally(t, now); err != nil {
 			return err
@@ -244,7 +259,8 @@ func (s *Stream) sendPeerCount(now *counts) error {
 // even the timing of frames tells of hidden changes.
 func (s *Stream) sendTally(t *watchedTally, now *counts) error {
 	results, counted := now.tallies[t.scope]
-	if !counted || now.rev <= t.rev && t.sent != 0 || s.isOver(now) {
+	seen := now.rev < t.rev || now.rev == t.rev && now.epoch <= t.epoch
+	if !counted || seen && t.sent != 0 || s.isOver(now) {
 		return nil // the stream has already looked at these counts, or at newer ones
 	}
 	result := s.visibleResult(t.scope, results, now.session, s.Rights.atView())
@@ -258,7 +274,7 @@ func (s *Stream) sendTally(t *watchedTally, now *counts) error {
 		}
 		t.restUntil = at.Add(time.Duration(len(result.Fields)) * restPerItemByte)
 	}
-	t.rev = now.rev
+	t.rev, t.epoch = now.rev, now.epoch
 	return s.sendResult(t, result)
 }
 
@@ -297,6 +313,9 @@ func (s *Stream) visibleResult(
 	scope tally.Scope, results tallyResults, session *fsm.Session, sight service.Sight,
 ) tally.Result {
 	withheld := func(why string) tally.Result { return tally.Result{Fields: `"counts":null,"withheld":"` + why + `"`} }
+	if results.suspended {
+		results.exact = withheld("tally_bytes") // only for those who may see the counts now, because it tells their size
+	}
 	if sight.May.MayAll(access.Read, scope.Store, scope.Prefix, nil) {
 		return results.exact
 	}
@@ -311,7 +330,7 @@ func (s *Stream) visibleResult(
 	least := slices.MinFunc(minimums, func(a, b tally.Minimum) int {
 		return cmp.Compare(a.Changes+a.Users, b.Changes+b.Users)
 	})
-	if least == (tally.Minimum{}) {
+	if least == (tally.Minimum{}) || results.suspended {
 		return results.exact
 	}
 	if result, ok := results.released[least]; ok {
@@ -322,4 +341,45 @@ func (s *Stream) visibleResult(
 		return withheld("min_users")
 	}
 	return withheld("min_changes")
+}
+
+// An update of the counts costs a system call for each follower, which is most of what a large poll costs. Waking
+// thousands of followers at once would also make every other room wait behind them. So a round gives each follower
+// countTimeEach, and takes at most maxRoundTime.
+const (
+	countTimeEach  = 2 * time.Millisecond
+	maxRoundTime   = time.Second
+	minCountPeriod = 100 * time.Millisecond // from the start of one round to the next
+	countStep      = 5 * time.Millisecond   // between two batches of a round
+	firstCounted   = 32                     // followers that a round wakes at once
+)
+
+// countRound spreads one update of the counts evenly over time. Followers keep their order from round to round, so
+// each gets its updates at regular intervals.
+type countRound struct {
+	begun  time.Time
+	length time.Duration
+	size   int
+	left   []*follower
+}
+
+func newCountRound(at time.Time, followers map[*follower]struct{}) countRound {
+	byAge := func(a, b *follower) int { return cmp.Compare(a.number, b.number) }
+	return countRound{
+		begun: at, length: min(time.Duration(len(followers))*countTimeEach, maxRoundTime), size: len(followers),
+		left: slices.SortedFunc(maps.Keys(followers), byAge),
+	}
+}
+
+// due removes and returns the followers whose turn has come.
+func (r *countRound) due(at time.Time) []*follower {
+	later := 0
+	if remaining := r.length - at.Sub(r.begun); remaining > 0 {
+		later = max(0, int(time.Duration(r.size)*remaining/r.length)-firstCounted)
+	}
+	due := r.left[:len(r.left)-later]
+	if r.left = r.left[len(due):]; later == 0 {
+		r.left = nil // or it would keep closed sockets in memory
+	}
+	return due
 }

@@ -44,7 +44,12 @@ type Inbox struct {
 	Wants   atomic.Pointer[protocol.Matcher]
 	waiting cluster.Latest // guarded by mu of the watcher
 	bytes   atomic.Int64   // of waiting, for the hub
+	results atomic.Int64   // see AddResults
 }
+
+// AddResults counts the values in responses that wait for the watcher, and with negative bytes those that it has
+// written. The state may have replaced them long ago. Any goroutine may call it.
+func (b *Inbox) AddResults(bytes int) { b.results.Add(int64(bytes)) }
 
 // want takes over what the watcher's present filters match.
 func (b *Inbox) want(m *protocol.Matcher) {
@@ -118,7 +123,7 @@ func (s *Stream) SendEphemeral(
 		return early, nil
 	}
 	s.metrics.Ephemeral.Add(float64(len(encoded)))
-	return early, s.sendList(0, ephemeralHead, slices.Values(encoded), []byte("]}"))
+	return early, s.sendList(0, len(encoded), ephemeralHead, slices.Values(encoded), []byte("]}"))
 }
 
 // seesPresence reports whether the watcher may see a message's sender, if the message is a presence value. It is true

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"conclave/access"
 	"conclave/api/internal/service"
 	"conclave/api/internal/tally"
 	"conclave/fsm"
@@ -33,9 +34,10 @@ type feed struct {
 	missed missedIndex
 
 	mu          sync.Mutex
-	rev         uint64       // all frames up to this revision have been read
-	session     *fsm.Session // as of rev, nil if the room has none
-	ring        *fsm.Ring    // of session
+	rev         uint64         // all frames up to this revision have been read
+	session     *fsm.Session   // as of rev, nil if the room has none
+	ring        *fsm.Ring      // of session
+	policy      *access.Policy // of the room, as of rev
 	policiesRev uint64
 	cause       cause // of the frames that it has last read
 	followers   map[*follower]struct{}
@@ -43,10 +45,12 @@ type feed struct {
 	index       index
 	cadences    map[time.Duration]*cadence // by interval
 	tallies     map[tally.Scope]*sharedTally
+	unnamed     map[*sharedTally]struct{} // those whose prefix the policy does not name: see maxRoomTallies
 	counters    tally.Set
 	talliesOf   map[string]int // how many each caller uses
 	lastCounts  *counts        // see sharedCounts
 	outdated    bool           // the room has changed since lastCounts
+	epoch       int            // grows when a tally has other results at the same revision
 	restUntil   time.Time      // the tallies are not ranked again before
 }
 
@@ -60,8 +64,10 @@ type follower struct {
 
 	pending revisions // covers all events up to the feed's rev that may concern the stream, and that it has not taken
 	due     uint64    // the stream is to send the events up to this revision; 0 while it may withhold them all
-	counts  *counts   // that the stream has not taken yet
-	final   *counts   // likewise, of a session that has ended
+
+	// These are atomic so that behind.sweep needs no lock.
+	counts atomic.Pointer[counts] // that the stream has not taken yet
+	final  atomic.Pointer[counts] // likewise, of a session that has ended
 }
 
 // everything as follower.due means all events, however new.
@@ -84,6 +90,7 @@ func (s *Stream) joinFeed() {
 	shard.mu.Unlock()
 
 	s.follower = &follower{feed: f, watcher: s.watcher}
+	s.holds.follower.Store(s.follower)
 	f.mu.Lock()
 	f.followers[s.follower] = struct{}{}
 	f.joined++
@@ -96,7 +103,7 @@ func (s *Stream) joinFeed() {
 func newFeed(hub *Hub, room string, watchers map[Watcher]struct{}) *feed {
 	f := &feed{
 		hub: hub, node: hub.node, room: room, others: make(map[Watcher]struct{}, len(watchers)),
-		followers: map[*follower]struct{}{}, talliesOf: map[string]int{},
+		followers: map[*follower]struct{}{}, talliesOf: map[string]int{}, unnamed: map[*sharedTally]struct{}{},
 		index: newIndex(), cadences: map[time.Duration]*cadence{}, tallies: map[tally.Scope]*sharedTally{},
 	}
 	for w := range watchers {
@@ -192,13 +199,14 @@ func (f *feed) advance() {
 	}
 	newPolicy := f.policiesRev != v.PoliciesRev()
 	f.rev, f.session, f.ring, f.policiesRev = v.Rev(), session, ring, v.PoliciesRev()
+	f.policy = v.PolicyFor(f.room).Policy
 	if complete && len(frames) == 0 && !newPolicy {
 		f.counters.Reached(session)
 		return
 	}
 	f.cause = cause{}
 	f.cause.noteFrames(frames)
-	if f.lastCounts != nil && time.Now().After(f.restUntil) {
+	if f.lastCounts != nil && (f.lastCounts.ring != ring || time.Now().After(f.restUntil)) {
 		f.lastCounts, f.restUntil = nil, time.Time{} // they keep an old state of the session in memory
 	}
 	f.updateTallies(frames, complete, session)
@@ -257,8 +265,8 @@ func (w *follower) take(rev uint64, all bool) stretch {
 		upTo = 0 // the stream's view is older than the cadence's; one frame is to have it all
 	}
 	next := stretch{shared: w.due != everything}
-	if w.final != nil && w.final.rev <= rev {
-		next.final, w.final = w.final, nil
+	if final := w.final.Load(); final != nil && final.rev <= rev {
+		next.final = w.final.Swap(nil)
 	}
 	if p.first == 0 || p.first > rev {
 		next.skip, next.last, next.reached = rev, rev, rev

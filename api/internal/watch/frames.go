@@ -20,14 +20,14 @@ var (
 	comma         = []byte(",")
 )
 
-// sendEvents sends a frame of encoded events. It iterates over them twice.
-func (s *Stream) sendEvents(rev uint64, events iter.Seq[[]byte]) error {
+// sendEvents sends a frame of encoded events. It iterates over them twice, which looks at n events each time.
+func (s *Stream) sendEvents(rev uint64, n int, events iter.Seq[[]byte]) error {
 	s.metrics.Frames.Inc()
-	return s.sendList(rev, eventsHead, events, append(protocol.AppendNumber([]byte("]"), "rev", rev), '}'))
+	return s.sendList(rev, n, eventsHead, events, append(protocol.AppendNumber([]byte("]"), "rev", rev), '}'))
 }
 
 // sendList sends a frame that has a list between a head and a tail.
-func (s *Stream) sendList(rev uint64, head []byte, items iter.Seq[[]byte], tail []byte) error {
+func (s *Stream) sendList(rev uint64, n int, head []byte, items iter.Seq[[]byte], tail []byte) error {
 	parts := func(yield func([]byte) bool) {
 		before := head
 		for item := range items {
@@ -39,9 +39,11 @@ func (s *Stream) sendList(rev uint64, head []byte, items iter.Seq[[]byte], tail 
 		yield(tail)
 	}
 	size := 0
-	for part := range parts {
-		size += len(part)
-	}
+	s.inTurn(n, func() {
+		for part := range parts {
+			size += len(part)
+		}
+	})
 	if out, ok := s.out.(partSink); ok {
 		return out.FrameInParts(rev, size, parts)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/maphash"
 	"net/netip"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -52,7 +53,8 @@ type Hub struct {
 	Presence  *presence.Values
 	behind    behind
 	tallies   tallyMemory
-	unobserve []func() // each ends an observation of the node
+	turns     chan struct{} // see Stream.inTurn
+	unobserve []func()      // each ends an observation of the node
 
 	policiesRev uint64 // of the last publication; only Observe uses it
 
@@ -135,7 +137,7 @@ func NewHub(cfg Config, node service.Node, svc *service.Service, limits *limit.L
 		cfg: cfg, node: node, svc: svc, limits: limits, metrics: m, Pace: cfg.Pace,
 		Places: limits.NewPlaces(limit.OpenSockets, "socket", cfg.MaxSockets, cfg.AddressShare),
 		waits:  limits.NewPlaces(limit.LockWaits, "wait", cfg.MaxSockets, cfg.AddressShare),
-		seed:   maphash.MakeSeed(), empty: make(chan struct{}),
+		seed:   maphash.MakeSeed(), empty: make(chan struct{}), turns: make(chan struct{}, runtime.GOMAXPROCS(0)),
 	}
 	h.Ctx, h.stop = context.WithCancel(context.Background())
 	for i := range h.shards {

@@ -2,7 +2,10 @@ package watch
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"conclave/api/internal/metrics"
 	"conclave/api/internal/service"
@@ -37,44 +40,111 @@ type emptyNode struct{ service.Node }
 
 func (emptyNode) View() *fsm.View { return fsm.NewState().Publish() }
 
-func TestG12_AFullPoolOfTalliesTakesFromItsLargestHolder(t *testing.T) {
-	hub := testHub()
-	hub.tallies.pool.Max = 500 << 10
-	var users []*watchedTally
-	var feeds []*feed
-	watch := func(caller string, values int) *Stream {
-		f := newFeed(hub, "r", nil)
-		user := &watchedTally{stream: streamOf(caller), scope: tally.Scope{Store: fsm.DefaultStore}}
-		if _, refusal := f.addTally(user, false); refusal != nil {
-			t.Fatal(refusal)
-		}
-		for i := range values {
-			e := putEvent(1, fmt.Sprint(i), fmt.Sprint(i))
-			f.updateTallies([]*fsm.Frame{{Rev: 1, Events: []*fsm.Event{e}}}, true, nil)
-		}
-		users, feeds = append(users, user), append(feeds, f)
-		return user.stream
-	}
-	first := watch("ada", 1000)
-	var hogs []*Stream
-	for range 20 {
-		hogs = append(hogs, watch("mallory", 1000))
-	}
-	if last := watch("bob", 1000); killed(first, last) > 0 || killed(hogs...) < 15 || hub.tallies.pool.Used() > 500<<10 {
-		t.Errorf("%d honest connections and %d of Mallory were ended", killed(first, last), killed(hogs...))
-	}
+// tallyPool has tallies of one room each, in a pool for about five of a thousand values.
+type tallyPool struct {
+	t   *testing.T
+	hub *Hub
+}
 
-	// The memory of a tally passes to its next user.
-	second := &watchedTally{stream: streamOf("eve"), scope: users[0].scope}
-	if _, refusal := feeds[0].addTally(second, false); refusal != nil {
-		t.Fatal(refusal)
+// poolUser is a user of such a tally.
+type poolUser struct {
+	*watchedTally
+	feed *feed
+}
+
+func newTallyPool(t *testing.T) tallyPool {
+	p := tallyPool{t, testHub()}
+	p.hub.tallies.pool.Max = 500 << 10
+	return p
+}
+
+func (p tallyPool) join(f *feed, caller string) poolUser { return p.joinPrefix(f, caller, "") }
+
+func (p tallyPool) joinPrefix(f *feed, caller, prefix string) poolUser {
+	user := poolUser{&watchedTally{stream: streamOf(caller), scope: tally.Scope{Store: fsm.DefaultStore, Prefix: prefix}}, f}
+	if _, refusal := f.addTally(user.watchedTally, false); refusal != nil {
+		p.t.Fatal(refusal)
 	}
-	for i, user := range users {
-		feeds[i].dropTally(user)
+	p.t.Cleanup(user.leave)
+	return user
+}
+
+func (p tallyPool) watch(caller string) poolUser { return p.join(newFeed(p.hub, "r", nil), caller) }
+
+func (u poolUser) leave() { u.feed.dropTally(u.watchedTally) }
+
+// grow writes a thousand different values.
+func (u poolUser) grow() poolUser {
+	u.feed.mu.Lock()
+	for i := range 1000 {
+		e := putEvent(1, fmt.Sprint(u.scope.Prefix, i), fmt.Sprint(i))
+		u.feed.updateTallies([]*fsm.Frame{{Rev: 1, Events: []*fsm.Event{e}}}, true, nil)
 	}
-	if used := hub.tallies.pool.Used(); used == 0 || used != hub.tallies.pool.UsedBy("eve") {
-		t.Errorf("the pool has %d bytes, and Eve %d", used, hub.tallies.pool.UsedBy("eve"))
+	u.feed.mu.Unlock()
+	synctest.Wait()
+	return u
+}
+
+func suspended(users ...poolUser) (n int) {
+	for _, u := range users {
+		u.feed.mu.Lock()
+		if u.feed.tallies[u.scope].Counter == nil {
+			n++
+		}
+		u.feed.mu.Unlock()
 	}
+	return n
+}
+
+func TestG12_AFullPoolOfTalliesTakesFromItsLargestHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newTallyPool(t)
+		pool, first := &p.hub.tallies.pool, p.watch("ada").grow()
+		var hogs []poolUser
+		for range 20 {
+			hogs = append(hogs, p.watch("mallory").grow())
+		}
+		shared := p.watch("mallory")
+		host := p.join(shared.feed, "host").grow()
+		last := p.watch("bob").grow()
+		if suspended(first, host, last) > 0 || suspended(hogs...) < 15 || pool.Used() > pool.Max {
+			t.Errorf("%d honest tallies and %d of Mallory are suspended", suspended(first, host, last), suspended(hogs...))
+		}
+
+		// The memory of a tally passes to its next user.
+		p.join(first.feed, "eve")
+		for _, user := range append(hogs, first, shared, host, last) {
+			if user.leave(); killed(user.stream) > 0 {
+				t.Errorf("a connection of %s was ended", user.stream.caller)
+			}
+		}
+		if used := pool.Used(); used == 0 || used != pool.UsedBy("eve") {
+			t.Errorf("the pool has %d bytes, and Eve %d", used, pool.UsedBy("eve"))
+		}
+	})
+}
+
+// An idle connection must not keep a node counting the same keys for dozens of tallies.
+func TestG12_SuspendedTalliesOfOneCallerAreCountedInTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newTallyPool(t)
+		f, prefix := newFeed(p.hub, "r", nil), strings.Repeat("v", 20)
+		var hogs []poolUser
+		for n := range len(prefix) {
+			hogs = append(hogs, p.joinPrefix(f, "mallory", prefix[:n]))
+		}
+		hogs[len(hogs)-1].grow()
+		before := suspended(hogs...)
+		if before < 10 {
+			t.Fatalf("only %d tallies are suspended", before)
+		}
+		for want := before - 1; want >= 0; want-- { // the room has no session, so each fits when it is counted
+			time.Sleep(resumeEvery)
+			if synctest.Wait(); suspended(hogs...) != want {
+				t.Fatalf("%d of %d tallies are still suspended, want %d", suspended(hogs...), before, want)
+			}
+		}
+	})
 }
 
 func TestG12_WatchersThatKeepOldFramesAliveAreEnded(t *testing.T) {

@@ -57,7 +57,7 @@ func (s *Stream) sendMerged(frames []*fsm.Frame, shared bool) error {
 		}
 	}
 	if len(m.events) > 0 {
-		if err := s.sendEvents(key.last, slices.Values(m.events)); err != nil {
+		if err := s.sendEvents(key.last, len(m.events), slices.Values(m.events)); err != nil {
 			return err
 		}
 	}
@@ -68,11 +68,13 @@ func (s *Stream) sendMerged(frames []*fsm.Frame, shared bool) error {
 // matching returns at least as many events as pass.
 func (s *Stream) matching(frames []*fsm.Frame) (n int) {
 	for _, f := range frames {
-		for _, e := range f.Events {
-			if !s.options.hides(e, s.Self) && (s.match.Kept.Passes(e) || s.match.Passes(e)) {
-				n++
+		s.inTurn(len(f.Events), func() {
+			for _, e := range f.Events {
+				if !s.options.hides(e, s.Self) && (s.match.Kept.Passes(e) || s.match.Passes(e)) {
+					n++
+				}
 			}
-		}
+		})
 	}
 	return n
 }

@@ -132,7 +132,7 @@ func (s *Stream) View() (*fsm.View, *fsm.Session, *fsm.Ring) {
 	v, session, ring := latest(s.node, s.room, s.ring, pinned)
 	s.holds.view = 0
 	if session != nil {
-		s.holds.view = 2 * session.SnapshotBytes()
+		s.holds.view = stateBytes(session)
 	}
 	return v.OfRoom(s.room), session, ring
 }
@@ -231,6 +231,10 @@ func (s *Stream) cannotWait(ring *fsm.Ring) bool {
 func (s *Stream) sendStretch(
 	v *fsm.View, session *fsm.Session, ring *fsm.Ring, next stretch,
 ) (why protocol.Reset, err error) {
+	if next.final != nil {
+		s.holds.counts.Store(next.final)
+		defer s.holds.counts.Store(nil)
+	}
 	if err := s.sendFinalCounts(next.final); err != nil {
 		return "", err
 	}
@@ -319,7 +323,11 @@ func (s *Stream) sendFrames(frames []*fsm.Frame, shared bool) error {
 	if len(frames) == 0 {
 		return nil
 	}
-	s.holds.keep(frames[0].Rev, s.holds.view+s.cause.noteFrames(frames))
+	events := 0
+	for _, f := range frames {
+		events += len(f.Events)
+	}
+	s.inTurn(events, func() { s.holds.keep(frames[0].Rev, s.holds.view+s.cause.noteFrames(frames)) })
 	defer s.holds.keep(0, 0)
 	if s.options.Interval > 0 {
 		return s.sendMerged(frames, shared)
@@ -369,11 +377,13 @@ func (s *Stream) passes(e *fsm.Event) bool {
 func (s *Stream) Send(f *fsm.Frame) error {
 	s.Rights.reach(f)
 	passed, whole := 0, true
-	for _, e := range f.Events {
-		if s.passes(e) {
-			passed, whole = passed+1, whole && !s.hasValue(e.Replaced)
+	s.inTurn(len(f.Events), func() {
+		for _, e := range f.Events {
+			if s.passes(e) {
+				passed, whole = passed+1, whole && !s.hasValue(e.Replaced)
+			}
 		}
-	}
+	})
 	switch {
 	case passed == 0:
 		return nil
@@ -381,7 +391,7 @@ func (s *Stream) Send(f *fsm.Frame) error {
 		s.metrics.Frames.Inc()
 		return s.out.Frame(f.Rev, f.Encoded(protocol.EncodeFrame))
 	}
-	return s.sendEvents(f.Rev, func(yield func([]byte) bool) {
+	return s.sendEvents(f.Rev, len(f.Events), func(yield func([]byte) bool) {
 		for _, e := range f.Events {
 			if (passed == len(f.Events) || s.passes(e)) && !yield(s.encoded(f, e)) {
 				return
@@ -472,7 +482,7 @@ func (s *Stream) Snapshot(v *fsm.View, session *fsm.Session, fs protocol.Filters
 	}
 	if session != nil {
 		snap.id = session.ID
-		s.holds.keep(v.Rev()+1, 2*session.SnapshotBytes()) // a ring that has dropped the next frame has turned over
+		s.holds.keep(v.Rev()+1, stateBytes(session)) // a ring that has dropped the next frame has turned over
 		defer s.holds.keep(0, 0)
 		done, err := s.reserve(snap.pageSize())
 		if err != nil {

@@ -1,7 +1,7 @@
 package watch
 
 import (
-	"sync"
+	"math"
 	"time"
 
 	"conclave/access"
@@ -19,22 +19,19 @@ const (
 	maxRoomTallies = 64 // different ones in one room on one node
 )
 
-// freeTallyBytes is the size up to which a tally is part of the memory of a connection. A typical poll needs less.
-const freeTallyBytes = 2 << 10
-
-// tallyMemory is the pool of all tallies of a node. Its lock is taken after that of a feed.
-type tallyMemory struct {
-	mu   sync.Mutex
-	pool ledger.Pool[*Stream]
-}
-
-// sharedTally is a tally of a feed. One of its users pays for its memory, and another one after that has gone.
+// sharedTally is a tally of a feed. One of its users pays for its memory, and another one after that has gone. See
+// tally_memory.go.
 type sharedTally struct {
-	*tally.Counter
-	users   map[*watchedTally]struct{}
-	payer   *watchedTally
-	memory  ledger.Entry[*Stream]
-	charged int
+	*tally.Counter // nil while it is suspended
+	feed           *feed
+	users          map[*watchedTally]struct{}
+	payer          *watchedTally
+	charged        int
+	resume         *time.Timer // calls review; nil if the tally has never been suspended
+
+	// The mu of the pool guards these.
+	memory    ledger.Entry[*sharedTally]
+	displaced bool // it has lost its place in the pool, and review has not run yet
 }
 
 // watchedTally is a tally of a stream.
@@ -43,6 +40,7 @@ type watchedTally struct {
 	request uint64
 	scope   tally.Scope
 	rev     uint64 // of the counts at which the stream has last looked
+	epoch   int    // likewise
 	sent    uint64 // a hash of the fields of the last frame; 0 before the first
 
 	restUntil time.Time // no other counts are sent before
@@ -53,7 +51,7 @@ type watchedTally struct {
 func (f *feed) updateTallies(frames []*fsm.Frame, complete bool, session *fsm.Session) {
 	f.outdated = true
 	if !complete {
-		f.counters.Recount(session)
+		f.counters.Recount(session, f.recentFrames)
 		for _, t := range f.tallies {
 			f.chargeTally(t)
 		}
@@ -67,33 +65,29 @@ func (f *feed) updateTallies(frames []*fsm.Frame, complete bool, session *fsm.Se
 	f.counters.Reached(session)
 }
 
-// chargeTally charges a tally's present size to its payer. If the pool is full, the connections of whoever holds the
-// most are ended. Callers hold mu.
-func (f *feed) chargeTally(t *sharedTally) {
-	f.chargeOrRefuse(t, nil)
-}
-
-// chargeOrRefuse is chargeTally, but it returns false instead of ending the connection of asker, which may be nil.
-func (f *feed) chargeOrRefuse(t *sharedTally, asker *Stream) bool {
-	// In steps, so that most votes need not take the lock of all rooms.
-	bytes := t.Bytes() / freeTallyBytes * freeTallyBytes
-	if bytes == t.charged {
-		return true
-	}
-	m := &f.hub.tallies
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if t.charged, t.memory.Value = bytes, t.payer.stream; bytes == 0 {
-		m.pool.Remove(&t.memory)
-		return true
-	}
-	if asker != nil && m.pool.Used()+bytes > m.pool.Max {
-		if _, largest := m.pool.Largest(); m.pool.UsedBy(asker.caller)+bytes >= largest {
-			return false
+// recentFrames implements tally.Recent. It leaves out the frames of an earlier policy: results under another minimum
+// were released then, and may be a single vote apart from those under the present one. Callers hold mu.
+func (f *feed) recentFrames() []*fsm.Frame {
+	for f.ring != nil {
+		if frames, _, complete := f.ring.After(f.ring.Floor(), f.rev, math.MaxInt); complete {
+			first := len(frames)
+			for first > 0 && frames[first-1].Policy == f.policy {
+				first--
+			}
+			return frames[first:]
 		}
 	}
-	m.pool.Reserve(&t.memory, t.payer.stream.caller, bytes, func(s *Stream) { s.evict("tallies") })
-	return true
+	return nil
+}
+
+// talliesChanged starts a round of counts, although the room has not changed. Callers hold mu.
+func (f *feed) talliesChanged() {
+	f.epoch, f.outdated = f.epoch+1, true
+	for _, c := range f.cadences {
+		if len(c.counting) > 0 {
+			c.requestCounts()
+		}
+	}
 }
 
 // addTally adds a user to a tally. It returns how many keys had to be counted.
@@ -102,37 +96,41 @@ func (f *feed) addTally(user *watchedTally, named bool) (counted int, _ *wire.Er
 	defer f.mu.Unlock()
 	t := f.tallies[user.scope]
 	if t == nil {
-		if len(f.tallies) >= maxRoomTallies && !named && !f.makeRoomFor(user.stream.caller) {
-			return 0, protocol.OverLimit("room_tallies", maxRoomTallies, int64(len(f.tallies)+1))
+		if len(f.unnamed) >= maxRoomTallies && !named && !f.makeRoomFor(user.stream.caller) {
+			return 0, protocol.OverLimit("room_tallies", maxRoomTallies, int64(len(f.unnamed)+1))
 		}
 		f.advance()
-		t = &sharedTally{Counter: f.counters.Add(user.scope), users: map[*watchedTally]struct{}{}, payer: user}
-		if counted = t.Keys(); !f.chargeOrRefuse(t, user.stream) {
+		t = &sharedTally{Counter: f.counters.Add(user.scope), feed: f, users: map[*watchedTally]struct{}{}, payer: user}
+		if counted = t.Keys(); !f.admit(t) {
 			f.counters.Remove(user.scope)
 			return counted, wire.Errorf(wire.RateLimited, "tally_bytes: this node has no memory left for more of your tallies").
 				With("retry_after_ms", protocol.RetryAfter).With("limit", "tally_bytes").With("max", f.hub.tallies.pool.Max)
 		}
-		f.tallies[user.scope] = t
+		f.tallies[user.scope], f.unnamed[t] = t, struct{}{}
+	}
+	if named {
+		delete(f.unnamed, t)
 	}
 	t.users[user] = struct{}{}
 	f.talliesOf[user.stream.caller]++
 	return counted, nil
 }
 
-// makeRoomFor ends a tally whose users all have more tallies in this room than caller would have. It reports whether
-// there was one.
+// makeRoomFor ends the unnamed tally with the least weight, if a new one of caller would have more. It reports whether
+// there was one. Each caller spreads a weight of 1 over its tallies in this room, so whoever has the most gives way, and a
+// newcomer never displaces what an audience shares.
 func (f *feed) makeRoomFor(caller string) bool {
 	var victim *sharedTally
-	most := f.talliesOf[caller] + 1
-	for _, t := range f.tallies {
-		least := f.talliesOf[t.payer.stream.caller]
+	least := 1 / float64(f.talliesOf[caller]+1)
+	for t := range f.unnamed {
+		weight := 0.0
 		for user := range t.users {
-			if least = min(least, f.talliesOf[user.stream.caller]); least <= most {
+			if weight += 1 / float64(f.talliesOf[user.stream.caller]); weight >= least {
 				break
 			}
 		}
-		if least > most {
-			victim, most = t, least
+		if weight < least {
+			victim, least = t, weight
 		}
 	}
 	if victim == nil {
@@ -150,15 +148,17 @@ func (f *feed) addGates(scope tally.Scope, minimums []tally.Minimum) (counted in
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	t := f.tallies[scope]
-	if t == nil {
+	if t == nil || t.Counter == nil {
 		return 0
 	}
 	for _, minimum := range minimums {
 		if minimum != (tally.Minimum{}) {
-			counted += f.counters.Gate(t.Counter, minimum)
+			counted += f.counters.Gate(t.Counter, minimum, f.recentFrames)
 		}
 	}
-	f.chargeTally(t)
+	if f.chargeTally(t); counted > 0 {
+		f.talliesChanged() // a new gate may have a result
+	}
 	return counted
 }
 
@@ -194,16 +194,17 @@ func (f *feed) removeUser(user *watchedTally) {
 	if t.payer != user {
 		return
 	}
-	if t.charged > 0 {
-		f.hub.tallies.mu.Lock()
-		f.hub.tallies.pool.Remove(&t.memory)
-		f.hub.tallies.mu.Unlock()
-	}
+	f.release(t)
 	for next := range t.users {
-		t.payer, t.charged = next, 0
+		t.payer = next
 		f.chargeTally(t)
 		return
 	}
 	delete(f.tallies, user.scope)
-	f.counters.Remove(user.scope)
+	delete(f.unnamed, t)
+	if t.Counter != nil {
+		f.counters.Remove(user.scope)
+	} else {
+		t.resume.Stop()
+	}
 }

@@ -2,12 +2,15 @@ package watch
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/metrics"
+	"conclave/api/internal/protocol"
 	"conclave/api/internal/tally"
 	"conclave/fsm"
 )
@@ -90,6 +93,25 @@ func TestFeed_restsAfterRanking(t *testing.T) {
 	}
 }
 
+func TestG12_WatchersOfAHugeFrameTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, done := &Hub{turns: make(chan struct{}, 1)}, make(chan error, 3)
+		h.turns <- struct{}{}
+		for _, n := range []int{1, manyEvents, manyEvents} {
+			s := &Stream{hub: h, match: protocol.Filters{{Types: protocol.TypePeer}}.Matcher()}
+			f := &fsm.Frame{Rev: 1, Events: slices.Repeat([]*fsm.Event{putEvent(1, "k", "1")}, n)}
+			go func() { done <- s.Send(f) }()
+		}
+		if synctest.Wait(); len(done) != 1 {
+			t.Errorf("%d frames were read without a turn, want only the small one", len(done))
+		}
+		<-h.turns
+		if synctest.Wait(); len(done) != 3 {
+			t.Errorf("only %d frames were read", len(done))
+		}
+	})
+}
+
 type frameList []string
 
 func (l *frameList) Frame(_ uint64, payload []byte) error {
@@ -109,7 +131,8 @@ func TestSendCounts_skipsCountsThatAreOlderThanTheRights(t *testing.T) {
 		Rights: &watcherRights{since: 2}, viewRev: 2,
 	}
 	for frames := range 2 {
-		s.follower.counts, _ = f.count(scope)
+		now, _ := f.count(scope)
+		s.follower.counts.Store(now)
 		if err := s.SendCounts(); err != nil || len(*out) != frames || asked != 1 {
 			t.Fatalf("at revision %d: sent %q, asked for new counts %d times, error %v", f.rev, *out, asked, err)
 		}

@@ -26,8 +26,13 @@ func Answer(c *gin.Context, status int, rev uint64, body []byte) error {
 	return nil
 }
 
-// AnswerLarge is like answer, for a large body, which add appends. bytes is its greatest size.
+// AnswerLarge is like Answer, for a large body, which add appends. bytes is its greatest size.
 func (in *Input) AnswerLarge(rev uint64, bytes int, add func([]byte) []byte) error {
+	return in.AnswerLargeWith(http.StatusOK, rev, bytes, add)
+}
+
+// AnswerLargeWith is AnswerLarge with another status than 200.
+func (in *Input) AnswerLargeWith(status int, rev uint64, bytes int, add func([]byte) []byte) error {
 	done, bad := in.Remote.Reserve(in.c.Request.Context(), bytes)
 	if bad != nil && in.writes() {
 		return wire.Errorf(wire.UnknownOutcome, "the write has been applied, but has no response: %s", bad.Message)
@@ -39,7 +44,7 @@ func (in *Input) AnswerLarge(rev uint64, bytes int, add func([]byte) []byte) err
 	buf := limit.TakeBuffer(bytes)
 	body := add(*buf)
 	defer limit.GiveBuffer(buf, body)
-	return Answer(in.c, http.StatusOK, rev, body)
+	return Answer(in.c, status, rev, body)
 }
 
 // EntityTag is the ETag of an entry with this revision.

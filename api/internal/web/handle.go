@@ -1,6 +1,7 @@
 package web
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"runtime/debug"
@@ -104,6 +105,13 @@ func (s *Front) Fail(c *gin.Context, err error) {
 	e := protocol.WireError(err)
 	if e.Code == wire.Internal {
 		e = s.svc.InternalError(err, "method", c.Request.Method, "path", c.Request.URL.Path)
+	}
+	if value, ok := e.Details["value"].(json.RawMessage); ok { // of a conflict, so the write has not been applied
+		if done, bad := s.limits.RemoteOf(c.Request).Reserve(c.Request.Context(), len(value)); bad != nil {
+			e = bad
+		} else {
+			defer done()
+		}
 	}
 	s.FailStatus(c, wire.Codes[e.Code].Status, e)
 }

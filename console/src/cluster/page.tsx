@@ -76,7 +76,7 @@ function Verdict({ cluster }: { cluster: Cluster }) {
       {!leader
         ? noLeader
         : spare === null
-          ? `${leader} is the last known leader, and has not answered`
+          ? `${leader} is the last known leader, and has not responded`
           : `${leader} leads, and ${may}`}
     </strong>
   )

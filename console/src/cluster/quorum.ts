@@ -29,7 +29,7 @@ export interface Verdict {
 export function judge(now: Quorum, then: Quorum): Verdict {
   if (then.voters === 0) return { level: 'bad', text: 'No voter would be left. The cluster refuses this.' }
   if (then.spare < 0)
-    return { level: 'bad', text: 'Too few voters would answer for a majority. All writes would stop.' }
+    return { level: 'bad', text: 'Too few voters would respond for a majority. All writes would stop.' }
   if (then.voters === now.voters && then.up === now.up) return { level: 'good', text: 'The majority stays as it is.' }
   if (then.spare === 0)
     return { level: 'warn', text: 'Afterwards no voter may fail: the next failure stops all writes.' }

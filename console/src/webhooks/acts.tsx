@@ -20,7 +20,7 @@ export function TestWebhook({ webhook: { name } }: { webhook: Webhook }) {
   return (
     <Ask title={`Test ${name}`} confirm="Send a test event" run={run}>
       <p>
-        The receiver gets a signed example with <code>"test": true</code>. Its answer may take 15 seconds.
+        The receiver gets a signed example with <code>"test": true</code>. Its response may take 15 seconds.
       </p>
     </Ask>
   )

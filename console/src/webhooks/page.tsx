@@ -144,7 +144,7 @@ const reasons = {
   full: 'because the outbox was full',
   too_large: 'because of their size',
   expired: 'after three days',
-  gone: 'because the receiver answered 410',
+  gone: 'because the receiver responded with 410',
   evicted: 'whose state_url ended early to free space',
 }
 

@@ -8,7 +8,7 @@ import type { RequestOf, Verb } from './protocol.js'
 export async function ask<V extends Verb>(core: Core, body: { do: V } & RequestOf) {
   const stop = new AbortController()
   const timer = setTimeout(() => stop.abort(), 10_000)
-  const error = new ConclaveError('unavailable', 'no server has answered in time', 'unknown')
+  const error = new ConclaveError('unavailable', 'no server has responded in time', 'unknown')
   try {
     return await core.connection.request<V>(body, { stop: { signal: stop.signal, error } })
   } finally {

@@ -179,7 +179,7 @@ export class Connection {
       this.unopened--
       return e.retry === 'safe' ? this.retry(e) : this.close(e)
     }
-    this.after(helloTimeout, () => failed(unavailable("the app's token function has not answered")))
+    this.after(helloTimeout, () => failed(unavailable("the app's token function has not returned")))
     try {
       token = await this.tokens.get(!!this.resume?.key)
     } catch (e) {
@@ -394,7 +394,7 @@ export class Connection {
   }
 
   /** Calls a function later, unless the connection is closed before. */
-  private later(f: () => void, ms: number) {
+  later(f: () => void, ms: number) {
     const timer = setTimeout(() => {
       this.timers.delete(timer)
       f()

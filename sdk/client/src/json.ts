@@ -129,7 +129,7 @@ export function isInexact(o: unknown, member?: string): boolean {
  */
 export const exactNumber = (holder: object, member: string): string | undefined => inexact.get(holder)?.get(member)
 
-/** Parses an object in JSON, such as an answer over HTTP, and notes the numbers that it has to round. */
+/** Parses an object in JSON, such as an HTTP response, and notes the numbers that it has to round. */
 export function parse(text: string): Obj {
   if (!/[\d.]{16}|\d[eE][+-]?\d/.test(text)) return JSON.parse(text)
   let found = false

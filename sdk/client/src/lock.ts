@@ -42,6 +42,7 @@ const unconfirmed = 'the connection was lost for too long'
 const gone = 'the servers no longer have this grant of the lock'
 
 const longest = 24 * 60 * 60 * 1000
+const suspiciousWait = 5000
 
 /** The locks of a room handle. The servers see one owner, so the callers of this handle queue here first. */
 export class Locks {
@@ -113,10 +114,15 @@ export class Locks {
     signal?.addEventListener('abort', abort)
     let timer = abortIn(wait)
     const aborted = new Promise<void>(done => stop.signal.addEventListener('abort', () => done()))
-    const { writer } = this.core
+    const { connection, writer } = this.core
     let grant: Grant | undefined
     try {
-      if (before && !signal?.aborted) await Promise.race([before, aborted])
+      if (before && !signal?.aborted) {
+        let queued = wait >= longest && !signal && connection.status !== 'closed'
+        if (queued) connection.later(() => queued && this.warnIfHeld(at), suspiciousWait)
+        await Promise.race([before, aborted])
+        queued = false
+      }
       clearTimeout(timer)
       // The acquire must not overtake the writes that were made before it.
       if (writer.pending && !signal?.aborted) {
@@ -137,6 +143,12 @@ export class Locks {
       signal?.removeEventListener('abort', abort)
     }
     return this.hold(at, grant, stop, work, release, lends)
+  }
+
+  /** JavaScript cannot tell whether the function that holds a lock awaits another call for it, or only came first. */
+  private warnIfHeld(at: Place) {
+    if (!this.held.has(placeId(at))) return
+    console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`)
   }
 
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */

@@ -24,8 +24,9 @@ export interface components {
             v: 1;
             /** @description The name of the client library. */
             agent?: string;
-            /** @description A random name. With `id`, it identifies a retried request. */
+            /** @description A random name. With `id`, it identifies a retried request. Without it, requests cannot be retried on a new connection. */
             client?: string;
+            /** @description It can also be sent in the header of the upgrade request. */
             token?: string;
             name?: components["schemas"]["Label"];
             ref?: components["schemas"]["Label"];
@@ -59,22 +60,22 @@ export interface components {
         RequestID: number;
         /** @description At most 256 bytes. */
         Label: string;
-        /** @description Any JSON value, nested at most 128 levels deep, without duplicate field names. */
+        /** @description Any JSON value, nested at most 128 levels deep, without duplicate field names or invalid UTF-8. Unpaired surrogates are preserved. */
         Value: unknown;
         /** @description The peer and the stream position of an earlier connection. Observers have no `peer` and `key`. */
         Resume: {
             session: components["schemas"]["ID"];
             peer?: string;
-            /** @description The `resume_key` of the peer. */
+            /** @description The `resume_key` of the peer, which a resume does not change. A wrong one is `forbidden`, except that the peer's own `client` becomes a new peer. */
             key?: string;
-            /** @description Without it, the stream starts with a snapshot. */
+            /** @description Without it, the stream starts with a snapshot. The node waits until it has applied this revision. */
             rev?: components["schemas"]["Rev"];
         };
         /** @description The id of a peer or a session. */
         ID: string;
         /** Format: int64 */
         Rev: number;
-        /** @description Selects events. An empty filter selects all of them. */
+        /** @description Selects events. An empty filter selects all of them. Without `types`, the other fields determine which types match. An empty list, or a field that applies to none of the `types`, is refused. */
         Filter: {
             store?: components["schemas"]["Store"];
             keys?: components["schemas"]["Pattern"][];
@@ -132,7 +133,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "put";
@@ -161,7 +162,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "update";
@@ -175,7 +176,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "append";
@@ -190,7 +191,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "remove";
@@ -204,7 +205,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "add";
@@ -218,7 +219,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "patch";
@@ -322,7 +323,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @enum {unknown} */
             do: "put" | "update";
@@ -333,7 +334,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "append";
@@ -345,7 +346,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "remove";
@@ -356,7 +357,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "add";
@@ -367,7 +368,7 @@ export interface components {
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
             ttl_ms?: number;
-            /** @description A peer's id, or true for the calling peer. */
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
             /** @constant */
             do: "patch";
@@ -687,6 +688,7 @@ export interface components {
         Details: {
             /** @description The invalid part of the request: a field such as `then[2].if.rev`, a parameter or a header. */
             field?: string;
+            /** @description The feature that the request needs and the cluster lacks. */
             feature?: string;
             reason?: string;
             action?: string;
@@ -708,6 +710,7 @@ export interface components {
             type?: string;
             limit?: string;
             max?: number;
+            /** @description The size that the request would have led to. */
             actual?: number;
             retry_after_ms?: components["schemas"]["Millis"];
             /** @description The index of the operation in the transaction. */
@@ -988,10 +991,10 @@ export interface components {
             /** @description The revision at which the counts are exact. A stream cannot be resumed from it. */
             rev?: components["schemas"]["Rev"];
             /**
-             * @description Why `counts` is null.
+             * @description Why `counts` is null: no rule's condition holds, the node has not published a result under the minimum yet, the caller has lost the permission, or the node's memory for tallies is full. A node that begins to count in the middle of a poll usually needs between one and two times the minimum. An empty tally is always shown.
              * @enum {unknown}
              */
-            withheld?: "while" | "min_changes" | "min_users" | "forbidden";
+            withheld?: "while" | "min_changes" | "min_users" | "forbidden" | "tally_bytes";
         };
         /** @description Not a frame, but a table. Each field is a verb, and its schema is that of `ok` in the response. */
         SocketResults: {

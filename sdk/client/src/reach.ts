@@ -57,10 +57,10 @@ export async function probe(url: string, servers: string[], signal: AbortSignal)
   }
   const problem = await answer.json().catch(() => undefined)
   const said = `${answer.status} ${problem?.detail ?? answer.statusText}`
-  let error = unavailable(`the server or its proxy answers: ${said}`)
+  let error = unavailable(`the server or its proxy responds: ${said}`)
   if (problem?.details?.field === 'upgrade') {
     error = unavailable(
-      'the server answers, but no WebSocket gets through. A proxy must pass on the headers Upgrade and Connection. ' +
+      'the server responds, but no WebSocket gets through. A proxy must pass on the headers Upgrade and Connection. ' +
         `Without them the server says: ${said}`,
     )
   } else if (problem?.retry === 'never' && problem.code !== 'unauthenticated') {

@@ -135,8 +135,9 @@ export class Requests {
       return this.line.later(again, (50 + wait) * (1 + Math.random()))
     }
     this.open.delete(r)
-    // The servers check rights before they look for an earlier copy, and the rights may have changed since that one.
-    r.reject(repeats && r.body.do === 'txn' && e.code === 'forbidden' ? mayBeApplied(e) : e)
+    // The servers check that the user may be in the room before they look for an earlier copy, and other rights after.
+    const isShutOut = e.code === 'forbidden' && (e.details.action === 'join' || e.details.reason === 'barred')
+    r.reject(repeats && r.body.do === 'txn' && isShutOut ? mayBeApplied(e) : e)
   }
 
   /** Returns when the oldest request that should have a response was sent. */

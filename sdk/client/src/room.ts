@@ -342,7 +342,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     this.stopPage()
   }
 
-  /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
+  /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
   async leave(): Promise<void> {
     this.core.writer.ended = roomLeft
     await this.core.whileConnected(this.core.writer.idle())

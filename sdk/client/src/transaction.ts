@@ -50,6 +50,8 @@ export class Transaction {
    * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
    */
   reorders = false
+  /** How many keys were read through the room, for which `encode` had no condition left. */
+  unchecked = 0
 
   constructor(private readonly base: Base) {}
 
@@ -166,7 +168,8 @@ export class Transaction {
       }
     }
     // A function may read more keys through the room than a transaction has conditions. It must not fail for that.
-    ifs.push(...peeks.slice(0, Math.max(0, maxConditions - ifs.length)))
+    ifs.push(...peeks.splice(0, maxConditions - ifs.length))
+    this.unchecked = peeks.length
     then.push(...this.others)
     return ifs.length ? { if: ifs, then } : { then }
   }

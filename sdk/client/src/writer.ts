@@ -262,6 +262,8 @@ export class Writer {
             ? new ConclaveError('stale_fence', 'the servers have refused the fence of the lock')
             : new ConclaveError('conflict', 'others have changed what this write depends on')
         }
+        if (flight.tx.unchecked)
+          this.link.report(badRequest('a write was applied, but has read too many keys to check all: use tx.entries'))
       }
     } catch (e) {
       flight.error = e as ConclaveError
@@ -338,7 +340,7 @@ export class Writer {
     const due = (c: Call) => performance.now() + 5 >= c.until // a timer may be a little early by this clock
     this.fail(
       this.sent.filter(due),
-      new ConclaveError('unknown_outcome', 'no server has answered in time; the write may be applied', 'unknown'),
+      new ConclaveError('unknown_outcome', 'no server has responded in time; the write may be applied', 'unknown'),
     )
     const waiting = this.waiting.filter(due)
     if (!waiting.length) return

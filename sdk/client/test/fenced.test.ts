@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { patient, stage, until } from './people.js'
 
 const { enter, http } = stage()
@@ -40,4 +40,18 @@ test('a lost lock fails the call, and the writes of its handle to any key', asyn
   await expect(call).rejects.toMatchObject(stale)
   expect(outcomes).toMatchObject([{ reason: stale }, { reason: stale }, { status: 'fulfilled' }])
   expect([room.getState(), room.store('shop').getState()]).toEqual([{ unrelated: 1 }, {}])
+})
+
+test('a long wait for a lock that the room itself holds causes a warning, and keeps its place', async () => {
+  const [room] = await enter()
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
+  const { inner } = await room.fenced('order', () => {
+    vi.useFakeTimers({ toFake: ['setTimeout'] })
+    const inner = room.fenced('order', () => 'granted')
+    vi.advanceTimersByTime(5000).useRealTimers()
+    return { inner }
+  })
+  expect(await inner).toBe('granted')
+  expect(warn.mock.calls).toEqual([[expect.stringMatching(/"order".*not reentrant/)]])
+  warn.mockRestore()
 })

@@ -422,8 +422,10 @@ test('a token is asked for to join, and not for each reconnect', async () => {
   const network = new Network()
   let asked = 0
   const a = await join(newRoom(), { network, token: async () => `token ${++asked}` })
+  // The reconnect may be over between two polls of the status.
+  const lost = new Promise<void>(done => a.onStatus(status => void (status === 'reconnecting' && done())))
   network.cut()
-  await until(() => a.status === 'reconnecting')
+  await lost
   await a.set('count', 1)
   expect(network.sent.filter(f => f.do === 'hello').map(f => f.token)).toEqual(['token 1', undefined])
   await a.leave()

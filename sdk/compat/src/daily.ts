@@ -120,7 +120,7 @@ export function withSessionData<C extends Call>(call: C): C {
   const follow = (event: string) => {
     if (event === 'joined-meeting') {
       gate?.discard()
-      const why = () => findRoom(daily)?.error?.message ?? 'no server has answered'
+      const why = () => findRoom(daily)?.error?.message ?? 'no server has responded'
       const mine = (gate = new Gate(() => fail(new Error(`The session data is not loaded yet: ${why()}`))))
       phase = 'loading'
       loaded = load()

@@ -1,4 +1,4 @@
-import type { Entry } from '@conclave/client'
+import { ConclaveError, type Entry } from '@conclave/client'
 import { badRequest, hasCode, segment } from './input.js'
 import type { Call, Transport } from './transport.js'
 
@@ -10,6 +10,8 @@ export interface Holdings {
   owner: string
   /** The fencing tokens, by store and key. */
   fences: Record<string, Record<string, number>>
+  /** The conditions of every write: that the locks of `fenced` are still held. */
+  guards: Clause[]
 }
 
 /** The HTTP routes of one room. Reads treat a room without a session as empty. */
@@ -70,6 +72,14 @@ export class RoomApi {
 
   /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
   async commit(operations: Clause[], conditions: Clause[] = []): Promise<boolean> {
+    const guards = operations.length ? (this.held?.guards ?? []) : []
+    if (await this.txn(operations, [...guards, ...conditions])) return true
+    if (guards.length && !(conditions.length && (await this.txn([], guards))))
+      throw new ConclaveError('stale_fence', 'the lock is no longer held, so nothing was written', 'never')
+    return false
+  }
+
+  private async txn(operations: Clause[], conditions: Clause[]): Promise<boolean> {
     // biome-ignore lint/suspicious/noThenProperty: the protocol names this field
     const body = { if: conditions, then: operations.map(operation => this.fenced(operation)) }
     const query = { owner: this.held?.owner }

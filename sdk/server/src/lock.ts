@@ -11,11 +11,19 @@ export interface LockOptions {
 
 type Work<T> = (api: RoomApi, fence: number, signal: AbortSignal) => T | Promise<T>
 
-/** Acquires a lock, renews it while `work` runs, and releases it. `work` gets routes whose writes carry the fence. */
-export async function withLock<T>(api: RoomApi, store: string, key: string, work: Work<T>, options: LockOptions) {
+/**
+ * Acquires a lock, renews it while `work` runs, and releases it. `work` gets routes whose writes to the key carry the
+ * fence. With `guardsAll`, their writes to other keys depend on it too.
+ */
+export async function withLock<T>(
+  api: RoomApi,
+  { store, key, guardsAll }: { store: string; key: string; guardsAll: boolean },
+  work: Work<T>,
+  options: LockOptions,
+) {
   checkOptions(options, ['ttl', 'wait'])
   const { ttl = 15_000, wait = 30_000 } = options
-  const { owner = crypto.randomUUID(), fences = {} } = api.held ?? {}
+  const { owner = crypto.randomUUID(), fences = {}, guards = [] } = api.held ?? {}
   if (Object.hasOwn(fences[store] ?? {}, key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`)
   const path = `/locks/${segment('store', store)}/${segment('key', key)}`
@@ -25,7 +33,7 @@ export async function withLock<T>(api: RoomApi, store: string, key: string, work
   const { fence } = await api.call<{ fence: number }>({ method: 'POST', path, body, wait })
   const renew = async () => {
     const sentAt = performance.now()
-    await api.call({ method: 'PUT', path, body: { fence, owner }, repeatable: true, timeout: ttl })
+    await api.call({ method: 'PUT', path, body: { fence, owner }, repeatable: true, timeout: ttl, moveOnAfter: ttl / 5 })
     confirmedAt = sentAt
   }
   let lease: Lease | undefined
@@ -33,7 +41,11 @@ export async function withLock<T>(api: RoomApi, store: string, key: string, work
     // The lease began at an unknown moment of the wait.
     if (performance.now() - confirmedAt > ttl / 3) await renew()
     lease = new Lease(key, ttl, () => confirmedAt, renew)
-    const held = { owner, fences: { ...fences, [store]: { ...fences[store], [key]: fence } } }
+    const held = {
+      owner,
+      fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
+      guards: guardsAll ? [...guards, { store, key, fence }] : guards,
+    }
     const result = await work(new RoomApi(api.transport, api.room, held), fence, lease.signal)
     lease.check()
     lease.signal.throwIfAborted()

@@ -4,13 +4,13 @@ import { badRequest, copy } from './input.js'
 import { type LockOptions, withLock } from './lock.js'
 import { putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
 
-/** A lock, for the time that the function of `lock` runs. */
+/** A lock, for the time that the function of `fenced` or `lock` runs. */
 export interface HeldLock<S extends object> {
   /** The fencing token. It grows with each grant, so another system can reject the writes of an earlier holder. */
   readonly fence: number
   /** Aborts when the lock is lost. */
   readonly signal: AbortSignal
-  /** The store as the lock's holder. Write the locked key through it: after a loss, that fails with `stale_fence`. */
+  /** The store as the lock's holder. Write through it: after a loss, that fails with `stale_fence`. */
   readonly store: ServerStore<S>
 }
 
@@ -84,15 +84,24 @@ export class ServerStore<S extends object = Record<string, any>> {
   }
 
   /**
-   * Waits for the lock of a key, runs the function, and releases the lock. Rejects with `lock_timeout` if the wait
-   * ends first, and with `not_holder` if the lock was lost while the function ran.
+   * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
+   * any key are applied only while the lock is held. Rejects with `lock_timeout` if the wait ends first, and with
+   * `not_holder` if the lock was lost while the function ran.
    */
+  fenced<T>(key: LockOf<S>, work: (lock: HeldLock<S>) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
+    return this.#hold(key, true, work, options)
+  }
+
+  /** Like `fenced`, which you should prefer. Here, the lock protects only the writes of the locked key. */
   lock<T>(key: LockOf<S>, work: (lock: HeldLock<S>) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
+    return this.#hold(key, false, work, options)
+  }
+
+  #hold<T>(key: string, guardsAll: boolean, work: (lock: HeldLock<S>) => T | Promise<T>, options: LockOptions) {
     const name = this.#name
     return withLock(
       this.#api,
-      name,
-      key,
+      { store: name, key, guardsAll },
       (api, fence, signal) => work({ fence, signal, store: new ServerStore<S>(api, name) }),
       options,
     )

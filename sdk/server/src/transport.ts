@@ -14,6 +14,8 @@ export interface Call {
   wait?: number
   /** Replaces the backend's timeout. */
   timeout?: number
+  /** If this many milliseconds pass without a response, later requests go to the next node. This one keeps waiting. */
+  moveOnAfter?: number
   /** The request applies only to this session. */
   session?: string
 }
@@ -80,15 +82,18 @@ export class Transport {
       }
       const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait))
       const attempt = this.exchange(this.servers[node]!, path, { method, headers, body }, patience)
-      const result = await attempt.catch(error => {
-        throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error
-      })
+      const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter)
+      const result = await attempt
+        .finally(() => clearTimeout(moving))
+        .catch(error => {
+          throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error
+        })
       if (!(result instanceof ConclaveError)) return result as T
       if (result.retry === 'never') {
         throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result
       }
       uncertain ||= isWrite && result.retry === 'unknown'
-      if (result.code !== 'rate_limited') this.current = (node + 1) % this.servers.length
+      if (result.code !== 'rate_limited') this.leave(node)
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures)
       if (Date.now() + pause >= deadline) {
         const message = `no success within ${timeout + wait} ms: ${result.message}`
@@ -97,6 +102,10 @@ export class Transport {
       }
       await sleep(pause)
     }
+  }
+
+  private leave(node: number): void {
+    if (this.current === node) this.current = (node + 1) % this.servers.length
   }
 
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */

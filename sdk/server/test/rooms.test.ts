@@ -181,6 +181,50 @@ describe('a lock', () => {
     )
     await expect(work).rejects.toMatchObject({ code: 'not_holder' })
   })
+
+  test('in its fenced form, it protects the writes of all keys', async () => {
+    const room = await open({ stock: 3 })
+    let cut = false
+    const holder = await behindProxy(room.name, method => (cut && method === 'PUT' ? 'refuse' : undefined))
+    const stale = { code: 'stale_fence' }
+    const work = holder.fenced(
+      'order',
+      async ({ store }) => {
+        let runs = 0
+        await store.transact(async tx => {
+          const stock = await tx.get('stock')
+          if (runs++ === 0) await room.set('stock', 2) // a conflict is no loss
+          tx.set('stock', stock - 1)
+        })
+        await store.set('order', 'first')
+        cut = true
+        await room.fenced('order', next => next.store.change('stock', stock => stock - 1))
+        await expect(store.set('stock', 9)).rejects.toMatchObject(stale)
+        await expect(store.change('stock', () => 9)).rejects.toMatchObject(stale)
+        await expect(store.lock('other', inner => inner.store.delete('stock'))).rejects.toMatchObject(stale)
+      },
+      { ttl: 6_000 },
+    )
+    await expect(work).rejects.toMatchObject({ code: 'not_holder' })
+    expect([await room.get('order'), await room.get('stock')]).toEqual(['first', 0])
+  })
+})
+
+test('the next renewal of a lock avoids a node that has fallen silent', async () => {
+  const { name } = await open()
+  const renewedAt: string[] = []
+  const { servers, key } = conclave
+  const twoNodes = createBackend({
+    servers: [`${servers[0]}/a`, `${servers[0]}/b`],
+    key,
+    fetch: async (url, init) => {
+      const [, node, path] = /\/([ab])(\/v1\/.*)/.exec(String(url))!
+      if (init?.method === 'PUT' && renewedAt.push(node!) === 1) await new Promise(() => undefined)
+      return fetch(`${servers[0]}${path}`, init)
+    },
+  })
+  await twoNodes.room(name).lock('k', () => eventually(() => renewedAt.length).toBeGreaterThan(1), { ttl: 16_000 })
+  expect(renewedAt[1]).not.toBe(renewedAt[0])
 })
 
 describe('when responses are lost', () => {

@@ -12,5 +12,7 @@ roles:
     write:
       - {key: vote/$user, value: ['1', '2', '3', '5', '8', '13', '21', '?'], while: {phase: voting}}
       - {key: voted/$user, value: true, while: {phase: voting}}
-    send: [chat, ~presence]
+    send:
+      - {topic: chat, value: {max_length: 500}}   # with a value, only messages that a host can delete
+      - ~presence
     receive: [chat, ~presence]

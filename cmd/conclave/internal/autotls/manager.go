@@ -1,5 +1,7 @@
 // Package autotls obtains and renews the certificate of one host name from a certificate authority (CA) that speaks
-// ACME (RFC 8555). It proves control of the name on the node's own TLS port (TLS-ALPN-01, RFC 8737).
+// ACME (RFC 8555). It proves control of the name on the node's own TLS port (TLS-ALPN-01, RFC 8737). HTTP-01 would need
+// a second port, and DNS-01 the credentials of a DNS provider. Each node has its own name and key, so no certificate
+// enters the log.
 //
 // It guarantees that a restart orders no certificate while the stored one is fresh, and none before a rate limit has
 // ended. It must never delay a handshake, or send a private key anywhere. Package node calls it, and runs Run in a

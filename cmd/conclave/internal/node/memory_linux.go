@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,18 +21,30 @@ func usableMemory() int {
 		least = min(least, int64(uint64(machine.Totalram)*uint64(machine.Unit)))
 	}
 	groups, _ := os.ReadFile("/proc/self/cgroup")
-	for _, line := range strings.Split(string(groups), "\n") {
-		group, ok := strings.CutPrefix(line, "0::") // version 2; a group also has the limits of those above it
-		for ; ok; group = filepath.Dir(group) {
-			least = min(least, memoryLimit("/sys/fs/cgroup"+group+"/memory.max"))
-			ok = len(group) > 1
-		}
-	}
-	least = min(least, memoryLimit("/sys/fs/cgroup/memory/memory.limit_in_bytes")) // version 1, in a container
+	least = min(least, groupsLimit("/sys/fs/cgroup", string(groups)))
 	if least == math.MaxInt64 {
 		return 0
 	}
 	return int(least)
+}
+
+// groupsLimit returns the lowest memory limit of the groups in the text of /proc/self/cgroup, and of those above them.
+func groupsLimit(root, groups string) int64 {
+	least := memoryLimit(root + "/memory/memory.limit_in_bytes") // version 1, in a container
+	for line := range strings.SplitSeq(groups, "\n") {
+		_, line, _ = strings.Cut(line, ":")
+		controllers, group, ok := strings.Cut(line, ":")
+		dir, file := root, "/memory.max" // version 2 names no controllers
+		if controllers != "" {
+			dir, file = root+"/memory", "/memory.limit_in_bytes"
+			ok = ok && slices.Contains(strings.Split(controllers, ","), "memory")
+		}
+		for ; ok; group = filepath.Dir(group) {
+			least = min(least, memoryLimit(dir+group+file))
+			ok = len(group) > 1
+		}
+	}
+	return least
 }
 
 // memoryLimit reads the limit of a control group. "max", and a file that does not exist, mean none.

@@ -157,9 +157,10 @@ Restart the node after exit code 3. Codes 2 and 4 need an operator's attention f
 		"how often the replicas compare some of their rooms to detect divergence, if anything has changed; 0: never")
 	f.DurationVar(&o.diskLimit, "disk-limit", 10*time.Second,
 		"stop the node when one write to its disk takes longer than this")
-	f.Uint64Var(&o.snapshotThreshold, "snapshot-threshold", 65536, "number of log entries between Raft snapshots")
+	f.Uint64Var(&o.snapshotThreshold, "snapshot-threshold", 65536,
+		"number of log entries between Raft snapshots; one is always taken after 256 MiB")
 	f.Uint64Var(&o.trailingLog, "trailing-logs", 32768,
-		"number of log entries to keep after a snapshot, for lagging nodes")
+		"number of log entries to keep after a snapshot, for lagging nodes; at most 256 MiB are kept")
 	o.limits.Flags(cmd)
 	o.older.flags(f)
 	f.BoolVar(&o.untilStdinEnds, cli.UntilStdinEnds, false,

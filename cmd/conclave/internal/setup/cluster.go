@@ -13,6 +13,7 @@ import (
 	"io"
 	"net/url"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -46,19 +47,26 @@ func (o *options) planCluster(hosts []string, warnings io.Writer) (*plan, error)
 	if len(o.origins) == 0 {
 		o.origins = []string{"*"} // tokens are not cookies, so a foreign page gains nothing from it
 	}
-	state := "/var/lib/conclave-server"
+	values := map[string]string{
+		"state": "/var/lib/conclave-server", "acme": quote(o.acmeURL), "origins": quote(o.origins),
+		"nodes": strconv.Itoa(len(hosts)), "email": "", "join": "",
+	}
 	if o.compose {
-		state = "/data"
+		values["state"] = "/data"
+	}
+	if o.email != "" {
+		values["email"] = quote(o.email)
+	}
+	if len(hosts) > 1 {
+		values["join"] = peerList(hosts)
 	}
 	for _, host := range hosts {
 		m, err := p.addMachine(host, o.out, shared, ca)
 		if err != nil {
 			return nil, err
 		}
-		m.files[settingsFile], err = render("conclave.yaml", map[string]any{
-			"Plan": p, "Machine": m, "Origins": o.origins, "ACME": o.acmeURL, "Email": o.email, "State": state,
-		})
-		if err != nil {
+		values["id"], values["host"] = m.ID, host
+		if m.files[settingsFile], err = render("conclave.yaml", values); err != nil {
 			return nil, err
 		}
 	}
@@ -145,6 +153,7 @@ func (f files) addSecrets(hosts []string, livekit bool) (err error) {
 		if livekitKey == "" || len(secrets["livekit"]) < 32 {
 			return errors.New("--livekit: set LIVEKIT_API_KEY, and LIVEKIT_API_SECRET with at least 32 characters")
 		}
+		livekitKey = quote(livekitKey)
 	}
 	for name, secret := range secrets {
 		f[cli.NodeDir+"/"+name+".secret"] = []byte(secret + "\n")
@@ -152,6 +161,6 @@ func (f files) addSecrets(hosts []string, livekit bool) (err error) {
 	f[appEnvFile] = fmt.Appendf(nil,
 		"CONCLAVE_SERVER=https://%s\nCONCLAVE_KEY=app\nCONCLAVE_SECRET=%s\nCONCLAVE_WEBHOOK_SECRET=%s\n",
 		strings.Join(hosts, ",https://"), secrets["app"], secrets["webhooks"])
-	f[cli.NodeDir+"/keys.yaml"], err = render("keys.yaml", livekitKey)
+	f[cli.NodeDir+"/keys.yaml"], err = render("keys.yaml", map[string]string{"livekit": livekitKey})
 	return err
 }

@@ -3,11 +3,8 @@ package setup
 import (
 	"bytes"
 	"crypto/sha256"
-	"embed"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -15,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"text/template"
 	"time"
 
 	"conclave/cluster/cert"
@@ -44,7 +40,7 @@ const remoteParent = "/srv"
 // files are the contents of a directory by their paths. A path that ends with a slash is an empty directory.
 type files map[string][]byte
 
-// plan is what init is about to write. Its exported fields are for the templates.
+// plan is what init is about to write.
 type plan struct {
 	Machines []*machine
 	Hosts    []string // of all nodes, including those that already run
@@ -56,7 +52,6 @@ type plan struct {
 	Changed  []string // the files of from that write has changed
 	CA       *machine // the directory that has only ca.key; nil for a single server
 	AppEnv   string
-	Binary   string // the running binary, if systemd would not find it
 
 	from *directory // the one that the machines are copies of; nil for a new cluster
 }
@@ -103,11 +98,19 @@ func (p *plan) addMachine(host, parent string, shared files, ca *cert.Authority)
 	if p.Compose {
 		service = composeFile
 	}
+	pull := "missing"
+	if p.Image == "conclave" {
+		pull = "never # build it from deploy/docker/Dockerfile"
+	}
+	values := map[string]string{
+		"host": host, "home": m.Home, "image": quote(p.Image), "pull": pull,
+		"servers": `"https://` + strings.Join(p.Hosts, `", "https://`) + `"`,
+	}
 	for _, name := range []string{service, cli.OperatorFile} {
 		if shared[name] != nil {
 			continue
 		}
-		if m.files[name], err = render(name, map[string]any{"Plan": p, "Machine": m}); err != nil {
+		if m.files[name], err = render(name, values); err != nil {
 			return nil, err
 		}
 	}
@@ -176,36 +179,6 @@ func writeFile(root, name string, text []byte) error {
 		return cli.ReplaceFile(filepath.Join(root, name), text, 0o644)
 	}
 	return cli.WriteSecret(filepath.Join(root, name), text)
-}
-
-func (p *plan) printNextSteps(w io.Writer) error {
-	if !p.Compose && !cli.Exists("/usr/local/bin/conclave") && !cli.Exists("/usr/bin/conclave") {
-		p.Binary, _ = os.Executable() // without it, the text omits that step
-	}
-	text, err := render("next-steps.txt", p)
-	if err == nil {
-		_, err = w.Write(text)
-	}
-	return err
-}
-
-//go:embed templates
-var templateFiles embed.FS
-
-func render(name string, data any) ([]byte, error) {
-	t, err := template.New(name).Funcs(template.FuncMap{
-		"quote": func(value any) (string, error) { // JSON is also YAML
-			text, err := json.Marshal(value)
-			return string(text), err
-		},
-		"peers": peerList, "join": strings.Join,
-	}).ParseFS(templateFiles, "templates/"+name)
-	if err != nil {
-		return nil, err
-	}
-	var text bytes.Buffer
-	err = t.Execute(&text, data)
-	return text.Bytes(), err
 }
 
 // peerList returns the value of the setting join.

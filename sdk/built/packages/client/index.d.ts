@@ -179,7 +179,7 @@ type Under<S, P extends string> = {
  * Otherwise it returns `undefined`. The object must be one of a room, such as an entry, or of `parseJSON`.
  */
 export declare const exactNumber: (holder: object, member: string) => string | undefined;
-/** Parses an object in JSON, such as an answer over HTTP, and notes the numbers that it has to round. */
+/** Parses an object in JSON, such as an HTTP response, and notes the numbers that it has to round. */
 declare function parse(text: string): Obj;
 /** An object of JSON, not an array. */
 type Obj = Record<string, unknown>;
@@ -507,7 +507,7 @@ declare class Room<S extends object = Record<string, any>> extends Store<S> {
     get presence(): ReadonlyMap<string, PresenceOf<S>>;
     /** Calls the listener when somebody's presence changes. */
     onPresence(listener: () => void): () => void;
-    /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
+    /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
     leave(): Promise<void>;
 }
 /** One store of a room: named values that everybody in the room shares. */

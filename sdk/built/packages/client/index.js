@@ -147,23 +147,23 @@ function decimal(token) {
 async function ask(core, body) {
   const stop = new AbortController();
   const timer = setTimeout(() => stop.abort(), 1e4);
-  const error = new ConclaveError("unavailable", "no server has answered in time", "unknown");
+  const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
   try {
-    return await core.e.request(body, { stop: { signal: stop.signal, error } });
+    return await core.d.request(body, { stop: { signal: stop.signal, error } });
   } finally {
     clearTimeout(timer);
   }
 }
 async function askInOrder(core, body) {
   checkOptions(body);
-  await core.d.call(() => void 0);
+  await core.e.call(() => void 0);
   return ask(core, body);
 }
 async function askAsWrite(core, body) {
   checkOptions(body);
   let response;
   const request = () => (response = ask(core, body)).catch(() => void 0);
-  await core.d.call(() => void 0, {}, { request });
+  await core.e.call(() => void 0, {}, { request });
   await response;
 }
 
@@ -194,7 +194,7 @@ var Liveness = class {
     this.E = Infinity;
     this.T = Infinity;
     /** Without a connection, no time is early enough to set the timer. */
-    this.ea = -Infinity;
+    this.fa = -Infinity;
     this.Tb = 0;
     this.Ub = -Infinity;
   }
@@ -211,12 +211,12 @@ var Liveness = class {
   }
   kb(pingEvery) {
     this.eb = pingEvery;
-    this.ea = Infinity;
+    this.fa = Infinity;
     this.Wb();
   }
   lb() {
     this.Xb();
-    this.ea = -Infinity;
+    this.fa = -Infinity;
     clearTimeout(this.p);
   }
   Xb() {
@@ -227,40 +227,40 @@ var Liveness = class {
   }
   /** A request has been sent. */
   Wb() {
-    this.Aa(now() + this.ib);
+    this.Ca(now() + this.ib);
   }
   /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
   Yb(timeout2) {
     if (this.E === Infinity) {
       this.T = now() + this.ib;
-      this.jb.Sc();
+      this.jb.Tc();
     }
     this.E = Math.min(this.E, now() + timeout2);
-    this.Aa(Math.min(this.T, this.E));
+    this.Ca(Math.min(this.T, this.E));
   }
-  Tc() {
+  Uc() {
     this.Tb = this.Vb + 1;
     this.Ub = now();
   }
-  Aa(time) {
-    if (time >= this.ea) return;
+  Ca(time) {
+    if (time >= this.fa) return;
     clearTimeout(this.p);
-    this.ea = time;
+    this.fa = time;
     this.p = setTimeout(() => this.q(), Math.ceil(time - now()));
   }
   q() {
     const { fb: heardAt, jb: watched } = this;
     const time = now();
-    this.ea = Infinity;
+    this.fa = Infinity;
     if (time >= this.E) return watched.giveUp();
     if (time >= this.T) {
       this.T = Infinity;
-      this.gb = watched.Uc();
+      this.gb = watched.Vc();
     }
-    if (this.E < Infinity) return this.Aa(Math.min(this.T, this.E));
+    if (this.E < Infinity) return this.Ca(Math.min(this.T, this.E));
     const pingAt = Math.min(Math.max(heardAt, watched.mb()) + this.ib, heardAt + this.eb + 1e3);
     if (time >= pingAt) this.Yb(pingTimeout);
-    else this.Aa(pingAt);
+    else this.Ca(pingAt);
   }
 };
 
@@ -342,10 +342,10 @@ async function probe(url, servers, signal) {
   }
   const problem = await answer.json().catch(() => void 0);
   const said = `${answer.status} ${problem?.detail ?? answer.statusText}`;
-  let error = unavailable(`the server or its proxy answers: ${said}`);
+  let error = unavailable(`the server or its proxy responds: ${said}`);
   if (problem?.details?.field === "upgrade") {
     error = unavailable(
-      `the server answers, but no WebSocket gets through. A proxy must pass on the headers Upgrade and Connection. Without them the server says: ${said}`
+      `the server responds, but no WebSocket gets through. A proxy must pass on the headers Upgrade and Connection. Without them the server says: ${said}`
     );
   } else if (problem?.retry === "never" && problem.code !== "unauthenticated") {
     error = fromWire({ ...problem, message: problem.detail });
@@ -366,37 +366,37 @@ var Requests = class {
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
-      const r = { ...options, body, L: 0, resolve, reject };
+      const r = { ...options, body, M: 0, resolve, reject };
       const { stop } = options;
       this.u.add(r);
-      if (this.z.Ca()) this.fa(r);
+      if (this.z.Ea()) this.ga(r);
       const abandon = () => {
         if (!this.u.delete(r)) return;
         reject(stop.error);
-        if (r.m && body.do === "acquire")
-          this.add({ do: "cancel", request: r.m.id }, { ofPeer: true }).catch(() => void 0);
+        if (r.n && body.do === "acquire")
+          this.add({ do: "cancel", request: r.n.id }, { ofPeer: true }).catch(() => void 0);
       };
       stop?.signal.addEventListener("abort", abandon, { once: true });
     });
   }
   /** Sends something that is lost if there is no connection. */
   ob(body) {
-    if (this.z.Ca()) this.A(JSON.stringify({ id: this.nb(), ...body }), (e) => this.z.n(e));
+    if (this.z.Ea()) this.A(JSON.stringify({ id: this.nb(), ...body }), (e) => this.z.l(e));
   }
   /** Sends all open requests over a new socket. */
-  Vc() {
-    this.Ba = void 0;
-    for (const r of [...this.u]) this.fa(r);
+  Wc() {
+    this.Da = void 0;
+    for (const r of [...this.u]) this.ga(r);
   }
-  fa(r) {
-    if (r.m) r.m.repeats++;
+  ga(r) {
+    if (r.n) r.n.repeats++;
     else {
       const id = this.nb();
-      r.m = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
+      r.n = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
       r.numbered?.(id);
     }
-    r.L = now();
-    this.A(r.m.text, (e) => this.u.delete(r) && r.reject(e));
+    r.M = now();
+    this.A(r.n.text, (e) => this.u.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
   A(text, refuse) {
@@ -404,43 +404,44 @@ var Requests = class {
     else this.z.send(text);
   }
   /** Takes a frame that has an id. */
-  Wc(frame) {
+  Xc(frame) {
     var _a;
-    const r = [...this.u].find((r2) => r2.m?.id === frame.id);
+    const r = [...this.u].find((r2) => r2.n?.id === frame.id);
     if (!r) {
-      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.z.n(fromWire(frame.error));
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.z.l(fromWire(frame.error));
     } else if (frame.waiting) {
-      r.L = Infinity;
+      r.M = Infinity;
       r.waiting?.();
     } else if (frame.error) {
       const e = fromWire(frame.error);
-      this.ga(r, e);
-      if (e.code !== "unavailable" || r.once || !this.z.Ca()) return;
-      this[_a = "Ba"] ?? (this[_a] = this.Zb);
-      if (frame.id > this.Ba) this.z._b(e, 0);
+      this.ha(r, e);
+      if (e.code !== "unavailable" || r.once || !this.z.Ea()) return;
+      this[_a = "Da"] ?? (this[_a] = this.Zb);
+      if (frame.id > this.Da) this.z._b(e, 0);
     } else {
-      if (!r.once) this.Ba = void 0;
+      if (!r.once) this.Da = void 0;
       this.u.delete(r);
       r.resolve(frame.ok);
     }
   }
-  ga(r, e) {
-    const { repeats } = r.m;
+  ha(r, e) {
+    const { repeats } = r.n;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
     if (undecided && !r.once) return this.z._b(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
-      r.m = void 0;
-      r.L = Infinity;
-      const again = () => this.z.Ca() && this.u.has(r) && !r.m && this.fa(r);
-      return this.z.Da(again, (50 + wait) * (1 + Math.random()));
+      r.n = void 0;
+      r.M = Infinity;
+      const again = () => this.z.Ea() && this.u.has(r) && !r.n && this.ga(r);
+      return this.z.ia(again, (50 + wait) * (1 + Math.random()));
     }
     this.u.delete(r);
-    r.reject(repeats && r.body.do === "txn" && e.code === "forbidden" ? mayBeApplied(e) : e);
+    const isShutOut = e.code === "forbidden" && (e.details.action === "join" || e.details.reason === "barred");
+    r.reject(repeats && r.body.do === "txn" && isShutOut ? mayBeApplied(e) : e);
   }
   /** Returns when the oldest request that should have a response was sent. */
   mb() {
-    return [...this.u].reduce((oldest, r) => Math.min(oldest, r.L), Infinity);
+    return [...this.u].reduce((oldest, r) => Math.min(oldest, r.M), Infinity);
   }
   o(which, e) {
     for (const r of this.u) {
@@ -455,9 +456,9 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.Ea = source;
+    this.Fa = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    this.ha = true;
+    this.ja = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
     this.pb = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
@@ -466,16 +467,16 @@ var Tokens = class {
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { Ea: source } = this;
+    const { Fa: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this.ha) return void 0;
+      if (resumes && !this.ja) return void 0;
       try {
-        token = await (this.M = Promise.race(this.M ? [this.M, source()] : [source()]));
+        token = await (this.N = Promise.race(this.N ? [this.N, source()] : [source()]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.M = void 0;
+        this.N = void 0;
       }
       this[_a = "$b"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
@@ -483,18 +484,18 @@ var Tokens = class {
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  Xc() {
-    this.ha = this.pb = false;
+  Yc() {
+    this.ja = this.pb = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  ga(e) {
-    if (typeof this.Ea !== "function") return e;
-    if (this.ha && this.$b && /^(missing|malformed)$/.test(String(e.details.reason))) {
+  ha(e) {
+    if (typeof this.Fa !== "function") return e;
+    if (this.ja && this.$b && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
     if (this.pb) return e;
-    this.pb = this.ha;
-    this.ha = true;
+    this.pb = this.ja;
+    this.ja = true;
   }
 };
 function tokenUser(token = "") {
@@ -523,51 +524,51 @@ var Connection = class {
     /** When the last `hello` was sent. */
     this.qb = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.Fa = Date.now() - now();
+    this.Ga = Date.now() - now();
     /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
     this.U = Infinity;
-    this.ja = 0;
+    this.la = 0;
     /** The attempts since a socket has last opened. */
-    this.Ha = 0;
+    this.Ia = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
     this.ac = true;
     this.bc = now();
     this.rb = /* @__PURE__ */ new Set();
-    this.Ja = false;
+    this.Ka = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.cd = () => {
-      if (this.status === "connected") this.ka(1006, "the browser is offline");
+    this.dd = () => {
+      if (this.status === "connected") this.ma(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       const { status } = this;
       if (status === "connected") this.F.Yb(pingTimeout2);
-      else if (status === "reconnecting" ? !this.N && !this.Ga : status === "connecting" && this.dd)
+      else if (status === "reconnecting" ? !this.O && !this.Ha : status === "connecting" && this.ed)
         this.tb();
     };
-    this.ia = new Tokens(options.token);
+    this.ka = new Tokens(options.token);
     this.w = new Requests({
-      Ca: () => this.status === "connected",
+      Ea: () => this.status === "connected",
       send: (text) => this.send(text),
-      _b: (e, pause) => this.Ja || this.retry(e, pause),
-      Da: (f, ms) => this.Da(f, ms),
-      n: (e) => handler.n(e)
+      _b: (e, pause) => this.Ka || this.retry(e, pause),
+      ia: (f, ms) => this.ia(f, ms),
+      l: (e) => handler.l(e)
     });
     this.F = new Liveness({
       U: () => this.U,
       mb: () => this.w.mb(),
-      Sc: () => this.dc(0),
-      Uc: () => this.race(this.V + 1, (socket) => this.Yc(socket)),
-      giveUp: () => this.ka()
+      Tc: () => this.dc(0),
+      Vc: () => this.race(this.V + 1, (socket) => this.Zc(socket)),
+      giveUp: () => this.ma()
     });
     this.V = Math.floor(Math.random() * options.servers.length);
     this.cc = setInterval(() => this.q(), 1e3);
-    queueMicrotask(() => void this.Ka());
+    queueMicrotask(() => void this.La());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
-      return Promise.reject(this.O ?? roomLeft);
+      return Promise.reject(this.P ?? roomLeft);
     return this.w.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
@@ -579,12 +580,12 @@ var Connection = class {
     return this.status === "connected" && this.F.hb;
   }
   send(text) {
-    const { N: socket } = this;
+    const { O: socket } = this;
     this.F.Wb();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.N === socket && this.ka());
+      queueMicrotask(() => this.O === socket && this.ma());
     }
   }
   ec(server) {
@@ -592,7 +593,7 @@ var Connection = class {
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   /** Makes an attempt with the next server, or with a socket that is already open. */
-  async Ka(opened) {
+  async La(opened) {
     if (this.status === "closed") return;
     const { options } = this;
     const { servers } = options;
@@ -602,7 +603,7 @@ var Connection = class {
     this.h = new AbortController();
     const { signal } = this.h;
     let found = { answers: true, error: unreachable(servers) };
-    if (this.Ha >= 3) {
+    if (this.Ia >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -610,16 +611,16 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.Ha;
+    const tries = ++this.Ia;
     if (!found.answers && this.ac && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.Ha--;
+      this.Ia--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
-    this.after(helloTimeout, () => failed2(unavailable("the app's token function has not answered")));
+    this.after(helloTimeout, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.ia.get(!!this.resume?.key);
+      token = await this.ka.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
@@ -636,7 +637,7 @@ var Connection = class {
       },
       (e) => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error)
     );
-    if (!signal.aborted) this.Ga = endRace;
+    if (!signal.aborted) this.Ha = endRace;
   }
   /** Opens a socket to this server or a later one, which becomes the present server. */
   race(first, won, failed2 = (_) => {
@@ -650,49 +651,49 @@ var Connection = class {
     return race(servers.length, open, opened, failed2);
   }
   /** Goes on with a socket that has opened while the present one was silent. */
-  Yc(socket) {
-    if (this.Ja) return socket.close(givenUp);
-    this.F.Tc();
+  Zc(socket) {
+    if (this.Ka) return socket.close(givenUp);
+    this.F.Uc();
     this.o();
-    void this.Ka(socket);
+    void this.La(socket);
     this.hc(unavailable("the server has stopped responding"));
   }
   gc(token) {
     const { options, client, resume } = this;
-    this.after(this.ja ? helloTimeout : firstHelloTimeout, () => this.ka());
-    this.Ha = 0;
+    this.after(this.la ? helloTimeout : firstHelloTimeout, () => this.ma());
+    this.Ia = 0;
     this.hello ?? (this.hello = { id: this.w.nb(), ...resume && { resume: { ...resume, rev: this.G.rev() } } });
     this.qb = now();
     this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
   }
   fc(socket) {
-    this.N = socket;
-    const isCurrent = () => this.N === socket;
+    this.O = socket;
+    const isCurrent = () => this.O === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
       this.G.sb();
       this.F.Xb();
       try {
         const frame = parse(String(e.data));
-        if (frame.id === void 0) this.G.Zc(frame);
-        else if (frame.id === this.hello?.id) this._c(frame);
-        else this.w.Wc(frame);
+        if (frame.id === void 0) this.G._c(frame);
+        else if (frame.id === this.hello?.id) this.$c(frame);
+        else this.w.Xc(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
     };
-    socket.onclose = (e) => isCurrent() && this.ka(e.code, e.reason);
+    socket.onclose = (e) => isCurrent() && this.ma(e.code, e.reason);
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.Ia);
-    this.Ia = setTimeout(f, ms);
+    clearTimeout(this.Ja);
+    this.Ja = setTimeout(f, ms);
   }
-  _c(frame) {
-    clearTimeout(this.Ia);
-    if (frame.error) return this.$c(fromWire(frame.error));
+  $c(frame) {
+    clearTimeout(this.Ja);
+    if (frame.error) return this.ad(fromWire(frame.error));
     this.hello = void 0;
-    this.ia.Xc();
+    this.ka.Yc();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
@@ -701,12 +702,12 @@ var Connection = class {
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
     this.F.kb(ok.ping_ms ?? 2e4);
-    this.ja = 0;
-    this.O = void 0;
+    this.la = 0;
+    this.P = void 0;
     this.status = "connected";
-    this.w.Vc();
+    this.w.Wc();
     this.ic(ok.now, this.qb, 5);
-    this.G.ad(ok, anew);
+    this.G.bd(ok, anew);
     this.G.status("connected");
   }
   /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
@@ -714,9 +715,9 @@ var Connection = class {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    if (most - took > this.Fa || most < this.Fa || took < this.U) {
+    if (most - took > this.Ga || most < this.Ga || took < this.U) {
       this.U = took;
-      this.Fa = most - took / 2;
+      this.Ga = most - took / 2;
     }
     if (more && this.U > 250) this.dc(more - 1);
   }
@@ -727,23 +728,23 @@ var Connection = class {
       () => void 0
     );
   }
-  $c(e) {
+  ad(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
       this.w.o(() => true, sessionEnded);
-      this.G.bd(sessionEnded);
+      this.G.cd(sessionEnded);
       return this.tb();
     }
-    const error = e.code === "unauthenticated" ? this.ia.ga(e) : e;
+    const error = e.code === "unauthenticated" ? this.ka.ha(e) : e;
     if (!error) return this.tb();
-    const mayBeBack = e.details.action === "call" && !resume && this.ja < 7;
+    const mayBeBack = e.details.action === "call" && !resume && this.la < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  ka(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Ja) return;
+  ma(code = 1006, reason = "") {
+    if (this.status === "closed" || this.Ka) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -758,34 +759,34 @@ var Connection = class {
   retry(e, atLeast = 0) {
     this.o();
     if (this.status === "closed") return;
-    const pause = this.ja++ ? Math.min(3300, 50 * 2 ** this.ja) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Ka());
+    const pause = this.la++ ? Math.min(3300, 50 * 2 ** this.la) * (0.5 + Math.random()) : Math.random() * 50;
+    this.after(Math.max(pause, atLeast), () => void this.La());
     this.hc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
   hc(e) {
-    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.O?.message;
-    this.O = e;
+    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.P?.message;
+    this.P = e;
     if (this.status === "connected") this.status = "reconnecting";
     this.w.o((r) => r.once, unavailable(e.message));
     if (isNew) this.G.status(this.status, e);
   }
   o(code = givenUp) {
-    const { N: socket } = this;
-    this.N = void 0;
+    const { O: socket } = this;
+    this.O = void 0;
     this.F.lb();
-    this.Ga?.();
-    this.Ga = void 0;
+    this.Ha?.();
+    this.Ha = void 0;
     this.h?.abort();
-    clearTimeout(this.Ia);
+    clearTimeout(this.Ja);
     socket?.close(code);
   }
   tb() {
     this.o();
-    void this.Ka();
+    void this.La();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get dd() {
+  get ed() {
     return !!this.h?.signal.aborted;
   }
   q() {
@@ -795,7 +796,7 @@ var Connection = class {
     if (slept2 && this.status === "connected") this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  Da(f, ms) {
+  ia(f, ms) {
     const timer = setTimeout(() => {
       this.rb.delete(timer);
       f();
@@ -804,10 +805,10 @@ var Connection = class {
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Ja = true;
+    this.Ka = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this.Da(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this.ia(done, 1e3))]);
     }
     this.close();
   }
@@ -818,7 +819,7 @@ var Connection = class {
     clearInterval(this.cc);
     this.rb.forEach(clearTimeout);
     this.o(1e3);
-    this.O = error;
+    this.P = error;
     this.w.o(() => true, error ?? roomLeft);
     this.G.status("closed", error);
   }
@@ -835,18 +836,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    this.la = /* @__PURE__ */ new Map();
+    this.na = /* @__PURE__ */ new Map();
   }
   c(topic, f) {
-    const set = getOrMake(this.la, topic, () => /* @__PURE__ */ new Set());
+    const set = getOrMake(this.na, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.la.get(topic) === set) this.la.delete(topic);
+      if (!set.size && this.na.get(topic) === set) this.na.delete(topic);
     };
   }
   g(topic, ...args) {
-    for (const f of [...this.la.get(topic) ?? []]) {
+    for (const f of [...this.na.get(topic) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -861,39 +862,39 @@ var Emitter = class {
 // src/lease.ts
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.e = connection;
+    this.d = connection;
     this.x = changed;
-    this.gd = isDetached;
+    this.hd = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
     this.W = false;
     this.grace = 15e3;
     this.r = 0;
-    this.La = -Infinity;
+    this.Ma = -Infinity;
     this.ub = -Infinity;
-    this.ma = Infinity;
+    this.oa = Infinity;
     this.X = /* @__PURE__ */ new Map();
     this.B = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
-  get Ma() {
+  get Na() {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
   get Y() {
-    return this.W || now() >= this.r && !this.ed;
+    return this.W || now() >= this.r && !this.fd;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get ed() {
-    return this.ub <= this.La && this.e.hb;
+  get fd() {
+    return this.ub <= this.Ma && this.d.hb;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  fd(sentAt) {
-    return now() - sentAt < this.Ma / 2;
+  gd(sentAt) {
+    return now() - sentAt < this.Na / 2;
   }
-  Na(name, probe2) {
+  Oa(name, probe2) {
     this.X.set(name, probe2);
     this.q();
   }
@@ -901,17 +902,17 @@ var Lease = class {
     if (this.X.delete(name)) this.q();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  na(sentAt) {
-    if (this.B || sentAt <= this.La || this.gd()) return;
-    this.La = sentAt;
-    this.r = Math.max(this.r, sentAt + this.Ma);
+  pa(sentAt) {
+    if (this.B || sentAt <= this.Ma || this.hd()) return;
+    this.Ma = sentAt;
+    this.r = Math.max(this.r, sentAt + this.Na);
     this.vb(this.W && now() >= this.r);
     this.q();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
   kb(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.W || !this.X.size) this.na(helloSentAt);
+    if (!this.W || !this.X.size) this.pa(helloSentAt);
     this.jc();
     this.q();
   }
@@ -929,32 +930,32 @@ var Lease = class {
   }
   /** Frames arrive on time even where timers do not. */
   sb() {
-    if (now() >= this.ma) this.q();
+    if (now() >= this.oa) this.q();
   }
   q() {
     clearTimeout(this.p);
-    this.ma = Infinity;
+    this.oa = Infinity;
     if (this.B || !this.X.size) return;
     const time = now();
     if (this.Y) this.vb(true);
-    else if (time >= this.r) this.r = time + Math.min(2e3, this.Ma);
-    const askAt = () => Math.max(this.ub, this.La) + this.Ma / 3;
+    else if (time >= this.r) this.r = time + Math.min(2e3, this.Na);
+    const askAt = () => Math.max(this.ub, this.Ma) + this.Na / 3;
     if (time >= askAt()) this.jc();
-    this.ma = Math.min(this.W ? Infinity : this.r, askAt() > time ? askAt() : Infinity);
+    this.oa = Math.min(this.W ? Infinity : this.r, askAt() > time ? askAt() : Infinity);
     clearTimeout(this.p);
-    if (this.ma < Infinity && !this.B) this.p = setTimeout(() => this.q(), this.ma - time);
+    if (this.oa < Infinity && !this.B) this.p = setTimeout(() => this.q(), this.oa - time);
   }
   jc() {
-    if (this.e.status !== "connected" || !this.X.size) return;
+    if (this.d.status !== "connected" || !this.X.size) return;
     const sentAt = this.ub = now();
     for (const probe2 of this.X.values()) {
-      this.e.request(probe2.body, { once: true }).then(
+      this.d.request(probe2.body, { once: true }).then(
         (ok) => {
           if ("valid" in ok && !ok.valid) probe2.invalid?.();
-          this.na(sentAt);
+          this.pa(sentAt);
         },
         // A peer may hold a key that it may not read. The servers decide that on their present state, too.
-        (e) => e.code === "forbidden" && this.na(sentAt)
+        (e) => e.code === "forbidden" && this.pa(sentAt)
       );
     }
   }
@@ -993,7 +994,7 @@ var Replica = class {
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
     this.H = /* @__PURE__ */ new Map();
     /** The topics whose lists may lack older messages. */
-    this.P = /* @__PURE__ */ new Map();
+    this.Q = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
@@ -1020,26 +1021,26 @@ var Replica = class {
     }
   }
   /** Notes which topics of a complete snapshot the servers may have cut to their last messages. */
-  hd(last2) {
-    for (const [topic, list] of this.H) if (list.length === last2) this.P.set(topic, { before: list[0].id });
+  jd(last2) {
+    for (const [topic, list] of this.H) if (list.length === last2) this.Q.set(topic, { before: list[0].id });
   }
   wb(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.jd(at, e);
+        return this.kd(at, e);
       case "message":
-        return void (e.id && this.H.set(e.topic, [...this.Oa(e.topic), keptMessage(e)]));
+        return void (e.id && this.H.set(e.topic, [...this.Pa(e.topic), keptMessage(e)]));
       case "message_deleted":
-        this.P.get(e.topic)?.deleted?.add(e.id);
-        return void this.H.set(e.topic, this.Oa(e.topic).filter((m) => m.id !== e.id));
+        this.Q.get(e.topic)?.deleted?.add(e.id);
+        return void this.H.set(e.topic, this.Pa(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.kd(at, e);
+        return this.ld(at, e);
       case "session":
         this.H.clear();
-        this.P.clear();
+        this.Q.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
         if (e.state === "left") this.peers.delete(e.peer.peer);
@@ -1047,17 +1048,17 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  jd(at, e) {
+  kd(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
     }
     this.entries.set(at, e);
   }
-  Oa(topic) {
+  Pa(topic) {
     return this.H.get(topic) ?? none;
   }
-  kd(at, e) {
+  ld(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -1097,10 +1098,10 @@ var Draft = class _Draft {
     /** What was assigned; `undefined` if the member was deleted. */
     this.f = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
-    this.oa = /* @__PURE__ */ new Map();
+    this.qa = /* @__PURE__ */ new Map();
     this.yb = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    this.pa = false;
+    this.ra = false;
     this.xb = new Proxy(
       {},
       {
@@ -1121,11 +1122,11 @@ var Draft = class _Draft {
     if (this.f.has(k)) return this.f.get(k)?.value;
     if (!has(this.i, k)) {
       if (k in Object.prototype) return Object.prototype[k];
-      this.pa = true;
+      this.ra = true;
       return void 0;
     }
     const v = this.i[k];
-    if (isObject(v)) return getOrMake(this.oa, k, () => new _Draft(v)).xb;
+    if (isObject(v)) return getOrMake(this.qa, k, () => new _Draft(v)).xb;
     refuseInexact(this.i, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
@@ -1145,13 +1146,13 @@ var Draft = class _Draft {
     if (has(this.i, k)) this.f.set(k, void 0);
     else {
       this.f.delete(k);
-      this.pa = true;
+      this.ra = true;
     }
     return true;
   }
   keys() {
     refuseInexact(this.i);
-    this.pa = true;
+    this.ra = true;
     const all = /* @__PURE__ */ new Set([...Object.keys(this.i), ...this.f.keys()]);
     return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
@@ -1163,16 +1164,16 @@ var Draft = class _Draft {
   }
   /** The function is over: see `Assigned`. */
   D() {
-    for (const part of [this.oa, this.yb, this.f]) part.forEach((v) => v?.D());
+    for (const part of [this.qa, this.yb, this.f]) part.forEach((v) => v?.D());
   }
   get x() {
-    return this.zb().size > 0 || [...this.oa].some(([k, d]) => !this.f.has(k) && d.x);
+    return this.zb().size > 0 || [...this.qa].some(([k, d]) => !this.f.has(k) && d.x);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
     if (!this.x) return this.i;
     const result = { ...this.i };
-    for (const [k, d] of this.oa) put(result, k, d.value());
+    for (const [k, d] of this.qa) put(result, k, d.value());
     for (const [k, v] of this.zb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
@@ -1184,25 +1185,25 @@ var Draft = class _Draft {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
-        patch.Pa = true;
-      else patch.Qa.push({ op: "test", path: path2, value });
+        patch.Qa = true;
+      else patch.Ra.push({ op: "test", path: path2, value });
     };
-    if (this.pa) {
+    if (this.ra) {
       test(path, this.i);
       tested = true;
     }
     for (const k of this.read) test(pointer(path, k), this.i[k]);
-    for (const [k, d] of this.oa) {
-      const { length } = patch.qa;
-      const size = () => patch.Qa.length + patch.qa.length + Number(patch.Pa);
+    for (const [k, d] of this.qa) {
+      const { length } = patch.sa;
+      const size = () => patch.Ra.length + patch.sa.length + Number(patch.Qa);
       const before2 = size();
       d.lc(patch, pointer(path, k), tested);
       if (size() === before2) test(pointer(path, k), this.i[k]);
-      if (this.f.has(k)) patch.qa.length = length;
+      if (this.f.has(k)) patch.sa.length = length;
     }
     for (const [k, v] of this.zb()) {
       const at = pointer(path, k);
-      patch.qa.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
+      patch.sa.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
   }
 };
@@ -1220,15 +1221,15 @@ function warnOfShortTtl(ttl) {
 var keyExists = (key) => new ConclaveError("conflict", `the key ${key} exists`, "never", { key, exists: true });
 var KeyDraft = class {
   constructor(place, entry, absent) {
-    this.l = place;
+    this.m = place;
     this.entry = entry;
     this.absent = absent;
     this.options = {};
     this.read = false;
     /** A function has read the key through the room, not through its draft. */
-    this.ra = false;
+    this.ta = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.Ra = false;
+    this.Sa = false;
   }
   /** The value before the transaction. */
   get mc() {
@@ -1238,33 +1239,33 @@ var KeyDraft = class {
     var _a;
     const { entry, mc: old } = this;
     if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "Q"] ?? (this[_a] = new Draft(old))).xb;
+      if (entry && isObject(old)) return (this[_a = "R"] ?? (this[_a] = new Draft(old))).xb;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
-      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.l.key));
+      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.m.key));
     }
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  ld() {
-    if (this.entry && !this.f) this.Ra = true;
+  md() {
+    if (this.entry && !this.f) this.Sa = true;
     return this.exists;
   }
   set(value, options) {
     if (options.absent) {
-      if (this.exists) throw keyExists(this.l.key);
+      if (this.exists) throw keyExists(this.m.key);
       this.read = true;
     }
     this.f = "set";
-    this.value = new Assigned(value, this.l.key);
+    this.value = new Assigned(value, this.m.key);
     this.options = options;
   }
   /** Writes another value. An entry that exists keeps its time to live and its binding. */
   assign(value, dependOnAll = false) {
     this.read || (this.read = dependOnAll);
     if (this.f !== "set") this.f = this.entry && this.f !== "deleted" ? "changed" : "set";
-    this.value = new Assigned(value, this.l.key);
+    this.value = new Assigned(value, this.m.key);
   }
   delete(dependOnAll = false) {
     this.read || (this.read = dependOnAll);
@@ -1273,7 +1274,7 @@ var KeyDraft = class {
   }
   /** The function is over: see `Assigned`. */
   D() {
-    this.Q?.D();
+    this.R?.D();
     this.value?.D();
   }
   get exists() {
@@ -1288,33 +1289,33 @@ var KeyDraft = class {
   /** Reports whether a function has changed the value itself, and not written another. */
   get nc() {
     if (this.f) return false;
-    return this.Q ? this.Q.x : !!this.value && !equal(this.value.value, this.mc);
+    return this.R ? this.R.x : !!this.value && !equal(this.value.value, this.mc);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
   I() {
-    if (this.Q && !this.f) return this.Q.value();
+    if (this.R && !this.f) return this.R.value();
     const value = this.f || this.nc ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
   Bb(ifs, then, peeks) {
-    const { entry, Q: draft, options, fence, f: written, nc: changedInPlace } = this;
+    const { entry, R: draft, options, fence, f: written, nc: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { Qa: [], qa: [], Pa: this.read || this.ra || !!draft?.pa };
-    draft?.lc(patch, "", patch.Pa);
+    const patch = { Ra: [], sa: [], Qa: this.read || this.ta || !!draft?.ra };
+    draft?.lc(patch, "", patch.Qa);
     if (!written && !changedInPlace) {
-      if (this.read || draft) ifs.push({ ...this.l, ...unchanged });
-      else if (this.Ra && !this.ra) ifs.push({ ...this.l, exists: true });
-      else if (this.ra) (this.Ra ? ifs : peeks).push({ ...this.l, ...unchanged });
+      if (this.read || draft) ifs.push({ ...this.m, ...unchanged });
+      else if (this.Sa && !this.ta) ifs.push({ ...this.m, exists: true });
+      else if (this.ta) (this.Sa ? ifs : peeks).push({ ...this.m, ...unchanged });
       return;
     }
-    if (this.Ra) ifs.push({ ...this.l, exists: true });
+    if (this.Sa) ifs.push({ ...this.m, exists: true });
     const patches = !written && draft;
-    const depends = patch.Pa || !patches && patch.Qa.length;
-    const rest = { ...this.l, if: depends ? unchanged : void 0, fence };
+    const depends = patch.Qa || !patches && patch.Ra.length;
+    const rest = { ...this.m, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.Qa, ...patch.qa], ...rest });
+      then.push({ do: "patch", ops: [...patch.Ra, ...patch.sa], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1343,56 +1344,58 @@ var _Transaction = class _Transaction {
     this.J = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.Sa = /* @__PURE__ */ new Map();
-    /** The prefixes that the functions have deleted, each with its operation. */
     this.Ta = /* @__PURE__ */ new Map();
+    /** The prefixes that the functions have deleted, each with its operation. */
+    this.Ua = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
     this.before = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.md = /* @__PURE__ */ new Map();
+    this.nd = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
     this.Cb = false;
+    /** How many keys were read through the room, for which `encode` had no condition left. */
+    this.oc = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.J.has(id)) this.before.set(id, this.Ua(at));
+    if (!this.J.has(id)) this.before.set(id, this.Va(at));
     this.J.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.i.entry(at), this.i.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  Ua(at) {
+  Va(at) {
     const id = placeId(at);
-    return this.J.has(id) ? this.before.get(id) : this.oc(at);
+    return this.J.has(id) ? this.before.get(id) : this.pc(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  oc(at) {
+  pc(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.I() : this.i.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  pc(at) {
-    this.key(at).ra = true;
-    return freeze(this.Ua(at));
+  qc(at) {
+    this.key(at).ta = true;
+    return freeze(this.Va(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  nd(at) {
+  od(at) {
     const entries = this.i.entriesUnder(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.Sa.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.Ta.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
     const { store: store2, key: prefix } = at;
     const start = placeId(at);
     for (const { key } of this.i.entriesUnder(at)) this.key({ store: store2, key });
-    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.l).delete();
+    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.m).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.Ta.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.Ua.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
   Z(call) {
@@ -1402,26 +1405,26 @@ var _Transaction = class _Transaction {
     try {
       const result = call(this);
       for (const id of this.J) this.keys.get(id).D();
-      this.od();
+      this.pd();
       return result;
     } finally {
       _Transaction.s = false;
     }
   }
-  od() {
+  pd() {
     var _a;
-    const { md: created } = this;
+    const { nd: created } = this;
     const made = [...this.J].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "Cb"] || (this[_a] = keys.some((k) => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
-    for (const { l: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
+    this[_a = "Cb"] || (this[_a] = keys.some((k) => k.entry || k.m.key < (created.get(k.m.store) ?? "")));
+    for (const { m: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
   add(op) {
     this.others.push(op);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  pd() {
+  qd() {
     const { i: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
@@ -1436,27 +1439,28 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.Sa.size + this.Ta.size;
+    return this.keys.size + this.others.length + this.Ta.size + this.Ua.size;
   }
   Bb() {
-    const ifs = [...this.Sa.values()];
-    const then = [...this.Ta.values()];
+    const ifs = [...this.Ta.values()];
+    const then = [...this.Ua.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.Sa) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.Ta) ? [[], []] : [ifs, peeks];
       const ops = [];
       k.Bb(ownIfs, ops, ownPeeks);
       for (const op of ops) {
-        if (isUnder(this.Ta)) {
-          if (op.if) ownIfs.push({ ...k.l, ...op.if });
+        if (isUnder(this.Ua)) {
+          if (op.if) ownIfs.push({ ...k.m, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
         }
         then.push(op);
       }
     }
-    ifs.push(...peeks.slice(0, Math.max(0, maxConditions - ifs.length)));
+    ifs.push(...peeks.splice(0, maxConditions - ifs.length));
+    this.oc = peeks.length;
     then.push(...this.others);
     return ifs.length ? { if: ifs, then } : { then };
   }
@@ -1469,21 +1473,21 @@ var Transaction = _Transaction;
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.qc = false;
+    this.rc = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.qc = true;
+    this.rc = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.qc || report(e));
+      setTimeout(() => answer.rc || report(e));
     });
     return answer;
   }
@@ -1497,32 +1501,32 @@ var waryCompany = 32;
 var Writer = class {
   constructor(base, link) {
     this.i = base;
-    this.S = link;
+    this.K = link;
     this.waiting = [];
     /** They end together, when the last answer is there. */
-    this.Va = [];
-    this.Wa = false;
-    this.R = false;
+    this.Wa = [];
+    this.Xa = false;
+    this.S = false;
     /** So many calls are sent one by one, because one of them was refused. */
     this._ = 0;
-    this.sa = 0;
-    this.Xa = 0;
-    this.rc = [];
+    this.ua = 0;
+    this.Ya = 0;
+    this.sc = [];
     this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get sc() {
-    return this.R;
+  get tc() {
+    return this.S;
   }
   /** Reports whether any write has no answer yet. */
-  get M() {
-    return this.R || this.waiting.length > 0;
+  get N() {
+    return this.S || this.waiting.length > 0;
   }
-  get m() {
-    return this.Va.flatMap((f) => f.ta);
+  get n() {
+    return this.Wa.flatMap((f) => f.va);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  tc(place) {
+  uc(place) {
     return this.j.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}, traits) {
@@ -1533,24 +1537,24 @@ var Writer = class {
         const call = {
           ...traits,
           Z: run,
-          uc: 0,
+          vc: 0,
           optimistic,
           aa: false,
           r: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.p = setTimeout(() => this.qd(), deadline);
-        if (!this.M) this.Xa = 0;
+        if (deadline < 2 ** 31) call.p = setTimeout(() => this.rd(), deadline);
+        if (!this.N) this.Ya = 0;
         this.waiting.push(call);
         if (optimistic) this.Eb(call);
         if (!call.aa) this.ba();
       },
-      (e) => this.S.n(e)
+      (e) => this.K.l(e)
     );
   }
   Z(tx, call) {
-    for (const { ua: loss } of call.guards ?? []) if (loss) throw loss;
+    for (const { wa: loss } of call.guards ?? []) if (loss) throw loss;
     this.s = tx;
     try {
       return tx.Z(call.Z);
@@ -1566,61 +1570,61 @@ var Writer = class {
       this.y([call], e);
       return this.ca();
     }
-    this.S.x(this.j.J);
+    this.K.x(this.j.J);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
   ca() {
     const before2 = this.j;
-    this.j = this.vc([...this.m, ...this.waiting].filter((c) => c.optimistic)).Ya;
-    this.S.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
+    this.j = this.wc([...this.n, ...this.waiting].filter((c) => c.optimistic)).xa;
+    this.K.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  vc(calls, enough = Infinity, base = this.i) {
+  wc(calls, enough = Infinity, base = this.i) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       const uses = [];
       try {
-        const splits = enough < Infinity && this.Xa < maxSplits;
+        const splits = enough < Infinity && this.Ya < maxSplits;
         while (results.length < calls.length && tx.size < enough && !(splits && tx.Cb)) {
           const before2 = tx.others.length;
           results.push(this.Z(tx, calls[results.length]));
           uses.push([...tx.J, ...tx.others.slice(before2)]);
         }
         calls.length = results.length;
-        if (!splits || !tx.Cb || calls.length < 2) return { Ya: tx, results, rd: uses };
-        this.Xa++;
+        if (!splits || !tx.Cb || calls.length < 2) return { xa: tx, results, sd: uses };
+        this.Ya++;
         calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
-        if (!this.m.includes(bad)) this.y([bad], e);
+        if (!this.n.includes(bad)) this.y([bad], e);
       }
     }
   }
   /** Sends what waits, if nothing is under way. */
   ba() {
-    if (!this.S.wc() || !this.waiting.length) return;
-    if (this.Wa) return queueMicrotask(() => this.Fb(this.Wa));
-    if (this.R || this.$) return;
-    this.R = true;
-    queueMicrotask(() => this.Va.length || this.xc());
+    if (!this.K.xc() || !this.waiting.length) return;
+    if (this.Xa) return queueMicrotask(() => this.Fb(this.Xa));
+    if (this.S || this.$) return;
+    this.S = true;
+    queueMicrotask(() => this.Wa.length || this.yc());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
   Fb(on) {
-    this.Wa = on;
-    while (on && this.S.wc() && this.waiting.length) void this.xc();
+    this.Xa = on;
+    while (on && this.K.xc() && this.waiting.length) void this.yc();
     this.Za();
     this.ba();
   }
-  async xc() {
-    const { Va: flights } = this;
-    const base = flights[flights.length - 1]?.Ya.pd();
+  async yc() {
+    const { Wa: flights } = this;
+    const base = flights[flights.length - 1]?.xa.qd();
     let calls = this.waiting.slice(0, this._ > flights.length ? 1 : this.Db);
     const guards = calls[0]?.guards;
     const otherAt = calls.findIndex((c) => c.guards !== guards);
@@ -1630,14 +1634,14 @@ var Writer = class {
     let body;
     let flight;
     for (; ; ) {
-      flight = { ta: calls, ...this.vc(calls, maxOperations, base) };
-      body = flight.Ya.Bb();
-      const size = flight.Ya.size + (guards?.length ?? 0);
+      flight = { va: calls, ...this.wc(calls, maxOperations, base) };
+      body = flight.xa.Bb();
+      const size = flight.xa.size + (guards?.length ?? 0);
       if (calls.length < 2 || size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
       calls = calls.slice(0, calls.length >> 1);
     }
-    this.R = true;
-    flight.sd = body.then;
+    this.S = true;
+    flight.td = body.then;
     flights.push(flight);
     const sent = new Set(calls);
     this.waiting = this.waiting.filter((c) => !sent.has(c));
@@ -1649,48 +1653,50 @@ var Writer = class {
         const writesTooMuch = body.then.length > maxConditions;
         if (writesTooMuch || (body.if ?? []).length > maxConditions)
           throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most ${maxConditions} keys`);
-        const answer = await this.S.send({ do: "txn", ...body });
+        const answer = await this.K.send({ do: "txn", ...body });
         if (answer.applied === false) {
           throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         }
+        if (flight.xa.oc)
+          this.K.l(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
     flight.Gb = true;
-    if (flights.every((f) => f.Gb)) this.td();
+    if (flights.every((f) => f.Gb)) this.ud();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  td() {
-    const flights = this.Va.splice(0);
+  ud() {
+    const flights = this.Wa.splice(0);
     if (flights.some((f) => !f.error)) this.Db = void 0;
-    for (const { ta: calls, results } of flights.filter((f) => !f.error)) {
-      this.sa = 0;
+    for (const { va: calls, results } of flights.filter((f) => !f.error)) {
+      this.ua = 0;
       this._ = Math.max(0, this._ - 1);
       for (const [i, c] of calls.entries()) this.D(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
     for (const flight of flights.reverse()) {
-      const { ta: calls, error } = flight;
+      const { va: calls, error } = flight;
       if (error && overtaken) this.y(calls, error);
-      else if (error) this.ga(flight, error);
+      else if (error) this.ha(flight, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
-    this.R = false;
-    this.S.Gb();
+    this.S = false;
+    this.K.Gb();
     this.ba();
     this.Za();
   }
-  ga(flight, e) {
-    const open = flight.ta.filter((c) => !c.aa);
-    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.sa < 3) {
+  ha(flight, e) {
+    const open = flight.va.filter((c) => !c.aa);
+    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.ua < 3) {
       this.waiting.unshift(...open);
-      this.sa++;
+      this.ua++;
       if (e.code === "conflict") {
-        for (const c of open) if (!c.overwrites) c.uc++;
+        for (const c of open) if (!c.overwrites) c.vc++;
       }
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.sa > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.sa) : 0;
+      const more = this.ua > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.ua) : 0;
       if (!(wait + more)) return;
       clearTimeout(this.$);
       this.$ = setTimeout(() => {
@@ -1702,7 +1708,7 @@ var Writer = class {
       const bad = condemned(flight, e).filter((c) => !c.aa);
       if (bad.length) this.Db = Math.min(open.length - bad.length, waryCompany) || void 0;
       else this._ = open.length;
-      this.Xa = maxSplits;
+      this.Ya = maxSplits;
       this.y(bad, e);
     } else {
       this._ = Math.max(0, this._ - 1);
@@ -1721,16 +1727,16 @@ var Writer = class {
     this.Za();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  qd() {
+  rd() {
     const due = (c) => performance.now() + 5 >= c.r;
     this.y(
-      this.m.filter(due),
-      new ConclaveError("unknown_outcome", "no server has answered in time; the write may be applied", "unknown")
+      this.n.filter(due),
+      new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")
     );
     const waiting = this.waiting.filter(due);
     if (!waiting.length) return;
     this.y(
-      waiting.filter((c) => c.uc > 3),
+      waiting.filter((c) => c.vc > 3),
       new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe")
     );
     this.y(waiting, new ConclaveError("unavailable", "no server has applied the write in time", "safe"));
@@ -1746,22 +1752,22 @@ var Writer = class {
     this.B = e;
     clearTimeout(this.$);
     this.$ = void 0;
-    this.y(this.m, e.code === "session_ended" ? e : mayBeApplied(e));
+    this.y(this.n, e.code === "session_ended" ? e : mayBeApplied(e));
     this.y(this.waiting, e);
     this.ca();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  ud() {
+  vd() {
     return new Promise((done) => {
-      this.rc.push(done);
+      this.sc.push(done);
       this.Za();
     });
   }
   Za() {
-    if ((this.Wa || !this.R) && !this.waiting.length) this.rc.splice(0).forEach((done) => done());
+    if ((this.Xa || !this.S) && !this.waiting.length) this.sc.splice(0).forEach((done) => done());
   }
 };
-function condemned({ ta: calls, rd: uses, sd: operations }, { code, details }) {
+function condemned({ va: calls, sd: uses, td: operations }, { code, details }) {
   const op = operations?.[details.index];
   const isOfOneWrite = code === "limit_exceeded" ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : (
     // The servers may judge a policy's `while` and `exists` without the writes before it.
@@ -1792,46 +1798,46 @@ var Core = class extends Emitter {
     /** What the unanswered writes show. */
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
-    this.va = /* @__PURE__ */ new Map();
-    this.zc = 0;
+    this.ya = /* @__PURE__ */ new Map();
+    this.Ac = 0;
     /** Frames that wait for the answer of the transaction under way. */
-    this.wa = [];
+    this.za = [];
     this.ab = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    this.K = false;
+    this.L = false;
     this.detail = {};
-    this.d = new Writer(this, {
+    this.e = new Writer(this, {
       send: async (body) => {
         try {
           const sentAt = now();
-          const ok = await this.e.request(body);
-          this.k.na(sentAt);
+          const ok = await this.d.request(body);
+          this.k.pa(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
           throw lists ? this.Ib(e, "prefix_conditions") : e;
         } finally {
-          if (!this.K) {
+          if (!this.L) {
             await new Promise((done) => {
               const stop = this.c("complete", () => done(stop()));
             });
           }
         }
       },
-      wc: () => this.e?.status === "connected" && this.K,
-      n: (e) => this.n(e),
+      xc: () => this.d?.status === "connected" && this.L,
+      l: (e) => this.l(e),
       x: (places) => this.update(() => {
         for (const p of places) this.Eb(p);
       }),
       Gb: () => this.update(() => {
         this.ab = false;
-        this.Ac();
-        this.d.ca();
+        this.Bc();
+        this.e.ca();
       })
     });
-    this.e = new Connection(options, this);
+    this.d = new Connection(options, this);
     this.k = new Lease(
-      this.e,
+      this.d,
       () => this.g("lease"),
       () => this.b.peers.get(this.self)?.state === "detached"
     );
@@ -1848,38 +1854,38 @@ var Core = class extends Emitter {
     return this.j.has(place) ? this.j.get(place) : this.b.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  Bc(peer) {
+  Cc(peer) {
     const self = this.b.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
   Eb(place) {
     this.Jb(place);
-    const written = this.d.tc(place);
+    const written = this.e.uc(place);
     if (written) this.j.set(place, written.I());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
   Jb(place) {
-    if (!this.va.has(place)) this.va.set(place, [this.value(place), this.b.entries.get(place)]);
-    this.Cc(place);
+    if (!this.ya.has(place)) this.ya.set(place, [this.value(place), this.b.entries.get(place)]);
+    this.Dc(place);
   }
-  Cc(place) {
+  Dc(place) {
     const store2 = storeOf(place);
     this._a.set(store2, (this._a.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.zc++;
+    this.Ac++;
     try {
       change();
     } finally {
-      if (!--this.zc) this.vd();
+      if (!--this.Ac) this.wd();
     }
   }
-  vd() {
+  wd() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
-    for (const [place, [old, entry]] of this.va) {
+    for (const [place, [old, entry]] of this.ya) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       if (value !== fresh) {
@@ -1889,10 +1895,10 @@ var Core = class extends Emitter {
       freeze(value);
       if (value !== old) changed.push(place);
       else if (entry?.rev !== this.b.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Cc(place);
+      this.Dc(place);
     }
-    const touched = [...this.va.keys()];
-    this.va.clear();
+    const touched = [...this.ya.keys()];
+    this.ya.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of changed) this.g(`key ${p}`);
     for (const p of touched) this.g(`entry ${p}`);
@@ -1900,8 +1906,8 @@ var Core = class extends Emitter {
     for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Dc(what) {
-    if (this.e.status !== "connected") return Promise.resolve();
+  Ec(what) {
+    if (this.d.status !== "connected") return Promise.resolve();
     let stop;
     const disconnected = new Promise((done) => stop = this.c("status", done));
     return Promise.race([what, disconnected]).then(stop);
@@ -1914,91 +1920,91 @@ var Core = class extends Emitter {
   bb(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
-  n(e) {
-    if (this.la.has("error")) this.g("error", e);
+  l(e) {
+    if (this.na.has("error")) this.g("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.K ? this.Hb : void 0;
+    return this.L ? this.Hb : void 0;
   }
-  ad(ok, anew) {
+  bd(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.yc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.da.messages;
+    this.zc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.da.messages;
     this.$a++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.n(this.bb("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.l(this.bb("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.n(this.bb("lasting, grace and linger"));
+      this.l(this.bb("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.g("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.K = false;
-      this.wa.push({ reset: "reconnected" });
+      this.L = false;
+      this.za.push({ reset: "reconnected" });
     }
-    this.ab = this.d.sc;
-    this.k.kb(this.e.qb, ok.grace_ms);
+    this.ab = this.e.tc;
+    this.k.kb(this.d.qb, ok.grace_ms);
   }
   sb() {
     this.k.sb();
   }
-  bd(e) {
+  cd(e) {
     this.detail.newSession = true;
     this.k.end();
-    this.d.o(e);
-    this.K = false;
-    this.wa = [];
+    this.e.o(e);
+    this.L = false;
+    this.za = [];
     this.ab = false;
   }
   status(status, error) {
-    if (status === "closed" || !this.e.resume?.peer) this.k.end(status === "closed");
+    if (status === "closed" || !this.d.resume?.peer) this.k.end(status === "closed");
     else if (status === "reconnecting") this.k.lb();
-    if (status === "closed") this.d.end(error ?? roomLeft);
+    if (status === "closed") this.e.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.g("status", status, { ...detail, ...error && { error } });
-    this.d.ba();
+    this.e.ba();
   }
-  Zc(frame) {
+  _c(frame) {
     if (frame.tally) return this.g("tally", frame);
     if (frame.peer_count !== void 0) {
       if (frame.peer_count === null && this.peerCount !== null)
-        this.n(new ConclaveError("forbidden", "peerCount needs the right peers"));
+        this.l(new ConclaveError("forbidden", "peerCount needs the right peers"));
       this.peerCount = frame.peer_count;
       return this.g("peers");
     }
     for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
-    this.wa.push(frame);
-    if (frame.reset) this.K = false;
+    this.za.push(frame);
+    if (frame.reset) this.L = false;
     if (typeof frame.rev === "number" && !frame.more) {
       this.Hb = frame.rev;
-      if (frame.snapshot) this.K = true;
+      if (frame.snapshot) this.L = true;
     }
-    this.update(() => this.Ac());
-    if (frame.snapshot && this.K) {
+    this.update(() => this.Bc());
+    if (frame.snapshot && this.L) {
       this.g("complete");
-      this.d.ba();
+      this.e.ba();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  wd(frame) {
-    if (!this.d.sc) return false;
-    return this.ab || this.watch.Ec || // somebody else's later write may stand for this client's
+  xd(frame) {
+    if (!this.e.tc) return false;
+    return this.ab || this.watch.Fc || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  Ac() {
+  Bc() {
     let frame;
     let below = false;
-    while ((frame = this.wa[0]) && !this.wd(frame)) {
-      this.wa.shift();
+    while ((frame = this.za[0]) && !this.xd(frame)) {
+      this.za.shift();
       below = this.wb(frame) || below;
     }
-    if (below) this.d.ca();
+    if (below) this.e.ca();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
   wb(frame) {
@@ -2011,7 +2017,7 @@ var Core = class extends Emitter {
       this.snapshot = void 0;
       for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Jb(at);
       this.b = next;
-      next.hd(this.yc);
+      next.jd(this.zc);
       this.$a++;
       this.g("replaced", frame.rev);
       this.g("peers");
@@ -2029,7 +2035,7 @@ var Core = class extends Emitter {
         const at = placeId(e);
         before2 = this.b.entries.get(at);
         this.Jb(at);
-        below || (below = !!this.d.tc(at));
+        below || (below = !!this.e.uc(at));
       }
       if (e.type === "peer") this.$a++;
       this.b.wb(e);
@@ -2060,57 +2066,58 @@ var notInRoom = "this peer is not in the room any more";
 var unconfirmed = "the connection was lost for too long";
 var gone = "the servers no longer have this grant of the lock";
 var longest2 = 24 * 60 * 60 * 1e3;
+var suspiciousWait = 5e3;
 var Locks = class {
   constructor(core) {
     this.a = core;
-    this.xa = /* @__PURE__ */ new Map();
-    this.ya = /* @__PURE__ */ new Map();
-    core.c("locks lost", () => this.Fc(notInRoom));
+    this.Aa = /* @__PURE__ */ new Map();
+    this.ea = /* @__PURE__ */ new Map();
+    core.c("locks lost", () => this.Gc(notInRoom));
     core.c("lease", () => {
-      const { status } = core.e;
-      if (core.k.Y) this.Fc(status === "closed" || core.d.B ? notInRoom : unconfirmed);
+      const { status } = core.d;
+      if (core.k.Y) this.Gc(status === "closed" || core.e.B ? notInRoom : unconfirmed);
     });
     core.c("lock received", (e) => {
-      const held = this.ya.get(placeId(e));
+      const held = this.ea.get(placeId(e));
       if (e.state !== "acquired" && e.state !== "queue" && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
     core.c("replaced", (rev) => {
-      for (const [place, held] of this.ya) {
-        if (held.visible && held.fence <= rev && !this.Gc(place, held.fence)) held.lose(gone);
+      for (const [place, held] of this.ea) {
+        if (held.visible && held.fence <= rev && !this.Hc(place, held.fence)) held.lose(gone);
       }
       for (const place of core.b.locks.keys()) this.Kb(place);
     });
     core.c("locks", (e) => e && this.Kb(placeId(e)));
   }
-  Gc(place, fence) {
+  Hc(place, fence) {
     return !!this.a.b.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  Fc(why) {
-    for (const h of this.ya.values()) h.lose(why);
+  Gc(why) {
+    for (const h of this.ea.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
   Kb(place) {
     const { b: replica, self } = this.a;
-    const stray = !this.xa.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.Hc(place, this.release(place, stray.fence));
+    const stray = !this.Aa.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    if (stray) void this.Ic(place, this.release(place, stray.fence));
   }
-  async Hc(place, turn) {
-    this.xa.set(place, turn);
+  async Ic(place, turn) {
+    this.Aa.set(place, turn);
     await turn;
-    if (this.xa.get(place) === turn) this.xa.delete(place);
+    if (this.Aa.get(place) === turn) this.Aa.delete(place);
   }
   release(place, fence) {
     const [store2, key] = place.split("\0");
-    return this.a.d.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
+    return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
   }
   /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
-  async Ic(at, work, { wait = longest2, signal }, lends) {
+  async Jc(at, work, { wait = longest2, signal }, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.xa.get(place);
+    const before2 = this.Aa.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.Hc(
+    const turnOver = this.Ic(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -2120,12 +2127,17 @@ var Locks = class {
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise((done) => stop.signal.addEventListener("abort", () => done()));
-    const { d: writer } = this.a;
+    const { d: connection, e: writer } = this.a;
     let grant;
     try {
-      if (before2 && !signal?.aborted) await Promise.race([before2, aborted]);
+      if (before2 && !signal?.aborted) {
+        let queued = wait >= longest2 && !signal && connection.status !== "closed";
+        if (queued) connection.ia(() => queued && this.yd(at), suspiciousWait);
+        await Promise.race([before2, aborted]);
+        queued = false;
+      }
       clearTimeout(timer);
-      if (writer.M && !signal?.aborted) {
+      if (writer.N && !signal?.aborted) {
         await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
       }
       const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
@@ -2142,19 +2154,24 @@ var Locks = class {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.Na(at, grant, stop, work, release, lends);
+    return this.Oa(at, grant, stop, work, release, lends);
+  }
+  /** JavaScript cannot tell whether the function that holds a lock awaits another call for it, or only came first. */
+  yd(at) {
+    if (!this.ea.has(placeId(at))) return;
+    console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
-    const { e: connection, k: lease } = this.a;
+    const { d: connection, k: lease } = this.a;
     const options = { ofPeer: true, stop: { signal, error: timeout } };
     let sentAt = now();
     let visible = true;
     let unsure = false;
     const waiting = () => unsure = true;
     const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
-    unsure || (unsure = !this.Gc(placeId(at), fence));
-    while (unsure || !lease.fd(sentAt)) {
+    unsure || (unsure = !this.Hc(placeId(at), fence));
+    while (unsure || !lease.gd(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
       try {
@@ -2165,45 +2182,45 @@ var Locks = class {
       }
       unsure = false;
     }
-    lease.na(sentAt);
+    lease.pa(sentAt);
     return { fence, visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async Na(at, grant, stop, work, endTurn, lends) {
+  async Oa(at, grant, stop, work, endTurn, lends) {
     const { a: core } = this;
     const { fence } = grant;
     const place = placeId(at);
     const guard = { at, fence };
     let released;
     const release = () => {
-      this.ya.delete(place);
+      this.ea.delete(place);
       core.k.o(place);
       return released ?? (released = this.release(place, fence));
     };
     const lose = (why) => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.ua = reason;
+      guard.wa = reason;
       if (!("reason" in stop.signal)) Object.assign(stop.signal, { reason });
       stop.abort(reason);
       void release();
     };
-    this.ya.set(place, { ...grant, lose });
+    this.ea.set(place, { ...grant, lose });
     if (lends) core.fences.set(place, fence);
-    core.k.Na(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
+    core.k.Oa(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
     if (core.k.Y) lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       const result = await work({ fence, signal: stop.signal }, guard);
       if (!lends && core.k.Y) lose(unconfirmed);
-      if (!lends && guard.ua) throw guard.ua;
+      if (!lends && guard.wa) throw guard.wa;
       return result;
     } catch (e) {
-      throw !lends && guard.ua || e;
+      throw !lends && guard.wa || e;
     } finally {
-      guard.xd = true;
+      guard.zd = true;
       core.fences.delete(place);
-      await core.Dc(release().then(endTurn));
+      await core.Ec(release().then(endTurn));
     }
   }
 };
@@ -2211,7 +2228,7 @@ var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over")
 
 // src/older.ts
 async function loadOlder(core, topic, limit = core.watch.da.messages) {
-  const older = core.b.P.get(topic);
+  const older = core.b.Q.get(topic);
   if (older) await (older.loading ?? (older.loading = loadPage(core, topic, older, limit)));
 }
 async function loadPage(core, topic, older, limit = 50) {
@@ -2223,11 +2240,11 @@ async function loadPage(core, topic, older, limit = 50) {
   });
   older.loading = older.deleted = void 0;
   const { b: replica } = core;
-  if (replica.P.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.Q.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter((m) => !deleted.has(m.id));
-  replica.H.set(topic, [...page, ...replica.Oa(topic)]);
+  replica.H.set(topic, [...page, ...replica.Pa(topic)]);
   if (next) older.before = next;
-  else replica.P.delete(topic);
+  else replica.Q.delete(topic);
   core.g(`kept ${topic}`);
 }
 
@@ -2289,7 +2306,7 @@ function recall(room, self) {
 
 // src/page.ts
 function watchPage(room, core, self) {
-  const { e: connection, d: writer } = core;
+  const { d: connection, e: writer } = core;
   if (typeof globalThis.document === "undefined" || !globalThis.addEventListener) return () => void 0;
   const joinedAs = { ...self };
   const save = () => {
@@ -2315,7 +2332,7 @@ function watchPage(room, core, self) {
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.cd, { signal });
+  addEventListener("offline", connection.dd, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2331,9 +2348,9 @@ var Presence = class {
   constructor(core) {
     this.a = core;
     this.values = /* @__PURE__ */ new Map();
-    this.L = -Infinity;
+    this.M = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
-    this.za = [];
+    this.Ba = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
     this.cb = false;
     core.c(`message ${presenceTopic}`, (data, { peer }) => {
@@ -2362,7 +2379,7 @@ var Presence = class {
     return this.list ?? (this.list = this.j());
   }
   j() {
-    return new Map([...this.values].filter(([peer]) => this.a.Bc(this.a.b.peers.get(peer))));
+    return new Map([...this.values].filter(([peer]) => this.a.Cc(this.a.b.peers.get(peer))));
   }
   x() {
     this.list = void 0;
@@ -2377,25 +2394,25 @@ var Presence = class {
   retry() {
     if (this.cb) this.send("all");
   }
-  send(to, pause = this.L + interval - now()) {
+  send(to, pause = this.M + interval - now()) {
     var _a;
-    if (this.C === void 0 || this.a.e.status !== "connected") return;
-    this.za = to === "all" || this.za === "all" ? "all" : [...this.za, ...to];
-    this[_a = "p"] ?? (this[_a] = setTimeout(() => this.fa(), Math.max(0, pause)));
+    if (this.C === void 0 || this.a.d.status !== "connected") return;
+    this.Ba = to === "all" || this.Ba === "all" ? "all" : [...this.Ba, ...to];
+    this[_a = "p"] ?? (this[_a] = setTimeout(() => this.ga(), Math.max(0, pause)));
   }
-  fa() {
-    const { za: audience, a: core } = this;
+  ga() {
+    const { Ba: audience, a: core } = this;
     this.stop();
-    this.L = now();
+    this.M = now();
     const to = audience === "all" ? void 0 : { peers: audience };
     const body = { do: "send", topic: presenceTopic, data: this.C, to, ephemeral: true };
-    core.e.request(body, { once: true }).then(
+    core.d.request(body, { once: true }).then(
       () => this.cb = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
-        if (core.e.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.cb) core.n(e);
+        if (core.d.status !== "connected") return;
+        if (e.code !== "forbidden" || !this.cb) core.l(e);
         this[_a = "cb"] || (this[_a] = e.code === "forbidden");
       }
     );
@@ -2403,7 +2420,7 @@ var Presence = class {
   stop() {
     clearTimeout(this.p);
     this.p = void 0;
-    this.za = [];
+    this.Ba = [];
   }
 };
 
@@ -2416,10 +2433,10 @@ var Claim = class {
     this.at = at;
     this.h = attempt;
     this.Lb = free;
-    this.Jc = false;
+    this.Kc = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.Kc(this.a.entry(this.at));
+      const holder = this.Lc(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
       const now2 = mine && this.a.k.Y ? free : { mine, holder };
       if (!equal(now2, this.Lb)) this.Lb = now2;
@@ -2436,7 +2453,7 @@ var Claim = class {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
         const mine = key.Ab(self.peer);
-        const holder = this.Kc(key.entry);
+        const holder = this.Lc(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
         else if (!mine) key.set(key.exists ? key.I() : self.user ?? true, { bind: true });
@@ -2454,7 +2471,7 @@ var Claim = class {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.yd();
+        this.Ad();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
@@ -2467,7 +2484,7 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.k.Na(name, { body: { do: "locks", ...at } });
+      if (core.self && core.entry(at)?.bound_to === core.self) core.k.Oa(name, { body: { do: "locks", ...at } });
       else core.k.o(name);
     };
     core.c(`entry ${placeId(at)}`, follow);
@@ -2483,9 +2500,9 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  yd() {
-    if (this.Jc || !this.self) return;
-    this.Jc = true;
+  Ad() {
+    if (this.Kc || !this.self) return;
+    this.Kc = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
     void this.A((key) => key.Ab(holder.peer, this.a.self) && key.set(key.I(), { bind: true }));
@@ -2493,12 +2510,12 @@ var Claim = class {
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   A(run) {
     const fence = this.a.fences.get(placeId(this.at));
-    return this.a.d.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
+    return this.a.e.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
   }
   get self() {
     return this.a.b.peers.get(this.a.self ?? "");
   }
-  Kc(entry) {
+  Lc(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
@@ -2508,7 +2525,7 @@ var Claim = class {
 
 // src/tally.ts
 function watchTally(core, scope, listener) {
-  const { e: connection } = core;
+  const { d: connection } = core;
   let id;
   let timer;
   let isShown = false;
@@ -2524,7 +2541,7 @@ function watchTally(core, scope, listener) {
       id = void 0;
       if (!stops.length || connection.status !== "connected") return;
       if (e.retry !== "never") return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
-      core.n(scope.by === "item" ? core.Ib(e, "app_rules") : e);
+      core.l(scope.by === "item" ? core.Ib(e, "app_rules") : e);
       if (isShown && stops.length) show();
     });
   };
@@ -2558,7 +2575,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.Mb(draft.l);
+    core.watch.Mb(draft.m);
     return draft;
   };
   const under = (prefix) => {
@@ -2567,7 +2584,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.nd(under(prefix));
+    tx.od(under(prefix));
     return freeze(list(prefix));
   };
   const state = new Proxy(
@@ -2591,7 +2608,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       ownKeys: () => [.../* @__PURE__ */ new Set([...Object.keys(defaults), ...entries("").map((item2) => item2.key)])],
       getOwnPropertyDescriptor: (_, k) => {
         const draft = toRead(k);
-        draft.ra = true;
+        draft.ta = true;
         const field = { get: () => draft.get(), enumerable: true, configurable: true };
         return draft.exists || has(defaults, k) ? field : void 0;
       }
@@ -2623,7 +2640,7 @@ var Store = class _Store {
     this.defaults = defaults;
     this.guards = guards;
     this.Nb = /* @__PURE__ */ new Map();
-    this.zd = /* @__PURE__ */ new Map();
+    this.Bd = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
@@ -2631,8 +2648,8 @@ var Store = class _Store {
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
-    const { s: running } = this.a.d;
-    const value = running ? running.pc(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const { s: running } = this.a.e;
+    const value = running ? running.qc(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2653,13 +2670,13 @@ var Store = class _Store {
    * if the option `watch` selects only a part of the store.
    */
   getState() {
-    const { s: running } = this.a.d;
+    const { s: running } = this.a.e;
     const version = this.a._a.get(this.t) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.Lc(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.Mc(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2675,8 +2692,8 @@ var Store = class _Store {
   }
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
-    if (this.a.d.s) {
-      return this.list(prefix).map((item2) => this.Lc(item2, "value", item2.key));
+    if (this.a.e.s) {
+      return this.list(prefix).map((item2) => this.Mc(item2, "value", item2.key));
     }
     const version = this.a._a.get(this.t) ?? 0;
     const old = this.Nb.get(prefix);
@@ -2695,23 +2712,23 @@ var Store = class _Store {
     const { a: core, t: store2 } = this;
     core.watch.Mb({ store: store2, key: `${prefix}*` });
     const { entries, kc: byAge } = core.b;
-    const { s: running } = core.d;
+    const { s: running } = core.e;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.oc({ store: store2, key }) : running?.Ua({ store: store2, key });
+      const pending = withOwnWrites ? running?.pc({ store: store2, key }) : running?.Va({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  Lc(holder, field, key) {
-    const { d: writer } = this.a;
+  Mc(holder, field, key) {
+    const { e: writer } = this.a;
     const tx = writer.s;
     const at = { store: this.t, key };
-    const value = tx.Ua(at);
+    const value = tx.Va(at);
     const get = () => {
-      if (writer.s === tx) tx.pc(at);
+      if (writer.s === tx) tx.qc(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2719,7 +2736,7 @@ var Store = class _Store {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Mc(`key ${place}`, () => listener(this.get(key)));
+    return this.Nc(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2727,7 +2744,7 @@ var Store = class _Store {
    */
   subscribeAll(listener) {
     const stops = [
-      this.Mc(`store ${this.t}`, listener),
+      this.Nc(`store ${this.t}`, listener),
       this.a.c(`metadata ${this.t}`, () => this.Nb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
@@ -2745,7 +2762,7 @@ var Store = class _Store {
   onTally(prefix, listener, options) {
     return watchTally(this.a, { store: this.t, prefix, by: options?.by }, listener);
   }
-  Mc(topic, listener) {
+  Nc(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
@@ -2764,7 +2781,7 @@ var Store = class _Store {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const run = (tx) => options.absent && tx.ld() || tx.set(own, options);
+      const run = (tx) => options.absent && tx.md() || tx.set(own, options);
       const taken = await this.A(key, run, options, !options.absent);
       if (taken) throw keyExists(key);
     });
@@ -2804,15 +2821,15 @@ var Store = class _Store {
     return this.h(() => {
       const at = placeOf(this.t, key);
       const place = placeId(at);
-      const fence = this.Nc().get(place);
+      const fence = this.Oc().get(place);
       const traits = { guards: this.guards, overwrites: isBlind ? place : void 0 };
-      return this.a.d.call((tx) => run(tx.key(at, fence)), options, traits);
+      return this.a.e.call((tx) => run(tx.key(at, fence)), options, traits);
     });
   }
   /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
-  Nc() {
+  Oc() {
     const fences = new Map(this.a.fences);
-    for (const { at, fence, ua: loss, xd: hasEnded } of this.guards ?? []) {
+    for (const { at, fence, wa: loss, zd: hasEnded } of this.guards ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -2822,7 +2839,7 @@ var Store = class _Store {
   h(make) {
     return Answer.of(
       (resolve, reject) => void make().then(resolve, reject),
-      (e) => this.a.n(e)
+      (e) => this.a.l(e)
     );
   }
   /**
@@ -2832,20 +2849,20 @@ var Store = class _Store {
    */
   transact(change, options) {
     return this.h(() => {
-      const fences = this.Nc();
+      const fences = this.Oc();
       const run = (tx) => {
         const list = (prefix) => this.list(prefix, true);
         const [state, more] = txArguments(this.a, tx, this.t, this.defaults ?? {}, fences, list);
         const result = refusePromise(change(state, more));
         return typeof result === "object" && result !== null ? copy(result) : result;
       };
-      return this.a.d.call(run, options, { guards: this.guards });
+      return this.a.e.call(run, options, { guards: this.guards });
     });
   }
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
     if (this.guards) throw badRequest("the handle of a lock has no claims; use the room");
-    return getOrMake(this.zd, key, () => new Claim(this.a, this.at(key), (make) => this.h(make)));
+    return getOrMake(this.Bd, key, () => new Claim(this.a, this.at(key), (make) => this.h(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
@@ -2863,16 +2880,16 @@ var Store = class _Store {
       const storeNamed = (name) => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards);
       return work({ ...lock, store: store2, storeNamed });
     };
-    return this.h(() => locks.Ic(this.Oc(key), run, options, false));
+    return this.h(() => locks.Jc(this.Pc(key), run, options, false));
   }
   /**
    * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
    * those of unrelated code, and writes of other keys do not.
    */
   lock(key, work, options = {}) {
-    return this.h(() => this.locks.Ic(this.Oc(key), (lock) => work(lock), options, true));
+    return this.h(() => this.locks.Jc(this.Pc(key), (lock) => work(lock), options, true));
   }
-  Oc(key) {
+  Pc(key) {
     const at = this.at(key);
     const isHeld = this.guards?.some((g) => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -2908,7 +2925,7 @@ var Watch = class {
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
     this.Ob = patterns;
-    this.Ec = !!interval2;
+    this.Fc = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
@@ -2929,11 +2946,11 @@ var Watch = class {
     if (!matches(this.da.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Pc() {
+  Qc() {
     if (this.da.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Ad() {
-    this.Pc();
+  Cd() {
+    this.Qc();
     this.db(presenceTopic);
   }
 };
@@ -2981,15 +2998,15 @@ var Room = class extends Store {
     });
     this.ready.catch(() => void 0);
     this.Rb = watchPage(name, core, self);
-    core.c("self differs", () => this.Qc({ name: "", data: null, ...this.Sb }).catch(() => void 0));
+    core.c("self differs", () => this.Rc({ name: "", data: null, ...this.Sb }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
-    return this.a.e.status;
+    return this.a.d.status;
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.e.O;
+    return this.a.d.P;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
@@ -3001,7 +3018,7 @@ var Room = class extends Store {
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.e.Fa);
+    return Math.round(now() + this.a.d.Ga);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
@@ -3013,7 +3030,7 @@ var Room = class extends Store {
   }
   /** Looks at once whether the connection works. Call it when an app on a phone comes to the front. */
   wake() {
-    this.a.e.wake();
+    this.a.d.wake();
   }
   /** Another store of the room. */
   store(name) {
@@ -3021,22 +3038,22 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.Rc().peers;
+    return this.Sc().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.Pc();
-    return this.Rc().others;
+    this.a.watch.Qc();
+    return this.Sc().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
     return this.a.peerCount ?? this.a.b.peers.size;
   }
-  Rc() {
+  Sc() {
     const { $a: version, b: replica } = this.a;
     if (this.Pb?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.Pb = { version, peers, others: peers.filter((p) => this.a.Bc(p)) };
+      this.Pb = { version, peers, others: peers.filter((p) => this.a.Cc(p)) };
     }
     return this.Pb;
   }
@@ -3071,9 +3088,9 @@ var Room = class extends Store {
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.h(() => this.Qc(self));
+    return this.h(() => this.Rc(self));
   }
-  async Qc(self) {
+  async Rc(self) {
     const own = copy(self, "self");
     Object.assign(this.Sb, own);
     await ask(this.a, { ...own, do: "set_self" });
@@ -3087,8 +3104,8 @@ var Room = class extends Store {
     return this.h(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
-      const { ia: tokens2 } = this.a.e;
-      if (typeof tokens2.Ea === "string") tokens2.Ea = token;
+      const { ka: tokens2 } = this.a.d;
+      if (typeof tokens2.Fa === "string") tokens2.Fa = token;
       return role;
     });
   }
@@ -3102,7 +3119,7 @@ var Room = class extends Store {
       await askAsWrite(this.a, { do: "end" }).catch((e) => {
         if (e.code !== "session_ended") throw e;
       });
-      if (this.a.self) this.a.e.close(sessionEnded);
+      if (this.a.self) this.a.d.close(sessionEnded);
     });
   }
   /**
@@ -3129,8 +3146,8 @@ var Room = class extends Store {
     return this.h(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.e.ob({ ...op, ephemeral });
-      else await this.a.d.call((tx) => tx.add(op), rest);
+      if (ephemeral) this.a.d.ob({ ...op, ephemeral });
+      else await this.a.e.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
@@ -3143,7 +3160,7 @@ var Room = class extends Store {
    */
   messages(topic) {
     this.a.watch.db(topic);
-    return this.a.b.Oa(topic);
+    return this.a.b.Pa(topic);
   }
   /** The topics for which `messages` has at least one message. */
   keptTopics() {
@@ -3151,7 +3168,7 @@ var Room = class extends Store {
   }
   /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
   hasOlder(topic) {
-    return this.a.b.P.has(topic);
+    return this.a.b.Q.has(topic);
   }
   /**
    * Adds older messages to the start of `messages(topic)`, if there are any. After a long outage, the list has only the
@@ -3167,7 +3184,7 @@ var Room = class extends Store {
     const { a: core } = this;
     core.watch.db(topic);
     const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.c(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.n(core.bb("kept_messages"));
+    const check = () => core.features.includes("kept_messages") || core.l(core.bb("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -3178,7 +3195,7 @@ var Room = class extends Store {
   deleteMessage(topic, id, options) {
     return this.h(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
-      await this.a.d.call((tx) => tx.add(op), options).catch((e) => {
+      await this.a.e.call((tx) => tx.add(op), options).catch((e) => {
         throw this.a.Ib(e, "kept_messages");
       });
     });
@@ -3189,7 +3206,7 @@ var Room = class extends Store {
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.Ad();
+    this.a.watch.Cd();
     return this.Qb.others;
   }
   /** Calls the listener when somebody's presence changes. */
@@ -3198,17 +3215,17 @@ var Room = class extends Store {
   }
   /** @internal Stops trying to join. */
   giveUp() {
-    const { e: connection } = this.a;
-    connection.close(connection.O ?? unreachable(connection.options.servers));
+    const { d: connection } = this.a;
+    connection.close(connection.P ?? unreachable(connection.options.servers));
     this.Rb();
   }
-  /** Leaves the room, after the writes that have no answer yet. Nothing of this room runs afterwards. */
+  /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
   async leave() {
-    this.a.d.B = roomLeft;
-    await this.a.Dc(this.a.d.ud());
+    this.a.e.B = roomLeft;
+    await this.a.Ec(this.a.e.vd());
     this.a.k.end(true);
     this.Rb();
-    await this.a.e.leave();
+    await this.a.d.leave();
   }
 };
 async function joinRoom(name, options) {

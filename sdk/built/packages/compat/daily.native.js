@@ -1,7 +1,7 @@
 import {
   sessionDataRoutes,
   withSessionData
-} from "./chunk-TBTYRXNR.js";
+} from "./chunk-DHIHHZKW.js";
 import {
   wakeWithApp
 } from "./chunk-AC2JPSQ5.js";

@@ -1,4 +1,4 @@
-import type { Entry } from '../client/index.js';
+import { type Entry } from '../client/index.js';
 import type { Call, Transport } from './transport.js';
 /** A condition or an operation of a transaction, in the format of the protocol. */
 export type Clause = Record<string, unknown>;
@@ -7,6 +7,8 @@ export interface Holdings {
     owner: string;
     /** The fencing tokens, by store and key. */
     fences: Record<string, Record<string, number>>;
+    /** The conditions of every write: that the locks of `fenced` are still held. */
+    guards: Clause[];
 }
 /** The HTTP routes of one room. Reads treat a room without a session as empty. */
 export declare class RoomApi {
@@ -31,5 +33,6 @@ export declare class RoomApi {
     }>;
     /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
     commit(operations: Clause[], conditions?: Clause[]): Promise<boolean>;
+    private txn;
     private fenced;
 }

@@ -8,9 +8,13 @@ var __accessCheck = (obj, member, msg) => member.has(obj) || __typeError("Cannot
 var __privateGet = (obj, member, getter) => (__accessCheck(obj, member, "read from private field"), getter ? getter.call(obj) : member.get(obj));
 var __privateAdd = (obj, member, value) => member.has(obj) ? __typeError("Cannot add the same private member more than once") : member instanceof WeakSet ? member.add(obj) : member.set(obj, value);
 var __privateSet = (obj, member, value, setter) => (__accessCheck(obj, member, "write to private field"), setter ? setter.call(obj, value) : member.set(obj, value), value);
+var __privateMethod = (obj, member, method) => (__accessCheck(obj, member, "access private method"), method);
 
 // src/index.ts
-import { ConclaveError as ConclaveError6, DELETE as DELETE2 } from "../client/index.js";
+import { ConclaveError as ConclaveError7, DELETE as DELETE2 } from "../client/index.js";
+
+// src/api.ts
+import { ConclaveError as ConclaveError2 } from "../client/index.js";
 
 // src/input.ts
 import { ConclaveError } from "../client/index.js";
@@ -95,6 +99,13 @@ var RoomApi = class {
   }
   /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
   async commit(operations, conditions = []) {
+    const guards = operations.length ? this.held?.guards ?? [] : [];
+    if (await this.txn(operations, [...guards, ...conditions])) return true;
+    if (guards.length && !(conditions.length && await this.txn([], guards)))
+      throw new ConclaveError2("stale_fence", "the lock is no longer held, so nothing was written", "never");
+    return false;
+  }
+  async txn(operations, conditions) {
     const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)) };
     const query = { owner: this.held?.owner };
     const repeatable = !operations.length;
@@ -113,11 +124,11 @@ var RoomApi = class {
 import { DELETE, exactNumber } from "../client/index.js";
 
 // src/lock.ts
-import { ConclaveError as ConclaveError2 } from "../client/index.js";
-async function withLock(api, store, key, work, options) {
+import { ConclaveError as ConclaveError3 } from "../client/index.js";
+async function withLock(api, { store, key, guardsAll }, work, options) {
   checkOptions(options, ["ttl", "wait"]);
   const { ttl = 15e3, wait = 3e4 } = options;
-  const { owner = crypto.randomUUID(), fences = {} } = api.held ?? {};
+  const { owner = crypto.randomUUID(), fences = {}, guards = [] } = api.held ?? {};
   if (Object.hasOwn(fences[store] ?? {}, key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`);
   const path = `/locks/${segment("store", store)}/${segment("key", key)}`;
@@ -126,14 +137,18 @@ async function withLock(api, store, key, work, options) {
   const { fence } = await api.call({ method: "POST", path, body, wait });
   const renew = async () => {
     const sentAt = performance.now();
-    await api.call({ method: "PUT", path, body: { fence, owner }, repeatable: true, timeout: ttl });
+    await api.call({ method: "PUT", path, body: { fence, owner }, repeatable: true, timeout: ttl, moveOnAfter: ttl / 5 });
     confirmedAt = sentAt;
   };
   let lease;
   try {
     if (performance.now() - confirmedAt > ttl / 3) await renew();
     lease = new Lease(key, ttl, () => confirmedAt, renew);
-    const held = { owner, fences: { ...fences, [store]: { ...fences[store], [key]: fence } } };
+    const held = {
+      owner,
+      fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
+      guards: guardsAll ? [...guards, { store, key, fence }] : guards
+    };
     const result = await work(new RoomApi(api.transport, api.room, held), fence, lease.signal);
     lease.check();
     lease.signal.throwIfAborted();
@@ -168,7 +183,7 @@ var Lease = class {
     this.end();
     const { key } = this;
     this.lost.abort(
-      new ConclaveError2("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+      new ConclaveError3("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
     );
   }
   end() {
@@ -178,10 +193,10 @@ var Lease = class {
 };
 
 // src/transaction.ts
-import { ConclaveError as ConclaveError4 } from "../client/index.js";
+import { ConclaveError as ConclaveError5 } from "../client/index.js";
 
 // src/transport.ts
-import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
+import { ConclaveError as ConclaveError4, parseJSON } from "../client/index.js";
 var responseTimeout = 6e3;
 var notRemembered = ["unauthenticated", "forbidden", "no_session", "session_ended"];
 var longestTimeout = 3e5;
@@ -224,23 +239,27 @@ var Transport = class {
       }
       const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait));
       const attempt = this.exchange(this.servers[node], path, { method, headers, body }, patience);
-      const result = await attempt.catch((error) => {
+      const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter);
+      const result = await attempt.finally(() => clearTimeout(moving)).catch((error) => {
         throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
       });
-      if (!(result instanceof ConclaveError3)) return result;
+      if (!(result instanceof ConclaveError4)) return result;
       if (result.retry === "never") {
         throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result;
       }
       uncertain || (uncertain = isWrite && result.retry === "unknown");
-      if (result.code !== "rate_limited") this.current = (node + 1) % this.servers.length;
+      if (result.code !== "rate_limited") this.leave(node);
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures);
       if (Date.now() + pause >= deadline) {
         const message = `no success within ${timeout + wait} ms: ${result.message}`;
         const code = result.code === "unknown_outcome" ? "unavailable" : result.code;
-        throw uncertain ? unknownOutcome(message) : new ConclaveError3(code, message, "safe", result.details);
+        throw uncertain ? unknownOutcome(message) : new ConclaveError4(code, message, "safe", result.details);
       }
       await sleep(pause);
     }
+  }
+  leave(node) {
+    if (this.current === node) this.current = (node + 1) % this.servers.length;
   }
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
   async exchange(server, path, init, patience) {
@@ -256,7 +275,7 @@ var Transport = class {
       const { code, cause = error } = Object(error);
       const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`);
       const reason = stop.signal.aborted ? `it took more than ${patience} ms` : cause;
-      return new ConclaveError3("unavailable", `no response from ${server}: ${reason}`, neverSent ? "safe" : "unknown");
+      return new ConclaveError4("unavailable", `no response from ${server}: ${reason}`, neverSent ? "safe" : "unknown");
     } finally {
       clearTimeout(timer);
     }
@@ -269,7 +288,7 @@ function canBuild(url, init) {
     return false;
   }
 }
-var unknownOutcome = (message) => new ConclaveError3("unknown_outcome", `${message}; the write may have been applied`, "unknown");
+var unknownOutcome = (message) => new ConclaveError4("unknown_outcome", `${message}; the write may have been applied`, "unknown");
 function interpret(server, status, text) {
   let body;
   try {
@@ -277,10 +296,10 @@ function interpret(server, status, text) {
   } catch {
   }
   if (body && typeof body === "object" && status < 300) return body;
-  if (body?.code && body.retry) return new ConclaveError3(body.code, body.detail, body.retry, body.details);
+  if (body?.code && body.retry) return new ConclaveError4(body.code, body.detail, body.retry, body.details);
   const message = `${server} responded with the status ${status}, but not as a Conclave node does: ${text.slice(0, 80)}`;
   const retry = status >= 500 || status < 300 ? "unknown" : status === 429 ? "safe" : "never";
-  return new ConclaveError3("unavailable", message, retry);
+  return new ConclaveError4("unavailable", message, retry);
 }
 
 // src/transaction.ts
@@ -377,17 +396,18 @@ async function transact(api, store, work) {
     }
     if (outcome && await attempt.commit(true)) return outcome.result;
     if (Date.now() >= deadline) {
-      throw new ConclaveError4("conflict", `others changed what the transaction read, ${conflicts + 1} times in a row`);
+      throw new ConclaveError5("conflict", `others changed what the transaction read, ${conflicts + 1} times in a row`);
     }
     await sleep(backoff(Math.min(conflicts, 5)));
   }
 }
 
 // src/store.ts
-var _api, _name;
+var _api, _name, _ServerStore_instances, hold_fn;
 var _ServerStore = class _ServerStore {
   /** @internal */
   constructor(api, name) {
+    __privateAdd(this, _ServerStore_instances);
     __privateAdd(this, _api);
     __privateAdd(this, _name);
     __privateSet(this, _api, api);
@@ -442,22 +462,30 @@ var _ServerStore = class _ServerStore {
     return transact(__privateGet(this, _api), __privateGet(this, _name), (tx) => work(tx));
   }
   /**
-   * Waits for the lock of a key, runs the function, and releases the lock. Rejects with `lock_timeout` if the wait
-   * ends first, and with `not_holder` if the lock was lost while the function ran.
+   * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
+   * any key are applied only while the lock is held. Rejects with `lock_timeout` if the wait ends first, and with
+   * `not_holder` if the lock was lost while the function ran.
    */
+  fenced(key, work, options = {}) {
+    return __privateMethod(this, _ServerStore_instances, hold_fn).call(this, key, true, work, options);
+  }
+  /** Like `fenced`, which you should prefer. Here, the lock protects only the writes of the locked key. */
   lock(key, work, options = {}) {
-    const name = __privateGet(this, _name);
-    return withLock(
-      __privateGet(this, _api),
-      name,
-      key,
-      (api, fence, signal) => work({ fence, signal, store: new _ServerStore(api, name) }),
-      options
-    );
+    return __privateMethod(this, _ServerStore_instances, hold_fn).call(this, key, false, work, options);
   }
 };
 _api = new WeakMap();
 _name = new WeakMap();
+_ServerStore_instances = new WeakSet();
+hold_fn = function(key, guardsAll, work, options) {
+  const name = __privateGet(this, _name);
+  return withLock(
+    __privateGet(this, _api),
+    { store: name, key, guardsAll },
+    (api, fence, signal) => work({ fence, signal, store: new _ServerStore(api, name) }),
+    options
+  );
+};
 var ServerStore = _ServerStore;
 var hasRoundedNumber = (holder) => Object.entries(holder).some(
   ([field, value]) => value && typeof value === "object" ? hasRoundedNumber(value) : exactNumber(holder, field) !== void 0
@@ -568,7 +596,7 @@ async function signToken(key, claims) {
 }
 
 // src/webhook.ts
-import { ConclaveError as ConclaveError5, parseJSON as parseJSON2 } from "../client/index.js";
+import { ConclaveError as ConclaveError6, parseJSON as parseJSON2 } from "../client/index.js";
 async function verifyWebhook(delivery, { secret, tolerance = 3e5 }) {
   const keys = await Promise.all([secret].flat().map(webhookKey));
   const body = await rawBody(delivery);
@@ -588,7 +616,7 @@ async function verifyWebhook(delivery, { secret, tolerance = 3e5 }) {
   }
   return { ...parseJSON2(new TextDecoder().decode(body)), id };
 }
-var refused = (reason, message) => new ConclaveError5("unauthenticated", message, "never", { reason });
+var refused = (reason, message) => new ConclaveError6("unauthenticated", message, "never", { reason });
 function webhookKey(secret) {
   const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
   if (!bytes.length)
@@ -648,7 +676,7 @@ function createBackend(options) {
   };
 }
 export {
-  ConclaveError6 as ConclaveError,
+  ConclaveError7 as ConclaveError,
   DELETE2 as DELETE,
   createBackend,
   signToken,

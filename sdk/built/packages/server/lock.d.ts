@@ -6,6 +6,13 @@ export interface LockOptions {
     wait?: number;
 }
 type Work<T> = (api: RoomApi, fence: number, signal: AbortSignal) => T | Promise<T>;
-/** Acquires a lock, renews it while `work` runs, and releases it. `work` gets routes whose writes carry the fence. */
-export declare function withLock<T>(api: RoomApi, store: string, key: string, work: Work<T>, options: LockOptions): Promise<T>;
+/**
+ * Acquires a lock, renews it while `work` runs, and releases it. `work` gets routes whose writes to the key carry the
+ * fence. With `guardsAll`, their writes to other keys depend on it too.
+ */
+export declare function withLock<T>(api: RoomApi, { store, key, guardsAll }: {
+    store: string;
+    key: string;
+    guardsAll: boolean;
+}, work: Work<T>, options: LockOptions): Promise<T>;
 export {};

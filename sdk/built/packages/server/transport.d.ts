@@ -11,6 +11,8 @@ export interface Call {
     wait?: number;
     /** Replaces the backend's timeout. */
     timeout?: number;
+    /** If this many milliseconds pass without a response, later requests go to the next node. This one keeps waiting. */
+    moveOnAfter?: number;
     /** The request applies only to this session. */
     session?: string;
 }
@@ -32,6 +34,7 @@ export declare class Transport {
     constructor(options: TransportOptions);
     /** Repeats a request until it has a final response or its time is up. */
     request<T>(room: string, roomPath: string, call: Call): Promise<T>;
+    private leave;
     /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
     private exchange;
 }

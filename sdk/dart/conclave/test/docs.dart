@@ -16,8 +16,8 @@ Future<void> testDocs(Node node) async {
     expect(await run(Platform.executable, [program.path]), 'Bob sees: Welcome\nslide: 2\n');
   });
 
-  await test('the frames of the migration guide work', () async {
-    final page = File('$repository/docs/migrating-flutter.md').readAsLinesSync();
+  await test('the frames of the WebSocket page work', () async {
+    final page = File('$repository/docs/websocket.md').readAsLinesSync();
     final lines = page.where(RegExp(r'^[<>] \{').hasMatch).toList();
     expect(lines.length > 15, true);
     final other = await node.join('frames');

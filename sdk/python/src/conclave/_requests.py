@@ -42,6 +42,11 @@ class RedialError(Exception):
         self.pause = pause
 
 
+def _is_shut_out(error: ConclaveError) -> bool:
+    """The servers check that the user may be in the room before they look for an earlier copy, other rights after."""
+    return error.code == "forbidden" and (error.details.get("action") == "join" or error.reason == "barred")
+
+
 class Requests:
     def __init__(self) -> None:
         self.ids = itertools.count(1)
@@ -112,8 +117,7 @@ class Requests:
             pause = retry_after(error) + backoff(0, 0.1, 0.1)
             request.timer = asyncio.get_running_loop().call_later(pause, self._transmit, request)
         else:
-            # The servers check rights before they look for an earlier copy, and rights can change in between.
-            self.fail(request, maybe_applied(error) if request.repeats and error.code == "forbidden" else error)
+            self.fail(request, maybe_applied(error) if request.repeats and _is_shut_out(error) else error)
 
     def due_since(self) -> float:
         return min((request.late_from for request in self._open), default=math.inf)

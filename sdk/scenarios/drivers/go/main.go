@@ -94,9 +94,9 @@ func describe(err error) fields {
 		e["code"], e["retry"] = "unknown_outcome", "unknown"
 	}
 	if refusal, ok := errors.AsType[*client.Error](err); ok {
-		e["code"], e["retry"] = refusal.Code, refusal.Retry
+		e["code"], e["retry"], e["reason"] = refusal.Code, refusal.Retry, refusal.Details["reason"]
 		if errors.Is(err, client.ErrSlowMode) {
-			e["reason"], e["retry_after_ms"] = refusal.Details["reason"], refusal.Details["retry_after_ms"]
+			e["retry_after_ms"] = refusal.Details["retry_after_ms"]
 		}
 	}
 	return e

@@ -7,6 +7,7 @@ import conclave.Status
 import conclave.Watch
 import conclave.append
 import conclave.change
+import conclave.entries
 import conclave.fields
 import conclave.flag
 import conclave.joinRoom
@@ -83,6 +84,11 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
             "delete_message" -> {
                 val message = room.kept<JsonElement>(topic).value.first { it.data == call.value }
                 room.deleteMessage(topic, message.id)
+            }
+
+            "count" -> room.transact { tx ->
+                tx.set(key, tx.entries<JsonElement>(call.text("prefix")).size)
+                tx.deletePrefix(call.text("prefix"))
             }
 
             "subscribe" -> subscribe(key, call.string("other"), call.string("listener"))

@@ -85,6 +85,13 @@ final class Client {
     case "delete_message":
       let data = try value(of: call)
       try await room.deleteMessage(topic, id: room.kept(topic).first { $0.data == data }?.id ?? "")
+    case "count":
+      let prefix = call["prefix"]?.string ?? ""
+      try await room.transact { transaction in
+        let count = try transaction.entries(prefix, as: JSONValue.self).count
+        try transaction.set(key, count)
+        transaction.deletePrefix(prefix)
+      }
     case "peers": return ["names": JSONValue(room.peers.compactMap(\.name).sorted().map { JSONValue($0) })]
     case "subscribe": subscribe(call, to: key, in: room)
     case "listen":

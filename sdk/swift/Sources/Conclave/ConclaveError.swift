@@ -80,6 +80,7 @@ public struct ConclaveError: Error, Equatable, Sendable {
   }
 
   static let roomLeft = ConclaveError(.unavailable, "the room was left")
+  static let peerReplaced = ConclaveError(.lockTimeout, "this peer was away for longer than the grace period")
 
   static func unavailable(_ message: String) -> ConclaveError { ConclaveError(.unavailable, message, retry: .safe) }
 

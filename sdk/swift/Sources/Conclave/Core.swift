@@ -100,7 +100,7 @@ final class Core: Monitor, @unchecked Sendable {
     if welcome["options"]?.array?.contains("peer_count") != true { peerCount = nil }
     if isNewPeer {
       lease.end(forGood: false)
-      requests.fail(.ofPeer, with: ConclaveError(.lockTimeout, "this peer was away for longer than the grace period"))
+      requests.fail(.ofPeer, with: .peerReplaced)
     }
     if welcome["stream_resumed"] != true { reset() }
     status = .connected(newPeer: isNewPeer, newSession: isNewSession)

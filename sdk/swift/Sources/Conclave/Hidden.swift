@@ -4,31 +4,75 @@
 /// the app wants it. An object is recognized by its place, by being unchanged, or by its field `id`. If hidden data may
 /// belong to an object that is not recognized, the change is refused.
 final class Hidden {
+  private typealias Bytes = JSONValue.Bytes
   private typealias Part = (stored: JSONValue, seen: JSONValue)
 
   private let key: String
   /// The parts with hidden data that are no longer in their place. The first pass collects them.
   private var moved: [Part] = []
+  /// Other parts that the type does not see exactly, and that may turn up elsewhere. They cause no refusal.
+  private var edited: [Part] = []
   private var unknown: [JSONValue] = []
+  /// The changed objects that only their place identifies. The second pass collects them.
+  private var anonymous: [(old: Part, new: Part)] = []
   private var isFirstPass = true
 
   init(key: String) { self.key = key }
 
   func restore(stored: JSONValue, seen: JSONValue, new: JSONValue) throws -> JSONValue {
     let first = try merge((stored, seen), new)
-    if moved.isEmpty { return first }
+    if moved.isEmpty && edited.isEmpty { return first }
     (isFirstPass, unknown) = (false, [])
     let second = try merge((stored, seen), new)
     if moved.contains(where: { part in unknown.contains { $0.mayBeEdit(of: part.seen) } }) {
       throw refusal("an item with fields that this type lacks was edited or replaced: give items an id")
     }
+    if hasSwap() { throw refusal("two objects with fields that this type lacks were swapped or edited: add an `id`") }
     return second
+  }
+
+  /// A swap looks like two edits in place. That matters if they give other results, unless the edits are toggles.
+  private func hasSwap() -> Bool {
+    guard anonymous.count > 1 else { return false }
+    let changes = anonymous.map { [$0.old.seen.canonical, $0.new.seen.canonical] }
+    let byChange = Dictionary(zip(changes, anonymous)) { _, last in last }
+    return zip(changes, anonymous).contains { change, edit in
+      guard let other = byChange[[change[1], change[0]]]?.old else { return false }
+      return edit.old.seen.withoutFlags != edit.new.seen.withoutFlags && hiddenFields(edit.new) != hiddenFields(other)
+    }
+  }
+
+  /// Returns only the fields that the type lacks, at any depth, or `null` if there are none.
+  private func hiddenFields(_ part: Part) -> JSONValue {
+    switch (part.stored.storage, part.seen.storage) {
+    case (.object(let stored), .object(let fields)):
+      let seen = JSONValue.byName(fields)
+      let all: [JSONValue.Field] = stored.map { name, value in
+        (name, seen[name].map { hiddenFields((value, $0)) } ?? value)
+      }
+      let hidden = all.filter { $0.value != .null }
+      return hidden.isEmpty ? .null : JSONValue(storage: .object(hidden))
+    case (.array(let stored), .array(let seen)):
+      let items = (pair(stored, seen) ?? []).map(hiddenFields)
+      return items.allSatisfy { $0 == .null } ? .null : JSONValue(items)
+    default: return .null
+    }
   }
 
   private func merge(_ part: Part, _ new: JSONValue) throws -> JSONValue {
     if new == part.seen { return part.stored }
     switch (part.stored.storage, part.seen.storage, new.storage) {
-    case (.object(let stored), .object(let seen), .object(let new)): return try merge(fields: stored, seen, new)
+    case (.object(let stored), .object(let seen), .object) where new.isOtherItem(than: part.seen):
+      let seen = JSONValue.byName(seen)
+      for (name, value) in stored { if let seen = seen[name] { noteEdit((value, seen)) } }
+      drop(part)
+    case (.object(let stored), .object(let seen), .object(let fields)):
+      noteEdit(part)
+      let names = try storedNames(of: seen, in: stored, new: JSONValue.byName(fields))
+      let (before, after) = (seen.map { (names[$0] ?? $0, $1) }, fields.map { (names[$0] ?? $0, $1) })
+      let result = try merge(fields: stored, before, after)
+      if !isFirstPass && (part.seen.id == nil || new.id == nil) { anonymous.append((part, (result, new))) }
+      return result
     case (.array(let stored), .array(let seen), .array(let new)): return try merge(items: stored, seen, new)
     case (.number, .number, .number) where hides(part) && part.stored.isInteger,
       (.string, .string, .string) where hides(part):
@@ -63,13 +107,40 @@ final class Hidden {
     return JSONValue(storage: .object(result))
   }
 
+  /// Finds the fields that the type reads under one name and writes under another, as snake-case coders do with a field
+  /// in camel case, and `[Int: Value]` with the key "02". If both names were stored, either could be read.
+  private func storedNames(
+    of seen: [JSONValue.Field], in stored: [JSONValue.Field], new: [Bytes: JSONValue]
+  ) throws -> [Bytes: Bytes] {
+    func letters(_ name: Bytes) -> String { JSONValue.string(from: name).lowercased().filter { $0 != "_" } }
+    let (storedNames, seenNames) = (Set(stored.map(\.name)), Set(seen.map(\.name)))
+    let unseen = stored.filter { !seenNames.contains($0.name) && $0.name.allSatisfy { $0 < 0x80 } }
+    let byLetters = Dictionary(grouping: unseen) { letters($0.name) }
+    var names: [Bytes: Bytes] = [:]
+    for (name, value) in seen where !storedNames.contains(name) {
+      names[name] = byLetters[letters(name)]?.first { $0.value.distance(to: value) == 0 }?.name
+    }
+    let byNumber = Dictionary(grouping: unseen.map(\.name)) { Int(JSONValue.string(from: $0)) }
+    for (name, value) in seen {
+      guard let number = Int(JSONValue.string(from: name)), let others = byNumber[number] else { continue }
+      let spellings = storedNames.contains(name) ? [name] + others : others
+      if spellings.count > 1 && new[name] != value {
+        throw refusal("this type reads several keys as \(number): use strings as keys")
+      }
+      names[name] = spellings[0]
+    }
+    return names
+  }
+
   private func merge(items: [JSONValue], _ seen: [JSONValue], _ new: [JSONValue]) throws -> JSONValue {
     guard let parts = pair(items, seen) else { throw refusal("this type leaves out items of a list: use JSONValue") }
     let (before, after) = (seen.map(\.canonical), new.map(\.canonical))
     let wanted = Dictionary(after.map { ($0, 1) }, uniquingKeysWith: +)
     let twins = Dictionary(grouping: parts.indices) { before[$0] }
     for (item, places) in twins where (1..<places.count).contains(wanted[item] ?? 0) {
-      if Set(places.map { parts[$0].stored.canonical }).count > 1 && places.contains(where: { hides(parts[$0]) }) {
+      let forms = places.map { parts[$0].stored }
+      let hidesData = places.contains { hides(parts[$0]) } || forms.contains { $0.distance(to: forms[0]) > 0 }
+      if hidesData && Set(forms.map(\.canonical)).count > 1 {
         throw refusal("two items differ only in what this type cannot see, and one of them was changed or removed")
       }
     }
@@ -83,10 +154,10 @@ final class Hidden {
     let byID = Dictionary(grouping: free) { seen[$0].id?.canonical }
     assign { index in new[index].id.flatMap { byID[$0.canonical] }.flatMap { $0.count == 1 ? $0[0] : nil } }
     if new.count == seen.count && sources.indices.allSatisfy({ sources[$0] ?? $0 == $0 }) {
-      let edited = free
+      let others = free
       assign { index in
         let own = seen[index].distance(to: new[index])
-        let isNearest = own <= 1 || !edited.contains { seen[$0].distance(to: new[index]) < own }
+        let isNearest = own <= 1 || !others.contains { seen[$0].distance(to: new[index]) < own }
         return seen[index].id == new[index].id && isNearest ? index : nil
       }
     }
@@ -97,7 +168,7 @@ final class Hidden {
 
   /// Returns a value that has no counterpart in its place, with the hidden data of what was moved there.
   private func place(_ new: JSONValue) throws -> JSONValue {
-    if let part = take(new) { return try merge(part, new) }
+    if let part = take(new) ?? index(of: new, in: edited).map({ edited[$0] }) { return try merge(part, new) }
     switch new.storage {
     case .object(let fields):
       unknown.append(new)
@@ -107,20 +178,28 @@ final class Hidden {
     }
   }
 
-  private func take(_ new: JSONValue) -> Part? {
+  private func take(_ new: JSONValue) -> Part? { index(of: new, in: moved).map { moved.remove(at: $0) } }
+
+  private func index(of new: JSONValue, in parts: [Part]) -> Int? {
     guard !isFirstPass else { return nil }
-    if let index = moved.firstIndex(where: { $0.seen == new }) { return moved.remove(at: index) }
+    if let index = parts.firstIndex(where: { $0.seen == new }) { return index }
     guard let id = new.id else { return nil }
-    let matches = moved.indices.filter { moved[$0].seen.id == id && new.mayBeEdit(of: moved[$0].seen) }
-    return matches.count == 1 ? moved.remove(at: matches[0]) : nil
+    let matches = parts.indices.filter { parts[$0].seen.id == id && new.mayBeEdit(of: parts[$0].seen) }
+    return matches.count == 1 ? matches[0] : nil
   }
 
   private func drop(_ part: Part) {
-    guard isFirstPass, hides(part) else { return }
-    guard let stored = part.stored.array, let seen = part.seen.array, let items = pair(stored, seen) else {
-      return moved.append(part)
+    guard isFirstPass, part.stored != part.seen else { return }
+    if let stored = part.stored.array, let seen = part.seen.array, let items = pair(stored, seen) {
+      return items.forEach(drop)
     }
-    items.forEach(drop)
+    if hides(part) { moved.append(part) } else { noteEdit(part) }
+  }
+
+  private func noteEdit(_ part: Part) {
+    if isFirstPass && (part.stored.isObject || part.stored.array != nil) && part.stored != part.seen {
+      edited.append(part)
+    }
   }
 
   private func hides(_ part: Part) -> Bool {
@@ -176,6 +255,20 @@ extension JSONValue {
   fileprivate var id: JSONValue? { self["id"].flatMap { $0 == .null ? nil : $0 } }
   fileprivate var isObject: Bool { if case .object = storage { true } else { false } }
   fileprivate var isInteger: Bool { !canonical.contains("e-") }
+
+  /// Makes Booleans, `null` and absent fields alike, because a type may leave out a flag that is not set.
+  fileprivate var withoutFlags: JSONValue {
+    switch storage {
+    case .object(let fields):
+      let all: [Field] = fields.map { ($0.name, $0.value.withoutFlags) }
+      return JSONValue(storage: .object(all.filter { $0.value != .null }))
+    case .array(let items): return JSONValue(items.map(\.withoutFlags))
+    case .bool: return .null
+    default: return self
+    }
+  }
+
+  fileprivate func isOtherItem(than seen: JSONValue) -> Bool { id != nil && seen.id != nil && id != seen.id }
 
   fileprivate func mayBeEdit(of seen: JSONValue) -> Bool {
     guard case .object(let own) = storage, case .object(let other) = seen.storage else { return false }

@@ -22,6 +22,9 @@ final class Locks {
     fileprivate var exit: Call<Void>?
 
     init(_ place: Place, lendsFence: Bool) { (self.place, self.lendsFence) = (place, lendsFence) }
+
+    /// A wait without a limit continues as the new peer.
+    fileprivate func outlasts(_ error: ConclaveError) -> Bool { error == .peerReplaced && waitUntil == .infinity }
   }
 
   /// A lock that a write depends on.
@@ -126,6 +129,7 @@ final class Locks {
         let isShown = core.replica.holders[turn.place]?[fence] != nil
         granted(turn, fence: fence, confirmedAt: isShown && !hasWaited ? sentAt : -.infinity)
       case .failure(let error):
+        if turn.outlasts(error) { return acquire(turn) }
         if error.code == .lockTimeout && now() - sentAt > Self.longestWait - 60 { return acquire(turn) }
         turn.grant.fail(error)
         // After an unknown outcome, the lock may have been granted all the same.
@@ -156,13 +160,14 @@ final class Locks {
     core.requests.send(turn.place.request("validate", [("fence", JSONValue(fence))]), .ofPeer) { [self] result in
       switch result {
       case .success(let result): if result["valid"] != true { return acquire(turn) }
+      case .failure(let error) where turn.outlasts(error): return acquire(turn)
       case .failure(let error): if error.code == .forbidden { turn.isVisible = false } else { turn.grant.fail(error) }
       }
       granted(turn, fence: fence, confirmedAt: sentAt)
     }
   }
 
-  private func abandon(_ turn: Turn, _ error: any Error) {
+  func abandon(_ turn: Turn, _ error: any Error) {
     guard !turn.grant.isFinished else { return }
     turn.grant.fail(error)
     turn.timer = nil

@@ -24,16 +24,20 @@ struct Nesting: Sendable {
     own = Scope(core: core, turn: turn, task: Self.scopes.last { $0.isFamily() }?.task ?? Self.currentTask)
   }
 
-  /// Throws if the wait could never end. If it only may not, returns the timer of a warning.
-  func check(wait: TimeInterval) throws -> Monitor.Timer? {
-    let (core, place) = (own.core, own.turn.place)
-    return try core.sync {
-      let outer = Self.scopes.last { $0.core === core && $0.turn.place == place && $0.turn.isInScope }
-      guard let outer, wait > 0 else { return nil }
-      let message = "the lock \(place.key.text) was requested inside its own closure, and locks are not reentrant"
-      if outer.task == own.task { throw ConclaveError(wait.isFinite ? .lockTimeout : .badRequest, message) }
-      return core.after(Self.patience) { if outer.turn.isInScope { core.report(ConclaveError(.badRequest, message)) } }
-    }
+  /// Throws if the wait could never end. If it only may not, returns the timers of a warning and of a limit for it.
+  /// It needs the monitor's lock.
+  func check(wait: TimeInterval) throws -> [Monitor.Timer] {
+    let (core, turn) = (own.core, own.turn)
+    let outer = Self.scopes.last { $0.core === core && $0.turn.place == turn.place && $0.turn.isInScope }
+    guard let outer, wait > 0 else { return [] }
+    let message = "the lock \(turn.place.key.text) was requested inside its own closure, and locks are not reentrant"
+    let error = ConclaveError(.badRequest, message)
+    if outer.task == own.task { throw wait.isFinite ? ConclaveError(.lockTimeout, message) : error }
+    let warning = core.after(Self.patience) { if outer.turn.isInScope { core.report(error) } }
+    // Programs of release 0.4.0, which has only the lending form, may rely on queueing without a limit.
+    if wait.isFinite || turn.lendsFence && outer.turn.lendsFence { return [warning] }
+    let limit = core.after(core.options.writeTimeout) { if outer.turn.isInScope { core.locks.abandon(turn, error) } }
+    return [warning, limit]
   }
 
   /// Runs the lock's closure. Whoever waited for the asking task now waits for the current one.

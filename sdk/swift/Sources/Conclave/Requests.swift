@@ -140,8 +140,9 @@ final class Requests {
       }
       return
     }
-    // The servers check rights before they look for an earlier copy, and the rights may have changed since then.
-    finish(request, .failure(request.repeats > 0 && error.code == .forbidden ? error.mayBeApplied : error))
+    // The servers check that the user may be in the room before they look for an earlier copy, and other rights after.
+    let isShutOut = error.code == .forbidden && (error.details["action"] == "join" || error.reason == "barred")
+    finish(request, .failure(request.repeats > 0 && isShutOut ? error.mayBeApplied : error))
   }
 
   private func finish(_ request: Request, _ result: Result<JSONValue, ConclaveError>) {

@@ -76,7 +76,7 @@ extension ConclaveStore {
     try await write(traits, timeout: timeout, isolation: isolation) { [storeName] batch in
       var transaction = StoreTransaction(store: storeName, replica: batch.replica, fences: fences, options: options)
       outcome.value = .some(try body(&transaction))
-      return transaction.request
+      return try transaction.finish()
     }
     guard let value = outcome.value else { preconditionFailure("a transaction that succeeds has run") }
     return value
@@ -92,11 +92,13 @@ extension ConclaveStore {
     let traits = Writer.Traits(guards: guards, mayShare: true, runsAppCode: true)
     try await write(traits, timeout: timeout, isolation: isolation) { batch in
       let stored = batch.value(at: place)?.array ?? []
-      let forms = Dictionary(grouping: stored) { coders.view(of: $0, as: type)?.canonical }
+      let views = stored.map { (stored: $0, seen: coders.view(of: $0, as: type)) }
+      let similar = Dictionary(grouping: views) { $0.seen?.unordered }
       let isRemoval = verb == "remove"
-      let values = given.flatMap { item in
-        guard let forms = forms[item.canonical] else { return [item] }
-        return isRemoval ? [item] + forms : [forms[0]]
+      let values = given.flatMap { item -> [JSONValue] in
+        let candidates = similar[item.unordered] ?? []
+        let forms = candidates.filter { $0.seen == .some(item) || coders.readsAlike($0.stored, item, as: type) }
+        return isRemoval ? [item] + forms.map(\.stored) : [forms.first?.stored ?? item]
       }
       return place.request(verb, [("values", JSONValue(values)), ("unique", isRemoval ? nil : true), ("fence", fence)])
     }

@@ -38,7 +38,8 @@ extension ConclaveStore {
   ///
   /// `body` runs on the caller's actor. It gets a store whose writes to any key succeed only while the lock is held.
   /// Nothing else can write the locked key, not even this room. If the lock is lost, `body` is cancelled and the call
-  /// throws `staleFence`. Locks are not reentrant: awaiting one inside its own `body` throws.
+  /// throws `staleFence`. Locks are not reentrant: awaiting one inside its own `body` throws. A `Task` that `body`
+  /// starts may queue for it, but without `wait`, only for the room's `writeTimeout`.
   ///
   /// `wait` limits the wait for the lock, in seconds. The call then throws `lockTimeout`, or `locked` if `wait` is 0.
   /// Cancelling the task also ends the wait.
@@ -55,7 +56,8 @@ extension ConclaveStore {
   }
 
   /// Like ``withFencedLock(_:wait:isolation:_:)``, which you should prefer. Here, all writes of the locked key through
-  /// this room carry the fence, even those of unrelated tasks, and writes of other keys do not.
+  /// this room carry the fence, even those of unrelated tasks, and writes of other keys do not. `body` must not await a
+  /// `Task` that calls this function for the same key, because that queues without a limit.
   public func withLock<Value: Sendable>(
     _ key: String, wait: TimeInterval = .infinity, isolation: isolated (any Actor)? = #isolation,
     @_inheritActorContext _ body: @escaping @Sendable (Lock) async throws -> Value
@@ -70,9 +72,12 @@ extension ConclaveStore {
   ) async throws -> Value {
     guard !core.options.observe else { throw ConclaveError(.badRequest, "an observer cannot hold a lock") }
     let nesting = Nesting(turn, in: core)
-    let warning = try nesting.check(wait: wait)
-    let fence = try await core.perform(isolation: isolation) { core.locks.enter(turn, wait: wait, grant: $0) }
-    withExtendedLifetime(warning) {}
+    var timers: [Monitor.Timer] = []
+    let fence = try await core.perform(isolation: isolation) { (grant: Call<Int>) in
+      do { timers = try nesting.check(wait: wait) } catch { return grant.fail(error) }
+      core.locks.enter(turn, wait: wait, grant: grant)
+    }
+    withExtendedLifetime(timers) {}
     let work = Task { [core] in
       if let loss = core.sync({ turn.loss }) { throw loss }
       return try await nesting.enter { try await body(fence) }

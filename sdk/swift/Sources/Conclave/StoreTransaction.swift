@@ -13,9 +13,11 @@ public struct StoreTransaction {
   /// The last operation on each key, and the keys in the order of their first write.
   private var written: [Name: JSONValue] = [:]
   private var order: [Name] = []
+  private var moves: Moves
 
   init(store: String, replica: Replica, fences: [Place: Int], options: ConclaveRoom.Options) {
     (self.store, self.replica, self.fences, self.options) = (store, replica, fences, options)
+    moves = Moves(coders: options.coders)
   }
 
   /// Creates a transaction on these keys and values, for a fake store in tests. Read its outcome with `entries("")`.
@@ -32,6 +34,7 @@ public struct StoreTransaction {
     if !isOverwritten(Name(key)) {
       try options.watch.check(place(Name(key)))
       read.insert(Name(key))
+      if let stored = current(Name(key)) { moves.read(Name(key), as: type, stored: stored) }
     }
     return try options.coders.decode(current(Name(key)), key: key)
   }
@@ -43,6 +46,7 @@ public struct StoreTransaction {
     try options.watch.check(place(Name(prefix + "*")))
     listed.insert(Name(prefix))
     let stored = entries(under: Name(prefix)).sorted { ($0.value.createdRev, $0.key) < ($1.value.createdRev, $1.key) }
+    for (key, entry) in stored where !isOverwritten(key) { moves.read(key, as: type, stored: entry.value) }
     let created = order.filter { $0.starts(with: Name(prefix)) && replica[place($0)] == nil }
     return try (stored.map(\.key) + created).compactMap { key in
       try current(key).map { (key.text, try options.coders.require($0, key: key.text)) }
@@ -56,20 +60,28 @@ public struct StoreTransaction {
     let stored = read.contains(name) || listed.contains(where: name.starts) ? current(name) : nil
     let new = try options.coders.encode(value, replacing: stored, key: key)
     write("put", name, [("value", new), ("ttl_ms", try JSONValue(ttl: ttl))])
+    try moves.set(name, to: value, old: stored)
   }
 
   /// Deletes a key. It is no error if the key is absent.
-  public mutating func delete(_ key: String) { write("delete", Name(key), []) }
+  public mutating func delete(_ key: String) {
+    write("delete", Name(key), [])
+    moves.delete { $0 == Name(key) }
+  }
 
   /// Deletes all keys under a prefix. Keys that the closure sets afterwards are kept.
   public mutating func deletePrefix(_ prefix: String) {
     order.removeAll { $0.starts(with: Name(prefix)) }
     written = written.filter { !$0.key.starts(with: Name(prefix)) }
+    moves.delete { $0.starts(with: Name(prefix)) }
     cleared.insert(Name(prefix))
   }
 
-  /// The request, or `nil` if the closure has neither read nor written.
-  var request: JSONValue? {
+  /// Returns the request, or `nil` if the closure has neither read nor written.
+  mutating func finish() throws -> JSONValue? {
+    for (key, value) in try moves.restore(order: order, isOverwritten: isOverwritten) {
+      write("put", key, [("value", value), ("ttl_ms", written[key]?["ttl_ms"])])
+    }
     let lists: [JSONValue] = listed.map { prefix in
       let revs = entries(under: prefix).map(\.value.rev)
       return [

@@ -69,6 +69,33 @@ final class LockTests: XCTestCase, @unchecked Sendable {
     await room.leave()
   }
 
+  func testANestedLockInAnUnstructuredTaskGivesUpAfterTheWriteTimeout() async throws {
+    let room = try await join(UUID().uuidString) { $0.writeTimeout = 1 }
+    try await room.withFencedLock("k") { _ in
+      let nested = Task { try await room.withFencedLock("k") { _ in } }
+      let watchdog = Task {
+        try await Task.sleep(nanoseconds: 20_000_000_000)
+        nested.cancel()
+      }
+      await assertThrows(.badRequest, "not reentrant") { try await nested.value }
+      watchdog.cancel()
+    }
+    await room.leave()
+  }
+
+  func testANestedLockQueuesForLongerWithItsOwnLimitOrInTheFormOfRelease040() async throws {
+    let room = try await join(UUID().uuidString) { $0.writeTimeout = 1 }
+    let errors = room.errors()
+    let queued = try await room.withLock("k") { _ in
+      let released = Task { try await room.withLock("k") { _ in } }
+      let limited = Task { try await room.withFencedLock("k", wait: 60) { _ in } }
+      for _ in 0..<2 { _ = try await errors.next() }
+      return [released, limited]
+    }
+    for task in queued { try await task.value }
+    await room.leave()
+  }
+
   func testTheSameUserCanTakeAClaimBack() async throws {
     let name = UUID().uuidString
     let old = try await join(name) { $0.ref = "ada" }

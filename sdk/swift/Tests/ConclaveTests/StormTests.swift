@@ -11,6 +11,8 @@ final class StormTests: XCTestCase {
     try await rooms[0].set("cards", JSONValue(cards))
     try await rooms[0].set("account/0", 100)
     let slow = Task { for await _ in rooms[0].values("log") { try await Task.sleep(nanoseconds: 1_000_000_000) } }
+    try await rooms[0].set("pinned", 0)
+    let follower = Task { for await pinned in rooms[0].values("pinned", as: Int.self) { await ledger.show(pinned) } }
     try await withThrowingTaskGroup(of: Void.self) { group in
       for number in 0..<8 {
         let (room, other) = (rooms[number % 2], rooms[1 - number % 2])
@@ -21,6 +23,14 @@ final class StormTests: XCTestCase {
     }
     slow.cancel()
     for room in rooms { try await room.set("done", true) }
+    for pinned in [-1, nil] {
+      try await rooms[1].set("pinned", pinned)
+      let deadline = now() + 60
+      while await ledger.pinned != pinned, now() < deadline { try await Task.sleep(nanoseconds: 10_000_000) }
+      let shown = await ledger.pinned
+      XCTAssertEqual(shown, pinned, "a stream has kept an old value, seed \(seed)")
+    }
+    follower.cancel()
 
     let (room, confirmed, tickets) = try await (join(name), ledger.confirmed, ledger.tickets)
     let log = try room.value("log", as: [Int].self) ?? []
@@ -41,14 +51,28 @@ private struct OldCard: Codable {
   var n: Int
 }
 
+/// Throws if the room is locked while the app's closure runs. Two rooms that read each other would then deadlock.
+private func readFromAnotherThread(_ room: ConclaveRoom) throws {
+  let done = DispatchSemaphore(value: 0)
+  Thread.detachNewThread {
+    _ = room.status
+    done.signal()
+  }
+  if done.wait(timeout: .now() + 30) == .timedOut { throw RoomIsLocked() }
+}
+
+private struct RoomIsLocked: Error {}
+
 private actor Ledger {
   private(set) var confirmed: Set<Int> = []
   private(set) var withdrawn: Set<Int> = []
   private(set) var tickets: [Int?] = []
+  private(set) var pinned: Int?
   private var holders = 0
 
   func confirm(_ number: Int) { confirmed.insert(number) }
   func withdraw(_ number: Int) { withdrawn.insert(number) }
+  func show(_ value: Int?) { pinned = value }
   func draw(_ ticket: Int?) { tickets.append(ticket) }
 
   func takeTurn() async {
@@ -75,7 +99,7 @@ private struct Worker {
       return Int(state >> 33) % bound
     }
     for number in first..<first + Self.steps {
-      let (kind, index) = (random(22), random(3))
+      let (kind, index) = (random(23), random(3))
       let task = Task { try await step(kind, index: index, number: number) }
       if kind > 1 && random(3) == 0 {
         try await Task.sleep(nanoseconds: UInt64(random(4_000_000)))
@@ -103,6 +127,7 @@ private struct Worker {
     case 2...4: try await room.withFencedLock("turn") { _ in await ledger.takeTurn() }
     case 5...8:
       try await room.change("cards") { (cards: [OldCard]?) in
+        try readFromAnotherThread(room)
         _ = other.status
         return (cards ?? []).map { OldCard(id: $0.id, n: $0.n + ($0.id == index ? 1 : 0)) }.reversed()
       }
@@ -114,6 +139,7 @@ private struct Worker {
         try transaction.set("account/\(index)", (transaction.value("account/\(index)") ?? 0) + 1)
       }
     case 12...14: await ledger.draw(try await room.add("ticket", 1).int)
+    case 15: try await room.set("pinned", index == 0 ? nil : number)
     default:
       try await room.append("log", [number])
       await ledger.confirm(number)

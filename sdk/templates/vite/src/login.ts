@@ -5,7 +5,7 @@ sessionStorage.visitor ??= crypto.getRandomValues(new Uint32Array(4)).join('-')
 export async function login() {
   const headers = { Authorization: `Bearer ${sessionStorage.visitor}` }
   const answer = await fetch('/api/token', { method: 'POST', headers })
-  if (!answer.ok) throw new Error(`/api/token answers with ${answer.status}`)
+  if (!answer.ok) throw new Error(`/api/token responds with ${answer.status}`)
   return answer.json()
 }
 

@@ -2,8 +2,8 @@
 name: conclave
 services:
   conclave:
-    image: {{quote .Plan.Image}}
-    pull_policy: {{if eq .Plan.Image "conclave"}}never # build it from deploy/docker/Dockerfile{{else}}missing{{end}}
+    image: ${image}
+    pull_policy: ${pull}
     command: [serve, --config, conclave.yaml]
     working_dir: /settings
     environment:

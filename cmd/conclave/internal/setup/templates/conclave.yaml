@@ -1,24 +1,22 @@
 # The node's settings. Each line is a flag of `conclave serve`, and paths are relative to this directory.
 # Restart the node after a change.
-id: {{.Machine.ID}}
-data: {{.State}}/data
+id: ${id}
+data: ${state}/data
 
 # Clients connect over HTTPS. The node obtains and renews its certificate itself.
 http: 0.0.0.0:443
-http-advertise: {{.Machine.Host}}:443
-acme-domain: {{.Machine.Host}}
-acme-url: {{quote .ACME}}
-acme-dir: {{.State}}/acme
-{{- if .Email}}
-acme-email: {{quote .Email}}
-{{- end}}
+http-advertise: ${host}:443
+acme-domain: ${host}
+acme-url: ${acme}
+acme-dir: ${state}/acme
+acme-email: ${email}
 # Android 9 and older, and some health checks, do not speak TLS 1.3.
 tls-min: "1.2"
 
 # Every caller needs a token. cors-origin lists the origins of the pages that may connect.
 auth: jwt
 keys: keys.yaml
-cors-origin: {{quote .Origins}}
+cors-origin: ${origins}
 monitor-secret-file: monitor.secret
 
 # These files apply when the cluster has no policy, or lacks a webhook. After you edit them, run `conclave apply`.
@@ -26,14 +24,12 @@ policy: policy.yaml
 webhooks: webhooks
 
 # The node keeps a day of hourly backups. Copy them to another machine.
-backup-dir: {{.State}}/backups
+backup-dir: ${state}/backups
 
 # Only nodes with a certificate from this cluster's own authority can connect to the peer port.
 cert: node.pem
 peer: 0.0.0.0:7500
-peer-advertise: {{.Machine.Host}}:7500
+peer-advertise: ${host}:7500
 # With an empty data directory, the node bootstraps a new cluster of this size. With 0, it only joins an existing one.
-bootstrap-expect: {{len .Plan.Hosts}}
-{{- if gt (len .Plan.Hosts) 1}}
-join: {{peers .Plan.Hosts}}
-{{- end}}
+bootstrap-expect: ${nodes}
+join: ${join}

@@ -4,6 +4,4 @@ keys:
   - {id: app, secret_file: app.secret}
   - {id: operator, public_file: operator.pub, roles: [operator]}
   - {id: webhooks, secret_file: webhooks.secret}
-{{- if .}}
-  - {id: {{quote .}}, secret_file: livekit.secret, format: livekit}
-{{- end}}
+  - {id: ${livekit}, secret_file: livekit.secret, format: livekit}

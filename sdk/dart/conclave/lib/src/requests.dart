@@ -138,8 +138,9 @@ final class Requests {
       return _redial(e, retryAfter(e) + backoff(request._repeats, base: 50, limit: 2000));
     }
     if (!safe || request._delivery == Delivery.write || request._cancelled) {
-      // The servers check rights before they look for an earlier copy, and the rights may have changed since.
-      return _fail(request, isRepeat && e.code == 'forbidden' ? mayBeApplied(e) : e);
+      // The servers check that the user may be in the room before they look for an earlier copy, other rights after.
+      final isShutOut = e.code == 'forbidden' && (e.details['action'] == 'join' || e.reason == 'barred');
+      return _fail(request, isRepeat && isShutOut ? mayBeApplied(e) : e);
     }
     request._id = request._sentAt = null;
     request._pause = after(retryAfter(e) + 50 + random.nextInt(100), () {

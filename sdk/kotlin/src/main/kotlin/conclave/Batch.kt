@@ -39,7 +39,7 @@ internal class Batch(private val state: State, private val keepsOrder: Boolean, 
     fun offer(write: Write): Boolean {
         val last = steps.last()
         val previous = last.writes.last()
-        if (!previous.mayShare || !write.mayShare || write.leads || write.guards != previous.guards) return false
+        if (write.leads || write.guards != previous.guards) return false
         if (write.reads?.let(lastOperations::get)?.computes == true) return false
         // A function that throws or declines may have seen a write that will be refused, so it gets another run.
         val body = runCatching { write.build(this) }.getOrNull() ?: return false

@@ -47,6 +47,9 @@ public val ConclaveException.retryAfter: Duration? get() = details.long("retry_a
 public class LockLost(key: String, reason: String) :
     ConclaveException("stale_fence", "the lock \"$key\" was lost: $reason")
 
+/** Ends the requests of a peer when the client comes back as a new one. */
+internal class PeerReplaced : ConclaveException("lock_timeout", "this peer was disconnected for too long")
+
 internal fun serverError(error: JsonObject): ConclaveException {
     val code = error.string("code") ?: "internal"
     val details = error.obj("details") ?: JsonObject(emptyMap())

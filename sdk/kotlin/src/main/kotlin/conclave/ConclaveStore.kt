@@ -128,9 +128,9 @@ public open class ConclaveStore internal constructor(
         val place = Place(store, key)
         val fence = fences()[place]
         val given = items.mapTo(LinkedHashSet()) { core.values.encode(key, serializer, it) }
-        val write = Write(writeTimeout, guards, mayShare = true) { batch ->
+        val write = Write(writeTimeout, guards, mayShare = true, runsAppCode = true) { batch ->
             val stored = (batch.value(place) as? JsonArray).orEmpty()
-            val values = given + stored.filter { core.values.asSeen(serializer, it) in given }
+            val values = given + core.values.forms(serializer, stored, given)
             place.request("remove", "values" to values, "fence" to fence)
         }
         core.perform(write)
@@ -141,8 +141,8 @@ public open class ConclaveStore internal constructor(
 
     /**
      * Replaces a value with what [transform] makes of it, and returns the new value. This is a compare-and-set: if
-     * somebody else was faster, [transform] runs again. It runs on the room's dispatcher, so it must be quick, and
-     * should have no side effects.
+     * somebody else was faster, [transform] runs again. It runs on a background thread while later writes wait, so it
+     * must be quick, and should have no side effects.
      *
      * What [T] cannot see, such as the fields of a newer version, is kept. Throws `wrong_type` if the value is not a
      * [T], or if the change would lose such data.
@@ -164,7 +164,14 @@ public open class ConclaveStore internal constructor(
         val place = watched(key)
         val fence = fences()[place]
         var result: T? = null
-        val write = Write(writeTimeout, guards, mayShare = true, reads = place, isConditional = true) { batch ->
+        val write = Write(
+            writeTimeout,
+            guards,
+            mayShare = true,
+            reads = place,
+            isConditional = true,
+            runsAppCode = true,
+        ) { batch ->
             val stored = batch.value(place)
             val condition = batch.condition(place)
             val old = core.values.decode(key, serializer, stored)
@@ -193,7 +200,13 @@ public open class ConclaveStore internal constructor(
     override suspend fun <T> transact(block: (Transaction) -> T): T {
         val fences = fences()
         lateinit var result: List<T>
-        val write = Write(writeTimeout, guards, isConditional = true, maxConflicts = MAX_CONFLICTS) {
+        val write = Write(
+            writeTimeout,
+            guards,
+            isConditional = true,
+            maxConflicts = MAX_CONFLICTS,
+            runsAppCode = true,
+        ) {
             Draft(core, store, fences).apply { result = listOf(runOnce(block)) }.request()
         }
         core.perform(write)
@@ -205,24 +218,26 @@ public open class ConclaveStore internal constructor(
      * writes to any key are applied only while the lock is held. Nothing else can write the locked key, not even this
      * room. If the lock is lost, the block is cancelled and this function throws [LockLost].
      *
-     * Locks are not reentrant: asking for one inside its own block throws.
+     * Locks are not reentrant: asking for one inside its own block throws. A coroutine that the block starts with a
+     * job of its own may queue for it, but without a [wait], only for the write timeout.
      *
      * @param wait how long to wait before this throws `lock_timeout`. With zero, a lock that is held throws `locked`.
      */
     override suspend fun <T> withLock(key: String, wait: Duration, block: suspend CoroutineScope.(HeldLock) -> T): T =
-        core.locks.use(watched(key), wait, lends = false) { guard ->
+        core.locks.use(watched(key), wait, writeTimeout, lends = false) { guard ->
             block(FencedStore(core, store, writeTimeout, guards + guard))
         }
 
     /**
      * Like [withLock], but without a handle: all writes of the locked key through this room carry the fence, even those
-     * of unrelated coroutines, and writes of other keys do not. Prefer [withLock].
+     * of unrelated coroutines, and writes of other keys do not. Its block must not await a coroutine with a job of its
+     * own that calls this function for the same key, because that queues without a limit. Prefer [withLock].
      */
     public suspend fun <T> lock(
         key: String,
         wait: Duration = Duration.INFINITE,
         block: suspend CoroutineScope.(fence: Long) -> T,
-    ): T = core.locks.use(watched(key), wait, lends = true) { block(it.fence) }
+    ): T = core.locks.use(watched(key), wait, writeTimeout, lends = true) { block(it.fence) }
 
     /** Returns the claim on a key. */
     override fun claim(key: String): Claim = RoomClaim(this, watched(key))

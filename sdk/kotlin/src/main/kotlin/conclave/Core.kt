@@ -52,6 +52,7 @@ internal class Core(room: String, options: RoomOptions) {
 
     /** The client is connected, and its local copy is complete. */
     private val ready = MutableStateFlow(false)
+    val isReady get() = ready.value
     private var isNewSession = false
 
     fun start() {
@@ -108,7 +109,7 @@ internal class Core(room: String, options: RoomOptions) {
     fun connected(socket: Socket, welcome: JsonObject, helloSentAt: Long) {
         val isNewPeer = state.value.self != null && !welcome.flag("peer_resumed")
         if (isNewPeer) {
-            requests.drop(Lifetime.PEER, ConclaveException("lock_timeout", "this peer was disconnected for too long"))
+            requests.drop(Lifetime.PEER, PeerReplaced())
             replica.grants.clear()
             lease.end()
         }

@@ -5,31 +5,66 @@ import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonNull
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.json.JsonPrimitive
+import kotlinx.serialization.json.booleanOrNull
+import java.math.BigDecimal
+import java.util.TreeMap
 
 /**
  * Writes back what an application's type cannot see: the fields of a newer version, and the digits that it rounds.
  *
  * A value has three forms: `stored` as the servers have it, `seen` after a round trip through the type, and `new` as
  * the application wants it. An object is recognized by its place, by being unchanged, or by its field `id`. If hidden
- * data may belong to an object that is not recognized, the change is refused.
+ * data may belong to an object that is not recognized, the change is refused. Another variant of a sealed class is
+ * another object, unless it has the same `id`.
  */
-internal class Hidden(private val key: String) {
+internal class Hidden(private val key: String, private val variants: Variants) {
     private class Part(val stored: JsonElement, val seen: JsonElement)
+
+    private class Edit(val old: Part, val new: Part)
 
     /** The parts with hidden data that are no longer in their place. The first pass collects them. */
     private val moved = mutableListOf<Part>()
+
+    /** Other parts that the type does not see exactly, and that may turn up elsewhere. They cause no refusal. */
+    private val edited = mutableListOf<Part>()
     private val unknown = mutableListOf<JsonObject>()
     private var isFirstPass = true
+
+    /** The changed objects that only their place identifies. The second pass collects them. */
+    private val anonymous = mutableListOf<Edit>()
 
     fun restore(stored: JsonElement, seen: JsonElement, new: JsonElement): JsonElement {
         val whole = Part(stored, seen)
         val result = merge(whole, new)
-        if (moved.isEmpty()) return result
+        if (moved.isEmpty() && edited.isEmpty()) return result
         isFirstPass = false
         unknown.clear()
         return merge(whole, new).also {
             val isUnclear = moved.any { part -> unknown.any { mayBeEdit(part.seen, it) } }
             if (isUnclear) refuse("an item with fields that this type lacks was edited or replaced: give items an id")
+            if (hasSwap()) refuse("two objects with fields that this type lacks were swapped or edited: add an `id`")
+        }
+    }
+
+    /** A swap looks like two edits in place. That matters if they give other results, unless the edits are toggles. */
+    private fun hasSwap(): Boolean {
+        val byChange = anonymous.associateBy { it.old.seen to it.new.seen }
+        return anonymous.any {
+            val other = byChange[it.new.seen to it.old.seen]?.old ?: return@any false
+            withoutFlags(it.old.seen) != withoutFlags(it.new.seen) && hiddenFields(it.new) != hiddenFields(other)
+        }
+    }
+
+    /** Returns the fields that the type lacks, at any depth, by their paths. */
+    private fun hiddenFields(part: Part, path: List<Any> = emptyList()): Map<List<Any>, JsonElement> = buildMap {
+        val (stored, seen) = part.stored to part.seen
+        if (stored is JsonArray && seen is JsonArray) {
+            pair(stored, seen)?.forEachIndexed { i, item -> putAll(hiddenFields(item, path + i)) }
+        } else if (stored is JsonObject && seen is JsonObject) {
+            for ((name, value) in stored.filterValues { it != JsonNull }) {
+                val view = seen[name]
+                if (view == null) put(path + name, value) else putAll(hiddenFields(Part(value, view), path + name))
+            }
         }
     }
 
@@ -49,12 +84,48 @@ internal class Hidden(private val key: String) {
         }
     }
 
-    private fun mergeFields(stored: JsonObject, seen: JsonObject, new: JsonObject): JsonObject {
-        val parts = seen.filterKeys { it in stored }.mapValues { Part(stored.getValue(it.key), it.value) }
+    private fun mergeFields(stored: JsonObject, seen: JsonObject, new: JsonObject): JsonElement {
+        val names = storedNames(stored, seen, new)
+        val parts = names.mapValues { Part(stored.getValue(it.value), seen.getValue(it.key)) }
+        if (isOtherItem(seen, new)) {
+            // A new variant is often built from the fields of the old one.
+            parts.values.forEach(if (seen.id == null || new.id == null) ::drop else ::noteEdit)
+            drop(Part(stored, seen))
+            return place(new)
+        }
+        noteEdit(Part(stored, seen))
         (parts - new.keys).values.forEach(::drop)
         val fields = new.mapValues { (name, value) -> parts[name]?.let { replace(it, value) } ?: place(value) }
-        return JsonObject(fields + (stored - seen.keys - new.keys))
+        val result = JsonObject(fields.mapKeys { names[it.key] ?: it.key } + (stored - names.values.toSet() - new.keys))
+        if (!isFirstPass && (seen.id == null || new.id == null)) {
+            anonymous += Edit(Part(stored, seen), Part(result, new))
+        }
+        return result
     }
+
+    /** Finds the stored name of each seen field. A map with numbers as keys reads "02", but writes "2". */
+    private fun storedNames(stored: JsonObject, seen: JsonObject, new: JsonObject): Map<String, String> {
+        val unseen = TreeMap<BigDecimal, List<String>>()
+        for (name in stored.keys - seen.keys) {
+            name.toBigDecimalOrNull()?.let { unseen[it] = unseen[it].orEmpty() + name }
+        }
+        return seen.keys.mapNotNull { name ->
+            val others = if (unseen.isEmpty()) null else name.toBigDecimalOrNull()?.let { unseen[it] }
+            val spellings = listOfNotNull(name.takeIf { it in stored }) + others.orEmpty()
+            if (spellings.size > 1 && new[name] != seen[name]) {
+                refuse("this type reads several keys as $name: use strings as keys")
+            }
+            spellings.firstOrNull()?.let { name to it }
+        }.toMap()
+    }
+
+    private fun isOtherItem(seen: JsonElement, new: JsonElement) =
+        if (seen.id != null && new.id != null) seen.id != new.id else variants.differ(seen, new)
+
+    private fun mayBeEdit(seen: JsonElement, new: JsonElement) = seen is JsonObject &&
+        new is JsonObject &&
+        !isOtherItem(seen, new) &&
+        (seen.keys.containsAll(new.keys) || new.keys.containsAll(seen.keys))
 
     /** The value in a place may have come from another one, as when the head of a queue becomes the current item. */
     private fun replace(part: Part, new: JsonElement) =
@@ -66,7 +137,8 @@ internal class Hidden(private val key: String) {
         val twins = parts.indices.groupByTo(HashMap()) { seen[it] }
         for ((item, places) in twins) {
             val differ = places.any {
-                parts[it].stored != parts[places[0]].stored && hides(parts[it], parts[places[0]])
+                val (one, first) = parts[it] to parts[places[0]]
+                one.stored != first.stored && (hides(one, first) || distance(one.stored, first.stored) > 0)
             }
             if (differ && (wanted[item] ?: 0) in 1 until places.size) {
                 refuse("two items differ only in what this type cannot see, and one of them was changed or removed")
@@ -81,10 +153,10 @@ internal class Hidden(private val key: String) {
         assign { i -> twins[new[i]]?.find { it in free } }
         assign { i -> new[i].id?.let { id -> free.singleOrNull { seen[it].id == id } } }
         if (new.size == seen.size && sources.indices.all { (sources[it] ?: it) == it }) {
-            val edited = free.toList()
+            val others = free.toList()
             assign { i ->
                 val own = distance(seen[i], new[i])
-                i.takeIf { seen[i].id == new[i].id && (own <= 1 || edited.none { distance(seen[it], new[i]) < own }) }
+                i.takeIf { seen[i].id == new[i].id && (own <= 1 || others.none { distance(seen[it], new[i]) < own }) }
             }
         }
         free.forEach { drop(parts[it]) }
@@ -92,23 +164,36 @@ internal class Hidden(private val key: String) {
     }
 
     /** Returns a value that has no counterpart in its place, with the hidden data of what was moved there. */
-    private fun place(new: JsonElement): JsonElement = take(new)?.let { merge(it, new) } ?: when (new) {
-        is JsonObject -> JsonObject(new.mapValues { place(it.value) }).also { unknown += new }
-        is JsonArray -> JsonArray(new.map(::place))
-        else -> new
+    private fun place(new: JsonElement): JsonElement {
+        val source = take(new) ?: find(edited, new)
+        return when {
+            source != null -> merge(source, new)
+            new is JsonObject -> JsonObject(new.mapValues { place(it.value) }).also { unknown += new }
+            new is JsonArray -> JsonArray(new.map(::place))
+            else -> new
+        }
     }
 
-    private fun take(new: JsonElement): Part? {
+    private fun noteEdit(part: Part) {
+        if (isFirstPass && part.stored !is JsonPrimitive && part.stored != part.seen) edited += part
+    }
+
+    private fun take(new: JsonElement) = find(moved, new)?.also { moved -= it }
+
+    private fun find(parts: List<Part>, new: JsonElement): Part? {
         if (isFirstPass) return null
-        val part = moved.find { it.seen == new }
-            ?: moved.singleOrNull { new.id != null && it.seen.id == new.id && mayBeEdit(it.seen, new) }
-        return part?.also { moved -= it }
+        return parts.find { it.seen == new }
+            ?: parts.singleOrNull { new.id != null && it.seen.id == new.id && mayBeEdit(it.seen, new) }
     }
 
     private fun drop(part: Part) {
-        if (!isFirstPass || !hides(part)) return
+        if (!isFirstPass || part.stored == part.seen) return
         val items = if (part.stored is JsonArray && part.seen is JsonArray) pair(part.stored, part.seen) else null
-        if (items == null) moved += part else items.forEach(::drop)
+        when {
+            items != null -> items.forEach(::drop)
+            hides(part) -> moved += part
+            else -> noteEdit(part)
+        }
     }
 
     private fun hides(vararg parts: Part): Boolean = parts.any { part ->
@@ -149,10 +234,12 @@ internal val JsonElement.number get() = (this as? JsonPrimitive)?.takeUnless {
 private fun isRounded(stored: JsonElement, seen: JsonElement) =
     stored != seen && (seen.number?.let { stored.number?.compareTo(it) } ?: 0) != 0
 
-private fun mayBeEdit(seen: JsonElement, new: JsonElement) = seen is JsonObject &&
-    new is JsonObject &&
-    (seen.id == null || new.id == null || seen.id == new.id) &&
-    (seen.keys.containsAll(new.keys) || new.keys.containsAll(seen.keys))
+/** Makes Booleans, `null` and absent fields alike, because a type may leave out a flag that is not set. */
+private fun withoutFlags(value: JsonElement): JsonElement = when (value) {
+    is JsonObject -> JsonObject(value.mapValues { withoutFlags(it.value) }.filterValues { it != JsonNull })
+    is JsonArray -> JsonArray(value.map(::withoutFlags))
+    is JsonPrimitive -> if (value.isString || value.booleanOrNull == null) value else JsonNull
+}
 
 /** Counts the values that two forms both have, and in which they differ by more than rounding. */
 private fun distance(a: JsonElement, b: JsonElement): Int = when {

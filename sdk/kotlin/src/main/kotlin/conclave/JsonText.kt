@@ -1,13 +1,16 @@
 package conclave
 
+import kotlinx.serialization.ExperimentalSerializationApi
 import kotlinx.serialization.json.JsonArray
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonNull
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.json.JsonPrimitive
+import kotlinx.serialization.json.JsonUnquotedLiteral
 import kotlinx.serialization.json.longOrNull
 
 private const val MAX_DEPTH = 200
+private const val DOUBLE_DIGITS = 15
 private val literal = Regex("""true|false|null|-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?""")
 
 internal fun JsonObject.string(name: String) = (this[name] as? JsonPrimitive)?.takeIf { it.isString }?.content
@@ -32,7 +35,7 @@ internal fun toJson(value: Any?, depth: Int = 0): JsonElement {
     return when (value) {
         null -> JsonNull
 
-        is JsonPrimitive -> value.takeIf { it.isString || literal.matches(it.content) }
+        is JsonPrimitive -> value.takeIf { it.isString || literal.matches(it.content) }?.let(::exact)
             ?: throw badRequest("${value.content} is not a JSON value")
 
         is String -> JsonPrimitive(value)
@@ -50,6 +53,26 @@ internal fun toJson(value: Any?, depth: Int = 0): JsonElement {
         else -> throw badRequest("a ${value.javaClass.name} is not a JSON value: use a map, a list or a primitive")
     }
 }
+
+/** Marks long numbers, so that the library does not pass them through `Double` when it encodes a class with them. */
+@OptIn(ExperimentalSerializationApi::class)
+internal fun exact(value: JsonElement, depth: Int = 0): JsonElement {
+    if (!mayRound(value, depth)) return value
+    return when (value) {
+        is JsonObject -> JsonObject(value.mapValues { exact(it.value, depth + 1) })
+        is JsonArray -> JsonArray(value.map { exact(it, depth + 1) })
+        is JsonPrimitive -> JsonUnquotedLiteral(value.content)
+    }
+}
+
+/** Skips what is far too deep to be written back, because it could overflow the stack. */
+private fun mayRound(value: JsonElement, depth: Int): Boolean = when (value) {
+    is JsonObject -> depth < 2 * MAX_DEPTH && value.values.any { mayRound(it, depth + 1) }
+    is JsonArray -> depth < 2 * MAX_DEPTH && value.any { mayRound(it, depth + 1) }
+    is JsonPrimitive -> !value.isString && (value.content.length > DOUBLE_DIGITS || hasExponent(value.content))
+}
+
+private fun hasExponent(text: String) = ('e' in text || 'E' in text) && text.last().isDigit()
 
 private fun fieldName(key: Any?) = key as? String ?: throw badRequest("the keys of a map must be strings, not $key")
 

@@ -16,8 +16,6 @@ import kotlinx.coroutines.launch
 import kotlinx.coroutines.selects.select
 import kotlinx.coroutines.withContext
 import java.util.concurrent.ConcurrentHashMap
-import kotlin.coroutines.AbstractCoroutineContextElement
-import kotlin.coroutines.CoroutineContext
 import kotlin.time.Duration
 
 internal const val GONE = "the servers no longer have this grant"
@@ -26,11 +24,12 @@ private const val LONGEST_WAIT = 24 * 60 * 60 * 1000L
 /** How long after the end of a wait the servers' response may arrive. */
 private const val RESPONSE_MARGIN = 5_000L
 
-/** How long a coroutine that a lock's block has started may wait for the same lock without a warning. */
-private const val NESTING_PATIENCE = 2_000L
-
-/** One caller's use of a lock, from its wait to its release. */
-internal class Grant(val place: Place, val wait: Duration) {
+/**
+ * One caller's use of a lock, from its wait to its release.
+ *
+ * @property lends whether all writes of the key through the room carry the fence.
+ */
+internal class Grant(val core: Core, val place: Place, val wait: Duration, val lends: Boolean) {
     private val begun = Clock.now()
 
     /** The fence, or why there is none. If this fails before the servers respond, the wait is abandoned. */
@@ -71,13 +70,6 @@ internal class Guard(private val grant: Grant, val fence: Long) {
     val isLost get() = grant.lost.isCompleted || grant.turnOver.isCompleted
 }
 
-/** Marks the coroutines that were started inside a lock's block. */
-private class Inside(val locks: Locks, val grant: Grant, val outer: Inside?) : AbstractCoroutineContextElement(Inside) {
-    companion object Key : CoroutineContext.Key<Inside>
-}
-
-private fun Job.includes(other: Job): Boolean = this === other || children.any { it.includes(other) }
-
 /** The locks of a room handle. The servers see one owner, so the callers of one handle take turns here first. */
 internal class Locks(private val core: Core) {
     private val grants = mutableListOf<Grant>()
@@ -86,16 +78,21 @@ internal class Locks(private val core: Core) {
     val fences: MutableMap<Place, Long> = ConcurrentHashMap()
 
     /** Runs in the caller's context. Everything else in this class runs on the room's dispatcher. */
-    suspend fun <T> use(place: Place, wait: Duration, lends: Boolean, block: suspend CoroutineScope.(Guard) -> T): T {
+    suspend fun <T> use(
+        place: Place,
+        wait: Duration,
+        nestedWait: Duration,
+        lends: Boolean,
+        block: suspend CoroutineScope.(Guard) -> T,
+    ): T {
         if (core.state.value.self == null) throw badRequest("an observer cannot hold a lock")
-        val warning = checkNesting(place, wait)
-        val grant = Grant(place, wait)
+        val grant = Grant(core, place, wait, lends)
+        checkNesting(grant, nestedWait)
         core.scope.launch { serve(grant) }.invokeOnCompletion {
             grant.granted.completeExceptionally(core.endError())
             grant.lose("the room has ended")
             grant.turnOver.complete()
         }
-        grant.granted.invokeOnCompletion { warning?.cancel() }
         try {
             val guard = Guard(grant, grant.granted.await())
             leaveRoomThread()
@@ -116,7 +113,7 @@ internal class Locks(private val core: Core) {
 
     private suspend fun <T> runUntilLost(grant: Grant, block: suspend CoroutineScope.() -> T): T {
         val result = try {
-            withContext(Inside(this, grant, currentCoroutineContext()[Inside])) {
+            withContext(Inside(grant, currentInside())) {
                 val job = coroutineContext.job.also { grant.block = it }
                 // The room cancels the block, because the block may never give its own dispatcher a turn.
                 grant.lost.invokeOnCompletion { job.cancel("the lock \"${grant.place.key}\" was lost") }
@@ -129,19 +126,6 @@ internal class Locks(private val core: Core) {
         }
         if (grant.lost.isCompleted) throw grant.lost.await()
         return result
-    }
-
-    /** Refuses a wait for a lock whose block waits for the caller. If it only may do so, returns a warning's timer. */
-    private suspend fun checkNesting(place: Place, wait: Duration): Job? {
-        val context = currentCoroutineContext()
-        val outer = generateSequence(context[Inside]) { it.outer }
-            .find { it.locks === this && it.grant.place == place && it.grant.finished.isActive }?.grant
-        if (outer == null || !wait.isPositive()) return null
-        val message = "the lock \"${place.key}\" was requested inside its own block, and locks are not reentrant"
-        if (outer.block?.includes(context.job) == true) {
-            throw ConclaveException(if (wait.isInfinite()) "bad_request" else "lock_timeout", message)
-        }
-        return core.later(NESTING_PATIENCE) { if (outer.finished.isActive) core.report(badRequest(message)) }
     }
 
     /** Without a connection, the release is sent later, and nobody waits for it. */
@@ -162,10 +146,14 @@ internal class Locks(private val core: Core) {
                 if (grant.granted.isCompleted) return
             }
             val timer = core.later(grant.waitLeft + RESPONSE_MARGIN) { grant.giveUp() }
-            try {
-                while (grant.granted.isActive) acquire(grant)
-            } catch (e: ConclaveException) {
-                grant.granted.completeExceptionally(e)
+            while (grant.granted.isActive) {
+                try {
+                    acquire(grant)
+                } catch (e: ConclaveException) {
+                    // A wait without a limit continues as the new peer.
+                    val continues = e is PeerReplaced && grant.wait.isInfinite()
+                    if (continues) grant.fence = null else grant.granted.completeExceptionally(e)
+                }
             }
             timer.cancel()
             if (grant.isHeld) either(grant.finished, grant.lost)

@@ -137,16 +137,10 @@ internal class Requests(private val onSent: () -> Unit) {
             return
         }
         open.remove(request.id)
-        // The servers check permissions before they look for an earlier copy, and those may have changed since.
-        request.response.completeExceptionally(
-            if (isRepeat &&
-                error.code == "forbidden"
-            ) {
-                error.mayBeApplied()
-            } else {
-                error
-            },
-        )
+        // The servers check that the user may be in the room before they look for an earlier copy, other rights after.
+        val isShutOut = error.details.string("action") == "join" || error.reason == "barred"
+        val isUnknown = isRepeat && error.code == "forbidden" && isShutOut
+        request.response.completeExceptionally(if (isUnknown) error.mayBeApplied() else error)
     }
 }
 

@@ -111,5 +111,5 @@ internal class Socket(factory: WebSocket.Factory, url: HttpUrl, private val isFi
         }
     }
 
-    private fun parse(text: String) = runCatching { Json.parseToJsonElement(text).jsonObject }.getOrNull()
+    private fun parse(text: String) = runCatching { exact(Json.parseToJsonElement(text)).jsonObject }.getOrNull()
 }

@@ -45,6 +45,7 @@ internal class Draft(private val core: Core, private val store: String, private 
     private val read = LinkedHashSet<String>()
     private val listed = LinkedHashSet<String>()
     private val cleared = LinkedHashSet<String>()
+    private val moves = Moves(core.values)
 
     /** The last operation on each key. */
     private val written = LinkedHashMap<String, JsonObject>()
@@ -54,7 +55,7 @@ internal class Draft(private val core: Core, private val store: String, private 
     override fun <T> get(key: String, serializer: KSerializer<T>): T? {
         checkOpen()
         if (!isOverwritten(key)) read += core.watch.checkKey(Place(store, key)).key
-        return core.values.decode(key, serializer, current(key))
+        return core.values.decode(key, serializer, current(key)).also { noteRead(key, serializer, it) }
     }
 
     override fun <T> entries(prefix: String, serializer: KSerializer<T>): Map<String, T> {
@@ -64,18 +65,24 @@ internal class Draft(private val core: Core, private val store: String, private 
         val keys = under(prefix).sortedWith(oldestFirst).map { it.key } + written.keys.filter { it.startsWith(prefix) }
         return keys.mapNotNull { key -> current(key)?.let { key to core.values.decodeValue(key, serializer, it) } }
             .toMap()
+            .onEach { noteRead(it.key, serializer, it.value) }
     }
 
     override fun <T> set(key: String, serializer: KSerializer<T>, value: T, ttl: Duration?, bind: Boolean) {
         val old = current(key).takeIf { key in read || listed.any(key::startsWith) }
         write("put", key, "value" to core.values.replace(key, serializer, old, value), *lifetime(ttl, bind))
+        moves.set(key, serializer, old, value)
     }
 
-    override fun delete(key: String) = write("delete", key)
+    override fun delete(key: String) {
+        write("delete", key)
+        moves.delete { it == key }
+    }
 
     override fun deletePrefix(prefix: String) {
         checkOpen()
         written.keys.removeAll { it.startsWith(prefix) }
+        moves.delete { it.startsWith(prefix) }
         cleared += prefix
     }
 
@@ -88,6 +95,9 @@ internal class Draft(private val core: Core, private val store: String, private 
 
     /** Returns the request, or `null` if the block has neither read nor written. */
     fun request(): JsonObject? {
+        for ((key, value) in moves.restore(::isOverwritten)) {
+            written[key] = JsonObject(written.getValue(key) + ("value" to value))
+        }
         val lists = listed.map { prefix ->
             val entries = under(prefix)
             val newest = entries.maxOfOrNull { it.rev } ?: 0
@@ -106,6 +116,10 @@ internal class Draft(private val core: Core, private val store: String, private 
         checkOpen()
         val place = Place(store, key)
         written[key] = place.request(verb, "fence" to fences[place], *more)
+    }
+
+    private fun <T> noteRead(key: String, serializer: KSerializer<T>, value: T?) {
+        if (!isOverwritten(key)) stored[key]?.let { moves.read(key, serializer, it.value, value) }
     }
 
     private fun under(prefix: String) = stored.values.filter { it.key.startsWith(prefix) }

@@ -44,7 +44,23 @@ internal class Values(private val json: Json) {
     fun <T> replace(key: String, serializer: KSerializer<T>, stored: JsonElement?, value: T): JsonElement {
         val new = encode(key, serializer, value)
         val seen = stored?.takeIf { value !is JsonElement }?.let { asSeen(serializer, it) } ?: return new
-        return Hidden(key).restore(stored, seen, new)
+        if (seen == stored) return new
+        val variants = variants()
+        variants.learn(serializer, decodeValue(key, serializer, stored), seen)
+        variants.learn(serializer, value, new)
+        return Hidden(key, variants).restore(stored, seen, new)
+    }
+
+    fun variants() = Variants(json)
+
+    /** Finds the stored forms of items, as far as [T] can see. Equal sets can have different orders in JSON. */
+    fun <T> forms(serializer: KSerializer<T>, stored: List<JsonElement>, items: Set<JsonElement>): List<JsonElement> {
+        fun read(value: JsonElement) = runCatching { decode("", serializer, value) }
+        val similar = items.groupBy(::unordered)
+        return stored.filter { form ->
+            val seen = asSeen(serializer, form)
+            seen != null && (seen in items || similar[unordered(seen)].orEmpty().any { read(it) == read(form) })
+        }
     }
 
     /** Returns what remains of a value after a round trip through the type [T], or `null` if it is not a [T]. */
@@ -53,6 +69,13 @@ internal class Values(private val json: Json) {
     } catch (_: ConclaveException) {
         null
     }
+}
+
+/** Returns something that is equal for values that differ only in the order of their arrays. */
+private fun unordered(value: JsonElement): Any = when (value) {
+    is JsonObject -> value.mapValues { unordered(it.value) }
+    is JsonArray -> value.groupingBy(::unordered).eachCount()
+    is JsonPrimitive -> value
 }
 
 /** Reports whether a value has a number of 2^63 or more, which the library may wrap around when it reads an integer. */

@@ -1,6 +1,9 @@
 package conclave
 
 import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.Dispatchers
+import kotlinx.coroutines.async
 import kotlinx.coroutines.channels.Channel
 import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.delay
@@ -15,6 +18,7 @@ private const val ORDER_PATIENCE = 250L
 
 /** After a refusal, only so many writes are tried together, so that later refusals do not hold up all of them. */
 private const val WARY_COMPANY = 32
+private const val MAX_CANDIDATES = 1_000
 
 /**
  * A call in the queue of writes.
@@ -24,6 +28,7 @@ private const val WARY_COMPANY = 32
  * @property collapses equal for neighbouring plain `set`s of which only the last has to be sent.
  * @property reads the key whose value [build] must know.
  * @property isConditional after a conflict, the request is built and sent again, up to [maxConflicts] times.
+ * @property runsAppCode [build] calls a function of the application, so it must not run on the room's dispatcher.
  * @property build makes the request from the local copy and the batch so far, or returns `null` if there is none.
  */
 internal class Write(
@@ -35,6 +40,7 @@ internal class Write(
     val isConditional: Boolean = false,
     val maxConflicts: Int? = null,
     val isForLock: Boolean = false,
+    val runsAppCode: Boolean = false,
     val build: (Batch) -> JsonObject?,
 ) {
     private val begun = Clock.now()
@@ -118,7 +124,12 @@ internal class Writer(private val core: Core) {
                 continue
             }
             try {
-                gather(first)?.let { send(it) } ?: first.done.complete(Unit)
+                val batch = gather(first)
+                // Meanwhile, a caller may have been told that its write is not applied. Then it is gathered again.
+                when {
+                    batch == null -> first.done.complete(Unit)
+                    core.isReady && batch.writes.all { it.done.isActive } -> send(batch)
+                }
             } catch (e: Throwable) {
                 currentCoroutineContext().ensureActive()
                 first.done.completeExceptionally(e) // The application's function may throw anything.
@@ -126,12 +137,19 @@ internal class Writer(private val core: Core) {
         }
     }
 
-    private fun gather(first: Write): Batch? {
+    private suspend fun gather(first: Write): Batch? {
         first.guards.find { it.isLost }?.let { throw it.lost() }
         val batch = Batch(core.state.value, keepsOrder = first.age < ORDER_PATIENCE, company)
-        batch.begin(first, first.build(batch) ?: return null)
-        queue.asSequence().drop(1).filter { it.done.isActive }.all(batch::offer)
-        return batch
+        val others = queue.asSequence().drop(1).filter { it.done.isActive }
+            .takeWhile { first.mayShare && it.mayShare }.take(MAX_CANDIDATES).toList()
+        fun build(): Batch? {
+            batch.begin(first, first.build(batch) ?: return null)
+            others.all(batch::offer)
+            return batch
+        }
+        if (!first.runsAppCode && others.none { it.runsAppCode }) return build()
+        // If the application's function blocks, the room must still run its timers, notice a lost lock, and close.
+        return CoroutineScope(Dispatchers.IO).async { runCatching(::build) }.await().getOrThrow()
     }
 
     private suspend fun send(batch: Batch) {

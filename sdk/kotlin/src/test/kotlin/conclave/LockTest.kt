@@ -1,16 +1,25 @@
 package conclave
 
 import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.async
+import kotlinx.coroutines.awaitAll
+import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.ensureActive
+import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
+import kotlinx.coroutines.withTimeout
 import org.junit.jupiter.api.Assertions.assertEquals
 import org.junit.jupiter.api.Assertions.assertNull
 import org.junit.jupiter.api.Assertions.assertTrue
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.fail
+import java.util.concurrent.CountDownLatch
+import java.util.concurrent.TimeUnit
+import kotlin.time.Duration.Companion.milliseconds
+import kotlin.time.Duration.Companion.seconds
 
 class LockTest {
     @Test
@@ -59,5 +68,54 @@ class LockTest {
         }
         queued.await().join()
         assertEquals(1, room.get<Int>("k"))
+    }
+
+    @Test
+    fun `a nested lock outside of the block's job gives up after the write timeout`() = roomTest {
+        val room = join()
+        val hasty = room.store("default", 100.milliseconds)
+        room.withLock("k") {
+            assertRefused("bad_request", "not reentrant") { async(Job()) { hasty.withLock("k") {} }.await() }
+            assertRefused("bad_request", "not reentrant") {
+                runBlocking { withTimeout(20.seconds) { hasty.withLock("k") {} } }
+            }
+        }
+    }
+
+    @Test
+    fun `a nested lock queues for longer with its own limit, or in the form of release 0_4`() = roomTest {
+        val room = join()
+        val hasty = room.store("default", 100.milliseconds)
+        val errors = room.errors.record()
+        val queued = room.lock("k") {
+            listOf(async(Job()) { hasty.lock("k") { 1 } }, async(Job()) { hasty.withLock("k", 60.seconds) { 2 } })
+                .onEach { errors.receive() }
+        }
+        assertEquals(listOf(1, 2), queued.awaitAll())
+    }
+
+    @Test
+    fun `a holder hears of its loss while the function of a change blocks`() = roomTest {
+        val room = join()
+        val (blocks, lost) = CompletableDeferred<Unit>() to CountDownLatch(1)
+        val change = async(start = CoroutineStart.LAZY) {
+            room.change<Boolean>("k") {
+                blocks.complete(Unit)
+                lost.await(20, TimeUnit.SECONDS)
+            }
+        }
+        assertRefused("stale_fence", "stage") {
+            room.withLock("stage") {
+                change.start()
+                blocks.await()
+                breakLock("stage")
+                try {
+                    awaitCancellation()
+                } finally {
+                    lost.countDown()
+                }
+            }
+        }
+        assertTrue(change.await())
     }
 }

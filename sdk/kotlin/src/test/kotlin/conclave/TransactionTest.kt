@@ -1,10 +1,13 @@
 package conclave
 
+import kotlinx.coroutines.CompletableDeferred
 import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.async
 import kotlinx.coroutines.awaitAll
+import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.flow.first
 import kotlinx.coroutines.runBlocking
+import kotlinx.coroutines.withTimeout
 import kotlinx.serialization.KSerializer
 import org.junit.jupiter.api.Assertions.assertEquals
 import org.junit.jupiter.api.Assertions.assertFalse
@@ -12,7 +15,10 @@ import org.junit.jupiter.api.Assertions.assertNull
 import org.junit.jupiter.api.Assertions.assertTrue
 import org.junit.jupiter.api.Test
 import java.lang.reflect.Proxy
+import java.util.concurrent.CountDownLatch
+import java.util.concurrent.TimeUnit
 import kotlin.math.abs
+import kotlin.time.Duration.Companion.milliseconds
 import kotlin.time.Duration.Companion.seconds
 
 class TransactionTest {
@@ -44,6 +50,33 @@ class TransactionTest {
                 runBlocking { rival.add("n", 1) }
             }
         }
+        assertNull(room.fetch("k"))
+    }
+
+    @Test
+    fun `a write that a transaction's block waits for times out, and is never sent`() = roomTest {
+        val room = join()
+        assertRefused("unavailable", "was not applied") {
+            room.transact {
+                runBlocking { withTimeout(20.seconds) { room.store("default", 100.milliseconds).set("k", 1) } }
+            }
+        }
+        assertNull(room.fetch("k"))
+    }
+
+    @Test
+    fun `a change that is cancelled while its function runs is never sent`() = roomTest {
+        val room = join()
+        val (runs, cancelled) = CompletableDeferred<Unit>() to CountDownLatch(1)
+        val change = async {
+            room.change<Boolean>("k") {
+                runs.complete(Unit)
+                cancelled.await(60, TimeUnit.SECONDS)
+            }
+        }
+        runs.await()
+        change.cancelAndJoin()
+        cancelled.countDown()
         assertNull(room.fetch("k"))
     }
 

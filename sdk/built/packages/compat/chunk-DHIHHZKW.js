@@ -292,7 +292,7 @@ function withSessionData(call) {
   const follow = (event) => {
     if (event === "joined-meeting") {
       gate?.discard();
-      const why = () => findRoom(daily)?.error?.message ?? "no server has answered";
+      const why = () => findRoom(daily)?.error?.message ?? "no server has responded";
       const mine = gate = new Gate(() => fail(new Error(`The session data is not loaded yet: ${why()}`)));
       phase = "loading";
       loaded = load();
