@@ -232,7 +232,7 @@ func (m *Machine) append(f *RoomFrame) *Ring {
 		m.rings[f.Room] = r
 	}
 	if r.holder = f.Holder; f.Ended {
-		r.end(f.Last)
+		r.end(f.Last.forReaders())
 	}
 	r.append(f.Frame, m.state.now, f.sessionBytes, f.Ended)
 	if m.idle.givesWay(r) {

@@ -67,12 +67,7 @@ type View struct {
 	s        *State
 	roomless *State   // what OfRoom keeps of s; made once, because each watcher calls that for each change
 	only     *Session // in place of all rooms: see OfRoom
-}
-
-// OfRoom returns a view that has only one room, the revision and the policies. A reader that may block keeps this one,
-// because a whole view keeps the old state of all rooms in memory.
-func (v *View) OfRoom(room string) *View {
-	return &View{s: v.roomless, roomless: v.roomless, only: v.Session(room)}
+	lastRoom roomCache
 }
 
 // newView returns the view of a state that nobody changes any more.

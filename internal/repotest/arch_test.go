@@ -182,6 +182,7 @@ var impure = map[string]string{
 	"fsm/ring.go":     "outside the replicated state; read by other goroutines under a lock",
 	"fsm/snapshot.go": "writes the snapshot's stream",
 	"fsm/restore.go":  "reads the snapshot's stream",
+	"fsm/of_room.go":  "caches the view of one room, once for all goroutines",
 	"fsm/event.go":    "caches an event's encoding, once for all goroutines",
 	"fsm/frame.go":    "makes the event of a put and the encoding of a frame, once for all goroutines",
 }

@@ -134,14 +134,14 @@ func (s *Stream) View() (*fsm.View, *fsm.Session, *fsm.Ring) {
 	if session != nil {
 		s.holds.view = stateBytes(session)
 	}
-	return v.OfRoom(s.room), session, ring
+	return v, session, ring
 }
 
 // latest implements Stream.View. known is the caller's present ring, or nil. Unless pinned is "", only the session with
 // that id counts as live.
 func latest(node service.Node, room string, known *fsm.Ring, pinned string) (*fsm.View, *fsm.Session, *fsm.Ring) {
 	for {
-		v := node.View()
+		v := node.View().OfRoom(room)
 		session := v.Session(room)
 		if session == nil || pinned != "" && session.ID != pinned {
 			return v, nil, nil // if the room has a ring, it is of another session, or of one that is not in v yet
