@@ -179,15 +179,7 @@ func TestG12_StalledResponsesKeepFewOldMessages(t *testing.T) {
 func TestG12_UnreadValuesAreInTheBudgetOfResponses(t *testing.T) {
 	const key, list = "/v1/rooms/r/stores/default/keys/list", `"key":"list"`
 	overHTTP := func(request, header, body string) func(*stalledRoom) {
-		return func(s *stalledRoom) {
-			conn, err := dialTCP(s.http, "")
-			if err != nil {
-				s.t.Fatal(err)
-			}
-			s.t.Cleanup(func() { _ = conn.Close() })
-			fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n%sContent-Length: %d\r\n\r\n%s",
-				request, header, len(body), body)
-		}
+		return func(s *stalledRoom) { s.ask(request, header, body) }
 	}
 	overSocket := func(do, fields string) func(*stalledRoom) {
 		return func(s *stalledRoom) {

@@ -214,7 +214,16 @@ func (s *Handlers) GetResult(c *gin.Context, in *web.Input) error {
 	if n == nil || n.Room != room || session != "" && session != n.Session {
 		return wire.Errorf(wire.NotFound, "this room has no such result; one is kept for at most an hour after delivery")
 	}
-	// The notice is in memory already, and the buffer is small. So this takes no place in the budget of answers.
+	// The buffer is small, but a slow reader keeps the notice in memory after the outbox has dropped it.
+	size := 0
+	n.Entries(func(_ string, e *fsm.Entry) bool {
+		const entryHead = 200
+		size += entryHead + len(e.Key) + len(e.Value)
+		return true
+	})
+	if err := in.Reserve(size); err != nil {
+		return err
+	}
 	_ = web.Answer(c, http.StatusOK, v.Rev(), nil)
 	out := bufio.NewWriterSize(c.Writer, limit.FreeBytes)
 	if errors.Join(writeNotice(out, n), out.Flush()) != nil {

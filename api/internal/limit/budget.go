@@ -57,9 +57,26 @@ func (b *Budget) Take(ctx context.Context, who netip.Addr, n int) *wire.Error {
 		share.Release(int64(n))
 	}
 	b.share(who, -n)
+	return b.Refusal()
+}
+
+// Refusal is the error of a request that finds no place.
+func (b *Budget) Refusal() *wire.Error {
 	return wire.Errorf(wire.RateLimited,
 		"%s: this node has no memory left for more of them, or for more from your address", b.limit).
 		With("retry_after_ms", protocol.RetryAfter).With("limit", b.limit).With("max", b.Each)
+}
+
+// TryTake takes n bytes for a caller if that needs no wait.
+func (b *Budget) TryTake(who netip.Addr, n int) bool {
+	if share := b.share(who, n); share.TryAcquire(int64(n)) {
+		if b.node.TryAcquire(int64(n)) {
+			return true
+		}
+		share.Release(int64(n))
+	}
+	b.share(who, -n)
+	return false
 }
 
 // Give returns n bytes that take has taken.

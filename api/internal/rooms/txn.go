@@ -9,6 +9,9 @@ import (
 	"conclave/lock"
 )
 
+// opResultBytes is about how large the result of an operation can be without its value.
+const opResultBytes = 1 << 10
+
 // PostTxn answers POST …/txn: conditions and two branches, one of which is applied as a whole. All locks
 // that it acquires belong to the calling peer, or else to ?owner=.
 func (s *Handlers) PostTxn(c *gin.Context, in *web.Input) error {
@@ -25,10 +28,18 @@ func (s *Handlers) PostTxn(c *gin.Context, in *web.Input) error {
 			}
 		}
 	}
+	// A result can be far larger than its request, so it gets its place before it exists.
+	most, stored := protocol.AnswerSize(cmd.Txn), 0
+	if session := s.node.View().Session(cmd.Room); session != nil {
+		stored = session.ByteCount()
+	}
+	if err := in.ReserveAhead(min(most, stored)); err != nil {
+		return err
+	}
 	r, err := s.front.Do(in, cmd, owner)
 	if err != nil {
 		return err
 	}
-	return in.AnswerLarge(r.Rev, max(protocol.AnswerSize(cmd.Txn), protocol.ValueBytes(r)),
+	return in.AnswerLarge(r.Rev, min(most, opResultBytes*len(r.Ops))+protocol.ValueBytes(r),
 		func(b []byte) []byte { return protocol.AppendTxnResult(b, cmd.Txn, r) })
 }

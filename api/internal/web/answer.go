@@ -7,7 +7,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"conclave/api/internal/limit"
-	"conclave/client/wire"
 )
 
 // HeaderRev is the header with the revision of every successful answer.
@@ -26,21 +25,16 @@ func Answer(c *gin.Context, status int, rev uint64, body []byte) error {
 	return nil
 }
 
-// AnswerLarge is like Answer, for a large body, which add appends. bytes is its greatest size.
+// AnswerLarge is like Answer, for a large body, which add appends. bytes is its greatest size: see Reserve.
 func (in *Input) AnswerLarge(rev uint64, bytes int, add func([]byte) []byte) error {
 	return in.AnswerLargeWith(http.StatusOK, rev, bytes, add)
 }
 
 // AnswerLargeWith is AnswerLarge with another status than 200.
 func (in *Input) AnswerLargeWith(status int, rev uint64, bytes int, add func([]byte) []byte) error {
-	done, bad := in.Remote.Reserve(in.c.Request.Context(), bytes)
-	if bad != nil && in.writes() {
-		return wire.Errorf(wire.UnknownOutcome, "the write has been applied, but has no response: %s", bad.Message)
+	if err := in.Reserve(bytes); err != nil {
+		return err
 	}
-	if bad != nil {
-		return bad
-	}
-	defer done()
 	buf := limit.TakeBuffer(bytes)
 	body := add(*buf)
 	defer limit.GiveBuffer(buf, body)

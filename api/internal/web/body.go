@@ -83,9 +83,10 @@ func (in *Input) endTurn() {
 	}
 }
 
-// release gives back the body's place in the budget.
+// release gives back the request's places in the budgets.
 func (in *Input) release() {
 	in.endTurn()
+	in.leavePlace()
 	if in.Held > 0 {
 		in.limits.Requests.Give(in.Remote.Addr, in.Held)
 		in.Held = 0

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"runtime/debug"
@@ -65,7 +64,7 @@ const (
 )
 
 // Handler serves one route. An error that it returns is sent as a problem document; then it must not have
-// written anything.
+// written anything. The handler of a read may run more than once: see Input.Reserve.
 type Handler func(c *gin.Context, in *Input) error
 
 // Probe adds a route that reads, and is always answered.
@@ -92,7 +91,7 @@ func (s *Front) Handle(h Handler) gin.HandlerFunc {
 		defer in.release()
 		caller := s.SenderOf(c.Request).Share(in.Remote.Addr)
 		pause(c.Request.Context(), s.limits.Throttle.Debt(caller))
-		if err := h(c, in); err != nil {
+		if err := in.serve(h); err != nil {
 			s.Fail(c, err)
 		}
 		in.Remote.Charge(c.Writer.Size())
@@ -105,13 +104,6 @@ func (s *Front) Fail(c *gin.Context, err error) {
 	e := protocol.WireError(err)
 	if e.Code == wire.Internal {
 		e = s.svc.InternalError(err, "method", c.Request.Method, "path", c.Request.URL.Path)
-	}
-	if value, ok := e.Details["value"].(json.RawMessage); ok { // of a conflict, so the write has not been applied
-		if done, bad := s.limits.RemoteOf(c.Request).Reserve(c.Request.Context(), len(value)); bad != nil {
-			e = bad
-		} else {
-			defer done()
-		}
 	}
 	s.FailStatus(c, wire.Codes[e.Code].Status, e)
 }

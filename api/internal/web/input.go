@@ -30,6 +30,7 @@ type Input struct {
 	Body    []byte
 	reads   bool   // the route takes the body
 	Held    int    // bytes that the body has of the server's budget
+	place   int    // bytes that the response has of the budget of responses
 	parsed  func() // ends the turn in which the body is parsed; nil: it has none
 	Fault   *protocol.Fault
 }

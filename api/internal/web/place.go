@@ -1,0 +1,124 @@
+package web
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"conclave/api/internal/limit"
+	"conclave/api/internal/protocol"
+	"conclave/client/wire"
+)
+
+// A large response has a place in the node's budget until its request ends. A request that waits for that place must
+// not keep uncounted data in memory:
+//
+//   - A read drops its view, waits, and runs again.
+//   - A write cannot run again. It waits before it is submitted, or its result counts as request memory meanwhile.
+
+// noPlaceError ends the handler of a read whose response needs so many bytes.
+type noPlaceError int
+
+func (e noPlaceError) Error() string {
+	return fmt.Sprintf("no place for a response of %d bytes", int(e))
+}
+
+// Reserve takes a place for a response of up to so many bytes. The handler must return its error.
+func (in *Input) Reserve(bytes int) error {
+	if in.writes() {
+		if bad := in.placeResult(bytes); bad != nil {
+			return wire.Errorf(wire.UnknownOutcome, "the write has been applied, but has no response: %s", bad.Message)
+		}
+	} else if !in.tryPlace(bytes) {
+		return noPlaceError(bytes)
+	}
+	return nil
+}
+
+// ReserveAhead checks a write, and waits for a place for its response before it is submitted.
+func (in *Input) ReserveAhead(bytes int) error {
+	if err := in.Done(); err != nil || in.tryPlace(bytes) {
+		return err
+	}
+	if bad := in.awaitPlace(in.Request().Context(), bytes); bad != nil {
+		return bad
+	}
+	return nil
+}
+
+// serve runs a handler, and sees to it that its response or its error has a place.
+func (in *Input) serve(h Handler) error {
+	err := h(in.c, in)
+	if err == nil {
+		return nil
+	}
+	if bytes, ok := errors.AsType[noPlaceError](err); ok {
+		return in.readAgain(h, bytes)
+	}
+	if value, ok := protocol.WireError(err).Details["value"].(json.RawMessage); ok {
+		if bad := in.placeResult(len(value)); bad != nil { // of a conflict, so the write has not been applied
+			return bad
+		}
+	}
+	return err
+}
+
+// readAgain waits for a place, and runs the handler of a read again. If the response has outgrown the place by then,
+// it asks for at least twice as much, so that there are few attempts.
+func (in *Input) readAgain(h Handler, bytes noPlaceError) (err error) {
+	ctx, cancel := context.WithTimeout(in.Request().Context(), in.limits.Answers.Wait)
+	defer cancel()
+	for again := true; again; bytes, again = errors.AsType[noPlaceError](err) {
+		if bad := in.awaitPlace(ctx, max(int(bytes), 2*in.place)); bad != nil {
+			return bad
+		}
+		err = h(in.c, in)
+	}
+	return err
+}
+
+// placeResult takes a place for the result of a write, which is in memory already.
+func (in *Input) placeResult(bytes int) *wire.Error {
+	if in.tryPlace(bytes) {
+		return nil
+	}
+	requests := in.limits.Requests
+	held := min(bytes, requests.Each)
+	if !requests.TryTake(in.Remote.Addr, held) {
+		return in.limits.Answers.Refusal()
+	}
+	defer requests.Give(in.Remote.Addr, held)
+	return in.awaitPlace(in.Request().Context(), bytes)
+}
+
+// tryPlace extends the response's place to so many bytes, if that needs no wait.
+func (in *Input) tryPlace(bytes int) bool {
+	more := min(bytes, in.limits.Answers.Each) - in.place // a larger response takes all that its caller has
+	if more <= limit.FreeBytes {
+		return true
+	}
+	if !in.limits.Answers.TryTake(in.Remote.Addr, more) {
+		return false
+	}
+	in.place += more
+	return true
+}
+
+// awaitPlace waits for a new place. It leaves the old one first, or requests could wait for each other.
+func (in *Input) awaitPlace(ctx context.Context, bytes int) *wire.Error {
+	in.leavePlace()
+	bytes = min(bytes, in.limits.Answers.Each)
+	bad := in.limits.Answers.Take(ctx, in.Remote.Addr, bytes)
+	if bad == nil {
+		in.place = bytes
+	}
+	return bad
+}
+
+func (in *Input) leavePlace() {
+	if in.place > 0 {
+		in.limits.Answers.Give(in.Remote.Addr, in.place)
+		in.place = 0
+	}
+}
