@@ -63,9 +63,7 @@ var verbLoads = map[string]loadEntry{
 	}},
 	"watch":   {request: always(`"watch":[{}],"kept":true`)},
 	"unwatch": {request: func(i int) string { return fmt.Sprintf(`"watch":%d`, i+1) }, hello: mostPatterns},
-	"tally": {request: func(i int) string {
-		return []string{``, `"by":"item",`}[i%2] + `"store":"s0","prefix":"` + strings.Repeat("v", i%32) + `"`
-	}},
+	"tally":   {request: nestedTally},
 
 	"acquire":  {request: func(i int) string { return fmt.Sprintf(`"key":"l%d","wait_ms":60000,"data":%s`, i, quotedText(1024)) }},
 	"renew":    {request: always(`"key":"l0","fence":1`)},
@@ -86,6 +84,13 @@ var verbLoads = map[string]loadEntry{
 	"leave":          {request: always(``), ends: true},
 	"ping":           {request: always(``)},
 	"auth":           {request: always(`"token":` + quotedText(4096))},
+}
+
+func nestedTally(i int) string { return `"store":"s0","prefix":"` + strings.Repeat("v", i%32) + `"` }
+
+// variantLoads are further entries for verbs with an option that takes another path. A name begins with the verb.
+var variantLoads = map[string]loadEntry{
+	"tally by item": {request: func(i int) string { return `"by":"item",` + nestedTally(i) }},
 }
 
 var helloLoads = map[string]loadEntry{

@@ -63,7 +63,7 @@ var loadShapes = map[string]func(*generatedLoad){
 			joined(30, func(i int) string { return fmt.Sprintf(`{"do":"replace","store":"s%d","data":{}}`, i) }) + `]`)
 	},
 	"many rooms": func(l *generatedLoad) {
-		for i := 0; i < 170 && !l.full; i++ {
+		for i := 0; i < 190 && !l.full; i++ {
 			room := fmt.Sprint("r", i)
 			write := l.writer(room)
 			l.crowd(room, 1, max(1, min(32, 20_000/(1+len(l.request(0))))), false)
@@ -85,6 +85,9 @@ func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 		for _, verb := range slices.Sorted(maps.Keys(verbLoads)) {
 			names = append(names, verb+", "+shape)
 		}
+		for _, variant := range slices.Sorted(maps.Keys(variantLoads)) {
+			names = append(names, variant+", "+shape)
+		}
 		for _, field := range slices.Sorted(maps.Keys(helloLoads)) {
 			names = append(names, "hello "+field+", "+shape)
 		}
@@ -103,6 +106,9 @@ func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			entry, shape, _ := strings.Cut(name, ", ")
 			l := &generatedLoad{t: t, verb: entry, entry: verbLoads[entry], sessions: map[string]string{}}
+			if variant, ok := variantLoads[entry]; ok {
+				l.verb, l.entry = strings.Fields(entry)[0], variant
+			}
 			if field, ok := strings.CutPrefix(entry, "hello "); ok {
 				l.entry = helloLoads[field]
 			}
