@@ -46,20 +46,9 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 	if err != nil {
 		return nil, err
 	}
-	g, sent, err := h.acquireInTime(ctx, room, key, o)
+	g, sent, err := h.acquireConfirmed(ctx, room, key, o)
 	if err != nil {
-		if MayHaveApplied(err) {
-			h.undo(ctx, room, key, o)
-		}
 		return nil, err
-	}
-	// The lease began with the grant, which may be as old as the request.
-	if time.Since(sent) > o.ttl/3 {
-		sent = time.Now()
-		if _, err := h.Renew(ctx, room, key, g.Fence, o.request.owner, InStore(o.store)); err != nil {
-			h.undo(ctx, room, key, o)
-			return nil, fmt.Errorf("confirm lock %q: %w", key, err)
-		}
 	}
 	l := &Lock{
 		store: storeName(o.store), key: key, owner: o.request.owner, holder: g.Holder, fence: g.Fence,
@@ -82,6 +71,34 @@ func newHTTPLockOptions(wait time.Duration, opts []LockOption) (lockOptions, err
 		o.ttl = DefaultTTL
 	}
 	return o, err
+}
+
+// acquireConfirmed acquires a lock, and returns the time from which its lease counts. If a late grant
+// turns out to have ended, it asks again for the rest of the wait.
+func (h *HTTP) acquireConfirmed(ctx context.Context, room, key string, o lockOptions) (*Grant, time.Time, error) {
+	until := time.Now().Add(o.wait)
+	for {
+		g, sent, err := h.acquireInTime(ctx, room, key, o)
+		if err != nil {
+			if MayHaveApplied(err) {
+				h.undo(ctx, room, key, o)
+			}
+			return nil, sent, err
+		}
+		// The lease began with the grant, which may be as old as the request.
+		if time.Since(sent) <= o.ttl/3 {
+			return g, sent, nil
+		}
+		sent = time.Now()
+		if _, err = h.Renew(ctx, room, key, g.Fence, o.request.owner, InStore(o.store)); err == nil {
+			return g, sent, nil
+		}
+		o.wait = time.Until(until)
+		if !errors.Is(err, ErrNotHolder) || o.request.idempotencyKey != "" || o.wait < time.Millisecond {
+			h.undo(ctx, room, key, o)
+			return nil, sent, fmt.Errorf("confirm lock %q: %w", key, err)
+		}
+	}
 }
 
 // acquireInTime acquires a lock, and says when the request that was granted was sent. A place in
@@ -112,7 +129,22 @@ func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption
 	return h.acquire(ctx, room, key, o)
 }
 
+// acquire asks for a lock. If a response was lost and its grant has ended, the servers refuse the
+// repeat. Only a new idempotency key can then get the lock, so a key that the caller chose ends the call.
 func (h *HTTP) acquire(ctx context.Context, room, key string, o lockOptions) (*Grant, error) {
+	until := time.Now().Add(o.wait)
+	for {
+		g, err := h.acquireOnce(ctx, room, key, o)
+		if !errors.Is(err, ErrNotHolder) || o.request.idempotencyKey != "" {
+			return g, err
+		}
+		if o.wait > 0 { // without any wait, the error would be ErrLocked instead of ErrLockTimeout
+			o.wait = max(time.Until(until), time.Millisecond)
+		}
+	}
+}
+
+func (h *HTTP) acquireOnce(ctx context.Context, room, key string, o lockOptions) (*Grant, error) {
 	body := struct {
 		Owner  string          `json:"owner"`
 		TTLMs  int64           `json:"ttl_ms"`

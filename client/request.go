@@ -30,6 +30,7 @@ type request struct {
 	unsure    bool // an earlier copy may have been applied
 	abandoned bool // its caller has given up: it is not sent again
 	waited    bool // an acquire that had to wait
+	orphaned  bool // an acquire that has ended with its peer
 	epoch     int  // of the peer, when it was answered
 
 	// queued is called when the request gets an id, and accepted when its answer is ok, both with
@@ -274,6 +275,7 @@ func (r *Room) resend(peerResumed bool) {
 		case req.abandoned:
 			delete(r.pending, id)
 		case req.acquire && req.sent && !peerResumed:
+			req.orphaned = true
 			r.finish(req, nil, wire.Errorf(wire.NotHolder, "the peer that asked for the lock has left"))
 		default:
 			req.unsure = req.sent

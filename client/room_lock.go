@@ -105,6 +105,9 @@ func (r *Room) grant(ctx context.Context, name lockName, o lockOptions, until ti
 		req.acquire = true
 		sent := time.Now()
 		fence, err := r.acquire(ctx, req, name)
+		if errors.Is(err, ErrNotHolder) && !req.orphaned {
+			continue // the response was lost, and the grant ended before the request was repeated
+		}
 		if errors.Is(err, ErrLocked) && o.wait > 0 {
 			return nil, wire.Errorf(wire.LockTimeout, "%q is held, and the wait is over", name.key)
 		}

@@ -1,0 +1,71 @@
+package client
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"conclave/client/wire"
+)
+
+var grantOver = wire.Errorf(wire.NotHolder, "this request got the lock, but does not hold it any more")
+
+func TestTryLock_asks_again_after_an_unseen_grant(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		r, k := s.join(c, JoinOptions{})
+		taking := async(func() (*Lock, error) { return r.TryLock(t.Context(), "stage") })
+		k.refuse(k.next("acquire"), grantOver)
+		k.refuse(k.next("acquire"), wire.Errorf(wire.Locked, "somebody else has it now"))
+		if _, err := taking.wait(); !errors.Is(err, ErrLocked) {
+			t.Errorf("got %v, want ErrLocked", err)
+		}
+		k.leave(r)
+	})
+}
+
+func afterSeconds(n time.Duration, respond http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(n * time.Second)
+		respond(w, r)
+	}
+}
+
+func TestHTTP_asks_again_after_an_unseen_grant(t *testing.T) {
+	for wait, rest := range map[time.Duration]string{
+		time.Minute: `"wait_ms":58000}`,
+		time.Second: `"wait_ms":1}`,
+		0:           `"ttl_ms":15000}`,
+	} {
+		responses := []http.HandlerFunc{afterSeconds(2, refuses(grantOver)), says(`{"fence":9}`)}
+		httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
+			if g, err := h.Acquire(t.Context(), "room", "stage", Wait(wait)); err != nil || g.Fence != 9 {
+				t.Fatal(g, err)
+			}
+			if again := (*asked)[1]; again.Key == (*asked)[0].Key || !strings.HasSuffix(again.Body, rest) {
+				t.Errorf("asked %+v, want a new key and %s", *asked, rest)
+			}
+		})
+	}
+}
+
+func TestHTTP_asks_again_if_an_unseen_grant_cannot_be_renewed(t *testing.T) {
+	responses := []http.HandlerFunc{afterSeconds(20, says(`{"fence":7}`)), refuses(grantOver), says(`{"fence":9}`)}
+	httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
+		if l, err := h.Lock(t.Context(), "room", "stage", Wait(time.Minute)); err != nil || l.Fence() != 9 {
+			t.Fatal(l, err)
+		}
+		if again := (*asked)[2]; !strings.HasSuffix(again.Body, `"wait_ms":40000}`) {
+			t.Errorf("asked %+v, want the rest of the wait", again)
+		}
+	})
+}
+
+func TestHTTP_reports_an_unseen_grant_under_the_callers_idempotency_key(t *testing.T) {
+	httpBubble(t, []http.HandlerFunc{breaks, refuses(grantOver)}, func(t *testing.T, h *HTTP, _ *[]heard) {
+		if _, err := h.Lock(t.Context(), "room", "stage", IdempotencyKey("mine")); !errors.Is(err, ErrNotHolder) {
+			t.Errorf("got %v, want ErrNotHolder", err)
+		}
+	})
+}
