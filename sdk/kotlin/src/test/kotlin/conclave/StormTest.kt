@@ -7,6 +7,7 @@ import kotlinx.coroutines.delay
 import kotlinx.coroutines.ensureActive
 import kotlinx.coroutines.joinAll
 import kotlinx.coroutines.launch
+import kotlinx.coroutines.withContext
 import kotlinx.coroutines.withTimeoutOrNull
 import kotlinx.serialization.Serializable
 import okhttp3.OkHttpClient
@@ -89,7 +90,9 @@ class StormTest {
     private suspend fun loseLock(test: RoomTest, room: ConclaveRoom, key: String) = assertRefused("stale_fence", key) {
         room.lock(key) {
             test.breakLock(key)
-            spin()
+            // An unconfined caller can be on the thread that runs all timers, without which no room can reconnect.
+            val isOnTimerThread = "DefaultExecutor" in Thread.currentThread().name
+            if (isOnTimerThread) withContext(Dispatchers.IO) { spin() } else spin()
         }
     }
 
