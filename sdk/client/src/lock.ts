@@ -132,7 +132,11 @@ export class Locks {
       timer = abortIn(left() + 2000) // without a connection, nobody answers
       while (!grant) {
         if (signal?.aborted || stop.signal.aborted) throw timeout
-        grant = await this.acquire(at, left(), stop.signal)
+        grant = await this.acquire(at, left(), stop.signal).catch(e => {
+          // The repeat of a request gets this refusal if its response was lost, and its grant has ended since.
+          if (e.code === 'not_holder') return undefined
+          throw e
+        })
       }
     } catch (e) {
       release()

@@ -143,6 +143,24 @@ def test_a_lock_is_lost_when_it_cannot_be_renewed(tmp_path):
             lock.__exit__(None, None, None)
 
 
+@pytest.mark.parametrize("wait", [0, PATIENCE])
+async def test_a_lock_is_requested_again_if_its_unseen_grant_has_ended(node, backend, wait):
+    def write(room):
+        with room.lock("stage", ttl=PATIENCE, wait=wait):
+            room.set("stage", 1)
+
+    async with Proxy(node.ports[0]) as proxy:
+        with conclave.Client(proxy.url, timeout=PATIENCE) as client:
+            proxy.lose = "responses"
+            work = asyncio.create_task(asyncio.to_thread(write, client.room(backend.name)))
+            await proxy.lost.get()
+            node.break_lock(backend.name, "stage")
+            proxy.lose = None
+            proxy.cut()
+            await work
+    assert backend.get("stage") == 1
+
+
 async def test_add_returns_its_own_sum_after_a_lost_response(node, backend):
     async with Proxy(node.ports[0]) as proxy:
         with conclave.Client(proxy.url, timeout=PATIENCE) as client:

@@ -28,19 +28,10 @@ export async function withLock<T>(
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`)
   const path = `/locks/${segment('store', store)}/${segment('key', key)}`
 
-  let confirmedAt = performance.now()
-  const body = { owner, ttl_ms: ttl, wait_ms: wait }
-  const { fence } = await api.call<{ fence: number }>({ method: 'POST', path, body, wait })
-  const renew = async () => {
-    const sentAt = performance.now()
-    await api.call({ method: 'PUT', path, body: { fence, owner }, repeatable: true, timeout: ttl, moveOnAfter: ttl / 5 })
-    confirmedAt = sentAt
-  }
-  let lease: Lease | undefined
+  const grant = await acquire(api, path, owner, ttl, wait)
+  const { fence } = grant
+  const lease = new Lease(key, ttl, () => grant.confirmedAt, grant.renew)
   try {
-    // The lease began at an unknown moment of the wait.
-    if (performance.now() - confirmedAt > ttl / 3) await renew()
-    lease = new Lease(key, ttl, () => confirmedAt, renew)
     const held = {
       owner,
       fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
@@ -51,8 +42,55 @@ export async function withLock<T>(
     lease.signal.throwIfAborted()
     return result
   } finally {
-    lease?.end()
-    // If the release fails, the lock expires by itself.
+    lease.end()
+    await grant.release()
+  }
+}
+
+/** Waits for a grant. If one ends before the caller has seen it, a new request waits for the rest of the time. */
+async function acquire(api: RoomApi, path: string, owner: string, ttl: number, wait: number) {
+  const until = performance.now() + wait
+  for (let left = wait; ; ) {
+    let grant: Grant | undefined
+    try {
+      const sentAt = performance.now()
+      const body = { owner, ttl_ms: ttl, wait_ms: left }
+      const { fence } = await api.call<{ fence: number }>({ method: 'POST', path, body, wait: left })
+      grant = new Grant(api, path, owner, ttl, fence, sentAt)
+      // The lease began at an unknown moment of the wait.
+      if (performance.now() - sentAt > ttl / 3) await grant.renew()
+      return grant
+    } catch (error) {
+      await grant?.release()
+      // With a TTL below the round trip, every renewal fails, so the wait limits those attempts.
+      if (!hasCode(error, 'not_holder') || (grant && performance.now() >= until)) throw error
+    }
+    // Without any wait, the error would be `locked` instead of `lock_timeout`.
+    if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()))
+  }
+}
+
+class Grant {
+  constructor(
+    private readonly api: RoomApi,
+    private readonly path: string,
+    private readonly owner: string,
+    private readonly ttl: number,
+    readonly fence: number,
+    /** When the last request was sent that has shown the lock to be held. */
+    public confirmedAt: number,
+  ) {}
+
+  readonly renew = async () => {
+    const { api, path, owner, ttl, fence } = this
+    const sentAt = performance.now()
+    await api.call({ method: 'PUT', path, body: { fence, owner }, repeatable: true, timeout: ttl, moveOnAfter: ttl / 5 })
+    this.confirmedAt = sentAt
+  }
+
+  /** If the release fails, the lock expires by itself. */
+  async release() {
+    const { api, path, owner, fence } = this
     await api.call({ method: 'DELETE', path, query: { fence, owner } }).catch(() => undefined)
   }
 }

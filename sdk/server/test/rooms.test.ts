@@ -210,6 +210,37 @@ describe('a lock', () => {
   })
 })
 
+test.each([
+  { response: 'lost', wait: 0 },
+  { response: 'lost', wait: 120_000 },
+  { response: 'late', wait: 120_000 },
+])('a lock is requested again if its unseen grant has ended: $response, wait $wait', async ({ response, wait }) => {
+  const { name } = await open()
+  const ttl = response === 'late' ? 9_000 : 120_000
+  let ended = 0
+  let lastWait = Infinity
+  const unlucky = createBackend({
+    servers: conclave.servers,
+    key: conclave.key,
+    timeout: 120_000,
+    fetch: async (url, init) => {
+      const result = await fetch(url, init)
+      if (init?.method === 'POST') lastWait = JSON.parse(String(init.body)).wait_ms
+      if (ended || !result.ok) return result
+      const grant = (await result.json()) as { fence: number; owner: string }
+      ended = grant.fence
+      const headers = { Authorization: new Headers(init?.headers).get('Authorization')! }
+      await fetch(`${url}?fence=${grant.fence}&owner=${grant.owner}`, { method: 'DELETE', headers })
+      if (response === 'lost') throw new Error('the connection broke')
+      await new Promise(done => setTimeout(done, ttl / 3 + 10))
+      return Response.json(grant)
+    },
+  })
+  const fence = await unlucky.room(name).fenced('job', held => held.fence, { ttl, wait })
+  expect(fence).toBeGreaterThan(ended)
+  expect(lastWait).toBeLessThan(wait || 1)
+})
+
 test('the next renewal of a lock avoids a node that has fallen silent', async () => {
   const { name } = await open()
   const renewedAt: string[] = []

@@ -2144,7 +2144,10 @@ var Locks = class {
       timer = abortIn(left() + 2e3);
       while (!grant) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
-        grant = await this.acquire(at, left(), stop.signal);
+        grant = await this.acquire(at, left(), stop.signal).catch((e) => {
+          if (e.code === "not_holder") return void 0;
+          throw e;
+        });
       }
     } catch (e) {
       release();

@@ -132,18 +132,10 @@ async function withLock(api, { store, key, guardsAll }, work, options) {
   if (Object.hasOwn(fences[store] ?? {}, key))
     throw badRequest(`the lock of ${JSON.stringify(key)} is already held here`);
   const path = `/locks/${segment("store", store)}/${segment("key", key)}`;
-  let confirmedAt = performance.now();
-  const body = { owner, ttl_ms: ttl, wait_ms: wait };
-  const { fence } = await api.call({ method: "POST", path, body, wait });
-  const renew = async () => {
-    const sentAt = performance.now();
-    await api.call({ method: "PUT", path, body: { fence, owner }, repeatable: true, timeout: ttl, moveOnAfter: ttl / 5 });
-    confirmedAt = sentAt;
-  };
-  let lease;
+  const grant = await acquire(api, path, owner, ttl, wait);
+  const { fence } = grant;
+  const lease = new Lease(key, ttl, () => grant.confirmedAt, grant.renew);
   try {
-    if (performance.now() - confirmedAt > ttl / 3) await renew();
-    lease = new Lease(key, ttl, () => confirmedAt, renew);
     const held = {
       owner,
       fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
@@ -154,10 +146,49 @@ async function withLock(api, { store, key, guardsAll }, work, options) {
     lease.signal.throwIfAborted();
     return result;
   } finally {
-    lease?.end();
-    await api.call({ method: "DELETE", path, query: { fence, owner } }).catch(() => void 0);
+    lease.end();
+    await grant.release();
   }
 }
+async function acquire(api, path, owner, ttl, wait) {
+  const until = performance.now() + wait;
+  for (let left = wait; ; ) {
+    let grant;
+    try {
+      const sentAt = performance.now();
+      const body = { owner, ttl_ms: ttl, wait_ms: left };
+      const { fence } = await api.call({ method: "POST", path, body, wait: left });
+      grant = new Grant(api, path, owner, ttl, fence, sentAt);
+      if (performance.now() - sentAt > ttl / 3) await grant.renew();
+      return grant;
+    } catch (error) {
+      await grant?.release();
+      if (!hasCode(error, "not_holder") || grant && performance.now() >= until) throw error;
+    }
+    if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()));
+  }
+}
+var Grant = class {
+  constructor(api, path, owner, ttl, fence, confirmedAt) {
+    this.api = api;
+    this.path = path;
+    this.owner = owner;
+    this.ttl = ttl;
+    this.fence = fence;
+    this.confirmedAt = confirmedAt;
+    __publicField(this, "renew", async () => {
+      const { api, path, owner, ttl, fence } = this;
+      const sentAt = performance.now();
+      await api.call({ method: "PUT", path, body: { fence, owner }, repeatable: true, timeout: ttl, moveOnAfter: ttl / 5 });
+      this.confirmedAt = sentAt;
+    });
+  }
+  /** If the release fails, the lock expires by itself. */
+  async release() {
+    const { api, path, owner, fence } = this;
+    await api.call({ method: "DELETE", path, query: { fence, owner } }).catch(() => void 0);
+  }
+};
 var Lease = class {
   constructor(key, ttl, confirmedAt, renew) {
     this.key = key;

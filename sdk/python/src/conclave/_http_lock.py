@@ -97,7 +97,7 @@ class HttpLock:
     async def _acquire(self) -> None:
         until = now() + self._wait
         while True:
-            sent_at = now()
+            sent_at, self.fence = now(), 0
             wait = min(_LONGEST_WAIT, max(0.001 if self._wait else 0, until - sent_at))
             try:
                 await self._ask(wait)
@@ -109,6 +109,8 @@ class HttpLock:
             except ConclaveError as error:
                 if self._wait == math.inf and self._is_outage(error):
                     await self._transport.sleep(0.5)
+                elif error.code == "not_holder" and not self.fence:
+                    continue  # the response was lost, and the grant ended before the request was repeated
                 elif error.code not in ("lock_timeout", "not_holder") or now() >= until:
                     raise
             else:

@@ -144,7 +144,9 @@ class Lock:
             except ConclaveError as error:
                 # A wait without a limit continues as the new peer after an outage, and any wait after a day.
                 new_peer = until == math.inf and error.details.get("reason") == "new_peer"
-                if error.code != "lock_timeout" or not (new_peer or sent_at + _LONGEST_WAIT - 60 <= now() < until):
+                continues = new_peer or sent_at + _LONGEST_WAIT - 60 <= now() < until
+                grant_over = error.code == "not_holder"  # its response was lost, and it ended before the repeat
+                if not (grant_over or (error.code == "lock_timeout" and continues)):
                     raise
             finally:
                 if not self.fence:

@@ -130,6 +130,8 @@ final class Locks {
         granted(turn, fence: fence, confirmedAt: isShown && !hasWaited ? sentAt : -.infinity)
       case .failure(let error):
         if turn.outlasts(error) { return acquire(turn) }
+        // The response was lost, and the grant ended before the request was repeated.
+        if error.code == .notHolder { return acquire(turn) }
         if error.code == .lockTimeout && now() - sentAt > Self.longestWait - 60 { return acquire(turn) }
         turn.grant.fail(error)
         // After an unknown outcome, the lock may have been granted all the same.

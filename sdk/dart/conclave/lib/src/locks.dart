@@ -208,6 +208,7 @@ final class _Waiter {
         final confirmedAt = request.waited || !_core.replica.hasGrant(_at, fence) ? null : sentAt;
         if (await _isCurrent(fence, confirmedAt)) return fence;
       } on ConclaveException catch (e) {
+        if (e.code == 'not_holder') continue; // the response was lost, and the grant ended before the repeat
         // A wait without a limit continues as the new peer after an outage, and any wait after a day.
         final isDayOver = e.code == 'lock_timeout' && wait == _longestWait && now() - sentAt > _longestWait - 60000;
         if (!isDayOver && !(e == peerReplaced && _until == null)) rethrow;

@@ -196,6 +196,7 @@ internal class Locks(private val core: Core) {
         val fence = try {
             request.response.await().long("fence") ?: throw unavailable("the grant has no fence")
         } catch (e: ConclaveException) {
+            if (e.code == "not_holder") return // The response was lost, and the grant ended before the repeat.
             val waitsLonger = e.code == "lock_timeout" && Clock.now() - sentAt > LONGEST_WAIT - 60_000
             if (e.retry != Retry.SAFE && !(waitsLonger && grant.waitLeft > 0)) throw e
             return delay(e.pauseMillis + backoff(1))
