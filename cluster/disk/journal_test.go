@@ -405,3 +405,25 @@ func TestStore_TheMoveToRaftDBIsWatched(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestStore_SmallRecordsAreMovedBeforeThousandsPileUp(t *testing.T) {
+	d, err := Open(filepath.Join(memoryDir(t), "d"), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	moving := make(chan struct{})
+	begin := sync.OnceFunc(func() { close(moving) })
+	d.store.WatchBackground(func(_ string, write func() error) error {
+		begin()
+		return write()
+	})
+	for i := range uint64(200) {
+		fill(t, d, i+1, i+1)
+	}
+	select {
+	case <-moving:
+	case <-time.After(time.Minute):
+		t.Error("200 records are only in the journal")
+	}
+}

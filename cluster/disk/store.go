@@ -187,6 +187,14 @@ func (s *journaledStore) write(r *record) error {
 // long that others wait.
 func (s *journaledStore) moveBytes() int64 { return s.journal.size / 4 }
 
+// minMoveRecords is the least number of small records that are moved to raft.db together.
+const minMoveRecords = 96
+
+// moveRecords is how many records begin a move, however small they are. A move of thousands delays the writes beside it
+// by tens of milliseconds. The number differs between nodes, which have the same log and would otherwise all be slow at
+// the same moment.
+func (s *journaledStore) moveRecords() int { return minMoveRecords + int(s.journal.id%minMoveRecords) }
+
 // writeLarge writes a record to raft.db itself, after those before it.
 func (s *journaledStore) writeLarge(r *record) error {
 	s.buf = nil // it would stay that large
@@ -324,7 +332,7 @@ func (s *journaledStore) due() (records []*record, from uint64) {
 			s.moving = true
 			return nil, s.full + 1
 		case len(s.queue) == 0:
-		case s.closed || s.queue[0].number <= s.wanted || int64(s.queued) >= s.moveBytes():
+		case s.closed || s.queue[0].number <= s.wanted || int64(s.queued) >= s.moveBytes() || len(s.queue) >= s.moveRecords():
 			s.moving = true
 			size := 0
 			for _, r := range s.queue {
