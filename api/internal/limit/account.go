@@ -25,6 +25,8 @@ const (
 type account struct {
 	used [resources]int                 // places that it has, or bytes that it has or waits for
 	free [resources]*semaphore.Weighted // its part of a budget; nil before it is needed
+
+	common [resources]int // the bytes that it has of Budget.common
 }
 
 // accounts has the accounts of the addresses that use something. Its mutex also guards the places and the budgets, which

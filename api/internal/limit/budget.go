@@ -22,19 +22,27 @@ const FreeBytes = 32 << 10
 // Budget bounds the memory of requests under way, or of their answers: of the node, and of each caller, which may use a
 // quarter. What finds no place waits, in the order of arrival. A place must be given back within a bounded time, and
 // without a wait for another place in the same budget.
+//
+// The last quarter is for callers that want at most lightBytes in all. Otherwise four addresses that read nothing would
+// keep everybody waiting.
 type Budget struct {
 	*accounts
-	what  resource
-	limit string // its name in refusals
-	node  *semaphore.Weighted
-	Each  int           // bytes of a caller
-	Wait  time.Duration // at most, for a place
+	what   resource
+	limit  string // its name in refusals
+	node   *semaphore.Weighted
+	common *semaphore.Weighted // the part of node that heavy callers may use
+	Each   int                 // bytes of a caller
+	Wait   time.Duration       // at most, for a place
 }
+
+// lightBytes is enough for one page whose last value is of the largest size in the profile large.
+const lightBytes = 3 * protocol.MaxPageBytes / 2
 
 func newBudget(accounts *accounts, what resource, limit string, bytes int) *Budget {
 	bytes = max(bytes, 2*protocol.MaxBodyBytes) // any request must fit
 	return &Budget{
 		limit: limit, node: semaphore.NewWeighted(int64(bytes)), Each: max(bytes/4, 2*protocol.MaxBodyBytes),
+		common:   semaphore.NewWeighted(int64(max(bytes-bytes/4, 2*protocol.MaxBodyBytes))),
 		Wait:     10 * time.Second,
 		accounts: accounts, what: what,
 	}
@@ -42,21 +50,15 @@ func newBudget(accounts *accounts, what resource, limit string, bytes int) *Budg
 
 // Take takes n bytes for a caller, or refuses the request if there is no place within wait.
 func (b *Budget) Take(ctx context.Context, who netip.Addr, n int) *wire.Error {
-	share := b.share(who, n)
-	hasShare := ctx.Err() == nil && share.TryAcquire(int64(n))
-	if hasShare && b.node.TryAcquire(int64(n)) {
+	if ctx.Err() == nil && b.TryTake(who, n) {
 		return nil // the usual case needs no timer
 	}
 	defer StopwatchOf(ctx).Waited(time.Now())
 	ctx, cancel := context.WithTimeout(ctx, b.Wait)
 	defer cancel()
-	if hasShare || share.Acquire(ctx, int64(n)) == nil {
-		if b.node.Acquire(ctx, int64(n)) == nil {
-			return nil
-		}
-		share.Release(int64(n))
+	if b.take(who, n, func(s *semaphore.Weighted, n int64) bool { return s.Acquire(ctx, n) == nil }) {
+		return nil
 	}
-	b.share(who, -n)
 	return b.Refusal()
 }
 
@@ -69,32 +71,52 @@ func (b *Budget) Refusal() *wire.Error {
 
 // TryTake takes n bytes for a caller if that needs no wait.
 func (b *Budget) TryTake(who netip.Addr, n int) bool {
-	if share := b.share(who, n); share.TryAcquire(int64(n)) {
-		if b.node.TryAcquire(int64(n)) {
-			return true
-		}
-		share.Release(int64(n))
-	}
-	b.share(who, -n)
-	return false
+	return b.take(who, n, (*semaphore.Weighted).TryAcquire)
 }
 
-// Give returns n bytes that take has taken.
-func (b *Budget) Give(who netip.Addr, n int) {
-	b.node.Release(int64(n))
-	b.share(who, -n).Release(int64(n))
-}
-
-// share returns a caller's share after n more bytes are in use or wanted.
-func (b *Budget) share(who netip.Addr, n int) *semaphore.Weighted {
+// take acquires n bytes of each part of the budget that a caller needs, or of none.
+func (b *Budget) take(who netip.Addr, n int, acquire func(*semaphore.Weighted, int64) bool) bool {
 	b.mu.Lock()
-	defer b.mu.Unlock()
 	a := b.of(who)
 	if a.free[b.what] == nil {
 		a.free[b.what] = semaphore.NewWeighted(int64(b.Each))
 	}
 	a.used[b.what] += n
-	return a.free[b.what]
+	parts, common := []*semaphore.Weighted{a.free[b.what], b.node}, 0
+	if a.used[b.what] > lightBytes {
+		parts, common = []*semaphore.Weighted{a.free[b.what], b.common, b.node}, n
+	}
+	b.mu.Unlock()
+
+	taken := 0
+	for taken < len(parts) && acquire(parts[taken], int64(n)) {
+		taken++
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if taken == len(parts) {
+		a.common[b.what] += common
+		return true
+	}
+	for _, part := range parts[:taken] {
+		part.Release(int64(n))
+	}
+	a.used[b.what] -= n
+	return false
+}
+
+// Give returns n bytes that Take or TryTake has taken.
+func (b *Budget) Give(who netip.Addr, n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	a := b.of(who)
+	common := min(n, a.common[b.what])
+	a.used[b.what] -= n
+	a.common[b.what] -= common
+	b.node.Release(int64(n))
+	b.common.Release(int64(common))
+	a.free[b.what].Release(int64(n))
 }
 
 // SpareBodies has the buffers of bodies that broke off. Clients that send one after the other would keep the garbage

@@ -27,6 +27,24 @@ func TestBudget_Take(t *testing.T) {
 			t.Errorf("the refusal has kept a place: %v", bad)
 		}
 	})
+	t.Run("callers that take all they can leave room for one that wants little", func(t *testing.T) {
+		const mib = 1 << 20
+		b := newBudget(newAccounts(), answerMemory, "answer_bytes", 128*mib)
+		for round := range 2 { // the second one finds all that the first has given back
+			var places []netip.Addr
+			for i := range byte(20) {
+				for who := netip.AddrFrom4([4]byte{10, 0, 0, i}); b.TryTake(who, mib); {
+					places = append(places, who)
+				}
+			}
+			if len(places) != 96+20 || !b.TryTake(ada, mib) {
+				t.Fatalf("round %d: 20 addresses have %d MiB, want 116 and a place for another", round, len(places))
+			}
+			for _, who := range append(places, ada) {
+				b.Give(who, mib)
+			}
+		}
+	})
 	t.Run("a caller that waits in vain for the node gives its share back", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b, begun := smallest(), time.Now()
