@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"time"
 	"weak"
 
+	"conclave/access/token"
 	"conclave/fsm"
 	"conclave/internal/memnet"
 )
@@ -165,4 +167,62 @@ func TestG12_WaitingResultsKeepFewOldValues(t *testing.T) {
 			s.wantResponse(conns[0], test.status, "vvv")
 		})
 	}
+}
+
+func TestG12_ABurstOfLargeResultsWaitsItsTurn(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newStalledRoom(t)
+		s.limits.Answers.Each, s.limits.Requests.Each = 4*stalledValueBytes, 4*stalledValueBytes
+		s.fill("r", 1)
+		var conns []net.Conn
+		for range 12 {
+			conns = append(conns,
+				s.ask("POST /v1/rooms/r/txn", "", `{"then":[{"do":"add","key":"n","by":1},{"do":"get","key":"0"}]}`))
+		}
+		for _, conn := range conns {
+			s.wantResponse(conn, http.StatusOK, "vvv")
+		}
+	})
+}
+
+func TestG12_SmallResultsDoNotWait(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newStalledRoom(t)
+		s.fill("r", 1)
+		s.fillBudget()
+		s.wantResponse(s.ask("POST /v1/rooms/r/txn", "", `{"then":[{"do":"add","key":"n","by":7}]}`), http.StatusOK, `"value":7`)
+	})
+}
+
+func TestG12_WaitingCommandsCountAsRequestMemory(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newStalledRoom(t)
+		s.fill("r", 1)
+		s.fillBudget()
+		const merges = 120
+		s.ask("POST /v1/rooms/r/txn", "",
+			`{"then":[`+strings.Repeat(`{"do":"merge","set":{"a":1}},`, merges)+`{"do":"get","key":"0"}]}`)
+		budget, parsed := s.limits.Requests, float64(merges*reflect.TypeFor[fsm.Operation]().Size())
+		if used := budget.SharesWanted(netip.MustParseAddr("127.0.0.1")) * float64(budget.Each); used < parsed {
+			t.Errorf("%.0f bytes are counted for operations of %.0f", used, parsed)
+		}
+	})
+}
+
+func TestG13_AWaitDoesNotRevealAHiddenValue(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		guarded, keys := newGuarded(t)
+		s := &stalledRoom{socketServer: guarded.sockets()}
+		as := func(role, room string) string {
+			return "Authorization: Bearer " + keys.token(token.Claims{User: role, Role: role, Rooms: []string{room}}) + "\r\n"
+		}
+		guarded.furnish()
+		s.wantResponse(s.ask("PUT "+stalledStore+"/keys/large", as("server", "r"), `"`+strings.Repeat("v", 60_000)+`"`),
+			http.StatusCreated, "rev")
+		s.fillBudget()
+		for _, caller := range []string{as("guest", "other"), as("stranger", "r")} {
+			s.wantResponse(s.ask("POST /v1/rooms/r/txn", caller, `{"then":[{"do":"get","key":"large"}]}`),
+				http.StatusForbidden, "forbidden")
+		}
+	})
 }

@@ -20,8 +20,8 @@ const (
 	MaxPageBytes = 1 << 20
 )
 
-// PageSize is about how large a page of something in a session can be.
-func PageSize(s *fsm.Session) int { return min(s.SnapshotBytes(), MaxPageBytes) }
+// PageSize is about how large a page of something in a session can be. Its last item may exceed MaxPageBytes.
+func PageSize(s *fsm.Session) int { return min(s.SnapshotBytes(), MaxPageBytes+s.Limits.ValueBytes) }
 
 func (o *Object) Page(prefix bool) Page { return TakePage(o.Str, o.Number, prefix) }
 

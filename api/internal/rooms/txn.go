@@ -28,18 +28,10 @@ func (s *Handlers) PostTxn(c *gin.Context, in *web.Input) error {
 			}
 		}
 	}
-	// A result can be far larger than its request, so it gets its place before it exists.
-	most, stored := protocol.AnswerSize(cmd.Txn), 0
-	if session := s.node.View().Session(cmd.Room); session != nil {
-		stored = session.ByteCount()
-	}
-	if err := in.ReserveAhead(min(most, stored)); err != nil {
-		return err
-	}
 	r, err := s.front.Do(in, cmd, owner)
 	if err != nil {
 		return err
 	}
-	return in.AnswerLarge(r.Rev, min(most, opResultBytes*len(r.Ops))+protocol.ValueBytes(r),
+	return in.AnswerLarge(r.Rev, min(protocol.AnswerSize(cmd.Txn), opResultBytes*len(r.Ops))+protocol.ValueBytes(r),
 		func(b []byte) []byte { return protocol.AppendTxnResult(b, cmd.Txn, r) })
 }

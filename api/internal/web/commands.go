@@ -63,6 +63,9 @@ func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, erro
 	if cmd.Caller = by; by.Address != "" && by.Kind != fsm.CallerPeer {
 		pause(in.Request().Context(), s.limits.Throttle.Debt(limit.WritersOf(cmd.Room)))
 	}
+	if bad := s.reserveAhead(in, cmd); bad != nil {
+		return nil, bad
+	}
 	t, err := s.svc.Admit(in.Request().Context(), cmd, s.arrivalOf(in, cmd))
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,13 +10,14 @@ import (
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/fsm"
 )
 
 // A large response has a place in the node's budget until its request ends. A request that waits for that place must
 // not keep uncounted data in memory:
 //
 //   - A read drops its view, waits, and runs again.
-//   - A write cannot run again. It waits before it is submitted, or its result counts as request memory meanwhile.
+//   - A write cannot run again. It waits before it is submitted if it can, and counts as request memory meanwhile.
 
 // noPlaceError ends the handler of a read whose response needs so many bytes.
 type noPlaceError int
@@ -27,7 +29,7 @@ func (e noPlaceError) Error() string {
 // Reserve takes a place for a response of up to so many bytes. The handler must return its error.
 func (in *Input) Reserve(bytes int) error {
 	if in.writes() {
-		if bad := in.placeResult(bytes); bad != nil {
+		if bad := in.placeWrite(bytes, bytes); bad != nil {
 			return wire.Errorf(wire.UnknownOutcome, "the write has been applied, but has no response: %s", bad.Message)
 		}
 	} else if !in.tryPlace(bytes) {
@@ -36,15 +38,30 @@ func (in *Input) Reserve(bytes int) error {
 	return nil
 }
 
-// ReserveAhead checks a write, and waits for a place for its response before it is submitted.
-func (in *Input) ReserveAhead(bytes int) error {
-	if err := in.Done(); err != nil || in.tryPlace(bytes) {
-		return err
+// reserveAhead takes a place for the values that a transaction is likely to return, before it is submitted. It counts
+// only those that the caller may read, because a wait would reveal the size of the others.
+func (s *Front) reserveAhead(in *Input, cmd *fsm.Command) *wire.Error {
+	if cmd.Txn == nil || protocol.AnswerSize(cmd.Txn) == 0 {
+		return nil
 	}
-	if bad := in.awaitPlace(in.Request().Context(), bytes); bad != nil {
-		return bad
+	v := s.node.View()
+	sight, err := s.svc.SightOf(v, cmd.Room, &cmd.Caller)
+	session := v.Session(cmd.Room)
+	if err != nil || session == nil {
+		return nil // this view may be behind, so the log decides
 	}
-	return nil
+	values := func(ops []fsm.Operation) (size int) {
+		for i := range ops {
+			if op := &ops[i]; (op.Kind == fsm.OpGet || op.Kind.Computes()) && sight.Reads(op.Store, op.Key) {
+				if e := session.Entry(op.Store, op.Key); e != nil {
+					size += len(e.Value)
+				}
+				size += len(op.Value)
+			}
+		}
+		return size
+	}
+	return in.placeWrite(min(max(values(cmd.Txn.Then), values(cmd.Txn.Else)), protocol.MaxBodyBytes), 0)
 }
 
 // serve runs a handler, and sees to it that its response or its error has a place.
@@ -57,7 +74,7 @@ func (in *Input) serve(h Handler) error {
 		return in.readAgain(h, bytes)
 	}
 	if value, ok := protocol.WireError(err).Details["value"].(json.RawMessage); ok {
-		if bad := in.placeResult(len(value)); bad != nil { // of a conflict, so the write has not been applied
+		if bad := in.placeWrite(len(value), len(value)); bad != nil { // of a conflict, so the write has not been applied
 			return bad
 		}
 	}
@@ -78,18 +95,26 @@ func (in *Input) readAgain(h Handler, bytes noPlaceError) (err error) {
 	return err
 }
 
-// placeResult takes a place for the result of a write, which is in memory already.
-func (in *Input) placeResult(bytes int) *wire.Error {
+// placeWrite takes a place for the response to a write. While it waits, the command counts as request memory, and so do
+// the bytes of a result that exists already.
+func (in *Input) placeWrite(bytes, result int) *wire.Error {
 	if in.tryPlace(bytes) {
 		return nil
 	}
 	requests := in.limits.Requests
-	held := min(bytes, requests.Each)
+	held := min(result+parsedBytes(in.Body), requests.Each-in.Held)
 	if !requests.TryTake(in.Remote.Addr, held) {
 		return in.limits.Answers.Refusal()
 	}
 	defer requests.Give(in.Remote.Addr, held)
 	return in.awaitPlace(in.Request().Context(), bytes)
+}
+
+// parsedBytes returns about how much memory the command in a body can take. Each object may be an operation, and each
+// field a key.
+func parsedBytes(body []byte) int {
+	const perObject, perField = 640, 64
+	return len(body) + perObject*bytes.Count(body, []byte("{")) + perField*bytes.Count(body, []byte(","))
 }
 
 // tryPlace extends the response's place to so many bytes, if that needs no wait.
