@@ -94,7 +94,7 @@ func TestG12_UnreadCountsKeepFewEndedSessions(t *testing.T) {
 	})
 }
 
-func TestG12_QueuedReadsKeepFewOldStates(t *testing.T) {
+func TestG12_QueuedReadsKeepFewOldStates_NoRace(t *testing.T) {
 	for do, fields := range map[string]string{
 		"get": `"key":"none"`, "list": `"limit":1`, "peers": "", "locks": "", "messages": `"topic":"chat"`,
 		"validate": `"key":"none","fence":1`,
@@ -118,7 +118,7 @@ func TestG12_QueuedReadsKeepFewOldStates(t *testing.T) {
 }
 
 // A small write can have a large response: the computed value, or the one that it conflicts with.
-func TestG12_QueuedResultsKeepFewOldValues(t *testing.T) {
+func TestG12_QueuedResultsKeepFewOldValues_NoRace(t *testing.T) {
 	for do, fields := range map[string]string{
 		"append": `"key":"list","values":[1]`,
 		"put":    `"key":"list","value":1,"if":{"absent":true}`,

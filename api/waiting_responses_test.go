@@ -62,7 +62,7 @@ func countAlive[T any](pointers []weak.Pointer[T]) int {
 	return len(slices.DeleteFunc(pointers, func(p weak.Pointer[T]) bool { return p.Value() == nil }))
 }
 
-func TestG12_WaitingReadsKeepNoOldStates(t *testing.T) {
+func TestG12_WaitingReadsKeepNoOldStates_NoRace(t *testing.T) {
 	for _, path := range []string{stalledStore, stalledStore + "/keys/0", "/v1/rooms/r/peers"} {
 		memnet.Run(t, path, func(t *testing.T) {
 			s := newStalledRoom(t)
@@ -87,7 +87,7 @@ func TestG12_WaitingReadsKeepNoOldStates(t *testing.T) {
 	}
 }
 
-func TestG12_UnreadPagesKeepNoOldStates(t *testing.T) {
+func TestG12_UnreadPagesKeepNoOldStates_NoRace(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		s := newStalledRoom(t)
 		s.newState("r")
@@ -136,7 +136,7 @@ func TestG12_RequestsWithoutAPlaceAreRefusedAndChangeNothing(t *testing.T) {
 	})
 }
 
-func TestG12_WaitingResultsKeepFewOldValues(t *testing.T) {
+func TestG12_WaitingResultsKeepFewOldValues_NoRace(t *testing.T) {
 	const key = stalledStore + "/keys/list"
 	for _, test := range []struct {
 		name, request, header, body string
