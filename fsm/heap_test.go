@@ -81,7 +81,7 @@ var wasteful = map[OpKind]func(key, pad string) [][]Operation{
 
 // Whatever the state keeps must own memory of its own size, or no limit protects the node. Each seed sends random
 // wasteful requests of every kind, changes peer data, and fills an outbox.
-func TestState_HeapFollowsCountedBytes(t *testing.T) {
+func TestState_HeapFollowsCountedBytes_NoRace(t *testing.T) {
 	var kinds []OpKind
 	for kind := OpKind(1); ; kind++ {
 		cmd := single("r", Caller{}, Operation{Kind: kind, Key: "k"})

@@ -28,7 +28,7 @@ func (w *world) exam(students, answers int, by func(student int) Caller) {
 	}
 }
 
-func TestKeyEnded_ManyTimersShareOneState(t *testing.T) {
+func TestKeyEnded_ManyTimersShareOneState_NoRace(t *testing.T) {
 	const students, answers = 300, 10
 	for name, by := range map[string]func(int) Caller{
 		"set by the backend":  func(int) Caller { return Caller{} },
@@ -100,7 +100,7 @@ func TestKeyEnded_CopiesOfTreesAreCounted(t *testing.T) {
 	runtime.KeepAlive(w)
 }
 
-func TestKeyEnded_AGuestPushesOutOnlyItsOwn(t *testing.T) {
+func TestKeyEnded_AGuestPushesOutOnlyItsOwn_NoRace(t *testing.T) {
 	mallory := guestOf("mallory")
 	for name, host := range map[string]Caller{"a host": guestOf("host"), "the backend": {}} {
 		for _, state := range []int{10_000, 400_000, 800_000} {
@@ -128,7 +128,7 @@ func TestKeyEnded_AGuestPushesOutOnlyItsOwn(t *testing.T) {
 }
 
 // A replica that has read a snapshot has the same states, counts the same bytes, and drops the same notices.
-func TestKeyEnded_ARestoredReplicaHasTheSameSeries(t *testing.T) {
+func TestKeyEnded_ARestoredReplicaHasTheSameSeries_NoRace(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		both := [2]*world{newWorld(t), newWorld(t)}
 		set := WebhookSettings{MaxBytes: MinOutboxBytes, Events: []NoticeType{NoticeKeyEnded, NoticeEmpty}, Watch: []string{"w*"}}

@@ -58,7 +58,7 @@ func holding(v *View, name, prefix string) (count int) {
 
 var emptyAndEnded = []NoticeType{NoticeEmpty, NoticeEnded}
 
-func TestOutbox_OneGuestPushesOutNobodyElse(t *testing.T) {
+func TestOutbox_OneGuestPushesOutNobodyElse_NoRace(t *testing.T) {
 	mallory := guestOf("mallory")
 	floods := map[string]func(w *world){
 		"its own large room": func(w *world) {
@@ -189,7 +189,7 @@ func TestOutbox_NewRulesBringFullOutboxesDownToTheirShare(t *testing.T) {
 }
 
 // The indices of an outbox are not in snapshots. A replica that has read one must drop the same notices as the others.
-func TestOutbox_ARestoredReplicaDropsTheSame(t *testing.T) {
+func TestOutbox_ARestoredReplicaDropsTheSame_NoRace(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		both := [2]*world{newWorld(t), newWorld(t)}
 		for _, w := range both {

@@ -12,7 +12,7 @@ import (
 // (fsm/defect.go) and has the checkers notice. That is a build of its own: nothing
 // in this one can be switched off.
 func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-tags=broken", "-run=^TestBroken$", "-v", ".")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-tags=broken,nomsgpack", "-run=^TestBroken$", "-v")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %v\n%s", cmd, err, out)

@@ -64,7 +64,7 @@ func TestRecords_AreBoundedInMemory(t *testing.T) {
 	}
 }
 
-func TestRefusals_TakeNoMoreMemoryThanIsCounted(t *testing.T) {
+func TestRefusals_TakeNoMoreMemoryThanIsCounted_NoRace(t *testing.T) {
 	for _, perRoom := range []int{1, 3, 20, 100} {
 		before, r := liveHeap(), newRecords()
 		for n := range 30_000 {
