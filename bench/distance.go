@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -29,19 +28,6 @@ func inNamespace(ctx context.Context, work string) error {
 		return fmt.Errorf("the workloads far-* need root, for a network namespace: %w", err)
 	}
 	return cmd.Wait()
-}
-
-// keepCoresAwake spins on every core at idle priority, until this process ends. The host of a virtual machine can take
-// milliseconds to wake a core that has halted, and a light load would mostly measure that.
-func keepCoresAwake(ctx context.Context) error {
-	for range runtime.NumCPU() {
-		spin := exec.CommandContext(ctx, "chrt", "--idle", "0", "sh", "-c", "while :; do :; done")
-		spin.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		if err := spin.Start(); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // command runs a command line without quotes.

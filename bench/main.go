@@ -106,7 +106,7 @@ func bench(ctx context.Context) error {
 	var err error
 	work, isolated := os.LookupEnv(workVariable)
 	if isolated {
-		err = errors.Join(command(ctx, "ip link set lo up"), keepCoresAwake(ctx))
+		err = command(ctx, "ip link set lo up")
 	} else {
 		work, err = os.MkdirTemp("", "conclave-bench-")
 		defer os.RemoveAll(work)
