@@ -42,6 +42,7 @@ type HTTP struct {
 	patience time.Duration
 	client   *http.Client
 	current  atomic.Uint32 // index of the server that is asked first
+	heard    sync.Map      // the time.Time of each server's last response, by its URL
 
 	shortTimes shortTimes
 
@@ -155,7 +156,7 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 	for n := 0; ; n++ {
 		server := h.current.Load()
 		err := h.cfg.withToken(ctx, func(token string) error {
-			return h.attempt(ctx, c, h.base(server), token, out)
+			return h.attempt(ctx, c, server, token, out)
 		})
 		if err == nil {
 			return nil
@@ -233,9 +234,16 @@ func (h *HTTP) attemptLimit(c *call) time.Duration {
 
 // attempt sends one HTTP request. If there is no answer, the error is an *Error with the class that
 // fits: ErrUnavailable if there was no connection, ErrUnknownOutcome if it broke.
-func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token string, out any) error {
+func (h *HTTP) attempt(ctx context.Context, c *call, server uint32, token string, out any) error {
+	base := h.base(server)
 	limited, cancel := context.WithTimeout(ctx, h.attemptLimit(c)+c.wait)
 	defer cancel()
+	if c.mayMoveEarly() && h.patience >= 0 {
+		var leave context.CancelCauseFunc
+		limited, leave = context.WithCancelCause(limited)
+		defer leave(nil)
+		defer h.leaveIfSilent(limited, server, func() { leave(errSilentServer) })()
+	}
 	// If a kept connection breaks, net/http itself repeats a request that has an Idempotency-Key.
 	// The answer to the repeat does not say what became of the first one.
 	var conns atomic.Int32
@@ -284,7 +292,11 @@ func (h *HTTP) send(ctx context.Context, c *call, base serverURL, token string) 
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	return h.client.Do(req)
+	resp, err := h.client.Do(req)
+	if err == nil {
+		h.heard.Store(base.url, time.Now())
+	}
+	return resp, err
 }
 
 // notAnswered returns the error of a request without an answer. sent is false if there was no

@@ -130,7 +130,7 @@ func (h *HTTP) Snapshot(ctx context.Context, to io.Writer, stale bool) error {
 func (h *HTTP) downloadAnywhere(ctx context.Context, c *call, to io.Writer) (err error) {
 	for range h.bases {
 		server := h.current.Load()
-		err = h.cfg.withToken(ctx, func(token string) error { return h.download(ctx, c, h.base(server), token, to) })
+		err = h.cfg.withToken(ctx, func(token string) error { return h.download(ctx, c, server, token, to) })
 		if !errors.Is(err, ErrUnavailable) {
 			return err
 		}
@@ -140,8 +140,13 @@ func (h *HTTP) downloadAnywhere(ctx context.Context, c *call, to io.Writer) (err
 }
 
 // download writes the body of an answer. It returns ErrUnavailable only before it has written anything.
-func (h *HTTP) download(ctx context.Context, c *call, base serverURL, token string, to io.Writer) error {
-	resp, err := h.send(ctx, c, base, token)
+func (h *HTTP) download(ctx context.Context, c *call, server uint32, token string, to io.Writer) error {
+	base := h.base(server)
+	own, leave := context.WithCancelCause(ctx)
+	defer leave(nil)
+	responded := h.leaveIfSilent(own, server, func() { leave(errSilentServer) })
+	resp, err := h.send(own, c, base, token)
+	responded()
 	if err != nil {
 		return notAnswered(ctx, c, base, err, false)
 	}

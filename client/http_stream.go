@@ -205,12 +205,15 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 	if s.position != "" {
 		c.header.Set("Last-Event-ID", s.position)
 	}
-	base := s.h.base(s.h.current.Load())
+	server := s.h.current.Load()
+	base := s.h.base(server)
 	own, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()
 	quiet := time.AfterFunc(streamSilence, cancel)
+	responded := s.h.leaveIfSilent(own, server, cancel)
 	resp, err := s.h.send(own, c, base, token)
+	responded()
 	if err != nil {
 		quiet.Stop()
 		cancel()

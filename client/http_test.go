@@ -31,6 +31,9 @@ func httpBubble(t *testing.T, answers []http.HandlerFunc, test func(t *testing.T
 		got := &[]heard{}
 		s := &scripted{t: t, conns: make(chan net.Conn)}
 		s.server = &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/livez" {
+				return
+			}
 			body, _ := io.ReadAll(r.Body)
 			*got = append(*got, heard{r.Host, r.Method, r.RequestURI, r.Header.Get("Idempotency-Key"), string(body)})
 			if len(*got) > len(answers) {
@@ -396,4 +399,16 @@ func TestConfig_servers(t *testing.T) {
 	if _, err := (&Config{}).servers(); err == nil {
 		t.Error("no servers at all were accepted")
 	}
+}
+
+func TestHTTP_stays_with_a_slow_server_that_lives(t *testing.T) {
+	slow := func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(3 * time.Second)
+		written(w, r)
+	}
+	httpBubble(t, []http.HandlerFunc{slow}, func(t *testing.T, h *HTTP, asked *[]heard) {
+		if _, err := h.Put(t.Context(), "room", "k", 1); err != nil || len(*asked) != 1 {
+			t.Errorf("%d requests: %v", len(*asked), err)
+		}
+	})
 }

@@ -1,5 +1,6 @@
 import { ConclaveError, parseJSON } from '@conclave/client'
 import { badRequest, hasCode, toJSON } from './input.js'
+import { Liveness } from './liveness.js'
 
 /** One request to the HTTP API. */
 export interface Call {
@@ -44,6 +45,7 @@ export class Transport {
   private readonly servers: string[]
   /** The index of the node in use. It moves on when that node fails. */
   private current: number
+  private readonly liveness: Liveness
 
   constructor(readonly options: TransportOptions) {
     this.servers = [options.servers ?? []]
@@ -57,6 +59,7 @@ export class Transport {
       throw badRequest(`timeout: must be from 1 to ${longestTimeout} milliseconds, not ${options.timeout}`)
     }
     this.current = Math.floor(Math.random() * this.servers.length)
+    this.liveness = new Liveness(this.servers, options.fetch)
   }
 
   /** Repeats a request until it has a final response or its time is up. */
@@ -81,7 +84,8 @@ export class Transport {
         throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error
       }
       const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait))
-      const attempt = this.exchange(this.servers[node]!, path, { method, headers, body }, patience)
+      // A wait for a lock stays: if its node woke up later, that copy would take over the retry's place in the queue.
+      const attempt = this.exchange(node, path, { method, headers, body }, patience, !wait)
       const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter)
       const result = await attempt
         .finally(() => clearTimeout(moving))
@@ -109,24 +113,39 @@ export class Transport {
   }
 
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  private async exchange(server: string, path: string, init: RequestInit, patience: number): Promise<object> {
+  private async exchange(
+    node: number,
+    path: string,
+    init: RequestInit,
+    patience: number,
+    mayMove: boolean,
+  ): Promise<object> {
+    const server = this.servers[node]!
     const { fetch } = this.options // Workers reject a call of fetch as a method
     const stop = new AbortController()
-    const timer = setTimeout(() => stop.abort(), patience)
+    let whyStopped: string | undefined
+    const stopBecause = (why: string) => () => {
+      whyStopped = why
+      stop.abort()
+    }
+    const timer = setTimeout(stopBecause(`it took more than ${patience} ms`), patience)
+    const unwatch = mayMove ? this.liveness.watch(node, stopBecause('it has fallen silent')) : undefined
     // Without `cache`, Next.js may serve a read from its own cache.
     const request: RequestInit = { ...init, cache: 'no-store', redirect: 'manual' }
     try {
       const response = await fetch(server + path, { ...request, signal: stop.signal })
+      this.liveness.heardFrom(node)
       return interpret(server, response.status, await response.text())
     } catch (error) {
       // Next.js throws errors with a digest to learn that a page is dynamic. They must reach it unchanged.
       if (Object(error).digest !== undefined || !canBuild(server + path, request)) throw error
       const { code, cause = error } = Object(error) as { code?: string; cause?: { code?: string } }
       const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`)
-      const reason = stop.signal.aborted ? `it took more than ${patience} ms` : cause
+      const reason = whyStopped ?? cause
       return new ConclaveError('unavailable', `no response from ${server}: ${reason}`, neverSent ? 'safe' : 'unknown')
     } finally {
       clearTimeout(timer)
+      unwatch?.()
     }
   }
 }

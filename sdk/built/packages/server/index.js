@@ -228,6 +228,55 @@ import { ConclaveError as ConclaveError5 } from "../client/index.js";
 
 // src/transport.ts
 import { ConclaveError as ConclaveError4, parseJSON } from "../client/index.js";
+
+// src/liveness.ts
+var patience = 400;
+var Liveness = class {
+  constructor(servers, fetch2) {
+    this.servers = servers;
+    this.fetch = fetch2;
+    /** When each node has last responded. */
+    __publicField(this, "heard", []);
+  }
+  heardFrom(node) {
+    this.heard[node] = performance.now();
+  }
+  /** Calls `leave` if a node ignores a probe that the next one responds to. Returns a function that ends the watch. */
+  watch(node, leave) {
+    if (this.servers.length < 2) return () => void 0;
+    const stop = new AbortController();
+    const silence = () => performance.now() - (this.heard[node] ?? -Infinity);
+    const probeNext = async () => {
+      const responds = await this.probe((node + 1) % this.servers.length, stop.signal);
+      if (responds && !stop.signal.aborted && silence() >= patience) leave();
+    };
+    const probeOwn = () => {
+      const early = patience - silence();
+      timer = early > 0 ? setTimeout(probeOwn, early) : setTimeout(probeNext, patience);
+      if (early <= 0) void this.probe(node, stop.signal).then(end);
+    };
+    const end = () => {
+      clearTimeout(timer);
+      stop.abort();
+    };
+    let timer = setTimeout(probeOwn, patience);
+    return end;
+  }
+  async probe(node, signal) {
+    const { fetch: fetch2 } = this;
+    try {
+      const init = { method: "GET", headers: new Headers(), cache: "no-store", redirect: "manual", signal };
+      const response = await fetch2(`${this.servers[node]}/livez`, init);
+      await response.text();
+      this.heardFrom(node);
+      return response.ok;
+    } catch {
+      return false;
+    }
+  }
+};
+
+// src/transport.ts
 var responseTimeout = 6e3;
 var notRemembered = ["unauthenticated", "forbidden", "no_session", "session_ended"];
 var longestTimeout = 3e5;
@@ -239,6 +288,7 @@ var Transport = class {
     __publicField(this, "servers");
     /** The index of the node in use. It moves on when that node fails. */
     __publicField(this, "current");
+    __publicField(this, "liveness");
     this.servers = [options.servers ?? []].flat().flatMap((s) => String(s).split(",")).map((s) => s.trim().replace(/\/+$/, ""));
     if (!this.servers.length || !this.servers.every((s) => /^https?:\/\/[^/\s@]+(\/\S*)?$/.test(s))) {
       throw badRequest("servers: must be one or more URLs that begin with http:// or https://, without a password");
@@ -247,6 +297,7 @@ var Transport = class {
       throw badRequest(`timeout: must be from 1 to ${longestTimeout} milliseconds, not ${options.timeout}`);
     }
     this.current = Math.floor(Math.random() * this.servers.length);
+    this.liveness = new Liveness(this.servers, options.fetch);
   }
   /** Repeats a request until it has a final response or its time is up. */
   async request(room, roomPath, call) {
@@ -268,8 +319,8 @@ var Transport = class {
       } catch (error) {
         throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error;
       }
-      const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait));
-      const attempt = this.exchange(this.servers[node], path, { method, headers, body }, patience);
+      const patience2 = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait));
+      const attempt = this.exchange(node, path, { method, headers, body }, patience2, !wait);
       const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter);
       const result = await attempt.finally(() => clearTimeout(moving)).catch((error) => {
         throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
@@ -293,22 +344,31 @@ var Transport = class {
     if (this.current === node) this.current = (node + 1) % this.servers.length;
   }
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  async exchange(server, path, init, patience) {
+  async exchange(node, path, init, patience2, mayMove) {
+    const server = this.servers[node];
     const { fetch: fetch2 } = this.options;
     const stop = new AbortController();
-    const timer = setTimeout(() => stop.abort(), patience);
+    let whyStopped;
+    const stopBecause = (why) => () => {
+      whyStopped = why;
+      stop.abort();
+    };
+    const timer = setTimeout(stopBecause(`it took more than ${patience2} ms`), patience2);
+    const unwatch = mayMove ? this.liveness.watch(node, stopBecause("it has fallen silent")) : void 0;
     const request = { ...init, cache: "no-store", redirect: "manual" };
     try {
       const response = await fetch2(server + path, { ...request, signal: stop.signal });
+      this.liveness.heardFrom(node);
       return interpret(server, response.status, await response.text());
     } catch (error) {
       if (Object(error).digest !== void 0 || !canBuild(server + path, request)) throw error;
       const { code, cause = error } = Object(error);
       const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`);
-      const reason = stop.signal.aborted ? `it took more than ${patience} ms` : cause;
+      const reason = whyStopped ?? cause;
       return new ConclaveError4("unavailable", `no response from ${server}: ${reason}`, neverSent ? "safe" : "unknown");
     } finally {
       clearTimeout(timer);
+      unwatch?.();
     }
   }
 };

@@ -31,6 +31,7 @@ export declare class Transport {
     private readonly servers;
     /** The index of the node in use. It moves on when that node fails. */
     private current;
+    private readonly liveness;
     constructor(options: TransportOptions);
     /** Repeats a request until it has a final response or its time is up. */
     request<T>(room: string, roomPath: string, call: Call): Promise<T>;

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import abc
+import math
 import random
 import secrets
 import ssl
+from dataclasses import dataclass, field
 from urllib.parse import urlencode
 
 from ._arguments import token_text
@@ -16,9 +18,23 @@ from ._json import Object, dumps, loads
 from ._time import backoff, now
 
 CONNECT_TIMEOUT = 3
+PATIENCE = 0.4  # after this long without a response, a server gets a liveness probe, and as long to respond to that
 _RESPONSE_TIMEOUT = 6  # a node gives up on a request after 4 s
 # The servers check these before they look for an earlier copy of the request.
 _NOT_REMEMBERED = ("unauthenticated", "forbidden", "no_session", "session_ended")
+
+
+@dataclass
+class Attempt:
+    """One copy of a request."""
+
+    server: str
+    method: str
+    path: str
+    timeout: float
+    data: bytes | None = None
+    headers: dict[str, str] = field(default_factory=lambda: {"User-Agent": AGENT})
+    may_move: bool = False  # it ends early if its server has fallen silent
 
 
 class Transport(abc.ABC):
@@ -30,14 +46,13 @@ class Transport(abc.ABC):
         self._source = token if callable(token) else None
         self._token = None if token is None or callable(token) else token_text(token)
         self._tls = tls
+        self._heard = dict.fromkeys(servers, -math.inf)  # when each server has last responded
 
     @abc.abstractmethod
     async def sleep(self, duration: float) -> None: ...
 
     @abc.abstractmethod
-    async def _exchange(
-        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
-    ) -> Object: ...
+    async def _exchange(self, attempt: Attempt) -> Object: ...
 
     async def _resolve(self, token: object) -> object:
         """Return the token that the application's function has returned or promised."""
@@ -67,12 +82,15 @@ class Transport(abc.ABC):
             headers["Idempotency-Key"] = secrets.token_urlsafe(16)
         failures, uncertain, refreshed = 0, False, False
         untrusted: set[str] = set()
+        # A wait for a lock stays: if its node woke up later, that copy would take over the retry's place in the queue.
+        may_move = not wait and len(self._servers) > 1
         while True:
             server = self._server
             try:
                 patience = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
-                ok = await self._exchange(server, method, path, data, headers | await self._authorization(), patience)
-                self.reached = True
+                signed = headers | await self._authorization()
+                ok = await self._exchange(Attempt(server, method, path, patience, data, signed, may_move))
+                self.reached, self._heard[server] = True, now()
                 return ok | {"repeated": True} if uncertain else ok
             except ConclaveError as failure:
                 error = failure
@@ -88,7 +106,7 @@ class Transport(abc.ABC):
                 if len(untrusted) == len(self._servers):  # waiting would not help
                     raise ConclaveError(error.code, error.message, "never", error.details) from error.__cause__
             if error.code != "rate_limited":
-                self._server = self._servers[(self._servers.index(server) + 1) % len(self._servers)]
+                self._server = self._after(server)
             pause = retry_after(error) + backoff(failures, 0.01, 1)
             failures += 1
             if now() + pause >= deadline:
@@ -97,6 +115,25 @@ class Transport(abc.ABC):
                     raise ConclaveError("unknown_outcome", f"{message}; the write may have been applied", "unknown")
                 raise ConclaveError(error.code, message, "safe", error.details) from error.__cause__
             await self.sleep(pause)
+
+    def _after(self, server: str) -> str:
+        return self._servers[(self._servers.index(server) + 1) % len(self._servers)]
+
+    def _until_probe(self, server: str) -> float:
+        """Responses to other requests show that a server lives, so a busy one gets no probes."""
+        return self._heard[server] + PATIENCE - now()
+
+    async def _is_silent(self, server: str) -> bool | None:
+        """Whether a server ignores a probe that the next one responds to. None means that neither responds in time."""
+        return False if await self._responds(server) else await self._responds(self._after(server)) or None
+
+    async def _responds(self, server: str) -> bool:
+        try:
+            await self._exchange(Attempt(server, "GET", "/livez", PATIENCE))
+        except ConclaveError as error:
+            return error.code != "unavailable"
+        self._heard[server] = now()
+        return True
 
     async def _authorization(self) -> dict[str, str]:
         token = self._token

@@ -12,7 +12,7 @@ import aiohttp
 from yarl import URL
 
 from ._credentials import Token
-from ._http import CONNECT_TIMEOUT, Transport, interpret, no_connection, no_response
+from ._http import CONNECT_TIMEOUT, PATIENCE, Attempt, Transport, interpret, no_connection, no_response
 from ._json import Object
 
 
@@ -28,12 +28,33 @@ class AsyncTransport(Transport):
     async def _resolve(self, token: object) -> object:
         return await token if inspect.isawaitable(token) else token
 
-    async def _exchange(
-        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
-    ) -> Object:
-        connect = min(timeout, CONNECT_TIMEOUT)
-        limits = aiohttp.ClientTimeout(total=connect + timeout, connect=connect, sock_read=timeout)
-        url = URL(server + path, encoded=True)
+    async def _exchange(self, attempt: Attempt) -> Object:
+        if not attempt.may_move:
+            return await self._send(attempt)
+        sending = asyncio.create_task(self._send(attempt), name="conclave request")
+        silence = asyncio.create_task(self._falls_silent(attempt.server), name="conclave probe")
+        try:
+            await asyncio.wait([sending, silence], return_when=asyncio.FIRST_COMPLETED)
+            if not sending.done() and silence.result():
+                raise no_response(attempt.server, TimeoutError("it has fallen silent"))
+            return await sending
+        finally:
+            sending.cancel()
+            silence.cancel()
+
+    async def _falls_silent(self, server: str) -> bool:
+        pause, silent = PATIENCE, None
+        while silent is None:
+            await asyncio.sleep(pause if pause > 0 else PATIENCE)
+            if (pause := self._until_probe(server)) <= 0:
+                silent = await self._is_silent(server)
+        return silent
+
+    async def _send(self, attempt: Attempt) -> Object:
+        server, method, data, headers = attempt.server, attempt.method, attempt.data, attempt.headers
+        connect = min(attempt.timeout, CONNECT_TIMEOUT)
+        limits = aiohttp.ClientTimeout(total=connect + attempt.timeout, connect=connect, sock_read=attempt.timeout)
+        url = URL(server + attempt.path, encoded=True)
         try:
             async with self._session().request(
                 method, url, data=data, headers=headers, timeout=limits, allow_redirects=False, ssl=self._tls or True

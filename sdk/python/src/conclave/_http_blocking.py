@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import http.client
 import os
+import selectors
 import ssl
 import threading
 import time
@@ -15,12 +16,15 @@ from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
-from ._http import CONNECT_TIMEOUT, Transport, interpret, no_connection, no_response
+from ._errors import ConclaveError
+from ._http import CONNECT_TIMEOUT, PATIENCE, Attempt, Transport, interpret, no_connection, no_response
 from ._json import Object
+from ._time import now
 
 T = TypeVar("T")
 
 _MAX_IDLE = 16
+_PROBING = 3 * PATIENCE  # the first wait, and a probe of two servers
 
 
 def finish(work: Coroutine[Any, Any, T]) -> T:
@@ -45,13 +49,17 @@ class BlockingTransport(Transport):
     async def sleep(self, duration: float) -> None:
         time.sleep(duration)
 
-    async def _exchange(
-        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
-    ) -> Object:
-        connection = self._take_idle(server) or self._connect(server, min(timeout, CONNECT_TIMEOUT))
+    async def _exchange(self, attempt: Attempt) -> Object:
+        server = attempt.server
+        may_move = attempt.may_move and attempt.timeout > _PROBING
+        if not (connection := self._take_idle(server)) and may_move:
+            connection = await self._connect_unless_silent(server)
+        connection = connection or self._connect(server, min(attempt.timeout, CONNECT_TIMEOUT))
         try:
-            connection.sock.settimeout(timeout)
-            connection.request(method, urlsplit(server).path + path, data, headers)
+            connection.sock.settimeout(attempt.timeout)
+            connection.request(attempt.method, urlsplit(server).path + attempt.path, attempt.data, attempt.headers)
+            if may_move:
+                await self._fail_if_silent(server, connection, now() + attempt.timeout)
             response = connection.getresponse()
             content = response.read()
         except BaseException as error:
@@ -65,6 +73,28 @@ class BlockingTransport(Transport):
             else:
                 connection.close()
         return interpret(server, response.status, content)
+
+    async def _connect_unless_silent(self, server: str) -> http.client.HTTPConnection | None:
+        """Return None if the link needs more time."""
+        try:
+            return self._connect(server, PATIENCE)
+        except ConclaveError as error:
+            if not isinstance(error.__cause__, TimeoutError) or await self._responds(self._after(server)):
+                raise
+        return None
+
+    async def _fail_if_silent(self, server: str, connection: http.client.HTTPConnection, deadline: float) -> None:
+        with selectors.DefaultSelector() as response:
+            response.register(connection.sock, selectors.EVENT_READ)
+            pause, silent = PATIENCE, None
+            while silent is None and now() + _PROBING < deadline:
+                if response.select(pause if pause > 0 else PATIENCE):
+                    break
+                if (pause := self._until_probe(server)) <= 0:
+                    silent = await self._is_silent(server)
+            if silent and not response.select(0):
+                raise TimeoutError("it has fallen silent")
+        connection.sock.settimeout(max(0.001, deadline - now()))
 
     def _take_idle(self, server: str) -> http.client.HTTPConnection | None:
         if self._pid != os.getpid():  # a forked worker must not share its parent's sockets

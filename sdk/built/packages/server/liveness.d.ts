@@ -1,0 +1,12 @@
+/** Tells a node that has fallen silent from a slow request or a slow link. */
+export declare class Liveness {
+    private readonly servers;
+    private readonly fetch;
+    /** When each node has last responded. */
+    private readonly heard;
+    constructor(servers: string[], fetch: (url: string, init: RequestInit) => Promise<Response>);
+    heardFrom(node: number): void;
+    /** Calls `leave` if a node ignores a probe that the next one responds to. Returns a function that ends the watch. */
+    watch(node: number, leave: () => void): () => void;
+    private probe;
+}
