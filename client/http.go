@@ -42,7 +42,8 @@ type HTTP struct {
 	patience time.Duration
 	client   *http.Client
 	current  atomic.Uint32 // index of the server that is asked first
-	heard    sync.Map      // the time.Time of each server's last response, by its URL
+
+	health map[string]*serverHealth // by URL
 
 	shortTimes shortTimes
 
@@ -73,6 +74,10 @@ func NewHTTP(cfg Config) (*HTTP, error) {
 		dial = (&net.Dialer{Timeout: 3 * time.Second, KeepAlive: 10 * time.Second}).DialContext
 	}
 	h := &HTTP{cfg: cfg, log: cfg.logger(), bases: bases, patience: cfg.Patience}
+	h.health = map[string]*serverHealth{}
+	for _, base := range bases {
+		h.health[base.url] = new(serverHealth)
+	}
 	h.ctx, h.cancel = context.WithCancelCause(context.Background())
 	if h.patience == 0 {
 		h.patience = 15 * time.Second
@@ -156,7 +161,7 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 	for n := 0; ; n++ {
 		server := h.current.Load()
 		err := h.cfg.withToken(ctx, func(token string) error {
-			return h.attempt(ctx, c, server, token, out)
+			return h.attemptUnlessSilent(ctx, c, server, token, out)
 		})
 		if err == nil {
 			return nil
@@ -209,7 +214,7 @@ func (c *call) mostTelling(last error) error {
 // again decides whether a call is sent again, and after which pause.
 func (c *call) again(err error, n int) (time.Duration, bool) {
 	var e *wire.Error
-	if !errors.As(err, &e) {
+	if !errors.As(err, &e) || c.wait > 0 && errors.As(err, new(silentError)) { // see HTTP.acquire
 		return 0, false
 	}
 	switch {
@@ -234,16 +239,9 @@ func (h *HTTP) attemptLimit(c *call) time.Duration {
 
 // attempt sends one HTTP request. If there is no answer, the error is an *Error with the class that
 // fits: ErrUnavailable if there was no connection, ErrUnknownOutcome if it broke.
-func (h *HTTP) attempt(ctx context.Context, c *call, server uint32, token string, out any) error {
-	base := h.base(server)
+func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token string, out any) error {
 	limited, cancel := context.WithTimeout(ctx, h.attemptLimit(c)+c.wait)
 	defer cancel()
-	if c.mayMoveEarly() && h.patience >= 0 {
-		var leave context.CancelCauseFunc
-		limited, leave = context.WithCancelCause(limited)
-		defer leave(nil)
-		defer h.leaveIfSilent(limited, server, func() { leave(errSilentServer) })()
-	}
 	// If a kept connection breaks, net/http itself repeats a request that has an Idempotency-Key.
 	// The answer to the repeat does not say what became of the first one.
 	var conns atomic.Int32
@@ -294,7 +292,7 @@ func (h *HTTP) send(ctx context.Context, c *call, base serverURL, token string) 
 	}
 	resp, err := h.client.Do(req)
 	if err == nil {
-		h.heard.Store(base.url, time.Now())
+		h.health[base.url].heard()
 	}
 	return resp, err
 }

@@ -131,11 +131,20 @@ func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption
 
 // acquire asks for a lock. If a response was lost and its grant has ended, the servers refuse the
 // repeat. Only a new idempotency key can then get the lock, so a key that the caller chose ends the call.
+//
+// A wait on a silent server also moves under a new key. If that server woke up later, its copy
+// would otherwise take over the place in the queue, and then cancel it.
 func (h *HTTP) acquire(ctx context.Context, room, key string, o lockOptions) (*Grant, error) {
 	until := time.Now().Add(o.wait)
+	var left error // why an earlier request was left, which may still be granted
 	for {
 		g, err := h.acquireOnce(ctx, room, key, o)
-		if !errors.Is(err, ErrNotHolder) || o.request.idempotencyKey != "" {
+		switch {
+		case o.wait > 0 && errors.As(err, new(silentError)):
+			left = err
+		case left != nil && errors.Is(err, ErrUnavailable):
+			return nil, left
+		case !errors.Is(err, ErrNotHolder) || o.request.idempotencyKey != "":
 			return g, err
 		}
 		if o.wait > 0 { // without any wait, the error would be ErrLocked instead of ErrLockTimeout

@@ -39,6 +39,7 @@ type Stream struct {
 	filters []Filter // if there are several: the server is asked for everything
 	refused error    // what is wrong with the filters
 
+	server uint32        // of the latest request
 	body   io.ReadCloser // of the running request, nil between two
 	cancel context.CancelFunc
 	lines  *bufio.Scanner
@@ -124,7 +125,7 @@ func (s *Stream) Next(ctx context.Context) (Update, error) {
 			return Update{}, err
 		}
 		s.h.log.Info("watch interrupted", "path", s.path, "position", s.position, "err", err)
-		s.h.current.Add(1)
+		s.h.current.CompareAndSwap(s.server, s.server+1)
 		if sleep(ctx, backoff(n)) != nil {
 			return Update{}, fmt.Errorf("watch %s: %w: %w", s.path, ctx.Err(), err)
 		}
@@ -205,13 +206,13 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 	if s.position != "" {
 		c.header.Set("Last-Event-ID", s.position)
 	}
-	server := s.h.current.Load()
-	base := s.h.base(server)
+	s.server = s.h.current.Load()
+	base := s.h.base(s.server)
 	own, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()
 	quiet := time.AfterFunc(streamSilence, cancel)
-	responded := s.h.leaveIfSilent(own, server, cancel)
+	responded := s.h.leaveIfSilent(own, s.server, cancel)
 	resp, err := s.h.send(own, c, base, token)
 	responded()
 	if err != nil {

@@ -51,3 +51,35 @@ func TestHTTP_leaves_a_silent_node(t *testing.T) {
 		})
 	}
 }
+
+// The silent node wakes up while the moved request waits, or after that has got the lock.
+func TestHTTP_a_wait_for_a_lock_leaves_a_silent_node(t *testing.T) {
+	for _, silence := range []time.Duration{2 * time.Second, 5 * time.Second} {
+		t.Run(silence.String(), func(t *testing.T) {
+			memnet.Bubble(t, func(t *testing.T) {
+				s := startServers(t)
+				h, err := client.NewHTTP(s.Config())
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer h.Close()
+				_, err = h.Acquire(t.Context(), "room", "stage", client.TTL(3*time.Second), client.OpenSession(time.Hour))
+				if err != nil {
+					t.Fatal(err)
+				}
+				s.Port(0).Hold(true)
+				time.AfterFunc(silence, func() { s.Port(0).Hold(false) })
+				ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+				defer cancel()
+				g, err := h.Acquire(ctx, "room", "stage", client.TTL(time.Minute), client.LockOwner("bob"))
+				if err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(10 * time.Second)
+				if _, err := h.Renew(t.Context(), "room", "stage", g.Fence, "bob"); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}

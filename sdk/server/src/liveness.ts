@@ -1,10 +1,20 @@
-/** After this many milliseconds without a response a node gets a probe, and after as many again the next one does. */
+/** After this many milliseconds without a response a node gets a probe, and after as many again the others do. */
 const patience = 400
+/** How long a round of probes counts, and the longest pause between two. */
+const checkLimit = 5_000
+
+/** One round of probes. Requests share only this plain data, because Workers let them share no I/O. */
+interface Check {
+  began: number
+  /** The node that has responded while the checked one was silent. */
+  successor?: number
+}
 
 /** Tells a node that has fallen silent from a slow request or a slow link. */
 export class Liveness {
   /** When each node has last responded. */
-  private readonly heard: number[] = []
+  private readonly heard = new Map<number, number>()
+  private readonly checks = new Map<number, Check>()
 
   constructor(
     private readonly servers: string[],
@@ -12,30 +22,51 @@ export class Liveness {
   ) {}
 
   heardFrom(node: number): void {
-    this.heard[node] = performance.now()
+    this.heard.set(node, performance.now())
+    this.checks.delete(node)
   }
 
-  /** Calls `leave` if a node ignores a probe that the next one responds to. Returns a function that ends the watch. */
-  watch(node: number, leave: () => void): () => void {
+  /** Calls `leave` if a node ignores a probe that another one responds to. Returns a function that ends the watch. */
+  watch(node: number, leave: (successor: number) => void): () => void {
     if (this.servers.length < 2) return () => undefined
+    const began = performance.now()
+    let endCheck: (() => void) | undefined
+    const look = () => {
+      const now = performance.now()
+      // Responses to other requests make probes needless, and a long wait causes fewer and fewer.
+      const quiet = Math.min(Math.max(patience, (now - began) / 2), checkLimit)
+      const check = this.checks.get(node)
+      if (check && now - check.began < checkLimit) {
+        if (check.successor !== undefined) return leave(check.successor)
+      } else if (now - (this.heard.get(node) ?? -Infinity) >= quiet) {
+        endCheck?.()
+        endCheck = this.check(node)
+      }
+      timer = setTimeout(look, quiet / 8)
+    }
+    let timer = setTimeout(look, patience)
+    return () => {
+      clearTimeout(timer)
+      endCheck?.()
+    }
+  }
+
+  /** Begins a round of probes, and returns a function that ends them. */
+  private check(node: number): () => void {
+    const check: Check = { began: performance.now() }
+    const isOpen = () => this.checks.get(node) === check && check.successor === undefined
     const stop = new AbortController()
-    const silence = () => performance.now() - (this.heard[node] ?? -Infinity)
-    const probeNext = async () => {
-      const responds = await this.probe((node + 1) % this.servers.length, stop.signal)
-      if (responds && !stop.signal.aborted && silence() >= patience) leave()
+    const ask = async (other: number) => {
+      if (other !== node && isOpen() && (await this.probe(other, stop.signal))) check.successor ??= other
     }
-    const probeOwn = () => {
-      // Responses to other requests show that the node lives, so a busy one gets no probes.
-      const early = patience - silence()
-      timer = early > 0 ? setTimeout(probeOwn, early) : setTimeout(probeNext, patience)
-      if (early <= 0) void this.probe(node, stop.signal).then(end)
-    }
-    const end = () => {
+    const timer = setTimeout(() => Promise.all(this.servers.map((_, other) => ask(other))), patience)
+    this.checks.set(node, check)
+    void this.probe(node, stop.signal)
+    return () => {
       clearTimeout(timer)
       stop.abort()
+      if (isOpen()) this.checks.delete(node)
     }
-    let timer = setTimeout(probeOwn, patience)
-    return end
   }
 
   private async probe(node: number, signal: AbortSignal): Promise<boolean> {

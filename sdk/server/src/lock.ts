@@ -1,6 +1,7 @@
 import { ConclaveError } from '@conclave/client'
 import { RoomApi } from './api.js'
 import { badRequest, checkOptions, hasCode, segment } from './input.js'
+import { isSilence } from './transport.js'
 
 export interface LockOptions {
   /** How long the lock outlives a process that dies, in milliseconds. It is renewed meanwhile. Default: 15,000. */
@@ -47,7 +48,10 @@ export async function withLock<T>(
   }
 }
 
-/** Waits for a grant. If one ends before the caller has seen it, a new request waits for the rest of the time. */
+/**
+ * Waits for a grant. If one ends before the caller has seen it, a new request waits for the rest of the time. The same
+ * goes for a node that falls silent: under the old key, its late copy would take over the place, and then cancel it.
+ */
 async function acquire(api: RoomApi, path: string, owner: string, ttl: number, wait: number) {
   const until = performance.now() + wait
   for (let left = wait; ; ) {
@@ -62,8 +66,9 @@ async function acquire(api: RoomApi, path: string, owner: string, ttl: number, w
       return grant
     } catch (error) {
       await grant?.release()
+      const again = hasCode(error, 'not_holder') || (left > 0 && isSilence(error))
       // With a TTL below the round trip, every renewal fails, so the wait limits those attempts.
-      if (!hasCode(error, 'not_holder') || (grant && performance.now() >= until)) throw error
+      if (!again || (grant && performance.now() >= until)) throw error
     }
     // Without any wait, the error would be `locked` instead of `lock_timeout`.
     if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()))

@@ -40,6 +40,9 @@ export const sleep = (ms: number) => new Promise<void>(done => setTimeout(done, 
 /** Returns a random pause that doubles with each failure, up to about a second. */
 export const backoff = (failures: number) => Math.min(1_000, 10 * 2 ** failures) * (0.5 + Math.random())
 
+/** Reports whether an attempt has ended because its node fell silent. */
+export const isSilence = (error: unknown) => error instanceof ConclaveError && error.details.reason === 'silent'
+
 /** Sends requests, and retries them on the other nodes. All copies of a write carry the same `Idempotency-Key`. */
 export class Transport {
   private readonly servers: string[]
@@ -84,8 +87,7 @@ export class Transport {
         throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error
       }
       const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait))
-      // A wait for a lock stays: if its node woke up later, that copy would take over the retry's place in the queue.
-      const attempt = this.exchange(node, path, { method, headers, body }, patience, !wait)
+      const attempt = this.exchange(node, path, { method, headers, body }, patience)
       const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter)
       const result = await attempt
         .finally(() => clearTimeout(moving))
@@ -96,6 +98,7 @@ export class Transport {
       if (result.retry === 'never') {
         throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result
       }
+      if (wait && isSilence(result)) throw result // the lock asks again
       uncertain ||= isWrite && result.retry === 'unknown'
       if (result.code !== 'rate_limited') this.leave(node)
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures)
@@ -113,23 +116,17 @@ export class Transport {
   }
 
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  private async exchange(
-    node: number,
-    path: string,
-    init: RequestInit,
-    patience: number,
-    mayMove: boolean,
-  ): Promise<object> {
+  private async exchange(node: number, path: string, init: RequestInit, patience: number): Promise<object> {
     const server = this.servers[node]!
     const { fetch } = this.options // Workers reject a call of fetch as a method
     const stop = new AbortController()
-    let whyStopped: string | undefined
-    const stopBecause = (why: string) => () => {
-      whyStopped = why
+    const timer = setTimeout(() => stop.abort(), patience)
+    let silent = false
+    const unwatch = this.liveness.watch(node, successor => {
+      if (this.current === node) this.current = successor
+      silent = true
       stop.abort()
-    }
-    const timer = setTimeout(stopBecause(`it took more than ${patience} ms`), patience)
-    const unwatch = mayMove ? this.liveness.watch(node, stopBecause('it has fallen silent')) : undefined
+    })
     // Without `cache`, Next.js may serve a read from its own cache.
     const request: RequestInit = { ...init, cache: 'no-store', redirect: 'manual' }
     try {
@@ -137,15 +134,16 @@ export class Transport {
       this.liveness.heardFrom(node)
       return interpret(server, response.status, await response.text())
     } catch (error) {
+      if (silent) return new ConclaveError('unavailable', `${server} has fallen silent`, 'unknown', { reason: 'silent' })
       // Next.js throws errors with a digest to learn that a page is dynamic. They must reach it unchanged.
       if (Object(error).digest !== undefined || !canBuild(server + path, request)) throw error
       const { code, cause = error } = Object(error) as { code?: string; cause?: { code?: string } }
       const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`)
-      const reason = whyStopped ?? cause
+      const reason = stop.signal.aborted ? `it took more than ${patience} ms` : cause
       return new ConclaveError('unavailable', `no response from ${server}: ${reason}`, neverSent ? 'safe' : 'unknown')
     } finally {
       clearTimeout(timer)
-      unwatch?.()
+      unwatch()
     }
   }
 }

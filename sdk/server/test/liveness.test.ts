@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { Transport } from '../src/transport.js'
+import { createBackend } from '../src/index.js'
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date', 'performance'] })
@@ -10,37 +10,57 @@ afterEach(() => {
   vi.restoreAllMocks()
 })
 
-/** Writes through the nodes a and b, which respond to each URL after the given time, and to others at once. */
-async function write(delays: Record<string, number>, wait = 0) {
-  const asked: string[] = []
-  const keys = new Set<string | null>()
+/** Returns a room on the nodes a, b and c, which respond after the given times, and otherwise at once. */
+function roomWith(delays: Record<string, number>) {
+  const probes: string[] = []
+  const copies: { node: string; key: string | null; body: { owner: string; wait_ms: number } }[] = []
   const fetch = (url: string, init: RequestInit) =>
     new Promise<Response>((resolve, reject) => {
-      const name = url.replace('http://', '')
-      asked.push(name)
-      if (init.method === 'PUT') keys.add(new Headers(init.headers).get('Idempotency-Key'))
-      setTimeout(() => resolve({ ok: true, status: 200, text: async () => '{}' } as Response), delays[name] ?? 0)
+      const { host: node, pathname } = new URL(url)
+      const key = new Headers(init.headers).get('Idempotency-Key')
+      if (pathname === '/livez') probes.push(node)
+      else if (init.body) copies.push({ node, key, body: JSON.parse(String(init.body)) })
+      const text = async () => '{"applied":true,"rev":1,"results":[{"version":1}],"fence":1}'
+      setTimeout(() => resolve({ ok: true, status: 200, text } as Response), delays[node + pathname] ?? delays[node])
       init.signal?.addEventListener('abort', reject)
     })
-  const transport = new Transport({ servers: 'http://a,http://b', token: () => undefined, timeout: 15_000, fetch })
-  const began = Date.now()
-  const took = transport.request('r', '/r', { method: 'PUT', wait }).then(() => Date.now() - began)
-  await vi.runAllTimersAsync()
-  return { asked, keys, took: await took }
+  return { probes, copies, room: createBackend({ servers: 'http://a,http://b,http://c', token: 't', fetch }).room('r') }
 }
 
-test('a write leaves a silent node within a second, under the same key', async () => {
-  const { asked, keys, took } = await write({ 'a/r': 60_000, 'a/livez': 60_000 })
-  expect(asked).toEqual(['a/r', 'a/livez', 'b/livez', 'b/r'])
-  expect(keys.size).toBe(1)
-  expect(took).toBeLessThan(1_000)
+async function timeOf(call: Promise<unknown>) {
+  const began = Date.now()
+  const took = call.then(() => Date.now() - began)
+  await vi.advanceTimersByTimeAsync(60_000)
+  return took
+}
+
+test('a write moves to a node that responds within a second, under the same key', async () => {
+  const { room, copies } = roomWith({ a: 60_000, b: 60_000 })
+  expect(await timeOf(room.set('k', 1))).toBeLessThan(1_000)
+  expect(copies).toMatchObject([{ node: 'a' }, { node: 'c', key: copies[0]!.key }])
 })
 
-test.each<[string, Record<string, number>, number, string[]]>([
-  ['a quick write', {}, 0, []],
-  ['a slow write', { 'a/r': 3_000 }, 0, ['a/livez']],
-  ['a write on a slow link', { 'a/r': 3_000, 'a/livez': 900, 'b/livez': 900 }, 0, ['a/livez', 'b/livez']],
-  ['a wait for a lock', { 'a/r': 3_000, 'a/livez': 60_000 }, 5_000, []],
-])('%s stays on its node', async (_, delays, wait, probes) => {
-  expect((await write(delays, wait)).asked).toEqual(['a/r', ...probes])
+test('concurrent writes share their probes', async () => {
+  const { room, probes } = roomWith({ a: 60_000 })
+  expect(await timeOf(Promise.all(['x', 'y', 'z'].map(key => room.set(key, 1))))).toBeLessThan(1_000)
+  expect(probes).toEqual(['a', 'b', 'c'])
+})
+
+test('a wait for a lock moves when its node falls silent later, under a new key', async () => {
+  const delays = { a: 60_000, 'a/livez': 0 }
+  const { room, copies } = roomWith(delays)
+  setTimeout(() => Object.assign(delays, { 'a/livez': 60_000 }), 1_000)
+  expect(await timeOf(room.lock('k', () => undefined))).toBeLessThan(3_000)
+  expect(copies).toMatchObject([{ node: 'a' }, { node: 'b', body: { owner: copies[0]!.body.owner } }])
+  expect(copies[1]!.key).not.toBe(copies[0]!.key)
+  expect(copies[1]!.body.wait_ms).toBeLessThan(29_000)
+})
+
+test.each<[string, Record<string, number>]>([
+  ['a slow write', { a: 3_000, 'a/livez': 0 }],
+  ['a write on a slow link', { a: 3_000, 'a/livez': 900, b: 900, c: 900 }],
+])('%s stays on its node', async (_, delays) => {
+  const { room, copies } = roomWith(delays)
+  await timeOf(room.set('k', 1))
+  expect(copies).toHaveLength(1)
 })

@@ -3,38 +3,24 @@
 from __future__ import annotations
 
 import abc
-import math
+import http.client
 import random
 import secrets
 import ssl
-from dataclasses import dataclass, field
-from urllib.parse import urlencode
+from urllib.parse import urlencode, urlsplit
 
 from ._arguments import token_text
 from ._connection import AGENT
 from ._credentials import Token, token_failure
 from ._errors import ConclaveError, describe, from_wire, maybe_applied, retry_after
+from ._http_liveness import Liveness, patience
 from ._json import Object, dumps, loads
 from ._time import backoff, now
 
 CONNECT_TIMEOUT = 3
-PATIENCE = 0.4  # after this long without a response, a server gets a liveness probe, and as long to respond to that
 _RESPONSE_TIMEOUT = 6  # a node gives up on a request after 4 s
 # The servers check these before they look for an earlier copy of the request.
 _NOT_REMEMBERED = ("unauthenticated", "forbidden", "no_session", "session_ended")
-
-
-@dataclass
-class Attempt:
-    """One copy of a request."""
-
-    server: str
-    method: str
-    path: str
-    timeout: float
-    data: bytes | None = None
-    headers: dict[str, str] = field(default_factory=lambda: {"User-Agent": AGENT})
-    may_move: bool = False  # it ends early if its server has fallen silent
 
 
 class Transport(abc.ABC):
@@ -46,13 +32,15 @@ class Transport(abc.ABC):
         self._source = token if callable(token) else None
         self._token = None if token is None or callable(token) else token_text(token)
         self._tls = tls
-        self._heard = dict.fromkeys(servers, -math.inf)  # when each server has last responded
+        self._liveness = Liveness(self._servers)
 
     @abc.abstractmethod
     async def sleep(self, duration: float) -> None: ...
 
     @abc.abstractmethod
-    async def _exchange(self, attempt: Attempt) -> Object: ...
+    async def _exchange(
+        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
+    ) -> Object: ...
 
     async def _resolve(self, token: object) -> object:
         """Return the token that the application's function has returned or promised."""
@@ -82,15 +70,12 @@ class Transport(abc.ABC):
             headers["Idempotency-Key"] = secrets.token_urlsafe(16)
         failures, uncertain, refreshed = 0, False, False
         untrusted: set[str] = set()
-        # A wait for a lock stays: if its node woke up later, that copy would take over the retry's place in the queue.
-        may_move = not wait and len(self._servers) > 1
         while True:
             server = self._server
             try:
-                patience = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
-                signed = headers | await self._authorization()
-                ok = await self._exchange(Attempt(server, method, path, patience, data, signed, may_move))
-                self.reached, self._heard[server] = True, now()
+                limit = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
+                ok = await self._exchange(server, method, path, data, headers | await self._authorization(), limit)
+                self.reached = True
                 return ok | {"repeated": True} if uncertain else ok
             except ConclaveError as failure:
                 error = failure
@@ -100,13 +85,15 @@ class Transport(abc.ABC):
             if error.retry == "never":
                 self.reached |= error.code != "unavailable"
                 raise maybe_applied(error) if uncertain and error.code in _NOT_REMEMBERED else error
+            if wait and is_silence(error):
+                raise error  # the lock asks again
             uncertain |= error.retry == "unknown" and "Idempotency-Key" in headers
             if error.details.get("reason") == "certificate" and not uncertain:
                 untrusted.add(server)
                 if len(untrusted) == len(self._servers):  # waiting would not help
                     raise ConclaveError(error.code, error.message, "never", error.details) from error.__cause__
-            if error.code != "rate_limited":
-                self._server = self._after(server)
+            if error.code != "rate_limited" and self._server == server:
+                self._server = self._servers[(self._servers.index(server) + 1) % len(self._servers)]
             pause = retry_after(error) + backoff(failures, 0.01, 1)
             failures += 1
             if now() + pause >= deadline:
@@ -116,24 +103,20 @@ class Transport(abc.ABC):
                 raise ConclaveError(error.code, message, "safe", error.details) from error.__cause__
             await self.sleep(pause)
 
-    def _after(self, server: str) -> str:
-        return self._servers[(self._servers.index(server) + 1) % len(self._servers)]
+    def _fail_if_silent(self, server: str, sent_at: float) -> float:
+        """Check on the server of a request that has no response yet, and return when to check again."""
+        if successor := self._liveness.successor(server, patience(sent_at), self._connection_to):
+            self._server = successor
+            raise ConclaveError("unavailable", f"{server} has fallen silent", "unknown", {"reason": "silent"})
+        return patience(sent_at) / 8
 
-    def _until_probe(self, server: str) -> float:
-        """Responses to other requests show that a server lives, so a busy one gets no probes."""
-        return self._heard[server] + PATIENCE - now()
-
-    async def _is_silent(self, server: str) -> bool | None:
-        """Whether a server ignores a probe that the next one responds to. None means that neither responds in time."""
-        return False if await self._responds(server) else await self._responds(self._after(server)) or None
-
-    async def _responds(self, server: str) -> bool:
-        try:
-            await self._exchange(Attempt(server, "GET", "/livez", PATIENCE))
-        except ConclaveError as error:
-            return error.code != "unavailable"
-        self._heard[server] = now()
-        return True
+    def _connection_to(self, server: str, timeout: float) -> http.client.HTTPConnection:
+        """Return a blocking connection that is not open yet."""
+        url = urlsplit(server)
+        if url.scheme != "https":
+            return http.client.HTTPConnection(url.netloc, timeout=timeout)
+        self._tls = self._tls or ssl.create_default_context()
+        return http.client.HTTPSConnection(url.netloc, timeout=timeout, context=self._tls)
 
     async def _authorization(self) -> dict[str, str]:
         token = self._token
@@ -144,6 +127,10 @@ class Transport(abc.ABC):
                 raise token_failure(error) from error
             token = self._token = token_text(fresh)
         return {"Authorization": f"Bearer {token}"} if token else {}
+
+
+def is_silence(error: ConclaveError) -> bool:
+    return error.details.get("reason") == "silent"
 
 
 def no_connection(server: str, error: BaseException, untrusted: bool) -> ConclaveError:

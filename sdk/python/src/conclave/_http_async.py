@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import inspect
 import ssl
 from collections.abc import Coroutine
@@ -12,8 +13,11 @@ import aiohttp
 from yarl import URL
 
 from ._credentials import Token
-from ._http import CONNECT_TIMEOUT, PATIENCE, Attempt, Transport, interpret, no_connection, no_response
+from ._errors import ConclaveError
+from ._http import CONNECT_TIMEOUT, Transport, interpret, no_connection, no_response
+from ._http_liveness import PATIENCE
 from ._json import Object
+from ._time import now
 
 
 class AsyncTransport(Transport):
@@ -28,33 +32,28 @@ class AsyncTransport(Transport):
     async def _resolve(self, token: object) -> object:
         return await token if inspect.isawaitable(token) else token
 
-    async def _exchange(self, attempt: Attempt) -> Object:
-        if not attempt.may_move:
-            return await self._send(attempt)
-        sending = asyncio.create_task(self._send(attempt), name="conclave request")
-        silence = asyncio.create_task(self._falls_silent(attempt.server), name="conclave probe")
+    async def _exchange(
+        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
+    ) -> Object:
+        sent_at, pause = now(), PATIENCE
+        sending = asyncio.create_task(self._send(server, method, path, data, headers, timeout), name="conclave request")
         try:
-            await asyncio.wait([sending, silence], return_when=asyncio.FIRST_COMPLETED)
-            if not sending.done() and silence.result():
-                raise no_response(attempt.server, TimeoutError("it has fallen silent"))
-            return await sending
+            while not (await asyncio.wait([sending], timeout=pause))[0]:
+                pause = self._fail_if_silent(server, sent_at)
+        except asyncio.CancelledError:
+            with contextlib.suppress(ConclaveError):  # so that callers with a short timeout move too
+                self._fail_if_silent(server, sent_at)
+            raise
         finally:
             sending.cancel()
-            silence.cancel()
+        return sending.result()
 
-    async def _falls_silent(self, server: str) -> bool:
-        pause, silent = PATIENCE, None
-        while silent is None:
-            await asyncio.sleep(pause if pause > 0 else PATIENCE)
-            if (pause := self._until_probe(server)) <= 0:
-                silent = await self._is_silent(server)
-        return silent
-
-    async def _send(self, attempt: Attempt) -> Object:
-        server, method, data, headers = attempt.server, attempt.method, attempt.data, attempt.headers
-        connect = min(attempt.timeout, CONNECT_TIMEOUT)
-        limits = aiohttp.ClientTimeout(total=connect + attempt.timeout, connect=connect, sock_read=attempt.timeout)
-        url = URL(server + attempt.path, encoded=True)
+    async def _send(
+        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
+    ) -> Object:
+        connect = min(timeout, CONNECT_TIMEOUT)
+        limits = aiohttp.ClientTimeout(total=connect + timeout, connect=connect, sock_read=timeout)
+        url = URL(server + path, encoded=True)
         try:
             async with self._session().request(
                 method, url, data=data, headers=headers, timeout=limits, allow_redirects=False, ssl=self._tls or True
@@ -64,6 +63,7 @@ class AsyncTransport(Transport):
             raise no_connection(server, error, isinstance(error, aiohttp.ClientConnectorCertificateError)) from error
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
             raise no_response(server, error) from error
+        self._liveness.heard_from(server)
         return interpret(server, response.status, content)
 
     def _session(self) -> aiohttp.ClientSession:

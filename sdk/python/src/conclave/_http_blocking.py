@@ -7,8 +7,9 @@ runs them without an event loop.
 from __future__ import annotations
 
 import http.client
+import io
 import os
-import selectors
+import socket
 import ssl
 import threading
 import time
@@ -17,14 +18,14 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from ._errors import ConclaveError
-from ._http import CONNECT_TIMEOUT, PATIENCE, Attempt, Transport, interpret, no_connection, no_response
+from ._http import CONNECT_TIMEOUT, Transport, interpret, no_connection, no_response
+from ._http_liveness import PATIENCE
 from ._json import Object
 from ._time import now
 
 T = TypeVar("T")
 
 _MAX_IDLE = 16
-_PROBING = 3 * PATIENCE  # the first wait, and a probe of two servers
 
 
 def finish(work: Coroutine[Any, Any, T]) -> T:
@@ -37,6 +38,37 @@ def finish(work: Coroutine[Any, Any, T]) -> T:
     raise RuntimeError("a blocking call has tried to await")
 
 
+class _WatchedReader(io.RawIOBase):
+    """Reads a response. While nothing arrives it calls `look`, which returns the next pause or raises an error."""
+
+    def __init__(self, sock: socket.socket, timeout: float, look: Callable[[], float]) -> None:
+        self._sock, self._timeout, self._look = sock, timeout, look
+        self._file = sock.makefile("rb", 0)  # keeps the socket open for the body of a connection's last response
+
+    def response(self, *args: Any, **options: Any) -> http.client.HTTPResponse:
+        response = http.client.HTTPResponse(*args, **options)
+        response.fp.close()
+        response.fp = io.BufferedReader(self)
+        return response
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        deadline, pause = now() + self._timeout, PATIENCE
+        while (left := deadline - now()) > 0:
+            self._sock.settimeout(min(pause, left))
+            try:
+                return self._sock.recv_into(buffer)
+            except TimeoutError:
+                pause = self._look()
+        raise TimeoutError("timed out")
+
+    def close(self) -> None:
+        self._file.close()
+        super().close()
+
+
 class BlockingTransport(Transport):
     def __init__(
         self, servers: list[str], token: str | Callable[[], str] | None, timeout: float, tls: ssl.SSLContext | None
@@ -45,56 +77,36 @@ class BlockingTransport(Transport):
         self._mutex = threading.Lock()
         self._idle: list[tuple[str, http.client.HTTPConnection]] = []  # guarded by _mutex
         self._pid = os.getpid()
+        self._connect_time = 0.0  # of the last new connection
 
     async def sleep(self, duration: float) -> None:
         time.sleep(duration)
 
-    async def _exchange(self, attempt: Attempt) -> Object:
-        server = attempt.server
-        may_move = attempt.may_move and attempt.timeout > _PROBING
-        if not (connection := self._take_idle(server)) and may_move:
-            connection = await self._connect_unless_silent(server)
-        connection = connection or self._connect(server, min(attempt.timeout, CONNECT_TIMEOUT))
+    async def _exchange(
+        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
+    ) -> Object:
+        sent_at = now()
+        connection = self._take_idle(server) or self._connect_unless_silent(server, min(timeout, CONNECT_TIMEOUT))
         try:
-            connection.sock.settimeout(attempt.timeout)
-            connection.request(attempt.method, urlsplit(server).path + attempt.path, attempt.data, attempt.headers)
-            if may_move:
-                await self._fail_if_silent(server, connection, now() + attempt.timeout)
-            response = connection.getresponse()
-            content = response.read()
+            connection.sock.settimeout(timeout)
+            connection.request(method, urlsplit(server).path + path, data, headers)
+            with _WatchedReader(connection.sock, timeout, lambda: self._fail_if_silent(server, sent_at)) as reader:
+                connection.response_class = reader.response  # type: ignore[assignment]
+                with connection.getresponse() as response:
+                    content = response.read()
+                del connection.response_class
         except BaseException as error:
             connection.close()
             if isinstance(error, (OSError, http.client.HTTPException)):
                 raise no_response(server, error) from error
             raise
+        self._liveness.heard_from(server)
         with self._mutex:
             if connection.sock and len(self._idle) < _MAX_IDLE:
                 self._idle.append((server, connection))
             else:
                 connection.close()
         return interpret(server, response.status, content)
-
-    async def _connect_unless_silent(self, server: str) -> http.client.HTTPConnection | None:
-        """Return None if the link needs more time."""
-        try:
-            return self._connect(server, PATIENCE)
-        except ConclaveError as error:
-            if not isinstance(error.__cause__, TimeoutError) or await self._responds(self._after(server)):
-                raise
-        return None
-
-    async def _fail_if_silent(self, server: str, connection: http.client.HTTPConnection, deadline: float) -> None:
-        with selectors.DefaultSelector() as response:
-            response.register(connection.sock, selectors.EVENT_READ)
-            pause, silent = PATIENCE, None
-            while silent is None and now() + _PROBING < deadline:
-                if response.select(pause if pause > 0 else PATIENCE):
-                    break
-                if (pause := self._until_probe(server)) <= 0:
-                    silent = await self._is_silent(server)
-            if silent and not response.select(0):
-                raise TimeoutError("it has fallen silent")
-        connection.sock.settimeout(max(0.001, deadline - now()))
 
     def _take_idle(self, server: str) -> http.client.HTTPConnection | None:
         if self._pid != os.getpid():  # a forked worker must not share its parent's sockets
@@ -108,17 +120,29 @@ class BlockingTransport(Transport):
                 connection.close()
         return None
 
+    def _connect_unless_silent(self, server: str, timeout: float) -> http.client.HTTPConnection:
+        """Connecting cannot be interrupted, so the first try is short. If it times out, the probes decide."""
+        began, short = now(), max(PATIENCE, 2 * self._connect_time)
+        if len(self._servers) < 2 or short >= timeout:
+            return self._connect(server, timeout)
+        try:
+            return self._connect(server, short)
+        except ConclaveError as error:
+            self._connect_time = now() - began  # a link that is merely slow gets more time next
+            while not self._liveness.heard_since(server, began):
+                if not isinstance(error.__cause__, TimeoutError) or now() - began >= timeout:
+                    raise
+                time.sleep(self._fail_if_silent(server, began))
+        return self._connect(server, max(0.001, began + timeout - now()))
+
     def _connect(self, server: str, timeout: float) -> http.client.HTTPConnection:
-        url = urlsplit(server)
-        connection = http.client.HTTPConnection(url.netloc, timeout=timeout)
-        if url.scheme == "https":
-            self._tls = self._tls or ssl.create_default_context()
-            connection = http.client.HTTPSConnection(url.netloc, timeout=timeout, context=self._tls)
+        connection, began = self._connection_to(server, timeout), now()
         try:
             connection.connect()
         except (OSError, UnicodeError) as error:
             connection.close()
             raise no_connection(server, error, isinstance(error, ssl.SSLCertVerificationError)) from error
+        self._connect_time = now() - began
         return connection
 
     def close(self) -> None:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 
 from ._arguments import millis, seconds, segment
 from ._errors import ConclaveError, bad_request, lock_lost
-from ._http import Transport
+from ._http import Transport, is_silence
 from ._model import Place
 from ._time import now
 
@@ -107,6 +107,8 @@ class HttpLock:
                 else:
                     self._trust(sent_at)
             except ConclaveError as error:
+                if wait and is_silence(error) and not self.fence:
+                    continue  # under the old key, the silent node's late copy would take over the place and cancel it
                 if self._wait == math.inf and self._is_outage(error):
                     await self._transport.sleep(0.5)
                 elif error.code == "not_holder" and not self.fence:
@@ -137,13 +139,14 @@ class HttpLock:
 
     async def _keep_once(self) -> float:
         """Renew the lease, and return the pause before the next renewal."""
+        began = now()
         try:
             await self._renew(min(self._ttl / 5, 2))  # short, so that a silent node leaves time to try another
         except ConclaveError as error:
             if error.retry == "never":
                 self._loss = error.message
             return 0.05
-        return self._ttl / 3
+        return max(0, began + self._ttl / 3 - now())
 
     def _end(self) -> None:
         _held.set(tuple(lock for lock in _held.get() if lock is not self))
