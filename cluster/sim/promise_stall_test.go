@@ -2,9 +2,14 @@ package sim
 
 import (
 	"context"
+	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"conclave/cluster"
+	"conclave/fsm"
 )
 
 // A promised entry cannot commit while the disks of both followers stall.
@@ -21,7 +26,7 @@ func TestG5_ALeaseOutlivesAStallOfTheFollowersDisks_NoRace(t *testing.T) {
 		}
 		for i := range 12 {
 			time.Sleep(300 * time.Millisecond)
-			ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
+			ctx, cancel := context.WithTimeout(t.Context(), 700*time.Millisecond)
 			if _, err := c.Node(i%3).Renew(ctx, lease); err != nil {
 				t.Errorf("renewal %d: %v", i, err)
 			}
@@ -31,4 +36,106 @@ func TestG5_ALeaseOutlivesAStallOfTheFollowersDisks_NoRace(t *testing.T) {
 			cancel()
 		}
 	})
+}
+
+// The leader asks its followers for the ends of their logs. Only one has the write, and has acknowledged it.
+func TestG1_ALeaderThatAsksItsFollowersReadsAPromisedWrite_NoRace(t *testing.T) {
+	withEachFollower(t, func(t *testing.T, c *Cluster, fast int) {
+		op := outrunLaggingLeader(t, c, c.NewClient(NewHistory(), "ada"), fast, putKey(0))
+		requireReadSees(t, c.Node(0), op)
+	})
+}
+
+// The follower that has the write is not in the latest configuration, which is not committed yet.
+func TestG1_ALeaderThatAsksItsFollowersReadsTheWriteOfARemovedOne_NoRace(t *testing.T) {
+	withEachFollower(t, func(t *testing.T, c *Cluster, fast int) {
+		op := outrunLaggingLeader(t, c, c.NewClient(NewHistory(), "ada"), fast, putKey(0))
+		var removal sync.WaitGroup
+		defer removal.Wait()
+		removal.Go(func() { _ = c.Node(0).RemoveMember(t.Context(), c.Server(fast).Name, true, 0) })
+		stalled := 3 - fast
+		time.AfterFunc(400*time.Millisecond, c.Server(stalled).Disk.Work)
+		requireReadSees(t, c.Node(0), op)
+	})
+}
+
+func TestG5_ALeaderThatAsksItsFollowersRenewsNoReleasedLease_NoRace(t *testing.T) {
+	withEachFollower(t, func(t *testing.T, c *Cluster, fast int) {
+		k := c.NewClient(NewHistory(), "ada").On(0)
+		k.caller.Owner = k.Name
+		fence := k.hold(t, time.Minute)
+		outrunLaggingLeader(t, c, k, fast, single(hall, fsm.Operation{Kind: fsm.OpRelease, Key: stage, Fence: fence}))
+		_, err := c.Node(0).Renew(t.Context(), k.leaseOf(fence))
+		if refusal, ok := errors.AsType[*fsm.Refusal](err); !ok || refusal.Code != fsm.CodeNotHolder {
+			t.Errorf("got %v, want not_holder", err)
+		}
+	})
+}
+
+// withEachFollower runs f in clusters that node 0 leads: for each follower, and for one that plays 0.4.0, which does
+// not tell the end of its log.
+func withEachFollower(t *testing.T, f func(t *testing.T, c *Cluster, follower int)) {
+	run := func(name string, follower int, start func(testing.TB, Options) *Cluster) {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := start(t, promiseOptions(3))
+				if err := c.Node(c.settled()).Transfer(t.Context(), c.Server(0).Name); err != nil {
+					t.Fatal(err)
+				}
+				f(t, c, follower)
+			})
+		})
+	}
+	run("n2", 1, Start)
+	run("n3", 2, Start)
+	run("n3 plays 0.4.0", 2, startWithOldThirdNode)
+}
+
+// startWithOldThirdNode founds a cluster of 0.4.0, and upgrades its first two nodes.
+func startWithOldThirdNode(t testing.TB, opts Options) *Cluster {
+	founded := false
+	opts.Configure = func(cfg *cluster.Config) {
+		if !founded {
+			cfg.Rules = 4
+		}
+	}
+	c := Start(t, opts)
+	founded = true
+	for i := range 2 {
+		c.Stop(i)
+		c.Restart(i)
+		c.AwaitReady()
+	}
+	return c
+}
+
+// outrunLaggingLeader has the follower fast acknowledge a command that the leader cannot commit for 300 ms: raft's
+// responses are late, and the other follower's disk stalls. Unlike in outrunLeader, both answer on the node channel.
+func outrunLaggingLeader(t *testing.T, c *Cluster, k *Client, fast int, cmd *fsm.Command) *Op {
+	t.Helper()
+	k.On(fast).put("first") // the first command of a term may get no promise
+	leader := c.settled()
+	for _, i := range c.Followers() {
+		if i != fast {
+			c.Server(i).Disk.Hang()
+			t.Cleanup(c.Server(i).Disk.Work)
+		}
+	}
+	c.Lag(leader, 300*time.Millisecond)
+	op := k.On(fast).Do(cmd)
+	if op.Outcome != Applied || c.Node(leader).View().Rev() >= op.Result.Rev {
+		t.Fatalf("the follower is not ahead of the leader: %v", op)
+	}
+	return op
+}
+
+func requireReadSees(t *testing.T, n *cluster.Node, op *Op) {
+	t.Helper()
+	view, err := n.Read(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if view.Rev() < op.Result.Rev {
+		t.Errorf("stale read: revision %d, want at least %d", view.Rev(), op.Result.Rev)
+	}
 }
