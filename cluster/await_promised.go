@@ -2,9 +2,29 @@ package cluster
 
 import (
 	"context"
-
-	"github.com/hashicorp/raft"
+	"math"
+	"sync"
+	"time"
 )
+
+// A promised entry is normally committed within a round trip. While the followers' disks stall it is not, and the
+// leader could serve no read and renew no lease. But then no follower has acknowledged that entry either, which a
+// survey of their logs shows.
+//
+// Why it is safe. An entry that was acknowledged before the survey began is at or below the leader's commit index, or a
+// follower has accepted a promise of it. Then it is at or below what that follower was promised. It is also committed,
+// so it stays in that follower's log, also over a restart, and the end of that log covers it.
+
+// logSurveys lets the requests that wait at the same time share a survey.
+type logSurveys struct {
+	mu   sync.Mutex
+	next *logSurvey // it has not begun
+}
+
+type logSurvey struct {
+	done  chan struct{}
+	index uint64 // covers all that was acknowledged before it began; set before done is closed
+}
 
 // awaitAcknowledged waits until this leader's state has all that any node has acknowledged up to this term.
 func (l *leadership) awaitAcknowledged(ctx context.Context) error {
@@ -12,51 +32,73 @@ func (l *leadership) awaitAcknowledged(ctx context.Context) error {
 }
 
 // awaitPromised waits until this leader's state has all that was acknowledged when acknowledgedIndex returned index.
-//
-// A promised entry is normally committed within a round trip. While the followers' disks stall it is not, and no lease
-// could be renewed. But then they have not acknowledged it either, which the ends of their logs show.
 func (l *leadership) awaitPromised(ctx context.Context, index uint64) error {
-	for ctx.Err() == nil && l.ctx.Err() == nil {
-		usual, cancel := context.WithTimeout(ctx, l.n.timeout/20+2*l.n.roundTrip())
-		err := l.n.indexes.waitUnless(usual, l.ctx.Done(), index)
-		cancel()
-		if !l.n.leadsTerm(l.term) {
+	for index > l.readIndex() {
+		survey := l.joinSurvey(index)
+		if l.n.indexes.waitUnless(ctx, survey.done, index) == nil {
 			break
 		}
-		if err == nil {
-			return nil
+		if ctx.Err() != nil || l.ctx.Err() != nil {
+			return errNotLeader
 		}
-		if written, ok := l.writtenByFollowers(ctx); ok {
-			index = min(index, written)
-		}
+		index = min(index, survey.index)
 	}
-	return errNotLeader
+	if l.n.indexes.waitUnless(ctx, l.ctx.Done(), index) != nil || !l.n.leadsTerm(l.term) {
+		return errNotLeader
+	}
+	return nil
 }
 
-// writtenByFollowers returns an index that covers all that was acknowledged before the call, if every voter tells the
-// end of its log in time.
-//
-// An acknowledged entry is either at or below this leader's commit index, or a voter has accepted a promise of it. That
-// voter keeps it in its log, also over a restart, so its answer covers the entry. The voters of earlier configurations
-// need not be asked if this one is committed: what they were promised precedes it in the log.
-func (l *leadership) writtenByFollowers(ctx context.Context) (index uint64, ok bool) {
-	n := l.n
-	ctx, cancel := context.WithTimeout(ctx, n.timeout/20+4*n.roundTrip())
+// joinSurvey returns a survey that begins after the call, unless its first caller's index is committed by then.
+func (l *leadership) joinSurvey(index uint64) *logSurvey {
+	s := &l.surveys
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.next != nil {
+		return s.next
+	}
+	survey := &logSurvey{done: make(chan struct{}), index: math.MaxUint64}
+	s.next = survey
+	go func() {
+		defer close(survey.done)
+		select {
+		case <-time.After(l.n.timeout / 20):
+		case <-l.ctx.Done():
+			return
+		}
+		s.mu.Lock()
+		s.next = nil
+		s.mu.Unlock()
+		if index > l.readIndex() {
+			survey.index = l.surveyLogs()
+		}
+	}()
+	return survey
+}
+
+// surveyLogs asks the followers with open promises where their logs end. One that does not tell may have them all.
+func (l *leadership) surveyLogs() uint64 {
+	ctx, cancel := context.WithTimeout(l.ctx, l.n.timeout/2)
 	defer cancel()
-	for _, server := range n.configuration().Servers {
-		if server.Suffrage != raft.Voter || server.ID == n.self.ServerID() {
+	index, promises := l.readIndex(), l.n.raft.PromisedTo(l.term)
+	accepted := make(chan uint64, len(promises))
+	for follower, promised := range promises {
+		if promised <= index {
+			accepted <- promised
 			continue
 		}
-		var answer roundMessage
-		ok = n.raft.IsMajorityWith(server.ID, l.term) && // so the configuration is committed
-			n.ask(ctx, server.ID, methodRound, roundMessage{Term: l.term}, &answer) == nil &&
-			answer.Term == l.term && answer.LogLast > 0
-		if !ok {
-			return 0, false
-		}
-		if answer.LogLast > l.barrier { // see readIndex
-			index = max(index, answer.LogLast)
+		l.n.channel.Send(ctx, follower, methodRound, encode(roundMessage{Term: l.term}), func(data []byte, err error) {
+			var answer roundMessage
+			if err == nil && decode(data, &answer) == nil && answer.LogLast > 0 {
+				promised = min(promised, answer.LogLast)
+			}
+			accepted <- promised
+		})
+	}
+	for range promises {
+		if last := <-accepted; last > l.barrier { // see readIndex
+			index = max(index, last)
 		}
 	}
-	return max(index, l.readIndex()), ok
+	return index
 }

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"maps"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -32,13 +33,17 @@ import (
 type promises struct {
 	mu          sync.Mutex
 	term, index uint64
+	to          map[raft.ServerID]uint64 // the same for each follower
 }
 
-func (p *promises) record(term, index uint64) {
+func (p *promises) record(to raft.ServerID, term, index uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if term > p.term || term == p.term && index > p.index {
-		p.term, p.index = term, index
+	if term > p.term {
+		p.term, p.index, p.to = term, 0, map[raft.ServerID]uint64{}
+	}
+	if term == p.term {
+		p.index, p.to[to] = max(p.index, index), max(p.to[to], index)
 	}
 }
 
@@ -55,6 +60,17 @@ func (r *Raft) Promised(term uint64) uint64 {
 	return p.index
 }
 
+// PromisedTo is like Promised, for each follower. It includes those that have been removed since.
+func (r *Raft) PromisedTo(term uint64) map[raft.ServerID]uint64 {
+	p := &r.transport.promises
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.term != term {
+		return nil
+	}
+	return maps.Clone(p.to)
+}
+
 // promise returns an index of this term, at most sent, that is committed if a follower accepts a request that covers
 // it; 0 if there is none. The order of the checks is part of the proof.
 func (t *transport) promise(to raft.ServerID, term, sent uint64) uint64 {
@@ -69,7 +85,7 @@ func (t *transport) promise(to raft.ServerID, term, sent uint64) uint64 {
 	if newest := t.notifier.newestOf(term); newest == 0 || index <= newest || !t.isMajorityWith(to, term) {
 		return 0
 	}
-	t.promises.record(term, index)
+	t.promises.record(to, term, index)
 	return index
 }
 

@@ -12,30 +12,49 @@ import (
 	"conclave/fsm"
 )
 
-// A promised entry cannot commit while the disks of both followers stall.
+// A promised entry cannot commit while the disks of all running followers stall.
 func TestG5_ALeaseOutlivesAStallOfTheFollowersDisks_NoRace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := Start(t, promiseOptions(3))
-		leader, followers := c.settled(), c.Followers()
-		k := c.NewClient(NewHistory(), "ada").On(leader)
-		k.caller.Owner = k.Name
-		lease := k.leaseOf(k.hold(t, time.Second))
-		for _, i := range followers {
-			c.Server(i).Disk.Hang()
-			time.AfterFunc(3*time.Second, c.Server(i).Disk.Work)
+	for _, other := range []string{"near", "far", "down"} {
+		t.Run("one follower is "+other, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := Start(t, promiseOptions(3))
+				leader, stalled := c.settled(), c.Followers()
+				switch other {
+				case "far":
+					c.Net.mu.Lock()
+					c.Net.distances = map[link]time.Duration{
+						{c.Server(leader).Name, c.Server(stalled[1]).Name}: 80 * time.Millisecond,
+					}
+					c.Net.mu.Unlock()
+				case "down":
+					c.Kill(stalled[1])
+					stalled = stalled[:1]
+				}
+				renewDuringStall(t, c, leader, stalled)
+			})
+		})
+	}
+}
+
+func renewDuringStall(t *testing.T, c *Cluster, leader int, stalled []int) {
+	k := c.NewClient(NewHistory(), "ada").On(leader)
+	k.caller.Owner = k.Name
+	lease := k.leaseOf(k.hold(t, time.Second))
+	for _, i := range stalled {
+		c.Server(i).Disk.Hang()
+		time.AfterFunc(3*time.Second, c.Server(i).Disk.Work)
+	}
+	for i := range 12 {
+		time.Sleep(300 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), 600*time.Millisecond)
+		if _, err := c.Node([]int{leader, stalled[0]}[i%2]).Renew(ctx, lease); err != nil {
+			t.Errorf("renewal %d: %v", i, err)
 		}
-		for i := range 12 {
-			time.Sleep(300 * time.Millisecond)
-			ctx, cancel := context.WithTimeout(t.Context(), 700*time.Millisecond)
-			if _, err := c.Node(i%3).Renew(ctx, lease); err != nil {
-				t.Errorf("renewal %d: %v", i, err)
-			}
-			if _, err := c.Node(leader).Read(ctx); err != nil {
-				t.Errorf("read %d: %v", i, err)
-			}
-			cancel()
+		if _, err := c.Node(leader).Read(ctx); err != nil {
+			t.Errorf("read %d: %v", i, err)
 		}
-	})
+		cancel()
+	}
 }
 
 // The leader asks its followers for the ends of their logs. Only one has the write, and has acknowledged it.
