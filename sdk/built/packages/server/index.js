@@ -124,7 +124,201 @@ var RoomApi = class {
 import { DELETE, exactNumber } from "../client/index.js";
 
 // src/lock.ts
-import { ConclaveError as ConclaveError3 } from "../client/index.js";
+import { ConclaveError as ConclaveError4 } from "../client/index.js";
+
+// src/transport.ts
+import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
+
+// src/liveness.ts
+var patience = 400;
+var checkLimit = 5e3;
+var Liveness = class {
+  constructor(servers, fetch2) {
+    this.servers = servers;
+    this.fetch = fetch2;
+    /** When each node has last responded. */
+    __publicField(this, "heard", /* @__PURE__ */ new Map());
+    __publicField(this, "checks", /* @__PURE__ */ new Map());
+  }
+  heardFrom(node) {
+    this.heard.set(node, performance.now());
+    this.checks.delete(node);
+  }
+  /** Calls `leave` if a node ignores a probe that another one responds to. Returns a function that ends the watch. */
+  watch(node, leave) {
+    if (this.servers.length < 2) return () => void 0;
+    const began = performance.now();
+    let endCheck;
+    const look = () => {
+      const now = performance.now();
+      const quiet = Math.min(Math.max(patience, (now - began) / 2), checkLimit);
+      const check = this.checks.get(node);
+      if (check && now - check.began < checkLimit) {
+        if (check.successor !== void 0) return leave(check.successor);
+      } else if (now - (this.heard.get(node) ?? -Infinity) >= quiet) {
+        endCheck?.();
+        endCheck = this.check(node);
+      }
+      timer = setTimeout(look, quiet / 8);
+    };
+    let timer = setTimeout(look, patience);
+    return () => {
+      clearTimeout(timer);
+      endCheck?.();
+    };
+  }
+  /** Begins a round of probes, and returns a function that ends them. */
+  check(node) {
+    const check = { began: performance.now() };
+    const isOpen = () => this.checks.get(node) === check && check.successor === void 0;
+    const stop = new AbortController();
+    const ask = async (other) => {
+      if (other !== node && isOpen() && await this.probe(other, stop.signal)) check.successor ?? (check.successor = other);
+    };
+    const timer = setTimeout(() => Promise.all(this.servers.map((_, other) => ask(other))), patience);
+    this.checks.set(node, check);
+    void this.probe(node, stop.signal);
+    return () => {
+      clearTimeout(timer);
+      stop.abort();
+      if (isOpen()) this.checks.delete(node);
+    };
+  }
+  async probe(node, signal) {
+    const { fetch: fetch2 } = this;
+    try {
+      const init = { method: "GET", headers: new Headers(), cache: "no-store", redirect: "manual", signal };
+      const response = await fetch2(`${this.servers[node]}/livez`, init);
+      await response.text();
+      this.heardFrom(node);
+      return response.ok;
+    } catch {
+      return false;
+    }
+  }
+};
+
+// src/transport.ts
+var responseTimeout = 6e3;
+var notRemembered = ["unauthenticated", "forbidden", "no_session", "session_ended"];
+var longestTimeout = 3e5;
+var sleep = (ms) => new Promise((done) => setTimeout(done, ms));
+var backoff = (failures) => Math.min(1e3, 10 * 2 ** failures) * (0.5 + Math.random());
+var isSilence = (error) => error instanceof ConclaveError3 && error.details.reason === "silent";
+var Transport = class {
+  constructor(options) {
+    this.options = options;
+    __publicField(this, "servers");
+    /** The index of the node in use. It moves on when that node fails. */
+    __publicField(this, "current");
+    __publicField(this, "liveness");
+    this.servers = [options.servers ?? []].flat().flatMap((s) => String(s).split(",")).map((s) => s.trim().replace(/\/+$/, ""));
+    if (!this.servers.length || !this.servers.every((s) => /^https?:\/\/[^/\s@]+(\/\S*)?$/.test(s))) {
+      throw badRequest("servers: must be one or more URLs that begin with http:// or https://, without a password");
+    }
+    if (!(options.timeout > 0 && options.timeout <= longestTimeout)) {
+      throw badRequest(`timeout: must be from 1 to ${longestTimeout} milliseconds, not ${options.timeout}`);
+    }
+    this.current = Math.floor(Math.random() * this.servers.length);
+    this.liveness = new Liveness(this.servers, options.fetch);
+  }
+  /** Repeats a request until it has a final response or its time is up. */
+  async request(room, roomPath, call) {
+    const { method, wait = 0, timeout = this.options.timeout } = call;
+    const deadline = Date.now() + timeout + wait;
+    const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => v === void 0 ? [] : [[k, String(v)]]);
+    const path = `${roomPath}${call.path ?? ""}${query.length ? `?${new URLSearchParams(query)}` : ""}`;
+    const body = call.body && toJSON(call.body);
+    const isWrite = method !== "GET" && !call.repeatable;
+    const headers = new Headers(body ? { "Content-Type": "application/json" } : {});
+    if (isWrite) headers.set("Idempotency-Key", crypto.randomUUID());
+    if (call.session) headers.set("Conclave-Session", call.session);
+    let uncertain = false;
+    for (let failures = 0; ; failures++) {
+      const node = this.current;
+      try {
+        const token = await this.options.token(room);
+        if (token) headers.set("Authorization", `Bearer ${token.trim()}`);
+      } catch (error) {
+        throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error;
+      }
+      const patience2 = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait));
+      const attempt = this.exchange(node, path, { method, headers, body }, patience2);
+      const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter);
+      const result = await attempt.finally(() => clearTimeout(moving)).catch((error) => {
+        throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
+      });
+      if (!(result instanceof ConclaveError3)) return result;
+      if (result.retry === "never") {
+        throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result;
+      }
+      if (wait && isSilence(result)) throw result;
+      uncertain || (uncertain = isWrite && result.retry === "unknown");
+      if (result.code !== "rate_limited") this.leave(node);
+      const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures);
+      if (Date.now() + pause >= deadline) {
+        const message = `no success within ${timeout + wait} ms: ${result.message}`;
+        const code = result.code === "unknown_outcome" ? "unavailable" : result.code;
+        throw uncertain ? unknownOutcome(message) : new ConclaveError3(code, message, "safe", result.details);
+      }
+      await sleep(pause);
+    }
+  }
+  leave(node) {
+    if (this.current === node) this.current = (node + 1) % this.servers.length;
+  }
+  /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
+  async exchange(node, path, init, patience2) {
+    const server = this.servers[node];
+    const { fetch: fetch2 } = this.options;
+    const stop = new AbortController();
+    const timer = setTimeout(() => stop.abort(), patience2);
+    let silent = false;
+    const unwatch = this.liveness.watch(node, (successor) => {
+      if (this.current === node) this.current = successor;
+      silent = true;
+      stop.abort();
+    });
+    const request = { ...init, cache: "no-store", redirect: "manual" };
+    try {
+      const response = await fetch2(server + path, { ...request, signal: stop.signal });
+      this.liveness.heardFrom(node);
+      return interpret(server, response.status, await response.text());
+    } catch (error) {
+      if (silent) return new ConclaveError3("unavailable", `${server} has fallen silent`, "unknown", { reason: "silent" });
+      if (Object(error).digest !== void 0 || !canBuild(server + path, request)) throw error;
+      const { code, cause = error } = Object(error);
+      const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`);
+      const reason = stop.signal.aborted ? `it took more than ${patience2} ms` : cause;
+      return new ConclaveError3("unavailable", `no response from ${server}: ${reason}`, neverSent ? "safe" : "unknown");
+    } finally {
+      clearTimeout(timer);
+      unwatch();
+    }
+  }
+};
+function canBuild(url, init) {
+  try {
+    return !!new Request(url, init);
+  } catch {
+    return false;
+  }
+}
+var unknownOutcome = (message) => new ConclaveError3("unknown_outcome", `${message}; the write may have been applied`, "unknown");
+function interpret(server, status, text) {
+  let body;
+  try {
+    body = parseJSON(text);
+  } catch {
+  }
+  if (body && typeof body === "object" && status < 300) return body;
+  if (body?.code && body.retry) return new ConclaveError3(body.code, body.detail, body.retry, body.details);
+  const message = `${server} responded with the status ${status}, but not as a Conclave node does: ${text.slice(0, 80)}`;
+  const retry = status >= 500 || status < 300 ? "unknown" : status === 429 ? "safe" : "never";
+  return new ConclaveError3("unavailable", message, retry);
+}
+
+// src/lock.ts
 async function withLock(api, { store, key, guardsAll }, work, options) {
   checkOptions(options, ["ttl", "wait"]);
   const { ttl = 15e3, wait = 3e4 } = options;
@@ -163,7 +357,8 @@ async function acquire(api, path, owner, ttl, wait) {
       return grant;
     } catch (error) {
       await grant?.release();
-      if (!hasCode(error, "not_holder") || grant && performance.now() >= until) throw error;
+      const again = hasCode(error, "not_holder") || left > 0 && isSilence(error);
+      if (!again || grant && performance.now() >= until) throw error;
     }
     if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()));
   }
@@ -214,7 +409,7 @@ var Lease = class {
     this.end();
     const { key } = this;
     this.lost.abort(
-      new ConclaveError3("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+      new ConclaveError4("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
     );
   }
   end() {
@@ -225,175 +420,6 @@ var Lease = class {
 
 // src/transaction.ts
 import { ConclaveError as ConclaveError5 } from "../client/index.js";
-
-// src/transport.ts
-import { ConclaveError as ConclaveError4, parseJSON } from "../client/index.js";
-
-// src/liveness.ts
-var patience = 400;
-var Liveness = class {
-  constructor(servers, fetch2) {
-    this.servers = servers;
-    this.fetch = fetch2;
-    /** When each node has last responded. */
-    __publicField(this, "heard", []);
-  }
-  heardFrom(node) {
-    this.heard[node] = performance.now();
-  }
-  /** Calls `leave` if a node ignores a probe that the next one responds to. Returns a function that ends the watch. */
-  watch(node, leave) {
-    if (this.servers.length < 2) return () => void 0;
-    const stop = new AbortController();
-    const silence = () => performance.now() - (this.heard[node] ?? -Infinity);
-    const probeNext = async () => {
-      const responds = await this.probe((node + 1) % this.servers.length, stop.signal);
-      if (responds && !stop.signal.aborted && silence() >= patience) leave();
-    };
-    const probeOwn = () => {
-      const early = patience - silence();
-      timer = early > 0 ? setTimeout(probeOwn, early) : setTimeout(probeNext, patience);
-      if (early <= 0) void this.probe(node, stop.signal).then(end);
-    };
-    const end = () => {
-      clearTimeout(timer);
-      stop.abort();
-    };
-    let timer = setTimeout(probeOwn, patience);
-    return end;
-  }
-  async probe(node, signal) {
-    const { fetch: fetch2 } = this;
-    try {
-      const init = { method: "GET", headers: new Headers(), cache: "no-store", redirect: "manual", signal };
-      const response = await fetch2(`${this.servers[node]}/livez`, init);
-      await response.text();
-      this.heardFrom(node);
-      return response.ok;
-    } catch {
-      return false;
-    }
-  }
-};
-
-// src/transport.ts
-var responseTimeout = 6e3;
-var notRemembered = ["unauthenticated", "forbidden", "no_session", "session_ended"];
-var longestTimeout = 3e5;
-var sleep = (ms) => new Promise((done) => setTimeout(done, ms));
-var backoff = (failures) => Math.min(1e3, 10 * 2 ** failures) * (0.5 + Math.random());
-var Transport = class {
-  constructor(options) {
-    this.options = options;
-    __publicField(this, "servers");
-    /** The index of the node in use. It moves on when that node fails. */
-    __publicField(this, "current");
-    __publicField(this, "liveness");
-    this.servers = [options.servers ?? []].flat().flatMap((s) => String(s).split(",")).map((s) => s.trim().replace(/\/+$/, ""));
-    if (!this.servers.length || !this.servers.every((s) => /^https?:\/\/[^/\s@]+(\/\S*)?$/.test(s))) {
-      throw badRequest("servers: must be one or more URLs that begin with http:// or https://, without a password");
-    }
-    if (!(options.timeout > 0 && options.timeout <= longestTimeout)) {
-      throw badRequest(`timeout: must be from 1 to ${longestTimeout} milliseconds, not ${options.timeout}`);
-    }
-    this.current = Math.floor(Math.random() * this.servers.length);
-    this.liveness = new Liveness(this.servers, options.fetch);
-  }
-  /** Repeats a request until it has a final response or its time is up. */
-  async request(room, roomPath, call) {
-    const { method, wait = 0, timeout = this.options.timeout } = call;
-    const deadline = Date.now() + timeout + wait;
-    const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => v === void 0 ? [] : [[k, String(v)]]);
-    const path = `${roomPath}${call.path ?? ""}${query.length ? `?${new URLSearchParams(query)}` : ""}`;
-    const body = call.body && toJSON(call.body);
-    const isWrite = method !== "GET" && !call.repeatable;
-    const headers = new Headers(body ? { "Content-Type": "application/json" } : {});
-    if (isWrite) headers.set("Idempotency-Key", crypto.randomUUID());
-    if (call.session) headers.set("Conclave-Session", call.session);
-    let uncertain = false;
-    for (let failures = 0; ; failures++) {
-      const node = this.current;
-      try {
-        const token = await this.options.token(room);
-        if (token) headers.set("Authorization", `Bearer ${token.trim()}`);
-      } catch (error) {
-        throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error;
-      }
-      const patience2 = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait));
-      const attempt = this.exchange(node, path, { method, headers, body }, patience2, !wait);
-      const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter);
-      const result = await attempt.finally(() => clearTimeout(moving)).catch((error) => {
-        throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
-      });
-      if (!(result instanceof ConclaveError4)) return result;
-      if (result.retry === "never") {
-        throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result;
-      }
-      uncertain || (uncertain = isWrite && result.retry === "unknown");
-      if (result.code !== "rate_limited") this.leave(node);
-      const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures);
-      if (Date.now() + pause >= deadline) {
-        const message = `no success within ${timeout + wait} ms: ${result.message}`;
-        const code = result.code === "unknown_outcome" ? "unavailable" : result.code;
-        throw uncertain ? unknownOutcome(message) : new ConclaveError4(code, message, "safe", result.details);
-      }
-      await sleep(pause);
-    }
-  }
-  leave(node) {
-    if (this.current === node) this.current = (node + 1) % this.servers.length;
-  }
-  /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  async exchange(node, path, init, patience2, mayMove) {
-    const server = this.servers[node];
-    const { fetch: fetch2 } = this.options;
-    const stop = new AbortController();
-    let whyStopped;
-    const stopBecause = (why) => () => {
-      whyStopped = why;
-      stop.abort();
-    };
-    const timer = setTimeout(stopBecause(`it took more than ${patience2} ms`), patience2);
-    const unwatch = mayMove ? this.liveness.watch(node, stopBecause("it has fallen silent")) : void 0;
-    const request = { ...init, cache: "no-store", redirect: "manual" };
-    try {
-      const response = await fetch2(server + path, { ...request, signal: stop.signal });
-      this.liveness.heardFrom(node);
-      return interpret(server, response.status, await response.text());
-    } catch (error) {
-      if (Object(error).digest !== void 0 || !canBuild(server + path, request)) throw error;
-      const { code, cause = error } = Object(error);
-      const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`);
-      const reason = whyStopped ?? cause;
-      return new ConclaveError4("unavailable", `no response from ${server}: ${reason}`, neverSent ? "safe" : "unknown");
-    } finally {
-      clearTimeout(timer);
-      unwatch?.();
-    }
-  }
-};
-function canBuild(url, init) {
-  try {
-    return !!new Request(url, init);
-  } catch {
-    return false;
-  }
-}
-var unknownOutcome = (message) => new ConclaveError4("unknown_outcome", `${message}; the write may have been applied`, "unknown");
-function interpret(server, status, text) {
-  let body;
-  try {
-    body = parseJSON(text);
-  } catch {
-  }
-  if (body && typeof body === "object" && status < 300) return body;
-  if (body?.code && body.retry) return new ConclaveError4(body.code, body.detail, body.retry, body.details);
-  const message = `${server} responded with the status ${status}, but not as a Conclave node does: ${text.slice(0, 80)}`;
-  const retry = status >= 500 || status < 300 ? "unknown" : status === 429 ? "safe" : "never";
-  return new ConclaveError4("unavailable", message, retry);
-}
-
-// src/transaction.ts
 function putOperation(store, key, value, options) {
   checkOptions(options, ["ttl", "absent"]);
   const condition = options.absent ? { absent: true } : void 0;

@@ -4,9 +4,12 @@ export declare class Liveness {
     private readonly fetch;
     /** When each node has last responded. */
     private readonly heard;
+    private readonly checks;
     constructor(servers: string[], fetch: (url: string, init: RequestInit) => Promise<Response>);
     heardFrom(node: number): void;
-    /** Calls `leave` if a node ignores a probe that the next one responds to. Returns a function that ends the watch. */
-    watch(node: number, leave: () => void): () => void;
+    /** Calls `leave` if a node ignores a probe that another one responds to. Returns a function that ends the watch. */
+    watch(node: number, leave: (successor: number) => void): () => void;
+    /** Begins a round of probes, and returns a function that ends them. */
+    private check;
     private probe;
 }

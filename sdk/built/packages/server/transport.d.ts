@@ -25,6 +25,8 @@ export interface TransportOptions {
 export declare const sleep: (ms: number) => Promise<void>;
 /** Returns a random pause that doubles with each failure, up to about a second. */
 export declare const backoff: (failures: number) => number;
+/** Reports whether an attempt has ended because its node fell silent. */
+export declare const isSilence: (error: unknown) => boolean;
 /** Sends requests, and retries them on the other nodes. All copies of a write carry the same `Idempotency-Key`. */
 export declare class Transport {
     readonly options: TransportOptions;
