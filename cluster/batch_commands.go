@@ -263,7 +263,9 @@ func (b *batcher) sendFailed(out *sentBatch, certain bool) {
 	}
 	// A new leader refuses batches until its barrier is applied. This takes a few fsyncs.
 	pause := min(b.n.timeout/500<<min(b.failures, 7), b.n.timeout/4)
-	b.failures++
+	if b.resend.IsZero() { // batches that are sent again together count once
+		b.failures++
+	}
 	b.mu.Unlock()
 	b.resendAfter(pause)
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"conclave/fsm"
@@ -98,4 +99,20 @@ func TestG12_Regression_NobodyWaitsForClientsThatDoNotReturn(t *testing.T) {
 	if time.Since(slow.answered) > time.Minute/2 || b.delay.expected != 2 {
 		t.Errorf("%v since the answer, %d expected", time.Since(slow.answered), b.delay.expected)
 	}
+}
+
+// A new leader refuses the whole window until its barrier is applied.
+func TestBatcher_ARefusedWindowDoublesThePauseOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBatcher(&Node{timeout: time.Second})
+		for want := 2 * time.Millisecond; want < 20*time.Millisecond; want *= 2 {
+			for range fsm.BatchWindow {
+				b.sendFailed(&sentBatch{attempts: 1}, true)
+			}
+			if got := time.Until(b.resend); got != want {
+				t.Errorf("the pause is %v, want %v", got, want)
+			}
+			b.resend = time.Time{} // as in sendDue
+		}
+	})
 }
