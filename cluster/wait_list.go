@@ -17,6 +17,7 @@ type waitList struct {
 type waiter struct {
 	target uint64
 	ready  chan struct{}
+	at     int // its position in the heap
 }
 
 // wait returns nil when the number is at least target.
@@ -31,17 +32,17 @@ func (w *waitList) waitUnless(ctx context.Context, giveUp <-chan struct{}, targe
 		w.mu.Unlock()
 		return nil
 	}
-	me := waiter{target: target, ready: make(chan struct{})}
+	me := &waiter{target: target, ready: make(chan struct{})}
 	heap.Push(&w.waiters, me)
 	w.mu.Unlock()
 	select {
 	case <-me.ready:
 		return nil
 	case <-ctx.Done():
-		w.remove(me.ready)
+		w.remove(me)
 		return ctx.Err()
 	case <-giveUp:
-		w.remove(me.ready)
+		w.remove(me)
 		return context.Canceled
 	}
 }
@@ -52,31 +53,39 @@ func (w *waitList) advance(to uint64) {
 	defer w.mu.Unlock()
 	w.reached = max(w.reached, to)
 	for len(w.waiters) > 0 && w.waiters[0].target <= w.reached {
-		close(heap.Pop(&w.waiters).(waiter).ready)
+		close(heap.Pop(&w.waiters).(*waiter).ready)
 	}
 }
 
 // remove removes a waiter that has given up.
-func (w *waitList) remove(ready chan struct{}) {
+func (w *waitList) remove(me *waiter) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for i := range w.waiters {
-		if w.waiters[i].ready == ready {
-			heap.Remove(&w.waiters, i)
-			return
-		}
+	if me.target > w.reached { // otherwise advance has removed it
+		heap.Remove(&w.waiters, me.at)
 	}
 }
 
-type waitHeap []waiter
+type waitHeap []*waiter
 
 func (h waitHeap) Len() int           { return len(h) }
 func (h waitHeap) Less(i, j int) bool { return h[i].target < h[j].target }
-func (h waitHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *waitHeap) Push(x any)        { *h = append(*h, x.(waiter)) }
+
+func (h waitHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].at, h[j].at = i, j
+}
+
+func (h *waitHeap) Push(x any) {
+	w := x.(*waiter)
+	w.at = len(*h)
+	*h = append(*h, w)
+}
+
 func (h *waitHeap) Pop() any {
 	old := *h
 	last := old[len(old)-1]
+	old[len(old)-1] = nil
 	*h = old[:len(old)-1]
 	return last
 }
