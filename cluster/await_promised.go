@@ -15,6 +15,9 @@ import (
 // follower has accepted a promise of it. Then it is at or below what that follower was promised. It is also committed,
 // so it stays in that follower's log, also over a restart, and the end of that log covers it.
 
+// maxSurveyDelay does not grow with the timeout, because a renewal may wait for three surveys within a TTL of 1 s.
+const maxSurveyDelay = 50 * time.Millisecond
+
 // logSurveys lets the requests that wait at the same time share a survey.
 type logSurveys struct {
 	mu   sync.Mutex
@@ -62,7 +65,7 @@ func (l *leadership) joinSurvey(index uint64) *logSurvey {
 	go func() {
 		defer close(survey.done)
 		select {
-		case <-time.After(l.n.timeout / 20):
+		case <-time.After(min(l.n.timeout/20, maxSurveyDelay)):
 		case <-l.ctx.Done():
 			return
 		}

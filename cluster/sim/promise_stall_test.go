@@ -36,6 +36,16 @@ func TestG5_ALeaseOutlivesAStallOfTheFollowersDisks_NoRace(t *testing.T) {
 	}
 }
 
+func TestG5_ALongTimeoutDoesNotDelayRenewalsDuringAStall_NoRace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		opts := promiseOptions(3)
+		opts.Configure = func(cfg *cluster.Config) { cfg.Timeout = 8 * time.Second }
+		c := Start(t, opts)
+		time.Sleep(time.Minute) // until the nodes know their distance
+		renewDuringStall(t, c, c.settled(), c.Followers())
+	})
+}
+
 func renewDuringStall(t *testing.T, c *Cluster, leader int, stalled []int) {
 	k := c.NewClient(NewHistory(), "ada").On(leader)
 	k.caller.Owner = k.Name
