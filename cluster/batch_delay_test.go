@@ -92,3 +92,19 @@ func TestBatchDelay(t *testing.T) {
 		}
 	})
 }
+
+func TestBatchDelay_SpacesOnlyAHeavyLoadBetweenDistantNodes(t *testing.T) {
+	const trip, work = 10 * time.Millisecond, 4 * time.Millisecond
+	for _, c := range []struct {
+		inFlight, queued int
+		want             time.Duration
+	}{{0, 100, 0}, {fewInFlight - 1, 1, 0}, {fewInFlight, 1, work}, {1, fewCommands, work}} {
+		d := batchDelay{many: manyInEntry, took: trip + work, roundTrip: func() time.Duration { return trip }}
+		for range c.inFlight {
+			d.sent(1)
+		}
+		if got := d.wait(d.lastSent, c.queued); got != c.want {
+			t.Errorf("%d commands behind %d entries wait %v, want %v", c.queued, c.inFlight, got, c.want)
+		}
+	}
+}
