@@ -153,11 +153,10 @@ type conclaveConn struct {
 	rooms map[string]*client.Room
 }
 
-// openConclave makes connection i. It uses one node, and the others only if that one fails.
+// openConclave makes connection i. It knows only one node, because the client would choose among several at random.
 func openConclave(ctx context.Context, servers []string, i int) (*conclaveConn, error) {
 	at := i % len(servers)
-	order := append(append([]string{}, servers[at:]...), servers[:at]...)
-	c, err := client.Dial(ctx, client.Config{Servers: order})
+	c, err := client.Dial(ctx, client.Config{Servers: servers[at : at+1]})
 	if err != nil {
 		return nil, err
 	}
