@@ -81,7 +81,12 @@ func TestG12_faults_of_hostile_clients(t *testing.T) {
 		t.Fatal(err)
 	}
 	length := time.Duration(rounds(t, 3)) * time.Second
-	for i, kind := range hostile {
+	loads := hostile
+	if os.Getenv("ROUNDS") == "" { // a plain go test gives the whole package ten minutes
+		loads = hostile[len(hostile)-1:]
+		t.Logf("one of %d loads: make test runs them all", len(hostile))
+	}
+	for i, kind := range loads {
 		t.Run(kind.name, func(t *testing.T) {
 			quiet := writesOf(t, honest, length, func() bool { return true })
 
