@@ -62,6 +62,10 @@ GO_TEST   = go test -vet=off -timeout 30m $(TESTFLAGS)
 RACE_TEST = $(if $(RACE),CGO_ENABLED=1) $(GO_TEST) $(RACE)
 LIBRARIES = $(filter-out $(shell go list $(PROGRAMS) ./sdk/scenarios) %/charttest,$(shell go list ./...))
 
+# Compilers, linters and simulations spend a quarter of their CPU time on garbage collection. The tests that measure the
+# memory of real nodes keep the default.
+race-build bin/conclave test-go test-go-norace bench-build lint lint-new apidiff upgrade: export GOGC = 400
+
 # These packages embed nothing, so they are compiled while sdk-build runs.
 race-build:
 	$(if $(RACE),CGO_ENABLED=1) go build $(RACE) ./cluster/...
@@ -189,7 +193,7 @@ fuzz: ## every fuzz target for FUZZTIME each
 	done
 
 # Vet compiles all dependencies again for each platform. Nothing runs that code, so it is not optimised.
-CROSS_VET = GOGC=400 go vet -gcflags='all=-N -l -dwarf=false' ./...
+CROSS_VET = go vet -gcflags='all=-N -l -dwarf=false' ./...
 
 lint: ## formatting, vet for Linux, Windows and macOS, staticcheck, known vulnerabilities
 	@out=$$(go run $(GOFUMPT) -l .) && test -z "$$out" || { echo "not gofumpt-ed:"; echo "$$out"; exit 1; }
@@ -197,7 +201,7 @@ lint: ## formatting, vet for Linux, Windows and macOS, staticcheck, known vulner
 	go vet -tags broken ./fsm ./cluster/... ./internal/...
 	GOOS=windows GOARCH=amd64 $(CROSS_VET)
 	GOOS=darwin GOARCH=arm64 $(CROSS_VET)
-	GOGC=400 go run $(STATICCHECK) ./...
+	go run $(STATICCHECK) ./...
 	.ci/vulncheck $(GOVULNCHECK)
 
 # Code from before 0.3.0 is older than this check, and is left as it is. The cache holds absolute paths, so each
