@@ -13,7 +13,6 @@ import (
 	"github.com/gorilla/websocket"
 
 	"conclave/api/internal/protocol"
-	"conclave/api/internal/socket"
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
@@ -101,7 +100,7 @@ func TestRoom_full_NoRace(t *testing.T) {
 	pages := 0
 	for more := true; more; pages++ {
 		f := last.next()
-		if more = f.More; f.Snapshot == nil || len(f.raw) > watch.PageBytes {
+		if more = f.More; f.Snapshot == nil || len(f.raw) > pageBytes {
 			t.Fatalf("a page of %d bytes: %.200s", len(f.raw), f.raw)
 		}
 		for _, p := range f.Snapshot.Peers {
@@ -212,19 +211,12 @@ func TestStream_AJoinIsEncodedOnceForAllWhoWatch(t *testing.T) {
 	}
 }
 
-// A peer that watches nothing has nothing to do when others join, and still learns
-// what becomes of itself.
+// A peer that watches nothing gets no frames when others join, and still learns what becomes of itself.
 func TestSocket_AQuietPeerIsLeftAlone(t *testing.T) {
 	s := newSocketServer(t, Config{})
 	quiet := s.join("quiet", "")
-	k := find(s.hub, quiet.hello.Peer)
-	waitFor(t, "its writer to rest", func() bool { return !isWriting(k) })
 	others := make([]*wsClient, 20)
 	for i := range others {
-		k.Wake([]watch.RoomChange{{Room: "quiet", Moved: []string{"another"}}, {Room: "quiet"}})
-		if isWriting(k) {
-			t.Fatal("it was woken for another's sake")
-		}
 		others[i] = s.join("quiet", "")
 	}
 	quiet.must(nil, "watch", `"watch":[{"types":["peer"]}]`)
@@ -241,5 +233,3 @@ func TestSocket_AQuietPeerIsLeftAlone(t *testing.T) {
 		s.wantClose(c, wire.CloseSessionEnded)
 	}
 }
-
-func isWriting(k *socket.Socket) bool { return k.State().Writing }

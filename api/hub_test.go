@@ -116,36 +116,10 @@ func testHub_WakesTheRoomThatChanged(t *testing.T) {
 	if len(b.wakes) != 0 {
 		t.Error("the other room was woken")
 	}
-	s.hub.Observe(&fsm.Published{View: s.store.View(), Restored: true})
+	s.store.mu.Lock()
+	s.store.observe(&fsm.Published{View: s.store.View(), Restored: true})
+	s.store.mu.Unlock()
 	<-b.wakes
-}
-
-// What came while the shard was busy wakes each watcher once, with all of its room's.
-func TestHub_WakesOnceForWhatHasPiledUp(t *testing.T) {
-	a, b := &woken{room: "a", wakes: make(chan []watch.RoomChange, 100)}, &woken{room: "b", wakes: make(chan []watch.RoomChange, 100)}
-	var sh watch.Shard
-	sh.Rooms = map[string]map[watch.Watcher]struct{}{"a": {a: {}}, "b": {b: {}}}
-	sh.Wake([]watch.RoomChange{
-		{Room: "a", Moved: []string{"p1"}},
-		{Room: "none", Ended: true},
-		{Room: "b", Moved: []string{"p2"}},
-		{Room: "a"},
-		{Room: "a", Moved: []string{"p3", "p4"}},
-	}, false)
-	if len(a.wakes) != 1 || len(b.wakes) != 1 {
-		t.Fatalf("%d and %d wakes", len(a.wakes), len(b.wakes))
-	}
-	forA, forB := <-a.wakes, <-b.wakes
-	if len(forA) != 3 || len(forB) != 1 {
-		t.Errorf("got %v and %v", forA, forB)
-	}
-	var moved []string
-	for _, change := range forA {
-		moved = append(moved, change.Moved...)
-	}
-	if got := fmt.Sprint(moved); got != "[p1 p3 p4]" {
-		t.Errorf("the watcher of a is told that %s have moved", got)
-	}
 }
 
 // woken is a watcher that keeps what it was woken with.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"conclave/api/internal/protocol"
-	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
@@ -202,7 +201,7 @@ func testPeers_longPage(t *testing.T) {
 		s.do("POST", peers, `{"ttl_ms":10000,"data":`+data+`}`).want(201)
 	}
 	r := s.do("GET", peers, "").want(200)
-	if len(r.body) < watch.PageBytes {
+	if len(r.body) < pageBytes {
 		t.Fatalf("%d bytes are no test", len(r.body))
 	}
 	if got := len(r.members()["peers"].([]any)); got != n {

@@ -16,8 +16,6 @@ import (
 	"github.com/gorilla/websocket"
 
 	"conclave/api/internal/protocol"
-	"conclave/api/internal/socket"
-	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -58,6 +56,12 @@ func unhurried() Config {
 	fast.Limits.WritesPerS, fast.Limits.WritesBurst, fast.Linger = 10_000, 100_000, 0
 	return Config{Profile: "unhurried", Profiles: map[string]protocol.Profile{"unhurried": fast}}
 }
+
+// Limits that clients can observe.
+const (
+	pageBytes = 256 << 10 // of a snapshot's page
+	maxResets = 3         // in a row, before a slow watcher is closed
+)
 
 // wsFrame is any frame that a server sends.
 type wsFrame struct {
@@ -360,14 +364,4 @@ func (c *wsClient) takeEvents() (seen []string) {
 	}
 	c.other = nil
 	return seen
-}
-
-// find is the socket of a peer.
-func find(h *watch.Hub, peer string) *socket.Socket {
-	for _, w := range h.Watchers() {
-		if k, ok := w.(*socket.Socket); ok && k.State().Peer == peer {
-			return k
-		}
-	}
-	return nil
 }

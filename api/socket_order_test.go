@@ -98,7 +98,4 @@ func testRegression_ARequestThatIsSentTwiceOnAConnection(t *testing.T) {
 	if f := c.answer(acquire); f.Error == nil || f.Error.Code != wire.BadRequest {
 		t.Errorf("another request under a used id: %s", f.raw)
 	}
-	if n := find(s.hub, c.hello.Peer).State().UnderWay; n != 0 {
-		t.Errorf("%d requests are still under way", n)
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -82,11 +83,8 @@ func TestRegression_TwoTabsThatOnlyWatch(t *testing.T) {
 func testRegression_TwoTabsThatOnlyWatch(t *testing.T) {
 	s := newSocketServer(t, unhurried())
 	first, _ := s.namedWeb("r", 1)
-	waitFor(t, "the first tab to have its answer", func() bool {
-		first.send("ping", "") // reads on, so that the client answers the server's ping
-		first.next()
-		return find(s.hub, first.hello.Peer).State().Completed == 2 // its hello, and what notes that it has the answer
-	})
+	first.must(nil, "ping", "") // reads on, so that the client answers the server's ping
+	synctest.Wait()             // until the server has noted that the first tab has its answer
 	_, f := s.namedWeb("r", 1)
 	wantOtherRequest(t, f)
 	first.must(nil, "ping", "")

@@ -103,7 +103,7 @@ func TestG12_ASlowReaderMakesProgress_NoRace(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, _, err := st.Follow()
-		if !errors.Is(err, watch.ErrSlow) || out.resets != watch.MaxResets || out.snapshots != watch.MaxResets+1 {
+		if !errors.Is(err, watch.ErrSlow) || out.resets != maxResets || out.snapshots != maxResets+1 {
 			t.Fatalf("%v after %d resets and %d snapshots", err, out.resets, out.snapshots)
 		}
 		out.load = 0.5 // it comes back on a better link
@@ -276,12 +276,12 @@ func testG12_NoEndlessResets(t *testing.T) {
 		if _, _, err := st.Follow(); !errors.Is(err, watch.ErrSlow) {
 			t.Errorf("got %v, want %v", err, watch.ErrSlow)
 		}
-		if out.resets != watch.MaxResets {
-			t.Errorf("%d resets, want %d", out.resets, watch.MaxResets)
+		if out.resets != maxResets {
+			t.Errorf("%d resets, want %d", out.resets, maxResets)
 		}
 	})
 	memnet.Step(t, "one who does is not, however often it lags", func(t *testing.T) {
-		out := &overtaken{s: s, room: "lag", patience: watch.MaxResets}
+		out := &overtaken{s: s, room: "lag", patience: maxResets}
 		st := s.hub.NewStream("lag", out, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
 		defer st.Watch(nil)
 		if err := st.Add(protocol.Filters{{Types: protocol.TypesAll}}, 1, nothing); err != nil {
@@ -291,7 +291,7 @@ func testG12_NoEndlessResets(t *testing.T) {
 			if v, _, err := st.Follow(); err != nil || st.Cursor != v.Rev() {
 				t.Fatalf("at %d of %d: %v", st.Cursor, v.Rev(), err)
 			}
-			out.patience = watch.MaxResets - 1
+			out.patience = maxResets - 1
 			s.outrun("lag", st.Cursor)
 		}
 	})

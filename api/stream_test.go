@@ -8,14 +8,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/gorilla/websocket"
 
-	"conclave/api/internal/inflight"
 	"conclave/api/internal/protocol"
-	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
@@ -301,46 +298,6 @@ func testG11_MinRevWaits(t *testing.T) {
 	}
 }
 
-func TestG12_FloodWithoutReadingIsBounded(t *testing.T) {
-	memnet.Bubble(t, testG12_FloodWithoutReadingIsBounded)
-}
-
-func testG12_FloodWithoutReadingIsBounded(t *testing.T) {
-	cfg := unhurried()
-	s := newSocketServer(t, cfg)
-	other := s.join("flood", "")
-	c := s.dialWith("flood", nil, small)
-	c.sendHello("")
-	value := strings.Repeat("v", 1<<10)
-	written := make(chan error, 1)
-	go func() {
-		var err error
-		for i := 2; i < 10_002 && err == nil; i++ {
-			err = c.ws.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, `{"id":%d,"do":"put","key":"k%d","value":%q}`, i, i%10, value))
-			if err == nil && i%2 == 0 {
-				err = c.ws.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, `{"id":%d,"do":"list"}`, 10_000+i))
-			}
-		}
-		written <- err
-	}()
-	for range 50 {
-		other.must(nil, "put", `"key":"o","value":1`) // meanwhile nobody else notices
-	}
-	k := find(s.hub, c.hello.Peer)
-	for done := false; !done && k != nil; {
-		now := k.State()
-		if now.OpenRequests > protocol.Window || now.OpenBytes > inflight.WindowBytes+protocol.MaxBodyBytes || now.Queued > 2*protocol.Window {
-			t.Errorf("%d requests of %d bytes are open, %d queued", now.OpenRequests, now.OpenBytes, now.Queued)
-		}
-		done = now.Closed
-		select {
-		case <-written:
-			done = true
-		case <-time.After(time.Millisecond):
-		}
-	}
-}
-
 func TestG12_TenThousandRequestsAreAnswered(t *testing.T) {
 	memnet.Bubble(t, testG12_TenThousandRequestsAreAnswered)
 }
@@ -419,7 +376,7 @@ func testStream_SnapshotPages(t *testing.T) {
 		for _, list := range f.Snapshot.Stores {
 			n += len(list)
 		}
-		if len(f.raw) > watch.PageBytes && n > 1 {
+		if len(f.raw) > pageBytes && n > 1 {
 			t.Errorf("a page of %d bytes with %d entries", len(f.raw), n)
 		}
 		entries, peers, locks, more = entries+n, peers+len(f.Snapshot.Peers), locks+len(f.Snapshot.Locks), f.More

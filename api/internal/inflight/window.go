@@ -11,8 +11,8 @@ import (
 	"conclave/client/wire"
 )
 
-// WindowBytes bounds the open requests of a connection and their expected responses. A single request may be larger.
-const WindowBytes = 4 << 20
+// windowBytes bounds the open requests of a connection and their expected responses. A single request may be larger.
+const windowBytes = 4 << 20
 
 // Window bounds the requests that have no response yet, by number and by bytes. Bytes beyond limit.FreeBytes come from
 // the node's budget.
@@ -49,7 +49,7 @@ func (w *Window) Open(ctx context.Context, bytes int) *wire.Error {
 	bytes -= w.ahead
 	w.ahead = 0
 	w.mu.Lock()
-	for !w.stopped && w.requests > 0 && (w.requests >= protocol.Window || w.bytes+bytes > WindowBytes) {
+	for !w.stopped && w.requests > 0 && (w.requests >= protocol.Window || w.bytes+bytes > windowBytes) {
 		w.wait(ctx)
 	}
 	w.requests++
@@ -60,7 +60,7 @@ func (w *Window) Open(ctx context.Context, bytes int) *wire.Error {
 // Grow adds the expected size of its response to the newest request.
 func (w *Window) Grow(ctx context.Context, bytes int) *wire.Error {
 	w.mu.Lock()
-	for !w.stopped && w.requests > 1 && w.bytes+bytes > WindowBytes {
+	for !w.stopped && w.requests > 1 && w.bytes+bytes > windowBytes {
 		w.wait(ctx)
 	}
 	w.mu.Unlock()

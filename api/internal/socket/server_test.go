@@ -38,11 +38,16 @@ func newServer(t testing.TB) *server {
 		MaxConnections: 100, AddressShare: 100, RequestBytes: 128 << 20, BytesOutPerS: limit.DefaultBytesOut, Pace: pace,
 		Clock: clock,
 	}, m)
+	profiles := protocol.Profiles(nil)
+	unhurried := profiles[protocol.StandardProfile]
+	unhurried.Limits.WritesPerS, unhurried.Limits.WritesBurst = 10_000, 100_000
+	profiles[protocol.StandardProfile] = unhurried
 	svc := service.New(service.Config{
-		NodeID: node.ID(), Profile: protocol.StandardProfile, Profiles: protocol.Profiles(nil), AddressShare: 100,
+		NodeID: node.ID(), Profile: protocol.StandardProfile, Profiles: profiles, AddressShare: 100,
 		Log:  slog.New(slog.DiscardHandler),
 		Wall: protocol.WallNow,
 	}, node, limits)
+	t.Cleanup(node.Observe(svc.Grants.Observe))
 	hub := watch.NewHub(watch.Config{MaxSockets: 100, AddressShare: 100, Backlog: 1 << 20, Pace: pace, Exposed: exposed},
 		node, svc, limits, m)
 	front := web.New(web.Config{Exposed: exposed}, node, svc, limits, m)
@@ -89,31 +94,57 @@ func (s *server) join(room string) *peer {
 	p := &peer{Conn: conn, t: s.t}
 	p.id = p.must(fmt.Sprintf(`"do":"hello","v":1,"watch":[],"client":"c%d"`, s.joins)).Peer
 	for _, w := range s.hub.Watchers() {
-		if k := w.(*Socket); k.State().Peer == p.id {
+		k := w.(*Socket)
+		k.mu.Lock()
+		if k.caller.Peer == p.id {
 			p.socket = k
 		}
+		k.mu.Unlock()
 	}
 	return p
 }
 
-type result struct{ Peer string }
+type result struct {
+	Peer  string
+	Fence uint64
+}
 
 // must sends a request that must succeed.
 func (p *peer) must(fields string) result {
 	p.t.Helper()
 	p.lastID++
-	err := p.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, `{"id":%d,%s}`, p.lastID, fields))
-	for err == nil {
+	if err := p.send(p.lastID, fields); err != nil {
+		p.t.Fatal(err)
+	}
+	got, refusal := p.response()
+	if refusal != nil {
+		p.t.Fatalf("%s: %v", fields, refusal)
+	}
+	return got
+}
+
+func (p *peer) send(id int, fields string) error {
+	return p.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, `{"id":%d,%s}`, id, fields))
+}
+
+// response reads up to the next response.
+func (p *peer) response() (got result, refusal any) {
+	p.t.Helper()
+	if err := p.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+		p.t.Fatal(err)
+	}
+	for {
 		var frame struct {
 			OK    *result
 			Error any
 		}
-		if err = p.ReadJSON(&frame); frame.OK != nil {
-			return *frame.OK
-		} else if frame.Error != nil {
-			err = fmt.Errorf("%v", frame.Error)
+		switch err := p.ReadJSON(&frame); {
+		case err != nil:
+			p.t.Fatal(err)
+		case frame.OK != nil:
+			return *frame.OK, nil
+		case frame.Error != nil:
+			return result{}, frame.Error
 		}
 	}
-	p.t.Fatalf("%s: %v", fields, err)
-	return result{}
 }

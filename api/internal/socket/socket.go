@@ -264,22 +264,3 @@ func (k *Socket) awaitClosed() {
 		k.changed.Wait()
 	}
 }
-
-// State is what a socket has in progress. Tests check its bounds.
-type State struct {
-	Peer                    string
-	Writing, Closed         bool
-	OpenRequests, OpenBytes int
-	Queued, UnderWay        int
-	Completed               uint64
-}
-
-func (k *Socket) State() State {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	s := State{Peer: k.caller.Peer, Writing: k.mail.writing && !k.closed, Closed: k.closed, Queued: len(k.mail.queue)}
-	s.OpenRequests, s.OpenBytes = k.window.Size()
-	_, s.Completed = k.order.Writes()
-	s.UnderWay = k.ids.Pending()
-	return s
-}

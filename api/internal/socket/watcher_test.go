@@ -2,8 +2,10 @@ package socket
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"conclave/api/internal/watch"
+	"conclave/internal/memnet"
 )
 
 func TestMayEndAttachment(t *testing.T) {
@@ -16,4 +18,30 @@ func TestMayEndAttachment(t *testing.T) {
 	if !mayEndAttachment([]watch.RoomChange{{}, {Ended: true}}, "p5") {
 		t.Error("the end of a session concerns everybody")
 	}
+}
+
+func TestSocket_Wake_leavesAPeerAloneThatWatchesNothing(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newServer(t)
+		quiet := s.join("r")
+		k := quiet.socket
+		wokenBy := func(moved string) (woken bool) {
+			synctest.Wait()
+			release := make(chan struct{})
+			defer close(release)
+			k.mu.Lock() // an item that the writer finds only if it is woken, and that keeps it running
+			k.mail.queue = append(k.mail.queue, item{send: func() error { <-release; return nil }})
+			k.mu.Unlock()
+			k.Wake([]watch.RoomChange{{Room: "r", Moved: []string{moved}}, {Room: "r"}})
+			k.mu.Lock()
+			defer k.mu.Unlock()
+			return k.mail.writing
+		}
+		if wokenBy("another") {
+			t.Error("it was woken for another peer")
+		}
+		if !wokenBy(quiet.id) {
+			t.Error("it was not woken for its own peer")
+		}
+	})
 }

@@ -78,11 +78,11 @@ func (s *Stream) joinFeed() {
 	if s.follower != nil {
 		return
 	}
-	shard := s.hub.Shard(s.room)
+	shard := s.hub.shardOf(s.room)
 	shard.mu.Lock()
 	f := shard.feeds[s.room]
 	if f == nil {
-		f = newFeed(s.hub, s.room, shard.Rooms[s.room])
+		f = newFeed(s.hub, s.room, shard.rooms[s.room])
 		shard.feeds[s.room] = f
 	}
 	f.members++
@@ -121,7 +121,7 @@ func (h *Hub) leaveFeed(w *follower) {
 	delete(f.followers, w)
 	f.mu.Unlock()
 
-	shard := h.Shard(f.room)
+	shard := h.shardOf(f.room)
 	shard.mu.Lock()
 	defer shard.mu.Unlock()
 	if f.members--; f.members == 0 {

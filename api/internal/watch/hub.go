@@ -5,8 +5,6 @@ import (
 	"hash/maphash"
 	"net/netip"
 	"runtime"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,14 +18,6 @@ import (
 	"conclave/fsm"
 	"conclave/internal/ledger"
 )
-
-// hubShards is a power of two. Rooms are spread over the shards, so that watchers of a busy room and those
-// that come and go elsewhere do not wait for the same lock.
-const hubShards = 16
-
-// maxRoomChanges is how many changes a shard gathers. If there are more before its goroutine runs, it
-// wakes all its watchers.
-const maxRoomChanges = 4096
 
 // cleanUpRetry is the pause before CleanUp submits a command again.
 const cleanUpRetry = 500 * time.Millisecond
@@ -48,7 +38,7 @@ type Hub struct {
 	Places    *limit.Places // of the watchers
 	waits     *limit.Places // of the requests that wait for a lock
 	seed      maphash.Seed
-	shards    [hubShards]Shard
+	shards    [hubShards]shard
 	loops     sync.WaitGroup // the goroutines of the hub and its feeds
 	Presence  *presence.Values
 	behind    behind
@@ -56,7 +46,7 @@ type Hub struct {
 	turns     chan struct{} // see Stream.inTurn
 	unobserve []func()      // each ends an observation of the node
 
-	policiesRev uint64 // of the last publication; only Observe uses it
+	policiesRev uint64 // of the last publication; only observe uses it
 
 	// Ctx bounds the calls of sockets to the node. It is cancelled when the hub stops.
 	Ctx  context.Context
@@ -89,40 +79,6 @@ type TickInfo struct {
 	Leaderless bool // for at least Pace.Leaderless, or the node is cut off from the leader
 }
 
-// Shard has the watchers of some rooms, and its own goroutine.
-type Shard struct {
-	mu    sync.Mutex
-	Rooms map[string]map[Watcher]struct{}
-	feeds map[string]*feed // of the rooms that have followers
-
-	goroutines *sync.WaitGroup // the hub's
-
-	// The goroutine that applies the log appends here. changesMu is held only for a few instructions, so that
-	// goroutine never waits for a watcher.
-	changesMu sync.Mutex
-	changes   []RoomChange
-	all       bool     // wake the watchers of all rooms
-	traced    []fanOut // of changes
-	signal    chan struct{}
-
-	ephemeral ephemeralQueue
-}
-
-// ephemeralQueue has the ephemeral messages that a shard has not delivered yet.
-type ephemeralQueue struct {
-	mu     sync.Mutex
-	items  []*cluster.Ephemeral
-	bytes  int
-	signal chan struct{}
-}
-
-// A shard delivers the first ephemeral message at once. It gathers the next ones for gatherTime, up to these bounds.
-const (
-	gatherTime              = 10 * time.Millisecond
-	maxQueuedEphemeral      = 4096
-	maxQueuedEphemeralBytes = 4 << 20
-)
-
 // Config has the settings of a Hub. api.Config documents them; here only Tracer may be zero.
 type Config struct {
 	MaxSockets, AddressShare, Backlog int
@@ -141,11 +97,11 @@ func NewHub(cfg Config, node service.Node, svc *service.Service, limits *limit.L
 	}
 	h.Ctx, h.stop = context.WithCancel(context.Background())
 	for i := range h.shards {
-		shard := &h.shards[i]
-		shard.Rooms = make(map[string]map[Watcher]struct{})
-		shard.feeds, shard.goroutines = make(map[string]*feed), &h.loops
-		shard.signal, shard.ephemeral.signal = make(chan struct{}, 1), make(chan struct{}, 1)
-		h.loops.Go(func() { h.run(shard) })
+		s := &h.shards[i]
+		s.rooms = make(map[string]map[Watcher]struct{})
+		s.feeds, s.goroutines = make(map[string]*feed), &h.loops
+		s.signal, s.ephemeral.signal = make(chan struct{}, 1), make(chan struct{}, 1)
+		h.loops.Go(func() { h.run(s) })
 	}
 	h.Presence = presence.New(node, h.queueEphemeral)
 	h.loops.Go(func() { h.Presence.Run(h.Ctx) })
@@ -153,12 +109,8 @@ func NewHub(cfg Config, node service.Node, svc *service.Service, limits *limit.L
 	h.behind.streams, h.behind.most = map[*Stream]struct{}{}, ledger.BehindBytes
 	h.loops.Go(func() { h.behind.run(h.Ctx) })
 	h.loops.Go(h.moveIfCutOff)
-	h.unobserve = []func(){node.Observe(h.Observe), node.ObserveEphemeral(h.Presence.Receive)}
+	h.unobserve = []func(){node.Observe(h.observe), node.ObserveEphemeral(h.Presence.Receive)}
 	return h
-}
-
-func (h *Hub) Shard(room string) *Shard {
-	return &h.shards[maphash.String(h.seed, room)%hubShards]
 }
 
 // Watchers returns all watchers.
@@ -171,10 +123,10 @@ func (h *Hub) Watchers() (all []Watcher) {
 
 // AnyIn reports whether f is true of a watcher of a room.
 func (h *Hub) AnyIn(room string, f func(Watcher) bool) bool {
-	s := h.Shard(room)
+	s := h.shardOf(room)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for w := range s.Rooms[room] {
+	for w := range s.rooms[room] {
 		if f(w) {
 			return true
 		}
@@ -184,10 +136,10 @@ func (h *Hub) AnyIn(room string, f func(Watcher) bool) bool {
 
 // countIn returns the number of a room's watchers.
 func (h *Hub) countIn(room string) int {
-	s := h.Shard(room)
+	s := h.shardOf(room)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.Rooms[room])
+	return len(s.rooms[room])
 }
 
 // RefuseNew makes the hub accept no more watchers, and returns those that it has.
@@ -198,8 +150,8 @@ func (h *Hub) RefuseNew() []Watcher {
 	return h.Watchers()
 }
 
-// Observe receives each publication, on the goroutine that applies the log.
-func (h *Hub) Observe(p *fsm.Published) {
+// observe receives each publication, on the goroutine that applies the log.
+func (h *Hub) observe(p *fsm.Published) {
 	// A new policy, or a revocation, can change the rights of all watchers, without an event.
 	rev := p.View.PoliciesRev()
 	policies := rev != h.policiesRev
@@ -210,61 +162,7 @@ func (h *Hub) Observe(p *fsm.Published) {
 		return
 	}
 	for _, n := range p.Changed {
-		h.Shard(n.Room).notify(n, false)
-	}
-}
-
-func (s *Shard) notify(n RoomChange, all bool) {
-	s.changesMu.Lock()
-	if all || len(s.changes) == maxRoomChanges {
-		s.all = true
-	} else {
-		s.changes = append(s.changes, n)
-	}
-	s.noteFanOut(&n)
-	s.changesMu.Unlock()
-	select {
-	case s.signal <- struct{}{}:
-	default:
-	}
-}
-
-// run is the goroutine of a shard.
-func (h *Hub) run(s *Shard) {
-	ticker := time.NewTicker(max(h.Pace.Ping/10, 10*time.Millisecond))
-	defer ticker.Stop()
-	var spare []RoomChange
-	var gathered <-chan time.Time
-	arrived := s.ephemeral.signal // nil while messages are gathered
-	for {
-		select {
-		case <-h.Ctx.Done():
-			return
-		case <-s.signal:
-			s.changesMu.Lock()
-			list, all, traced := s.changes, s.all, s.traced
-			s.changes, s.all, s.traced = spare[:0], false, nil
-			s.changesMu.Unlock()
-			s.Wake(list, all)
-			h.traceFanOut(traced)
-			clear(list)
-			spare = list
-		case <-arrived:
-			h.deliverEphemeral(s)
-			arrived, gathered = nil, time.After(gatherTime)
-		case <-gathered:
-			arrived, gathered = s.ephemeral.signal, nil
-		case now := <-ticker.C:
-			t := TickInfo{Now: now}
-			t.Leaderless, _ = h.svc.CutOff()
-			if since := h.node.NoLeaderSince(); !since.IsZero() && !t.Leaderless {
-				t.Leaderless = now.Sub(since) >= h.Pace.Leaderless
-			}
-			s.each(func(w Watcher) { w.Tick(t) })
-			if h.cfg.Exposed() != "" {
-				s.each(Watcher.Drain)
-			}
-		}
+		h.shardOf(n.Room).notify(n, false)
 	}
 }
 
@@ -287,90 +185,6 @@ func (h *Hub) moveIfCutOff() {
 	}
 }
 
-// queueEphemeral queues ephemeral messages of this node's clients and of other nodes for the shards of
-// their rooms. It does not block. When a queue is full, its oldest messages are lost.
-func (h *Hub) queueEphemeral(es []*cluster.Ephemeral) {
-	for _, e := range es {
-		f := &h.Shard(e.Room).ephemeral
-		f.mu.Lock()
-		f.items = append(f.items, e)
-		f.bytes += e.Size()
-		for len(f.items) > maxQueuedEphemeral || f.bytes > maxQueuedEphemeralBytes {
-			f.bytes -= f.items[0].Size()
-			f.items = f.items[1:]
-			h.metrics.Lost.Inc()
-		}
-		f.mu.Unlock()
-		select {
-		case f.signal <- struct{}{}:
-		default:
-		}
-	}
-}
-
-// deliverEphemeral gives the queued ephemeral messages to the watchers of their rooms.
-func (h *Hub) deliverEphemeral(s *Shard) {
-	s.ephemeral.mu.Lock()
-	items := s.ephemeral.items
-	s.ephemeral.items, s.ephemeral.bytes = nil, 0
-	s.ephemeral.mu.Unlock()
-	rooms := make(map[string][]*cluster.Ephemeral, 1)
-	for _, e := range items {
-		rooms[e.Room] = append(rooms[e.Room], e)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for room, items := range rooms {
-		burst := cluster.NewBurst(items)
-		for w := range s.Rooms[room] {
-			w.Offer(burst, h.metrics)
-		}
-	}
-}
-
-func (s *Shard) Wake(list []RoomChange, all bool) {
-	if all {
-		s.each(func(w Watcher) { w.Wake(nil) })
-		s.pokeFeeds()
-		return
-	}
-	// Wake each watcher once, even if its room has changed several times.
-	slices.SortFunc(list, func(a, b RoomChange) int { return strings.Compare(a.Room, b.Room) })
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for first, next := 0, 0; first < len(list); first = next {
-		for next < len(list) && list[next].Room == list[first].Room {
-			next++
-		}
-		watchers := s.Rooms[list[first].Room]
-		if f := s.feeds[list[first].Room]; f != nil {
-			f.poke(list[first:next], s.goroutines)
-			watchers = f.others
-		}
-		for w := range watchers {
-			w.Wake(list[first:next])
-		}
-	}
-}
-
-func (s *Shard) pokeFeeds() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, f := range s.feeds {
-		f.poke(nil, s.goroutines)
-	}
-}
-
-func (s *Shard) each(f func(Watcher)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, room := range s.Rooms {
-		for w := range room {
-			f(w)
-		}
-	}
-}
-
 // Add adds a watcher for a client at an address. If there is no place, or the hub is draining, it returns the close
 // code and the reason.
 func (h *Hub) Add(w Watcher, from netip.Addr) (code int, reason string) {
@@ -387,13 +201,13 @@ func (h *Hub) Add(w Watcher, from netip.Addr) (code int, reason string) {
 	}
 	h.pending++
 	h.metrics.Sockets.Inc()
-	s := h.Shard(w.WatchedRoom())
+	s := h.shardOf(w.WatchedRoom())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	room := s.Rooms[w.WatchedRoom()]
+	room := s.rooms[w.WatchedRoom()]
 	if room == nil {
 		room = make(map[Watcher]struct{}, 1)
-		s.Rooms[w.WatchedRoom()] = room
+		s.rooms[w.WatchedRoom()] = room
 	}
 	room[w] = struct{}{}
 	if f := s.feeds[w.WatchedRoom()]; f != nil {
@@ -404,15 +218,15 @@ func (h *Hub) Add(w Watcher, from netip.Addr) (code int, reason string) {
 
 // Remove removes the watcher of a client at an address. None of its goroutines may use it any more.
 func (h *Hub) Remove(w Watcher, from netip.Addr) {
-	s := h.Shard(w.WatchedRoom())
+	s := h.shardOf(w.WatchedRoom())
 	s.mu.Lock()
-	room := s.Rooms[w.WatchedRoom()]
+	room := s.rooms[w.WatchedRoom()]
 	delete(room, w)
 	if f := s.feeds[w.WatchedRoom()]; f != nil {
 		delete(f.others, w)
 	}
 	if len(room) == 0 {
-		delete(s.Rooms, w.WatchedRoom())
+		delete(s.rooms, w.WatchedRoom())
 	}
 	s.mu.Unlock()
 	h.Places.Free(from)

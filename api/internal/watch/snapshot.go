@@ -11,8 +11,8 @@ import (
 	"conclave/lock"
 )
 
-// PageBytes bounds a page of a snapshot. A page with a single entry may be larger.
-const PageBytes = 256 << 10
+// pageBytes bounds a page of a snapshot. A page with a single entry may be larger.
+const pageBytes = 256 << 10
 
 // The sections of a page, in their order on the wire. Every page has the first three, even if they are empty.
 const (
@@ -54,7 +54,7 @@ func (s *Snapshot) pageSize() int {
 	if len(s.Match.Kept) > 0 {
 		all += s.Session.KeptBytes()
 	}
-	return min(all, PageBytes+largest)
+	return min(all, pageBytes+largest)
 }
 
 // Send writes all pages. It fails if the sink fails.
@@ -194,7 +194,7 @@ func (s *Snapshot) item(appendTo func([]byte) []byte) error {
 		s.b = append(s.b, ',')
 	}
 	s.b = appendTo(s.b)
-	if len(s.b)+64 > PageBytes && s.items > 0 {
+	if len(s.b)+64 > pageBytes && s.items > 0 {
 		store, section := s.store, s.section
 		s.b = s.b[:mark]
 		if err := s.end(true); err != nil {

@@ -19,10 +19,10 @@ import (
 // pullBytes is about how many bytes of frames a stream takes from the ring at a time.
 const pullBytes = 64 << 10
 
-// MaxResets is how many resets in a row a watcher gets before it has caught up once. The ring holds as
+// maxResets is how many resets in a row a watcher gets before it has caught up once. The ring holds as
 // much as a snapshot, so more resets mean that the room changes faster than the link can carry. The
 // watcher is then closed with 4001, and its client may try again later.
-const MaxResets = 3
+const maxResets = 3
 
 var (
 	ErrClosing = errors.New("the connection is closing")
@@ -211,7 +211,7 @@ func (s *Stream) FollowDue(all bool) (*fsm.View, *fsm.Session, error) {
 			return nil, nil, err
 		case why == "":
 			return v, session, s.arrive(v, session, next.reached)
-		case resets == MaxResets:
+		case resets == maxResets:
 			return nil, nil, ErrSlow
 		}
 		if err := s.Reset(why, 0); err != nil {

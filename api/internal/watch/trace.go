@@ -13,7 +13,7 @@ type fanOut struct {
 }
 
 // noteFanOut notes the spans of a change for traceFanOut. Callers hold changesMu.
-func (s *Shard) noteFanOut(n *RoomChange) {
+func (s *shard) noteFanOut(n *RoomChange) {
 	for _, span := range n.Spans {
 		s.traced = append(s.traced, fanOut{span, time.Now()})
 	}
