@@ -34,6 +34,15 @@ func rounds(t *testing.T, few int) int {
 	return n
 }
 
+// shortReplays returns the flags for a test that restarts nodes in many rounds. With the race detector, a node replays
+// its log hardly faster than the load extends it. Without snapshots, each restart would take longer than the one before.
+func shortReplays() []string {
+	if !raceEnabled || os.Getenv("ROUNDS") == "" {
+		return nil
+	}
+	return []string{"--snapshot-threshold", "256"}
+}
+
 // The rooms' keys in a mixed load.
 const (
 	sumKey    = "sum"     // added to by all
@@ -301,7 +310,7 @@ var faults = map[string]func(leader *testNode) (undo func()){
 
 // runFaults makes one fault after the other under load, and reports the gaps.
 func runFaults(t *testing.T, name string, times, perNode int) {
-	c := startCluster(t, 3)
+	c := startCluster(t, 3, shortReplays()...)
 	c.open("load")
 	var watchers []*watcher
 	for i := range c.nodes {
