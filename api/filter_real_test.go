@@ -33,10 +33,11 @@ func TestG12_Regression_AWatchOfFewKeysIsCheap(t *testing.T) {
 			body = fmt.Appendf(body, `,"k%d":1`, i)
 		}
 		s.do("PUT", "/v1/rooms/"+room, string(body)+`}}}`).want(201)
-		session := s.node.View().Session(room)
+		v := s.node.View()
+		st := s.hub.NewStream(room, nowhere{}, new(watch.Inbox), s.limits.RemoteOf(new(http.Request)), fsm.Caller{})
+		defer st.Close()
 		return fastest(func() {
-			all := watch.Snapshot{Session: session, Match: manyFilters(protocol.MaxFilters).Matcher(), Out: nowhere{}, Remote: s.limits.RemoteOf(new(http.Request))}
-			if err := all.Send(); err != nil {
+			if err := st.Snapshot(v, v.Session(room), manyFilters(protocol.MaxFilters), 0); err != nil {
 				t.Fatal(err)
 			}
 		})

@@ -111,7 +111,7 @@ func TestG12_ASlowReaderMakesProgress_NoRace(t *testing.T) {
 		defer again.Watch(nil)
 		again.Watch(st.Filters)
 		if !again.Resume(s.session("slow").ID, out.rev) {
-			if err := again.Reset(protocol.ResetCompacted, 0); err != nil {
+			if err := again.Reset(protocol.ResetCompacted); err != nil {
 				t.Fatal(err)
 			}
 		}

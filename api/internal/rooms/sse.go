@@ -199,7 +199,7 @@ func (e *eventStream) begin(fs protocol.Filters, last *position) error {
 		why = protocol.ResetCompacted
 	}
 	st.Watch(fs)
-	return st.Reset(why, 0)
+	return st.Reset(why)
 }
 
 // serve sends events until the reader disconnects or the node closes.

@@ -3,7 +3,8 @@
 //
 // It guarantees that each request is answered once, that the writes of a connection keep their order, and that its
 // reads see its earlier writes. No socket may wait for another one. Package api routes to it. Each socket owns its
-// reader's goroutine and those that it starts, and waits for them before it leaves the hub.
+// reader's goroutine and those that it starts, and waits for them before it leaves the hub. A command's result may
+// arrive later, and nobody waits for a goroutine that its callback starts then.
 package socket
 
 import (

@@ -12,43 +12,56 @@ import (
 )
 
 func TestG12_FloodWithoutReadingIsBounded(t *testing.T) {
-	memnet.Bubble(t, func(t *testing.T) {
-		s := newServer(t)
-		other, flood := s.join("r"), s.join("r")
-		value := strings.Repeat("v", 1<<10)
-		written := make(chan struct{})
-		go func() {
-			defer close(written)
-			var err error
-			for i := 2; i < 10_002 && err == nil; i++ {
-				if err = flood.send(i, fmt.Sprintf(`"do":"put","key":"k%d","value":%q`, i%10, value)); err == nil && i%2 == 0 {
-					err = flood.send(10_000+i, `"do":"list"`)
-				}
+	t.Run("small requests reach the bound on their number", func(t *testing.T) {
+		memnet.Bubble(t, func(t *testing.T) {
+			if requests, _ := flood(t, 100); requests != protocol.Window {
+				t.Errorf("at most %d requests were open, want %d", requests, protocol.Window)
 			}
-		}()
-		for range 50 {
-			other.must(`"do":"put","key":"o","value":1`) // meanwhile nobody else notices
-		}
-		k, most := flood.socket, 0
-		for done := false; !done; {
-			requests, bytes := k.window.Size()
-			k.mu.Lock()
-			queued, closed := len(k.mail.queue), k.closed
-			k.mu.Unlock()
-			if requests > protocol.Window || bytes > 4<<20+protocol.MaxBodyBytes || queued > 2*protocol.Window {
-				t.Errorf("%d requests of %d bytes are open, %d queued", requests, bytes, queued)
-			}
-			most, done = max(most, requests), closed
-			select {
-			case <-written:
-				done = true
-			case <-time.After(time.Millisecond):
-			}
-		}
-		if most < 2 {
-			t.Errorf("at most %d requests were open, so the flood has not piled up", most)
-		}
+		})
 	})
+	t.Run("large requests reach the bound on their bytes", func(t *testing.T) {
+		memnet.Bubble(t, func(t *testing.T) {
+			if _, bytes := flood(t, 60<<10); bytes < windowBytes/2 || bytes > windowBytes+protocol.MaxBodyBytes {
+				t.Errorf("the open requests had up to %d bytes, want about %d", bytes, windowBytes)
+			}
+		})
+	})
+}
+
+const windowBytes = 4 << 20
+
+// flood sends puts and lists without reading, until the server has closed the socket. It returns the most requests and
+// bytes that were open.
+func flood(t *testing.T, valueBytes int) (requests, bytes int) {
+	s := newServer(t)
+	other, p := s.join("r"), s.join("r")
+	value := strings.Repeat("v", valueBytes)
+	go func() {
+		for id := 2; id < 100_000; id++ {
+			request := fmt.Sprintf(`"do":"put","key":"k%d","value":%q`, id%10, value)
+			if id%10 == 0 {
+				request = `"do":"list"`
+			}
+			if p.send(id, request) != nil {
+				return
+			}
+		}
+	}()
+	for k, round, closed := p.socket, 0, false; !closed; round++ {
+		synctest.Wait()
+		open, size := k.window.Size()
+		requests, bytes = max(requests, open), max(bytes, size)
+		k.mu.Lock()
+		queued := len(k.mail.queue)
+		closed = k.closed
+		k.mu.Unlock()
+		if queued > 2*protocol.Window || round > 1000 {
+			t.Fatalf("in round %d, the socket is still open and has %d frames queued", round, queued)
+		}
+		other.must(`"do":"put","key":"o","value":1`) // meanwhile nobody else notices
+		time.Sleep(100 * time.Millisecond)
+	}
+	return requests, bytes
 }
 
 func TestSocket_ARequestThatIsSentTwiceLeavesNothingPending(t *testing.T) {

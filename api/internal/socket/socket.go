@@ -132,8 +132,8 @@ func (s *Handler) ServeSocket(c *gin.Context) {
 	go k.reader.run()
 }
 
-// recoverPanic is deferred in every goroutine and callback of a connection. A panic there is logged as an
-// internal error and ends this connection, but not the node.
+// recoverPanic is deferred in the reader, the writer, the goroutines of start, and the callbacks of commands and waits.
+// A panic there is logged as an internal error and ends this connection, but not the node.
 func (k *Socket) recoverPanic() {
 	if p := recover(); p != nil {
 		err := fmt.Errorf("panic: %v\n%s", p, debug.Stack())

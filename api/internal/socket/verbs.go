@@ -242,8 +242,8 @@ func (k *Socket) leave(r *request) {
 		k.closeWith(websocket.CloseNormalClosure, "left")
 		return
 	}
-	// From now on the writer must not close the socket when the peer is gone. If the leave fails, finish ends the
-	// peer's attachment.
+	// From now on the writer must not close the socket when the peer is gone. If the connection ends before the
+	// result, finish repeats the leave.
 	k.attachment.setLeaving(true, false)
 	c := k.command(r, fsm.CommandLeave)
 	c.Target, c.Reason = k.caller.Peer, "left"

@@ -55,6 +55,7 @@ func (k *Socket) answerWaiting(r *request, a *fsm.Acquire, w *service.Wait, res 
 	r.weight = 0
 	k.push(item{answer: true, weight: weight, send: func() error { return k.writer.sendPlace(r.ID, w, res.Waiting) }})
 	w.Queued(k.caller.LockOwner(), res.Session, res.Waiter, func(g fsm.WaitEnd) {
+		defer k.recoverPanic()
 		k.waits.forget(r.ID)
 		k.window.Reopen() // the notice has already completed the request once
 		if g.Refusal != nil {

@@ -39,7 +39,7 @@ type holding struct {
 
 	// Counts have the state that was counted, which may be of a later session than that of ring.
 	counts   atomic.Pointer[counts]   // that the stream is sending
-	follower atomic.Pointer[follower] // has those that wait for it
+	follower atomic.Pointer[follower] // has the counts that the stream has not taken yet
 
 	// At the last sweep; behind.mu guards them.
 	before      [holdingParts]oldData

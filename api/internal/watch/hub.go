@@ -54,7 +54,7 @@ type Hub struct {
 
 	mu       sync.Mutex
 	pending  int  // watchers, waits, and calls of CleanUp that are not applied yet
-	leaving  bool // no new watchers are accepted: see Server.Drain
+	leaving  bool // no new watchers are accepted: see RefuseNew
 	draining bool
 	empty    chan struct{} // closed when draining and pending is 0
 }

@@ -14,7 +14,7 @@ type woken struct {
 
 func (w *woken) Wake(list []RoomChange) { w.wakes = append(w.wakes, slices.Clone(list)) }
 
-// What came while the shard was busy wakes each watcher once, with all of its room's.
+// Changes that came while the shard was busy wake each watcher once, with all changes of its room.
 func TestShard_WakesOnceForWhatHasPiledUp(t *testing.T) {
 	a, b := new(woken), new(woken)
 	s := shard{rooms: map[string]map[Watcher]struct{}{"a": {a: {}}, "b": {b: {}}}}
@@ -36,6 +36,7 @@ func TestShard_WakesOnceForWhatHasPiledUp(t *testing.T) {
 	for _, change := range forA {
 		moved = append(moved, change.Moved...)
 	}
+	slices.Sort(moved)
 	if got := fmt.Sprint(moved); got != "[p1 p3 p4]" {
 		t.Errorf("the watcher of a is told that %s have moved", got)
 	}

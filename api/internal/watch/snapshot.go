@@ -22,19 +22,19 @@ const (
 	sectionMessages // only if the page has kept messages
 )
 
-// Snapshot writes what filters let through of one view, page by page. It makes a page only when the
+// snapshot writes what filters let through of one view, page by page. It makes a page only when the
 // watcher has taken the one before, and keeps nothing but the view in between.
-type Snapshot struct {
-	Session *fsm.Session  // nil if the room has none; then the snapshot is empty
+type snapshot struct {
+	session *fsm.Session  // nil if the room has none; then the snapshot is empty
 	sight   service.Sight // of the watcher
 	id      string        // of the session
 	options Options
 	self    string // the watcher's peer, "" for an observer
-	Match   *protocol.Matcher
+	match   *protocol.Matcher
 	request uint64 // id of the hello or watch that it answers; 0 after a reset
 	rev     uint64
-	Out     sink
-	Remote  limit.Remote
+	out     sink
+	remote  limit.Remote
 
 	b       []byte
 	section int
@@ -44,23 +44,23 @@ type Snapshot struct {
 }
 
 // pageSize is about how large a page can be. A lock has no bound of its own, and is never divided.
-func (s *Snapshot) pageSize() int {
+func (s *snapshot) pageSize() int {
 	largest := 0
-	s.Match.Locks(s.Session, func(_, _ string, l *lock.Lock) bool {
+	s.match.Locks(s.session, func(_, _ string, l *lock.Lock) bool {
 		largest = max(largest, fsm.LockBytes(l))
 		return true
 	})
-	all := s.Session.SnapshotBytes()
-	if len(s.Match.Kept) > 0 {
-		all += s.Session.KeptBytes()
+	all := s.session.SnapshotBytes()
+	if len(s.match.Kept) > 0 {
+		all += s.session.KeptBytes()
 	}
 	return min(all, pageBytes+largest)
 }
 
-// Send writes all pages. It fails if the sink fails.
-func (s *Snapshot) Send() error {
+// send writes all pages. It fails if the sink fails.
+func (s *snapshot) send() error {
 	s.begin()
-	if s.Session != nil {
+	if s.session != nil {
 		if err := s.contents(); err != nil {
 			return err
 		}
@@ -68,9 +68,9 @@ func (s *Snapshot) Send() error {
 	return s.end(false)
 }
 
-func (s *Snapshot) contents() (err error) {
-	for _, info := range s.Session.Stores() {
-		if len(s.Match.Patterns(protocol.TypePut, info.Store)) == 0 {
+func (s *snapshot) contents() (err error) {
+	for _, info := range s.session.Stores() {
+		if len(s.match.Patterns(protocol.TypePut, info.Store)) == 0 {
 			continue
 		}
 		// The name of a store is told only to those who may read something in it.
@@ -78,7 +78,7 @@ func (s *Snapshot) contents() (err error) {
 		if opened {
 			s.openStore(info.Store)
 		}
-		s.Match.Entries(s.Session, info.Store, func(e *fsm.Entry) bool {
+		s.match.Entries(s.session, info.Store, func(e *fsm.Entry) bool {
 			if s.sight.Reads(info.Store, e.Key) {
 				if !opened {
 					s.openStore(info.Store)
@@ -93,7 +93,7 @@ func (s *Snapshot) contents() (err error) {
 		}
 	}
 	s.openSection(sectionPeers)
-	if s.Match.Types&protocol.TypePeer != 0 {
+	if s.match.Types&protocol.TypePeer != 0 {
 		s.peers(func(p *fsm.Peer) bool {
 			if !s.sight.SeesPeer(p.ID) {
 				return true
@@ -106,13 +106,13 @@ func (s *Snapshot) contents() (err error) {
 		}
 	}
 	s.openSection(sectionLocks)
-	s.Match.Locks(s.Session, func(store, key string, l *lock.Lock) bool {
+	s.match.Locks(s.session, func(store, key string, l *lock.Lock) bool {
 		switch {
 		case !s.sight.Reads(store, key):
 		case !s.options.OwnLocks:
-			err = s.item(func(b []byte) []byte { return protocol.AppendLock(b, s.Session, store, key, l, nil) })
+			err = s.item(func(b []byte) []byte { return protocol.AppendLock(b, s.session, store, key, l, nil) })
 		case s.self != "" && protocol.HasPeer(l, s.self):
-			err = s.item(func(b []byte) []byte { return protocol.AppendOwnLock(b, s.Session, store, key, l, s.self) })
+			err = s.item(func(b []byte) []byte { return protocol.AppendOwnLock(b, s.session, store, key, l, s.self) })
 		}
 		return err == nil
 	})
@@ -122,11 +122,11 @@ func (s *Snapshot) contents() (err error) {
 	return s.keptMessages()
 }
 
-func (s *Snapshot) keptMessages() (err error) {
-	s.Match.Kept.Topics(s.Session, func(topic string) bool {
+func (s *snapshot) keptMessages() (err error) {
+	s.match.Kept.Topics(s.session, func(topic string) bool {
 		if s.sight.Receives(topic) {
 			s.openSection(sectionMessages)
-			s.Session.KeptMessages(topic, s.Match.Cuts.After(s.Session, topic), func(m *fsm.KeptMessage) bool {
+			s.session.KeptMessages(topic, s.match.Cuts.After(s.session, topic), func(m *fsm.KeptMessage) bool {
 				err = s.item(func(b []byte) []byte { return protocol.AppendKept(b, m) })
 				return err == nil
 			})
@@ -137,16 +137,16 @@ func (s *Snapshot) keptMessages() (err error) {
 }
 
 // peers calls f for the peers that the watcher has asked for, until f returns false.
-func (s *Snapshot) peers(f func(*fsm.Peer) bool) {
+func (s *snapshot) peers(f func(*fsm.Peer) bool) {
 	if !s.options.PeerCount {
-		s.Session.Peers(f)
-	} else if p := s.Session.Peer(s.self); p != nil {
+		s.session.Peers(f)
+	} else if p := s.session.Peer(s.self); p != nil {
 		f(p)
 	}
 }
 
 // begin starts a page with its stores section. Every page names the session, so it can be read by itself.
-func (s *Snapshot) begin() {
+func (s *snapshot) begin() {
 	s.b = append(s.b[:0], `{"snapshot":{"session":`...)
 	if s.id == "" {
 		s.b = append(s.b, "null"...)
@@ -158,7 +158,7 @@ func (s *Snapshot) begin() {
 }
 
 // openStore opens the array of a store.
-func (s *Snapshot) openStore(store string) {
+func (s *snapshot) openStore(store string) {
 	if s.store != "" {
 		s.b = append(s.b, `],`...)
 	}
@@ -167,7 +167,7 @@ func (s *Snapshot) openStore(store string) {
 }
 
 // openSection closes the open sections before this one, and opens it.
-func (s *Snapshot) openSection(section int) {
+func (s *snapshot) openSection(section int) {
 	for ; s.section < section; s.section++ {
 		switch s.section {
 		case sectionStores:
@@ -186,7 +186,7 @@ func (s *Snapshot) openSection(section int) {
 
 // item appends an element to the open array. If the page would become too large, the element starts a new
 // page.
-func (s *Snapshot) item(appendTo func([]byte) []byte) error {
+func (s *snapshot) item(appendTo func([]byte) []byte) error {
 	// Append the element, then measure. If the page is too large, cut the element off and append it to the next
 	// page. 64 bytes are for the end of the page.
 	mark := len(s.b)
@@ -214,7 +214,7 @@ func (s *Snapshot) item(appendTo func([]byte) []byte) error {
 
 // end closes the page and sends it. Only the last page has a revision: a client that resumed from an earlier one would
 // never get the rest.
-func (s *Snapshot) end(more bool) error {
+func (s *snapshot) end(more bool) error {
 	s.openSection(sectionLocks)
 	s.b = append(s.b, `]}`...)
 	if s.request != 0 {
@@ -225,9 +225,9 @@ func (s *Snapshot) end(more bool) error {
 	}
 	s.b = strconv.AppendBool(protocol.AppendName(s.b, "more"), more)
 	s.b = append(s.b, '}')
-	s.Remote.Charge(len(s.b))
+	s.remote.Charge(len(s.b))
 	if more {
-		return s.Out.Frame(0, s.b)
+		return s.out.Frame(0, s.b)
 	}
-	return s.Out.Frame(s.rev, s.b)
+	return s.out.Frame(s.rev, s.b)
 }

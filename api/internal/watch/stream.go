@@ -214,7 +214,7 @@ func (s *Stream) FollowDue(all bool) (*fsm.View, *fsm.Session, error) {
 		case resets == maxResets:
 			return nil, nil, ErrSlow
 		}
-		if err := s.Reset(why, 0); err != nil {
+		if err := s.Reset(why); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -451,13 +451,12 @@ func (s *Stream) switchRing(session *fsm.Session, ring *fsm.Ring) (protocol.Rese
 	if err := s.SendReset(protocol.ResetSession); err != nil {
 		return "", err
 	}
-	page := Snapshot{id: session.ID, rev: s.Cursor, Out: s.out, Remote: s.remote}
-	return "", page.Send()
+	page := snapshot{id: session.ID, rev: s.Cursor, out: s.out, remote: s.remote}
+	return "", page.send()
 }
 
-// Reset tells the watcher to drop what it has, and sends a new snapshot. request is the id of the request
-// that it answers, 0 for none.
-func (s *Stream) Reset(why protocol.Reset, request uint64) error {
+// Reset tells the watcher to drop what it has, and sends a new snapshot.
+func (s *Stream) Reset(why protocol.Reset) error {
 	if err := s.SendReset(why); err != nil {
 		return err
 	}
@@ -471,14 +470,14 @@ func (s *Stream) Reset(why protocol.Reset, request uint64) error {
 	if session != nil {
 		s.Session = session.ID
 	}
-	return s.Snapshot(v, session, s.Filters, request)
+	return s.Snapshot(v, session, s.Filters, 0)
 }
 
 // Snapshot sends what fs let through of v.
 func (s *Stream) Snapshot(v *fsm.View, session *fsm.Session, fs protocol.Filters, request uint64) error {
-	snap := Snapshot{
-		Session: session, sight: s.Rights.atView(), Match: fs.Matcher(), request: request, rev: v.Rev(), Out: s.out,
-		Remote: s.remote, options: s.options, self: s.Self,
+	snap := snapshot{
+		session: session, sight: s.Rights.atView(), match: fs.Matcher(), request: request, rev: v.Rev(), out: s.out,
+		remote: s.remote, options: s.options, self: s.Self,
 	}
 	if session != nil {
 		snap.id = session.ID
@@ -490,11 +489,11 @@ func (s *Stream) Snapshot(v *fsm.View, session *fsm.Session, fs protocol.Filters
 		}
 		defer done()
 	}
-	if err := snap.Send(); err != nil {
+	if err := snap.send(); err != nil {
 		return err
 	}
 	s.presenceDue = false
-	return s.sendPresence(v, session, snap.Match)
+	return s.sendPresence(v, session, snap.match)
 }
 
 func (s *Stream) SendReset(why protocol.Reset) error {
