@@ -86,7 +86,7 @@ func TestG1_faults_of_a_full_disk(t *testing.T) {
 		tmpfs(t, mount, fmt.Sprint(56+8*rounds(t, 1), "m")) // each round makes the log longer
 		n.data = filepath.Join(mount, n.id)
 	}
-	c.found(append(shortReplays(), comparing...)...)
+	c.found(append(restartFlags(), comparing...)...)
 	tr := startTrial(c)
 	full := func(pick func() *testNode) func() func() {
 		return func() func() {
@@ -284,7 +284,7 @@ func TestG1_faults_of_a_bad_disk(t *testing.T) {
 		disks[n.id] = mountBad(t, mount, n)
 		n.data = filepath.Join(mount, n.id)
 	}
-	c.found(append(shortReplays(), comparing...)...)
+	c.found(append(restartFlags(), comparing...)...)
 	tr := startTrial(c)
 	leader := func() *testNode { return tr.leader() }
 	follower := func() *testNode { return tr.other(tr.leader()) }

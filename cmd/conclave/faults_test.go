@@ -34,10 +34,14 @@ func rounds(t *testing.T, few int) int {
 	return n
 }
 
-// shortReplays returns the flags for a test that restarts nodes in many rounds. With the race detector, a node replays
-// its log hardly faster than the load extends it. Without snapshots, each restart would take longer than the one before.
-func shortReplays() []string {
-	if !raceEnabled || os.Getenv("ROUNDS") == "" {
+// replaysSlowly reports whether nodes with the race detector are restarted in many rounds. Such a node replays its log
+// hardly faster than a full load extends it, so each restart would take longer than the one before. The load is then
+// lighter, and the nodes take snapshots.
+func replaysSlowly() bool { return raceEnabled && os.Getenv("ROUNDS") != "" }
+
+// restartFlags returns the flags of nodes that are restarted in each round.
+func restartFlags() []string {
+	if !replaysSlowly() {
 		return nil
 	}
 	return []string{"--snapshot-threshold", "256"}
@@ -310,13 +314,17 @@ var faults = map[string]func(leader *testNode) (undo func()){
 
 // runFaults makes one fault after the other under load, and reports the gaps.
 func runFaults(t *testing.T, name string, times, perNode int) {
-	c := startCluster(t, 3, shortReplays()...)
+	c := startCluster(t, 3, restartFlags()...)
 	c.open("load")
 	var watchers []*watcher
 	for i := range c.nodes {
 		watchers = append(watchers, c.watch("load", i))
 	}
-	m := c.startMix("load", perNode, 12*time.Millisecond)
+	pace := 12 * time.Millisecond
+	if replaysSlowly() {
+		pace = 100 * time.Millisecond
+	}
+	m := c.startMix("load", perNode, pace)
 	var all, worst []time.Duration
 	for round := range times {
 		m.steady("")

@@ -74,7 +74,7 @@ func startTrial(c *testCluster) *trial {
 		tr.watched = append(tr.watched, c.witness(tr.room, i))
 	}
 	pace := 100 * time.Millisecond
-	if os.Getenv("ROUNDS") != "" {
+	if os.Getenv("ROUNDS") != "" && !replaysSlowly() {
 		pace = 30 * time.Millisecond
 	}
 	tr.mix = c.startMix(tr.room, 1, pace)
