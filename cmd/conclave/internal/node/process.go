@@ -102,7 +102,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		Log: dir.Log, Stable: dir.Stable, Snapshots: dir.Snapshots, Incoming: dir.Incoming, Network: network,
 		BootstrapExpect: o.bootstrapExpect, Join: o.join, Replica: o.replica, Lookup: lookupAll,
 		Timeout: o.timeout, Deadline: o.deadline, DiskLimit: o.diskLimit, CompareInterval: o.comparing(),
-		SnapshotThreshold: o.snapshotThreshold, TrailingLogs: o.trailingLog,
+		SnapshotThreshold: o.snapshotThreshold, SnapshotInterval: o.snapshotInterval(), TrailingLogs: o.trailingLog,
 		Settings:  o.sharedSettings(verifier),
 		Traced:    traced,
 		DiskWrote: func(kind string, took time.Duration) { writes.WithLabelValues(kind).Observe(took.Seconds()) },

@@ -157,7 +157,7 @@ Restart the node after exit code 3. Codes 2 and 4 need an operator's attention f
 		"how often the replicas compare some of their rooms to detect divergence, if anything has changed; 0: never")
 	f.DurationVar(&o.diskLimit, "disk-limit", 10*time.Second,
 		"stop the node when one write to its disk takes longer than this")
-	f.Uint64Var(&o.snapshotThreshold, "snapshot-threshold", 65536,
+	f.Uint64Var(&o.snapshotThreshold, "snapshot-threshold", defaultSnapshotThreshold,
 		"number of log entries between Raft snapshots; one is always taken after 256 MiB")
 	f.Uint64Var(&o.trailingLog, "trailing-logs", 32768,
 		"number of log entries to keep after a snapshot, for lagging nodes; at most 256 MiB are kept")
@@ -324,6 +324,15 @@ func (o *serveOptions) comparing() time.Duration {
 		return -1
 	}
 	return o.compareInterval
+}
+
+const defaultSnapshotThreshold = 65536
+
+// snapshotInterval returns how often the node checks whether a snapshot is due. The long default keeps the nodes from
+// taking theirs at the same time. With a low --snapshot-threshold, the log would grow far beyond it meanwhile.
+func (o *serveOptions) snapshotInterval() time.Duration {
+	timeouts := 30 * min(o.snapshotThreshold, defaultSnapshotThreshold) / defaultSnapshotThreshold
+	return time.Duration(max(timeouts, 3)) * o.timeout
 }
 
 // logger writes to stderr, and keeps the latest lines for debug reports. stdout is for the lines that scripts wait for,
