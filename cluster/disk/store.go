@@ -166,9 +166,9 @@ func (s *journaledStore) write(r *record) error {
 	number, err := s.journal.append(s.buf)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	defer s.changed.Broadcast()
 	if err != nil {
 		s.err = err
+		s.changed.Broadcast()
 		return err
 	}
 	r.number = number
@@ -180,7 +180,15 @@ func (s *journaledStore) write(r *record) error {
 	if r.key != "" {
 		s.values[r.key] = r
 	}
+	if s.isMoveDue() { // waking the goroutine for each record would delay the caller
+		s.changed.Broadcast()
+	}
 	return nil
+}
+
+// isMoveDue reports whether the queue, which is not empty, should be moved now. The caller holds mu.
+func (s *journaledStore) isMoveDue() bool {
+	return s.closed || s.queue[0].number <= s.wanted || int64(s.queued) >= s.moveBytes() || len(s.queue) >= s.moveRecords()
 }
 
 // moveBytes is how much is moved to raft.db at a time. Less costs more transactions, and more makes each of them so
@@ -332,7 +340,7 @@ func (s *journaledStore) due() (records []*record, from uint64) {
 			s.moving = true
 			return nil, s.full + 1
 		case len(s.queue) == 0:
-		case s.closed || s.queue[0].number <= s.wanted || int64(s.queued) >= s.moveBytes() || len(s.queue) >= s.moveRecords():
+		case s.isMoveDue():
 			s.moving = true
 			size := 0
 			for _, r := range s.queue {
