@@ -12,7 +12,8 @@ import (
 // replaced after about a third of the timeout, where raft would take one to three timeouts.
 //
 //  1. A follower normally hears from its leader at least every tenth of the timeout. After a fifth without a request,
-//     it asks the leader on the node channel, which needs neither the leader's disk nor its raft.
+//     it asks the leader on the node channel, which needs neither the leader's disk nor its raft. It also connects to
+//     the other voters, which would take four of an election's round trips, and more with TLS.
 //  2. If nothing arrives for another 3/20 of the timeout, the leader counts as lost, unless this node was late itself.
 //     Both limits grow with the round trip.
 //  3. The rest is as for a leader whose process has ended (replace_dead_leader.go): a majority must confirm the loss.
@@ -39,6 +40,8 @@ type silenceWatch struct {
 	n       *Node
 	strikes []time.Time // of the elections in which this node took part
 	struck  uint64      // the term that the latest of them ended
+
+	connected time.Time // when the silence began for which connect was called last
 }
 
 // watchSilence records the loss of a leader that has fallen silent.
@@ -82,7 +85,11 @@ func (w *silenceWatch) check() (wait time.Duration) {
 		return left
 	}
 	self, _ := n.member(n.self.ServerID())
-	if known, _ := n.losses.get(); self.Suffrage != raft.Voter || n.stillLost(known) || !n.staysSilent(l, patience) {
+	if known, _ := n.losses.get(); self.Suffrage != raft.Voter || n.stillLost(known) {
+		return n.timeout / 20
+	}
+	w.connect(l)
+	if !n.staysSilent(l, patience) {
 		return n.timeout / 20
 	}
 	if l.contact, l.at = n.raft.LastContact(), time.Now(); n.stillLost(l) {
@@ -90,6 +97,22 @@ func (w *silenceWatch) check() (wait time.Duration) {
 		n.losses.wake.send()
 	}
 	return n.timeout / 20
+}
+
+// connect opens the connections that an election needs, once for each silence.
+func (w *silenceWatch) connect(l leaderLoss) {
+	if w.connected.Equal(l.heard) {
+		return
+	}
+	w.connected = l.heard
+	n := w.n
+	for _, s := range n.configuration().Servers {
+		if s.Suffrage == raft.Voter && s.ID != n.self.ServerID() && s.ID != l.leader {
+			n.raft.Connect(s)
+			ctx, cancel := context.WithTimeout(n.ctx, n.timeout)
+			n.channel.Send(ctx, s.ID, methodRound, encode(roundMessage{Term: l.term}), func([]byte, error) { cancel() })
+		}
+	}
 }
 
 // staysSilent asks the leader for its term, and reports whether no answer has come in time.

@@ -15,6 +15,9 @@ func init() {
 		if _, inMemory := l.(*memnet.Listener); inMemory {
 			opts.Dialer = cluster.TestMemory
 		}
+		if m, ok := l.(*cluster.TestMachine); ok {
+			opts.Dialer = m
+		}
 		return tcp.New(l, opts)
 	}
 }

@@ -107,8 +107,10 @@ func (n *commitNotifier) committed(index, term uint64) {
 		return
 	}
 	n.newest = index
-	n.pokePipelines()
 	for _, f := range n.followers {
+		if f.pipeline != nil && max(f.commit, f.underWay) < index { // otherwise it was promised
+			poke(f.pipeline.wake)
+		}
 		n.startIfDue(f)
 	}
 }
@@ -146,12 +148,9 @@ func (n *commitNotifier) takeBack(p *pipeline) {
 func (n *commitNotifier) synced() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.pokePipelines()
-}
-
-func (n *commitNotifier) pokePipelines() {
 	for _, f := range n.followers {
 		if f.pipeline != nil {
+			poke(f.pipeline.written)
 			poke(f.pipeline.wake)
 		}
 	}

@@ -33,7 +33,7 @@ var repeated = []string{
 	"failed to make requestVote", "failed to appendEntries", "failed to heartbeat", "failed to contact",
 	"failed to pipeline", "failed to start pipeline",
 	"heartbeat timeout reached", "Election timeout reached", "entering candidate state", "pre-vote", "aborting pipeline",
-	"pipelining replication",
+	"pipelining replication", "rejecting pre-vote request since we have a leader",
 }
 
 // closedHere reports whether an argument is the error of a connection that this node has closed itself, as it does when

@@ -160,6 +160,16 @@ func (r *Raft) Heard() time.Time {
 // Campaign makes raft stand for election now, if may returns true. may must return false on a leader and a non-voter.
 func (r *Raft) Campaign(may func() bool) bool { return r.transport.campaign(may) }
 
+// Connect opens a connection to a server, for an election that may follow. It sends a pre-vote request of term 0, which
+// changes nothing there, and does not wait for the response.
+func (r *Raft) Connect(to raft.Server) {
+	t := r.transport
+	t.notifier.start(func() {
+		req := &raft.RequestPreVoteRequest{RPCHeader: t.header()}
+		_ = t.RequestPreVote(to.ID, to.Address, req, new(raft.RequestPreVoteResponse)) // the election would dial again
+	})
+}
+
 // HandOver asks a server to stand for election as this leader's successor, and waits for its answer until ctx ends.
 func (r *Raft) HandOver(ctx context.Context, to raft.Server) error {
 	return r.transport.handOver(ctx, to)

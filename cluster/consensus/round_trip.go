@@ -32,7 +32,8 @@ func (r *RoundTrip) Add(took time.Duration) {
 // Get returns the round trip, 0 if none was recorded.
 func (r *RoundTrip) Get() time.Duration { return time.Duration(r.least.Load()) }
 
-// distances holds the round trips of a leader's heartbeats. They only decide how long entries wait for each other.
+// distances holds the round trips of a leader's heartbeats, and of the votes that elected it. They only decide how long
+// entries wait for each other.
 type distances struct {
 	majority atomic.Int64 // the round trip within which a majority of the voters responds
 
@@ -75,6 +76,13 @@ func (d *distances) to(id raft.ServerID) time.Duration {
 		return trip.Get()
 	}
 	return 0
+}
+
+// noteRoundTrip records the outcome of a heartbeat or of a request for a vote.
+func (t *transport) noteRoundTrip(to raft.ServerID, took time.Duration, err error) {
+	if r := t.raft.Load(); r != nil {
+		t.distances.record(t.self, to, r.GetConfiguration().Configuration().Servers, took, err)
+	}
 }
 
 // MajorityRoundTrip returns the round trip within which a majority of the voters responds to this leader.

@@ -346,10 +346,10 @@ func (t *transport) AppendEntries(
 	f := t.notifier.sending(id, target, req)
 	began := time.Now()
 	err := t.Transport.AppendEntries(id, target, req, resp)
-	switch r, took := t.raft.Load(), time.Since(began); {
-	case r == nil:
+	switch took := time.Since(began); {
+	case t.raft.Load() == nil:
 	case lastCovered(req) == 0: // a heartbeat
-		t.distances.record(t.self, id, r.GetConfiguration().Configuration().Servers, took, err)
+		t.noteRoundTrip(id, took, err)
 	default:
 		t.limits.record(id, req.Entries, took, t.timeout, err)
 	}
@@ -369,7 +369,9 @@ func (t *transport) limitCommit(req *raft.AppendEntriesRequest) {
 func (t *transport) RequestVote(
 	id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
+	began := time.Now()
 	err := t.Transport.RequestVote(id, target, req, resp)
+	t.noteRoundTrip(id, time.Since(began), err) // a new leader needs the distance before its first heartbeat
 	return t.checkAnswer(id, resp.Term, err)
 }
 

@@ -2,6 +2,7 @@ package tcp
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -40,6 +41,39 @@ type raftTransport struct {
 
 // Consumer returns the channel of the other servers' requests.
 func (t *raftTransport) Consumer() <-chan raft.RPC { return t.requests }
+
+// RequestVote implements raft.Transport.
+func (t *raftTransport) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
+	return t.redialing(func() error { return t.NetworkTransport.RequestVote(id, target, req, resp) })
+}
+
+// RequestPreVote implements raft.WithPreVote.
+func (t *raftTransport) RequestPreVote(
+	id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
+	return t.redialing(func() error { return t.NetworkTransport.RequestPreVote(id, target, req, resp) })
+}
+
+// redialing repeats a request while the other side has closed the connection. A follower's idle connections date from
+// its last election, and their server may have restarted since. Raft asks for each vote only once.
+func (t *raftTransport) redialing(request func() error) error {
+	err := request()
+	for i := 0; i < raftIdleConns && endedByPeer(causeOf(err)); i++ {
+		err = request()
+	}
+	return err
+}
+
+// causeOf returns the error that raft's codec has wrapped without an Unwrap method.
+func causeOf(err error) error {
+	var wrapped interface{ Cause() error }
+	if errors.As(err, &wrapped) {
+		return wrapped.Cause()
+	}
+	return err
+}
 
 var (
 	_ raft.StreamLayer           = (*raftStreams)(nil)
@@ -107,7 +141,8 @@ func (s *raftStreams) serve(conn net.Conn, from raft.ServerID) {
 	if err != nil {
 		return
 	}
-	accepted := newAcceptedStream(s, &receivingConn{Conn: conn, patience: s.patience()})
+	responses := &joiningConn{Conn: conn, longest: s.network.opts.Timeout / 50}
+	accepted := newAcceptedStream(s, &receivingConn{Conn: responses, patience: s.patience()})
 	decoder := s.transport(accepted)
 	defer decoder.Close()
 	for {
@@ -117,6 +152,7 @@ func (s *raftStreams) serve(conn net.Conn, from raft.ServerID) {
 				s.network.opts.Logger.Warn("end a raft connection", "from", from, "error", err)
 				return // without an answer: it could only follow the rest of a snapshot
 			}
+			responses.mayWait.Store(consensus.IsPipelinedNotice(rpc.Command))
 			select {
 			case s.requests <- rpc:
 			case <-accepted.ended:
