@@ -11,9 +11,9 @@ import (
 // A leader that falls silent, because its machine is frozen or its network is gone, closes no connection. It is
 // replaced after about a third of the timeout, where raft would take one to three timeouts.
 //
-//  1. A follower normally hears from its leader at least every tenth of the timeout. After a fifth without a request,
-//     it asks the leader on the node channel, which needs neither the leader's disk nor its raft. It also connects to
-//     the other voters, which would take four of an election's round trips, and more with TLS.
+//  1. A follower normally hears from its leader every 100 ms, or within a fifth of the timeout. After a fifth without a
+//     request, it asks the leader on the node channel, which needs neither the leader's disk nor its raft. When the
+//     response is overdue, it connects to the other voters, which saves the election four round trips.
 //  2. If nothing arrives for another 3/20 of the timeout, the leader counts as lost, unless this node was late itself.
 //     Both limits grow with the round trip.
 //  3. The rest is as for a leader whose process has ended (replace_dead_leader.go): a majority must confirm the loss.
@@ -40,8 +40,6 @@ type silenceWatch struct {
 	n       *Node
 	strikes []time.Time // of the elections in which this node took part
 	struck  uint64      // the term that the latest of them ended
-
-	connected time.Time // when the silence began for which connect was called last
 }
 
 // watchSilence records the loss of a leader that has fallen silent.
@@ -85,11 +83,7 @@ func (w *silenceWatch) check() (wait time.Duration) {
 		return left
 	}
 	self, _ := n.member(n.self.ServerID())
-	if known, _ := n.losses.get(); self.Suffrage != raft.Voter || n.stillLost(known) {
-		return n.timeout / 20
-	}
-	w.connect(l)
-	if !n.staysSilent(l, patience) {
+	if known, _ := n.losses.get(); self.Suffrage != raft.Voter || n.stillLost(known) || !n.staysSilent(l, patience) {
 		return n.timeout / 20
 	}
 	if l.contact, l.at = n.raft.LastContact(), time.Now(); n.stillLost(l) {
@@ -99,13 +93,8 @@ func (w *silenceWatch) check() (wait time.Duration) {
 	return n.timeout / 20
 }
 
-// connect opens the connections that an election needs, once for each silence.
-func (w *silenceWatch) connect(l leaderLoss) {
-	if w.connected.Equal(l.heard) {
-		return
-	}
-	w.connected = l.heard
-	n := w.n
+// connectToVoters opens the connections that an election needs.
+func (n *Node) connectToVoters(l leaderLoss) {
 	for _, s := range n.configuration().Servers {
 		if s.Suffrage == raft.Voter && s.ID != n.self.ServerID() && s.ID != l.leader {
 			n.raft.Connect(s)
@@ -120,6 +109,8 @@ func (n *Node) staysSilent(l leaderLoss, patience time.Duration) bool {
 	asked := time.Now()
 	ctx, cancel := context.WithTimeout(n.ctx, patience)
 	defer cancel()
+	overdue := time.AfterFunc(n.toLeader.Get()+n.timeout/20, func() { n.connectToVoters(l) })
+	defer overdue.Stop()
 	if n.ask(ctx, l.leader, methodRound, roundMessage{Term: l.term}, new(roundMessage)) == nil {
 		return false
 	}

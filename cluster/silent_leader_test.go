@@ -43,7 +43,8 @@ func (m *TestMachine) freeze(on bool) {
 	}
 }
 
-// Three round trips are the followers' patience. The poll, the vote, the barrier and the write take one each.
+// Three round trips are the followers' patience. The poll, the vote, the barrier and the write take one each, and the
+// leader's last request half a one. Connections would add four.
 func TestSilentLeader_TheElectionWaitsForNoConnection(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		const trip = 20 * time.Millisecond
@@ -53,7 +54,7 @@ func TestSilentLeader_TheElectionWaitsForNoConnection(t *testing.T) {
 			g.stop(node.cfg.ID)
 			m := &TestMachine{Listener: g.listen(node.addr).(*memnet.Listener), trip: trip}
 			m.Delay(trip / 2)
-			machines[node], node.net, node.cfg.Timeout = m, NewTCP(m, 0), time.Second
+			machines[node], node.net, node.cfg.Timeout = m, NewTCP(m, time.Second), time.Second
 			g.open(node.cfg.ID)
 			time.Sleep(20 * time.Second)
 		}
@@ -80,7 +81,7 @@ func TestSilentLeader_TheElectionWaitsForNoConnection(t *testing.T) {
 			}
 		}
 		writing.Wait()
-		gap, most := <-took, 350*time.Millisecond+8*trip
+		gap, most := <-took, 350*time.Millisecond+trip*17/2
 		if t.Log(gap); gap > most {
 			t.Errorf("the first write took %v, want at most %v", gap, most)
 		}

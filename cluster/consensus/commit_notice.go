@@ -130,7 +130,7 @@ func (n *commitNotifier) handTo(p *pipeline, term uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if f := n.followers[p.id]; f != nil && f.term == term && !p.hasEnded() {
-		f.pipeline = p
+		f.pipeline, f.underWay = p, 0 // the last request of an earlier pipeline may never get a response
 	}
 }
 

@@ -36,18 +36,27 @@ var repeated = []string{
 	"pipelining replication", "rejecting pre-vote request since we have a leader",
 }
 
+// Cause returns the error that raft's codec has wrapped without an Unwrap method, or else err.
+func Cause(err error) error {
+	var wrapped interface{ Cause() error }
+	if errors.As(err, &wrapped) {
+		return wrapped.Cause()
+	}
+	return err
+}
+
 // closedHere reports whether an argument is the error of a connection that this node has closed itself, as it does when
 // it stops.
 func closedHere(arg any) bool {
 	err, ok := arg.(error)
-	return ok && (errors.Is(err, net.ErrClosed) || errors.Is(err, raft.ErrTransportShutdown))
+	return ok && (errors.Is(Cause(err), net.ErrClosed) || errors.Is(err, raft.ErrTransportShutdown))
 }
 
 // closedThere reports whether an argument is the error of a connection that the other node has closed with responses
 // unread, as a leader does when it ends a pipeline.
 func closedThere(arg any) bool {
 	err, ok := arg.(error)
-	return ok && (errno.Is(err, syscall.ECONNRESET) || errno.Is(err, syscall.EPIPE))
+	return ok && errno.Is(Cause(err), syscall.ECONNRESET, syscall.EPIPE)
 }
 
 func (s raftLogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {

@@ -57,3 +57,50 @@ func TestResize_AddsEntriesOnlyInTheTermOfTheRequest(t *testing.T) {
 		}
 	}
 }
+
+// sentRequests is an inner pipeline that never responds.
+type sentRequests struct {
+	raft.AppendPipeline
+	sent chan *raft.AppendEntriesRequest
+}
+
+func (s sentRequests) AppendEntries(req *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	s.sent <- req
+	return nil, nil
+}
+
+func (sentRequests) Consumer() <-chan raft.AppendFuture { return nil }
+func (sentRequests) Close() error                       { return nil }
+
+type oneInnerPipeline struct {
+	*raft.InmemTransport
+	inner sentRequests
+}
+
+func (o oneInnerPipeline) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return o.inner, nil
+}
+
+func TestPipeline_OnlyItsNoticesMayWaitForTheirResponse(t *testing.T) {
+	_, memory := raft.NewInmemTransport("a.1")
+	inner := sentRequests{sent: make(chan *raft.AppendEntriesRequest, 2)}
+	trans, err := newTransport(oneInnerPipeline{memory, inner}, "a.1", "", slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer trans.Close()
+	p, err := trans.AppendEntriesPipeline("b.2", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	//lint:ignore SA1019 raft still fills it
+	empty := &raft.AppendEntriesRequest{RPCHeader: trans.header(), Leader: []byte("a.1"), Term: 1, PrevLogEntry: 7}
+	if _, err := p.AppendEntries(empty, new(raft.AppendEntriesResponse)); err != nil {
+		t.Fatal(err)
+	}
+	trans.committed(7, 1)
+	if own, notice := <-inner.sent, <-inner.sent; IsPipelinedNotice(own) || !IsPipelinedNotice(notice) {
+		t.Errorf("raft's own request: %+v; the notice: %+v", own, notice)
+	}
+}

@@ -32,8 +32,8 @@ func (r *RoundTrip) Add(took time.Duration) {
 // Get returns the round trip, 0 if none was recorded.
 func (r *RoundTrip) Get() time.Duration { return time.Duration(r.least.Load()) }
 
-// distances holds the round trips of a leader's heartbeats, and of the votes that elected it. They only decide how long
-// entries wait for each other.
+// distances holds the round trips of a leader's heartbeats. They only decide how long entries wait for each other.
+// Until the first heartbeat, the votes stand in. They include the voters' syncs, so near nodes may count as distant.
 type distances struct {
 	majority atomic.Int64 // the round trip within which a majority of the voters responds
 

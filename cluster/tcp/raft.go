@@ -2,7 +2,6 @@ package tcp
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -41,39 +40,6 @@ type raftTransport struct {
 
 // Consumer returns the channel of the other servers' requests.
 func (t *raftTransport) Consumer() <-chan raft.RPC { return t.requests }
-
-// RequestVote implements raft.Transport.
-func (t *raftTransport) RequestVote(
-	id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
-) error {
-	return t.redialing(func() error { return t.NetworkTransport.RequestVote(id, target, req, resp) })
-}
-
-// RequestPreVote implements raft.WithPreVote.
-func (t *raftTransport) RequestPreVote(
-	id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
-) error {
-	return t.redialing(func() error { return t.NetworkTransport.RequestPreVote(id, target, req, resp) })
-}
-
-// redialing repeats a request while the other side has closed the connection. A follower's idle connections date from
-// its last election, and their server may have restarted since. Raft asks for each vote only once.
-func (t *raftTransport) redialing(request func() error) error {
-	err := request()
-	for i := 0; i < raftIdleConns && endedByPeer(causeOf(err)); i++ {
-		err = request()
-	}
-	return err
-}
-
-// causeOf returns the error that raft's codec has wrapped without an Unwrap method.
-func causeOf(err error) error {
-	var wrapped interface{ Cause() error }
-	if errors.As(err, &wrapped) {
-		return wrapped.Cause()
-	}
-	return err
-}
 
 var (
 	_ raft.StreamLayer           = (*raftStreams)(nil)
@@ -124,7 +90,7 @@ func (s *raftStreams) Dial(id raft.ServerAddress, timeout time.Duration) (net.Co
 	defer cancel()
 	conn, _, err := s.network.dial(ctx, addr, kindRaft, raft.ServerID(id))
 	if err != nil {
-		return nil, err
+		return nil, dialError{err}
 	}
 	if conn, err = s.conns.add(conn); err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ package tcp
 
 import (
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -49,7 +50,7 @@ func newRaftPair(t *testing.T, l net.Listener, timeout time.Duration) (a, b *tcp
 			case rpc := <-b.raft.Consumer():
 				if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
 					rpc.Respond(&raft.AppendEntriesResponse{LastLog: req.PrevLogEntry}, nil)
-				} else {
+				} else { // a pre-vote's response has the same fields
 					rpc.Respond(&raft.RequestVoteResponse{Granted: true}, nil)
 				}
 			case <-t.Context().Done():
@@ -69,6 +70,7 @@ func TestPipeline_TheResponseToANoticeGoesWithTheNextOne(t *testing.T) {
 		writes   int64
 	}{
 		"notices before a request": {time.Hour, []raft.AppendEntriesRequest{notice, notice, ordinary}, 1},
+		"more than are held":       {time.Hour, append(slices.Repeat([]raft.AppendEntriesRequest{notice}, 20), ordinary), 2},
 		"no notice":                {time.Hour, []raft.AppendEntriesRequest{ordinary, ordinary}, 2},
 		"nothing follows":          {time.Second, []raft.AppendEntriesRequest{ordinary, notice}, 2},
 	} {
@@ -98,18 +100,5 @@ func TestPipeline_TheResponseToANoticeGoesWithTheNextOne(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestRequestVote_AfterTheOtherSideHasClosedTheIdleConnection(t *testing.T) {
-	a, b := newRaftPair(t, listen(t), time.Minute)
-	for range 3 {
-		var resp raft.RequestVoteResponse
-		if err := a.raft.RequestVote(b.id(), "", &raft.RequestVoteRequest{RPCHeader: fromA}, &resp); err != nil || !resp.Granted {
-			t.Fatalf("granted: %v; %v", resp.Granted, err)
-		}
-		for _, conn := range b.streams.conns.all() {
-			conn.Close()
-		}
 	}
 }
