@@ -36,7 +36,7 @@ func rounds(t *testing.T, few int) int {
 
 // replaysSlowly reports whether nodes with the race detector are restarted in many rounds. Such a node replays its log
 // hardly faster than a full load extends it, so each restart would take longer than the one before. The load is then
-// lighter, and the nodes take snapshots.
+// lighter, and the nodes take snapshots and keep a short log, all of which they verify when they start.
 func replaysSlowly() bool { return raceEnabled && os.Getenv("ROUNDS") != "" }
 
 // restartFlags returns the flags of nodes that are restarted in each round.
@@ -44,7 +44,7 @@ func restartFlags() []string {
 	if !replaysSlowly() {
 		return nil
 	}
-	return []string{"--snapshot-threshold", "256"}
+	return []string{"--snapshot-threshold", "1024", "--trailing-logs", "1024"}
 }
 
 // The rooms' keys in a mixed load.
