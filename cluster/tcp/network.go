@@ -223,6 +223,7 @@ func (n *Network) acceptHandshake(raw net.Conn) (_ net.Conn, from cluster.Identi
 			conn.Close()
 		}
 	}()
+	avoidBBR(raw)
 	if tcp, ok := raw.(*net.TCPConn); ok {
 		_ = tcp.SetKeepAliveConfig(keepAlive) // older versions of Windows do not support all of it
 	}
@@ -282,6 +283,7 @@ func (n *Network) connect(
 	if err != nil {
 		return nil, got, cause(err)
 	}
+	avoidBBR(raw)
 	if conn, err = n.conns.add(raw); err != nil {
 		return nil, got, err
 	}
