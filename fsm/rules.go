@@ -13,7 +13,8 @@ const (
 	SecondRules = 2 // of the release 41fff5e
 	ThirdRules  = 3 // of the release bc2f171
 	FourthRules = 4 // of the release 08240aa
-	NewestRules = 5 // of this program, which knows all earlier ones, too
+	FifthRules  = 5 // of the release ca49010
+	NewestRules = 6 // of this program, which knows all earlier ones, too
 )
 
 // Each change of a rule, with the number that began it. Lines of released numbers never change.
