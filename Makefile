@@ -10,10 +10,8 @@ APIDIFF     = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 CC_FOUND := $(shell command -v gcc || command -v clang || command -v cc)
 RACE     := $(if $(CC_FOUND),-race)
 
-# A test's name says how it runs. Most run with the race detector, which makes them ten times slower. Those that end in
-# _NoRace run without it: long ones with a single goroutine, variants of loads and storms, and those that move a member,
-# where hashicorp/raft has a harmless race. The end-to-end tests in PROGRAMS build and start programs, and run without
-# it. A test that ends in _Both runs with it and without it.
+# Under the race detector a test is ten times slower. Those that end in _NoRace never run with it, and those that end in
+# _Both run with it and without it. Of the end-to-end tests in PROGRAMS, only the latter run with it.
 PROGRAMS := ./cmd/conclave ./internal/repotest
 
 SEEDS    ?= 1000
@@ -35,44 +33,75 @@ NPM_CI = sdk/node_modules/.package-lock.json
 
 MAKEFLAGS += --no-print-directory
 
+# All tests and linters, and all clones, share one compilation. Like the releases, it leaves out gin's MessagePack, which
+# is never called. Only what is built for use keeps its debugging information.
+SHARED_FLAGS = -trimpath -tags=nomsgpack -gcflags=all=-dwarf=false
+OWN_FLAGS   := $(filter-out $(SHARED_FLAGS),$(shell go env GOFLAGS))
+export GOFLAGS := $(OWN_FLAGS) $(SHARED_FLAGS)
+build archives: export GOFLAGS := $(OWN_FLAGS)
+
 .PHONY: build test quick test-go test-go-norace test-e2e test-hostile test-console test-typescript scenarios
-.PHONY: scenarios-distant
+.PHONY: scenarios-distant ci test-all test-long test-race test-processes test-hostile-sample test-typescript-core
 .PHONY: test-only-go test-kubernetes manifest
 .PHONY: sdk sdk-build race-build bench-build bin/conclave
 .PHONY: livekit livekit-server soak sim faults upgrade bench bench-peers bench-network bench-clients fuzz lint lint-new apidiff
-.PHONY: version release dev clean
+.PHONY: lint-platforms version archives release dev clean
 
 build: ## bin/conclave, a static binary
 	CGO_ENABLED=0 go build -trimpath -tags nomsgpack -ldflags '$(LDFLAGS)' -o bin/conclave ./cmd/conclave
 
-# PARTS are the targets that `make test` runs, the longest first. They wait much of the time, so three run side by side;
-# with more, tests starve on two cores. ALSO names more of them. .ci/parts leaves out what this machine has no toolchain
-# for, and ends with a table.
-PARTS = test-go test-e2e test-typescript test-go-norace $(ALSO) $(CLIENTS) test-kubernetes test-console scenarios bench-build
+test: ## every guarantee, with short storms and three real processes; needs only Go
+	@go run ./internal/tier/report -short -vet=off -p 4 $(TESTFLAGS) ./...
+
+quick: test
+
+# .ci/parts runs targets as parts, the longest first. They wait much of the time, so three run side by side; with more,
+# tests starve on two cores. It leaves out what this machine has no toolchain for, and ends with a table.
 CLIENTS = $(patsubst sdk/%/check,test-%,$(wildcard sdk/*/check))
+ALWAYS  = lint $(CLIENTS) upgrade lint-new scenarios apidiff bench-build
 
-test: ## the whole suite, end-to-end tests over real processes included
-	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- $(PARTS) -- test-hostile
+ci: ## what .ci/run runs once it has installed the tools
+	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test -- \
+	  test-race test-typescript-core test-processes test-long $(ALWAYS) -- test-hostile-sample
 
-quick: ## for daily work: the Go packages, without the long tests, real processes and the race detector
-	$(GO_TEST) -short -skip '_NoRace$$|_Both$$' $(filter-out conclave/cluster/sim,$(LIBRARIES))
+test-all: ## everything, before a release; `.ci/run test-all` also installs the tools
+	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test-go test-e2e test-typescript test-go-norace test-only-go \
+	  livekit lint-platforms test-kubernetes test-console $(ALWAYS) -- test-hostile
 
 # make lint runs vet.
 GO_TEST   = go test -vet=off -timeout 30m $(TESTFLAGS)
 RACE_TEST = $(if $(RACE),CGO_ENABLED=1) $(GO_TEST) $(RACE)
+RACE_SHORT = $(if $(RACE),CGO_ENABLED=1) go run ./internal/tier/report -short -vet=off -p 2 -skip '_NoRace$$' $(RACE)
 LIBRARIES = $(filter-out $(shell go list $(PROGRAMS) ./sdk/scenarios) %/charttest,$(shell go list ./...))
 
 # Compilers, linters and simulations spend a quarter of their CPU time on garbage collection. The tests that measure the
 # memory of real nodes keep the default.
-race-build bin/conclave test-go test-go-norace bench-build lint lint-new apidiff upgrade: export GOGC = 400
+race-build bin/conclave test test-long test-race test-go test-go-norace: export GOGC = 400
+bench-build lint lint-platforms lint-new apidiff upgrade: export GOGC = 400
 
 # These packages embed nothing, so they are compiled while sdk-build runs.
 race-build:
 	$(if $(RACE),CGO_ENABLED=1) go build $(RACE) ./cluster/...
 
+test-long: ## the Go packages with their long tests, except those that need a broken build
+	$(GO_TEST) -p 2 -skip CatchBrokenBuilds $(LIBRARIES)
+
+# lock and access start no goroutines, and fsm only in the tests that are named here.
+test-race: ## the short tests of concurrent code with the race detector, and a few storms
+	@test -n "$(RACE)" || echo "LEFT OUT: the race detector, which needs a C compiler"
+	$(RACE_SHORT) $(filter-out conclave/lock conclave/access conclave/fsm% conclave/cluster/sim,$(LIBRARIES))
+	$(RACE_SHORT) -run '^Test(Sim$$|Machine|Ring|Frame|View)' ./cluster/sim ./fsm
+	$(RACE_TEST) -run G1_mixed_load ./cmd/conclave
+
+test-processes: ## real processes and the command line, without the production set-ups
+	$(GO_TEST) -p 1 -skip 'hostile_clients|^TestProduction_' $(PROGRAMS)
+
+test-hostile-sample: ## three hostile loads
+	$(GO_TEST) -run faults_of_hostile_clients ./cmd/conclave
+
 test-go: bin/conclave ## the Go packages, with the race detector
 	@test -n "$(RACE)" || echo "LEFT OUT: the race detector, which needs a C compiler"
-	$(RACE_TEST) -p 1 -skip '_NoRace$$' $(LIBRARIES)
+	$(RACE_TEST) -p 2 -skip '_NoRace$$' $(LIBRARIES)
 
 # Only the packages that have such a test are linked again.
 test-go-norace: ## their tests that end in _NoRace or _Both
@@ -83,14 +112,15 @@ test-e2e: bin/conclave ## the program: real processes, the command line, the dep
 	$(GO_TEST) -p 1 -skip hostile_clients $(PROGRAMS)
 	$(if $(RACE),$(RACE_TEST) -run '_Both$$' ./cmd/conclave)
 
-# The loads take all CPU time that there is, so `make test` runs them last, and alone.
+# The loads take all CPU time that there is, so they run last, and alone.
 test-hostile: ## every hostile load, for a short time
 	ROUNDS=1 $(GO_TEST) -run hostile_clients ./cmd/conclave
 
-# These tests look for root or for another program. `.ci/only-go ./...` runs all tests in this way.
+# After the short tests come those that look for root or for another program.
 test-only-go: ## as an ordinary user who has only Go; needs root on Debian
-	.ci/only-go -count=1 ./sdk/scenarios ./access/token ./deploy/...
-	.ci/only-go -count=1 -run 'TestNew_|TestDeploy_|TestProduction_|faults_of_(the_network|a_.*_disk)|bad_disk|namespace' \
+	.ci/only-go make test
+	.ci/only-go go test -vet=off ./access/token ./deploy/...
+	.ci/only-go go test -vet=off -run 'TestNew_|TestDeploy_|TestProduction_|faults_of_(the_network|a_.*_disk)|bad_disk|namespace' \
 	  ./cmd/conclave
 
 test-kubernetes: bin/conclave ## the Helm chart on a real control plane; needs root and .ci/toolchains kubernetes
@@ -136,6 +166,11 @@ sdk-build: $(NPM_CI) $(CONSOLE_CI)
 test-typescript: bin/conclave $(NPM_CI) ## the TypeScript packages as they are built: types, tests in Node and a browser
 	cd sdk && npm run check && CONCLAVE=$(CURDIR)/bin/conclave npm test
 
+test-typescript-core: bin/conclave $(NPM_CI) $(CONSOLE_CI) ## the types of all TypeScript, and the tests of the clients
+	cd console && npm run check
+	cd sdk && npm run check && CONCLAVE=$(CURDIR)/bin/conclave npm test -- \
+	  --project @conclave/client --project @conclave/react --project @conclave/server
+
 # The console's types are checked while its nodes elect a leader.
 test-console: bin/conclave $(CONSOLE_CI) ## the console as it is built, in a browser
 	cd console && { npm run check & CONCLAVE=$(CURDIR)/bin/conclave npm test && wait $$!; }
@@ -161,7 +196,7 @@ livekit: $(NPM_CI) $(LIVEKIT)/server bin/conclave ## calls on a real LiveKit ser
 	LIVEKIT_SERVER=$(LIVEKIT)/server CONCLAVE=$(CURDIR)/bin/conclave sdk/python/check livekit
 
 soak: $(NPM_CI) bin/conclave ## 50 TypeScript clients write while nodes are killed again and again: make soak SOAK=600
-	cd sdk && SOAK_SECONDS=$(SOAK) CONCLAVE=$(CURDIR)/bin/conclave npm test -w client -- soak
+	cd sdk && SOAK=$(SOAK) CONCLAVE=$(CURDIR)/bin/conclave npm test -w client -- soak
 
 sim: ## the simulated cluster, and then the whole server, with many seeds: make sim SEEDS=10000
 	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Distant_NoRace|_Folders_Both)?$$' $(TESTFLAGS) ./cluster/sim
@@ -195,12 +230,14 @@ fuzz: ## every fuzz target for FUZZTIME each
 # Vet compiles all dependencies again for each platform. Nothing runs that code, so it is not optimised.
 CROSS_VET = go vet -gcflags='all=-N -l -dwarf=false' ./...
 
-lint: ## formatting, vet for Linux, Windows and macOS, staticcheck, known vulnerabilities
-	@out=$$(go run $(GOFUMPT) -l .) && test -z "$$out" || { echo "not gofumpt-ed:"; echo "$$out"; exit 1; }
-	go vet ./...
-	go vet -tags broken ./fsm ./cluster/... ./internal/...
+lint-platforms: ## vet for the broken builds, Windows and macOS
+	go vet -tags broken,nomsgpack ./fsm ./cluster/... ./internal/...
 	GOOS=windows GOARCH=amd64 $(CROSS_VET)
 	GOOS=darwin GOARCH=arm64 $(CROSS_VET)
+
+lint: ## formatting, vet, staticcheck, known vulnerabilities
+	@out=$$(go run $(GOFUMPT) -l .) && test -z "$$out" || { echo "not gofumpt-ed:"; echo "$$out"; exit 1; }
+	go vet ./...
 	go run $(STATICCHECK) ./...
 	.ci/vulncheck $(GOVULNCHECK)
 
@@ -216,7 +253,10 @@ version: ## writes the number in the file VERSION into every package's manifest
 apidiff: ## the exported Go API against that of the newest release: make apidiff FROM=0.2.0
 	.ci/apidiff $(APIDIFF) "$$(.ci/commit-of $(FROM))"
 
-release: ## programs, Debian packages, the Helm chart, a list of modules and checksums, in dist/
+release: test-all ## the archives, once everything has passed
+	@$(MAKE) archives
+
+archives: ## programs, Debian packages, the Helm chart, a list of modules and checksums, in dist/
 	deploy/release.sh $(VERSION)
 
 dev: ## three nodes on loopback

@@ -16,6 +16,7 @@ import (
 	"conclave/api/internal/watch"
 	"conclave/client/wire"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // crowdData is what each peer of a full room says of itself.
@@ -77,6 +78,7 @@ func heapAfterGC() uint64 {
 // In a room of 2,500 peers each join is one frame, shared by all watchers. The last peer gets all others in pages, one
 // more peer is refused, and after all have left nothing of them stays in memory.
 func TestRoom_full_NoRace(t *testing.T) {
+	tier.Long(t)
 	useRealSockets(t)
 	const most = 2500
 	cfg := unhurried()

@@ -151,6 +151,7 @@ func testG7_ACopyFromDeltasAndMergedFramesIsAlwaysAStateOfTheRoom(t *testing.T) 
 			messages = append(messages, fmt.Sprint(n))
 		}
 		states[s.store.View().Rev()] = s.session("r")
+		time.Sleep(time.Millisecond) // or virtual time puts all writes into one interval
 	}
 	last := s.put("r", "a/last", "1").Rev
 	states[last] = s.session("r")
@@ -165,8 +166,7 @@ func testG7_ACopyFromDeltasAndMergedFramesIsAlwaysAStateOfTheRoom(t *testing.T) 
 		if !slices.Equal(c.messages, messages) || c.resets > 0 {
 			t.Errorf("%v: got the messages %v and %d resets, want %v", c.hello.Options, c.messages, c.resets, messages)
 		}
-		if asked := slices.Contains(c.hello.Options, "deltas"); !asked && c.deltas > 0 ||
-			asked && c.deltas == 0 && len(c.hello.Options) == 1 {
+		if asked := slices.Contains(c.hello.Options, "deltas"); !asked && c.deltas > 0 || asked && c.deltas == 0 {
 			t.Errorf("%v: got %d deltas", c.hello.Options, c.deltas)
 		}
 	}
@@ -318,6 +318,7 @@ func testG13_MergedFramesFollowEachWatchersRights(t *testing.T) {
 	for n := range 30 {
 		host.must(nil, "merge", fmt.Sprintf(`"set":{"own/ada":%d,"own/bob":%[1]d,"own/cy":%[1]d,"secret":1}`, n))
 	}
+	time.Sleep(50 * time.Millisecond) // a frame with a message for one user is never shared
 	host.must(nil, "send", `"topic":"t","data":"for ada","to":{"users":["ada"]}`)
 	host.must(nil, "put", `"key":"end","value":1`)
 	for user, c := range copies {

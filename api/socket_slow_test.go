@@ -16,6 +16,7 @@ import (
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // link is a sink of a reader whose link is slow: while it carries a number of bytes,
@@ -56,6 +57,7 @@ func (l *link) Frame(rev uint64, payload []byte) error {
 // its link carries more than the room brings, however much longer the snapshot
 // takes than a small room's ring would last.
 func TestG12_ASlowReaderMakesProgress_NoRace(t *testing.T) {
+	tier.Long(t)
 	nothing := func(*fsm.View, *fsm.Session) error { return nil }
 	for _, tc := range []struct {
 		name       string

@@ -18,6 +18,7 @@ import (
 
 	"conclave/client"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // cutter is a client's way to all servers, which breaks connections in the middle
@@ -169,6 +170,7 @@ func (m *mirror) apply(e *client.Event) error {
 // writers go on and the client moves from node to node, and resumes: what a
 // watcher knows in the end is the state, and no change was missing or came twice.
 func TestG7_G8_pages_cut_and_resumed_NoRace(t *testing.T) {
+	tier.Long(t)
 	memnet.Bubble(t, testG7_G8_pages_cut_and_resumed_NoRace)
 }
 

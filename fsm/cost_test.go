@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // BenchmarkCost applies the transactions that cost the most for what a request takes.
@@ -33,6 +35,7 @@ func BenchmarkCost(b *testing.B) {
 // of the value that it works on. When it did, three peers that updated a large object
 // held up the writes of all rooms.
 func TestRegression_NoMemoryPerMember_NoRace(t *testing.T) {
+	tier.Long(t)
 	for _, test := range costly() {
 		t.Run(test.name, func(t *testing.T) {
 			w := newWorld(t)
@@ -64,6 +67,7 @@ func TestRegression_NoMemoryPerMember_NoRace(t *testing.T) {
 // TestCost_IsWhatIsTouched_NoRace: what a transaction is charged for is in proportion to the
 // bytes that it touches, and known before it is applied.
 func TestCost_IsWhatIsTouched_NoRace(t *testing.T) {
+	tier.Long(t)
 	plain := costlyTest{"put", "1", &Txn{Then: []Operation{putOp("k", "2"), putOp("l", "["+strings.Repeat("0,", 30_000)+"0]")}}}
 	edits := costlyTest{"edits", "1", &Txn{Then: []Operation{
 		{Kind: OpMerge, Store: DefaultStore, Set: []KeyValue{{"a", []byte("1")}, {"b", []byte("2")}}},

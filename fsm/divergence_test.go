@@ -5,11 +5,14 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/tier"
 )
 
 // TestHashRequest_Parts_NoRace: each room is in one part, and a difference in it shows in the hashes of that part alone. All
 // parts together are the whole state.
 func TestHashRequest_Parts_NoRace(t *testing.T) {
+	tier.Long(t)
 	const rooms = 200
 	state := func(different int) *View {
 		w, open := newWorld(t), make([]Command, rooms)

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"conclave/internal/tier"
 )
 
 // TestG4_EveryOperationAsksTheLock: whatever writes a locked key needs the fence of
@@ -137,6 +139,7 @@ func TestOperation_Check(t *testing.T) {
 
 // Size is not below the encoding, whatever the operation is made of.
 func TestSize_IsAnUpperBound_NoRace(t *testing.T) {
+	tier.Long(t)
 	rapid.Check(t, func(t *rapid.T) {
 		var cmd Command
 		draw(t, reflect.ValueOf(&cmd).Elem())

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // wasteful has, for each kind of operation, requests that are large or make large intermediate values, and leave little
@@ -82,6 +84,7 @@ var wasteful = map[OpKind]func(key, pad string) [][]Operation{
 // Whatever the state keeps must own memory of its own size, or no limit protects the node. Each seed sends random
 // wasteful requests of every kind, changes peer data, and fills an outbox.
 func TestState_HeapFollowsCountedBytes_NoRace(t *testing.T) {
+	tier.Long(t)
 	var kinds []OpKind
 	for kind := OpKind(1); ; kind++ {
 		cmd := single("r", Caller{}, Operation{Kind: kind, Key: "k"})

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // TestG6_ALineCostsItsLength_NoRace: what is done for each of those who hold a lock or wait
@@ -11,6 +13,7 @@ import (
 // that the machine's speed does not matter. Releasing a lock that many waited to share
 // copied all of them for each grant, and held up all rooms for half a second.
 func TestG6_ALineCostsItsLength_NoRace(t *testing.T) {
+	tier.Long(t)
 	shared := LockRequest{TTL: 5000, Shared: true}
 	for name, c := range map[string]struct {
 		line func(w *world, n int) *line

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"conclave/internal/tier"
 )
 
 var keyEnded = []NoticeType{NoticeKeyEnded}
@@ -29,6 +31,7 @@ func (w *world) exam(students, answers int, by func(student int) Caller) {
 }
 
 func TestKeyEnded_ManyTimersShareOneState_NoRace(t *testing.T) {
+	tier.Long(t)
 	const students, answers = 300, 10
 	for name, by := range map[string]func(int) Caller{
 		"set by the backend":  func(int) Caller { return Caller{} },
@@ -101,6 +104,7 @@ func TestKeyEnded_CopiesOfTreesAreCounted(t *testing.T) {
 }
 
 func TestKeyEnded_AGuestPushesOutOnlyItsOwn_NoRace(t *testing.T) {
+	tier.Long(t)
 	mallory := guestOf("mallory")
 	for name, host := range map[string]Caller{"a host": guestOf("host"), "the backend": {}} {
 		for _, state := range []int{10_000, 400_000, 800_000} {
@@ -129,6 +133,7 @@ func TestKeyEnded_AGuestPushesOutOnlyItsOwn_NoRace(t *testing.T) {
 
 // A replica that has read a snapshot has the same states, counts the same bytes, and drops the same notices.
 func TestKeyEnded_ARestoredReplicaHasTheSameSeries_NoRace(t *testing.T) {
+	tier.Long(t)
 	rapid.Check(t, func(t *rapid.T) {
 		both := [2]*world{newWorld(t), newWorld(t)}
 		set := WebhookSettings{MaxBytes: MinOutboxBytes, Events: []NoticeType{NoticeKeyEnded, NoticeEmpty}, Watch: []string{"w*"}}

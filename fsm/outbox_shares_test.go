@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"conclave/internal/tier"
 )
 
 // guestOf is a caller with a token whose writes count for its user.
@@ -59,6 +61,7 @@ func holding(v *View, name, prefix string) (count int) {
 var emptyAndEnded = []NoticeType{NoticeEmpty, NoticeEnded}
 
 func TestOutbox_OneGuestPushesOutNobodyElse_NoRace(t *testing.T) {
+	tier.Long(t)
 	mallory := guestOf("mallory")
 	floods := map[string]func(w *world){
 		"its own large room": func(w *world) {
@@ -190,6 +193,7 @@ func TestOutbox_NewRulesBringFullOutboxesDownToTheirShare(t *testing.T) {
 
 // The indices of an outbox are not in snapshots. A replica that has read one must drop the same notices as the others.
 func TestOutbox_ARestoredReplicaDropsTheSame_NoRace(t *testing.T) {
+	tier.Long(t)
 	rapid.Check(t, func(t *rapid.T) {
 		both := [2]*world{newWorld(t), newWorld(t)}
 		for _, w := range both {

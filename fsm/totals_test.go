@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 func openFrom(address, room string) Command {
@@ -195,6 +197,7 @@ func TestRegression_VisitorsUseUpTheShareOfAnOpener(t *testing.T) {
 // TestTotals_CountWhatTakesMemory_NoRace fills rooms with each kind of content that a client can leave there, until it is
 // refused, and measures the memory. docs/memory.md, "Memory", says how much a counted byte takes at most.
 func TestTotals_CountWhatTakesMemory_NoRace(t *testing.T) {
+	tier.Long(t)
 	const most = 2_000_000
 	long := `"` + strings.Repeat("x", 1000) + `"`
 	acquire := Operation{Kind: OpAcquire, Lock: &LockRequest{TTL: 60_000, Data: []byte(long)}}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // setWebhook sets a webhook. By default it is for the end of all sessions.
@@ -165,6 +167,7 @@ func TestWebhook_TheListOfUsersIsBounded(t *testing.T) {
 }
 
 func TestWebhook_ADeadReceiverStaysWithinItsLimit_NoRace(t *testing.T) {
+	tier.Long(t)
 	const sessions = 10_000
 	w := newWorldAt(t, ThirdRules) // outbox_shares_test.go has the later rules
 	w.setWebhook("small", WebhookSettings{MaxBytes: 1 << 20})

@@ -7,9 +7,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"conclave/internal/tier"
 )
 
 func TestVerifier_takes_the_tokens_of_the_migration_pages(t *testing.T) {
+	tier.Long(t)
 	if _, err := exec.LookPath("node"); err != nil {
 		t.Skip("this test needs Node.js")
 	}

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/tier"
 )
 
 // receiving is a leader and a follower over TCP. The follower's raft is the test.
@@ -97,6 +99,7 @@ func TestIncoming_OtherRequestsGoOn(t *testing.T) {
 // TestIncoming_ASenderThatStops: what makes no progress for long is given up, and nothing
 // that comes on its connection later is taken for a request.
 func TestIncoming_ASenderThatStops(t *testing.T) {
+	tier.Long(t)
 	r := newReceiving(t, t.TempDir(), 700*time.Millisecond)
 	middle, resume := io.Pipe()
 	sent := make(chan error, 1)

@@ -8,11 +8,14 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"conclave/internal/tier"
 )
 
 // A process that stands still, as when its machine is moved, has not waited for its disk. The write that was under
 // way when it stopped may take its time after it has woken.
 func TestRegression_AProcessThatWasStoppedHasNoSlowDisk(t *testing.T) {
+	tier.Long(t)
 	const limit = 2 * time.Second
 	var fatal error
 	w := newWatchdog(limit, func(err error) { fatal = err })

@@ -13,23 +13,26 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/tier"
 )
 
 // TestG1_FolderOpensAfterAPowerFailure_NoRace records the system calls of a process that uses a folder. After each of them the
 // power could have failed. Then the file system has what was synced, and any part of the rest: of the names, and of the
-// sectors. The folder must open and have everything that was acknowledged. CRASHES=10 tries ten folders after each
+// sectors. The folder must open and have everything that was acknowledged. SEEDS=10 tries ten folders after each
 // call; otherwise it is one after every third call.
 func TestG1_FolderOpensAfterAPowerFailure_NoRace(t *testing.T) {
+	tier.Long(t)
 	if exec.Command("strace", "-o", "/dev/null", "true").Run() != nil {
 		t.Skip("needs strace")
 	}
-	tries, _ := strconv.Atoi(os.Getenv("CRASHES"))
+	tries, _ := strconv.Atoi(os.Getenv("SEEDS"))
 	root := memoryDir(t)
 	trace := filepath.Join(root, "trace")
 	process := exec.Command("strace", "-f", "-xx", "-s", "1000000", "-o", trace, "-e", "trace=openat,close,write,pwrite64,"+
 		"ftruncate,fsync,fdatasync,renameat,unlinkat,mkdirat", os.Args[0], "-test.run", "^TestUseFolder$")
 	used := filepath.Join(root, "used")
-	process.Env = append(os.Environ(), "FOLDER="+used)
+	process.Env = append(os.Environ(), "CHILD_FOLDER="+used)
 	if out, err := process.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -120,7 +123,7 @@ func summary(t testing.TB, d *Folder) string {
 
 // TestUseFolder is the process whose system calls are recorded.
 func TestUseFolder(t *testing.T) {
-	dir := os.Getenv("FOLDER")
+	dir := os.Getenv("CHILD_FOLDER")
 	if dir == "" {
 		t.Skip("only for TestG1_FolderOpensAfterAPowerFailure_NoRace")
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
+
+	"conclave/internal/tier"
 )
 
 // smallJournal is full after a few writes.
@@ -225,6 +227,7 @@ func TestStore_ALargeValueSurvivesACrash(t *testing.T) {
 // The disk changes the journal of a node that was killed. Whatever is damaged, the folder is refused or has everything.
 // Only the last record can look as if it was never written.
 func TestG1_DamagedJournalIsRefusedOrWhole_NoRace(t *testing.T) {
+	tier.Long(t)
 	dir := filepath.Join(t.TempDir(), "d")
 	d := mustOpen(t, dir)
 	for i := range uint64(20) {

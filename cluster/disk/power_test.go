@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/tier"
 )
 
 // machine is a computer whose power or disk fails at a random write. It sees each write to the journal and each
@@ -355,10 +357,11 @@ func (r *trial) run(dir string) error {
 }
 
 // TestG1_JournalSurvivesPowerFailures_NoRace: the power fails, or a write does, at any write to the journal or to raft.db,
-// also while the folder is opened. JOURNALS=100000 tries that many folders.
+// also while the folder is opened. SEEDS=100000 tries that many folders.
 func TestG1_JournalSurvivesPowerFailures_NoRace(t *testing.T) {
+	tier.Long(t)
 	folders := 40
-	if n, err := strconv.Atoi(os.Getenv("JOURNALS")); err == nil {
+	if n, err := strconv.Atoi(os.Getenv("SEEDS")); err == nil {
 		folders = n
 	}
 	root, start := memoryDir(t), rand.Uint64()

@@ -6,12 +6,15 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // TestCheckers_CatchBrokenBuilds_NoRace builds Conclave without one guard after the other
 // (fsm/defect.go) and has the checkers notice. That is a build of its own: nothing
 // in this one can be switched off.
 func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
+	tier.Long(t)
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-tags=broken,nomsgpack", "-run=^TestBroken$", "-v")
 	out, err := cmd.CombinedOutput()
 	if err != nil {

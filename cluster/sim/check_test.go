@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // calm is the history of a small healthy run.
@@ -27,6 +28,7 @@ func calm(t *testing.T) *History {
 // spoilt in one place, and the fault is found. The history differs from run to run. So a case adds what it needs,
 // unless every run has plenty of it.
 func TestCheck_Fails_NoRace(t *testing.T) {
+	tier.Long(t)
 	healthy := calm(t)
 	if errs := healthy.Check(); len(errs) > 0 {
 		t.Fatal(errs)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"conclave/cluster"
+	"conclave/internal/tier"
 )
 
 // TestFounding_WhateverInterruptsTheFirstStart_NoRace: nodes die, come back, one of them without
@@ -14,6 +15,7 @@ import (
 // second one. With three nodes there is one in the end, unless the founder lost its disk:
 // whether it had founded, only an operator knows.
 func TestFounding_WhateverInterruptsTheFirstStart_NoRace(t *testing.T) {
+	tier.Long(t)
 	for _, nodes := range []int{3, 5} { // of five, any three may found
 		founded := 0
 		for seed := range uint64(25) {

@@ -11,6 +11,7 @@ import (
 
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // The guarantees that live at the level of a cluster, each by a schedule of its
@@ -196,6 +197,7 @@ func inBubbleMade(t *testing.T, opts Options, make func(), f func(t *testing.T, 
 // elected and serves writes, the old one wakes: reads that it was asked for, in
 // the meantime or before, never miss what was acknowledged before they began.
 func TestG2_Regression_PausedLeaderServesNoStaleRead(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(4) {
 		opts := ordinary(20 + seed)
 		opts.Configure = func(cfg *cluster.Config) { cfg.WriteFirst = seed%2 == 0 }
@@ -313,6 +315,7 @@ func TestG9_TwoNodesAtOnce(t *testing.T) {
 // TestG10_Sessions_NoRace: peers come and go, so that sessions of one room begin and end
 // all the time, under faults.
 func TestG10_Sessions_NoRace(t *testing.T) {
+	tier.Long(t)
 	inBubble(t, ordinary(100), func(t *testing.T, c *Cluster, h *History) {
 		stop := make(chan struct{})
 		var visitors sync.WaitGroup
@@ -345,6 +348,7 @@ func TestG10_Sessions_NoRace(t *testing.T) {
 // Submit while leaders die and connections break, and are seen by its own node at
 // once and by any other with their revision.
 func TestG11_Lanes_NoRace(t *testing.T) {
+	tier.Long(t)
 	opts := ordinary(110)
 	opts.Net.Reset, opts.Net.Loss = 0.02, 0.02
 	inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {

@@ -5,12 +5,14 @@ import (
 	"time"
 
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // TestG6_HandOverIsPushed_NoRace: while two wait on different nodes for ten minutes the log
 // grows by the leader's time stamps only, since nobody asks again and again; one
 // release then wakes one of them, at once.
 func TestG6_HandOverIsPushed_NoRace(t *testing.T) {
+	tier.Long(t)
 	inBubble(t, ordinary(61), func(t *testing.T, c *Cluster, h *History) {
 		first := c.NewClient(h, "first")
 		first.caller.Owner = "first"

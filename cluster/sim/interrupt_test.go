@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"conclave/cluster"
+	"conclave/internal/tier"
 )
 
 // TestRegression_ASnapshotThatIsInterrupted: under load, again and again, a follower comes
@@ -15,6 +16,7 @@ import (
 // killed. The others, the receiver among them, have a new leader soon. A receiver whose
 // raft waits for the rest could not vote.
 func TestRegression_ASnapshotThatIsInterrupted(t *testing.T) {
+	tier.Long(t)
 	const timeout = 200 * time.Millisecond
 	seeds := uint64(4)
 	if raceDetector {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"conclave/cluster"
+	"conclave/internal/tier"
 )
 
 // A name belongs to its node: what a second machine, started by mistake with the id
@@ -99,6 +100,7 @@ func TestNames_AMemberThatAnswersKeepsItsName(t *testing.T) {
 // TestNames_ASilentMemberIsReplaced after 120 timeouts, counted anew by each leader;
 // when it comes back, asleep or restarted, it ends and says why.
 func TestNames_ASilentMemberIsReplaced(t *testing.T) {
+	tier.Long(t)
 	for name, back := range map[string]struct{ away, back func(*Cluster) }{
 		"it restarts":    {func(c *Cluster) { c.Kill(1) }, func(c *Cluster) { c.Restart(1) }},
 		"it wakes up":    {func(c *Cluster) { c.Pause(1) }, func(c *Cluster) { c.Resume(1) }},

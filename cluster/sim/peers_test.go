@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // guest is a peer that somebody else speaks of.
@@ -150,6 +151,7 @@ func TestG10_JoinAgainstLinger(t *testing.T) {
 // TestG7_G8_WatchersMove_NoRace: watchers go from node to node, resume there, and take
 // snapshots amid the changes, while nodes die and come back.
 func TestG7_G8_WatchersMove_NoRace(t *testing.T) {
+	tier.Long(t)
 	inBubble(t, ordinary(70), func(t *testing.T, c *Cluster, h *History) {
 		stop := make(chan struct{})
 		var all sync.WaitGroup

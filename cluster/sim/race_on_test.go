@@ -8,7 +8,7 @@ import "runtime"
 // race of raft's own when a member's address changes: updateLastAppended reads
 // the peer without the lock under which startStopReplication replaces it. It is
 // harmless, since what is read, the id, does not change. Tests that move members
-// therefore run without the detector, in a step of their own of make test.
+// therefore run without the detector, in a part of their own.
 const raceDetector = true
 
 // Go 1.26 fires timers of one bubble on several threads at once, with one context for

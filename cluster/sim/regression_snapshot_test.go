@@ -10,6 +10,7 @@ import (
 
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // What a snapshot leaves behind in a node that runs when its leader installs it.
@@ -93,6 +94,7 @@ func (l *hookedLog) DeleteRange(first, last uint64) error {
 // not sent the entry. Nor is it if the old leader dies when the snapshot is on its disk and the entry
 // is not deleted yet.
 func TestRegression_AnUncommittedEntryBelowASnapshot(t *testing.T) {
+	tier.Long(t)
 	t.Run("the node runs on", func(t *testing.T) { uncommittedBelowASnapshot(t, false) })
 	t.Run("the node dies before it is deleted", func(t *testing.T) { uncommittedBelowASnapshot(t, true) })
 }

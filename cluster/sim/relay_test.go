@@ -13,6 +13,7 @@ import (
 
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // gossip sends messages that are not logged from all nodes and keeps what each
@@ -123,6 +124,7 @@ func (g *gossip) check() {
 // In a storm a message comes once at most, and never behind a newer one of its
 // sender. When the storm is over, it comes.
 func TestRelay_AtMostOnceAndInOrder(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

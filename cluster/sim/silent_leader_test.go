@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"conclave/cluster"
+	"conclave/internal/tier"
 )
 
 // gapAfterPause freezes the leader, and returns how long a write and a read through a follower then take.
@@ -85,6 +86,7 @@ func TestSilentLeader_EarlierReleaseLeavesItToRaft_NoRace(t *testing.T) {
 
 // Elections after a death or a transfer are no strikes, and strikes are forgotten after 600 timeouts.
 func TestSilentLeader_Strikes_NoRace(t *testing.T) {
+	tier.Long(t)
 	inBubble(t, ordinary(181), func(t *testing.T, c *Cluster, h *History) {
 		for i := range 3 {
 			leader := c.settled()
@@ -109,6 +111,7 @@ func TestSilentLeader_Strikes_NoRace(t *testing.T) {
 
 // No node fails for good here. The trouble comes back every four seconds, for a minute.
 func TestSilentLeader_FalseAlarms_NoRace(t *testing.T) {
+	tier.Long(t)
 	pause := func(who func(*Cluster) int, d time.Duration) func(*Cluster) {
 		return func(c *Cluster) {
 			i := who(c)

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"conclave/internal/tier"
 )
 
 // ordinarySeeds is how many compact storms the ordinary suite has; make sim
@@ -21,18 +23,22 @@ const (
 )
 
 // TestSim runs compact storms, one seed after the other on every core: G1 to G11
-// hold in all of them. SEEDS=n runs n, FROM=m begins with the m-th; SEED=n runs that one
+// hold in all of them. SEEDS=n runs n, FIRST_SEED=m begins with the m-th; SEED=n runs that one
 // alone, FAULTS=2,5 with these faults of its schedule only.
 func TestSim(t *testing.T) { manyStorms(t, CompactStorm, ordinarySeeds) }
 
 // TestSim_Distant_NoRace runs storms with distance between the nodes. It takes the same variables.
-func TestSim_Distant_NoRace(t *testing.T) { manyStorms(t, DistantStorm, ordinarySeeds) }
+func TestSim_Distant_NoRace(t *testing.T) {
+	tier.Long(t)
+	manyStorms(t, DistantStorm, ordinarySeeds)
+}
 
 // TestSim_Folders_Both runs storms on real data folders, which have to open again whatever a
 // crash has left. It takes the same variables.
 func TestSim_Folders_Both(t *testing.T) {
+	tier.Long(t)
 	ordinary := ordinaryFolders
-	if raceDetector { // which makes them five times as dear; make test runs all of them without it
+	if raceDetector { // which makes them five times as dear; make test-long runs all of them without it
 		ordinary /= 20
 	}
 	manyStorms(t, FolderStorm, ordinary)
@@ -50,7 +56,10 @@ func manyStorms(t *testing.T, storm func(seed uint64) (Storm, Options), ordinary
 		report(t, s, opts, wrong)
 		return
 	}
-	first, count := max(1, number(t, "FROM")), ordinary
+	first, count := max(1, number(t, "FIRST_SEED")), ordinary
+	if raceDetector && testing.Short() {
+		count = 2
+	}
 	if n := number(t, "SEEDS"); n > 0 {
 		count = n
 	}

@@ -7,15 +7,17 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"conclave/internal/tier"
 )
 
-// seeds are the fixed ones of the ordinary suite; STORMS=n runs the first n, and
+// seeds are the fixed ones of the ordinary suite; SEEDS=n runs the first n, and
 // SEED=n that one alone.
 func seeds(t *testing.T, fixed int) (list []uint64) {
 	if seed := number(t, "SEED"); seed > 0 {
 		return []uint64{uint64(seed)}
 	}
-	if n := number(t, "STORMS"); n > 0 {
+	if n := number(t, "SEEDS"); n > 0 {
 		fixed = n
 	}
 	for seed := range fixed {
@@ -120,25 +122,34 @@ func storms(t *testing.T, fixed int, s Storm, net Conditions, sync time.Duration
 }
 
 // TestStorm_NoRace runs everything at once under every fault: G1 to G11 hold.
-func TestStorm_NoRace(t *testing.T) { storms(t, 3, Storm{}, Rough, time.Millisecond, 0.01) }
+func TestStorm_NoRace(t *testing.T) {
+	tier.Long(t)
+	storms(t, 3, Storm{}, Rough, time.Millisecond, 0.01)
+}
 
 // TestStorm_Lossy runs it on a network that is hardly one.
-func TestStorm_Lossy(t *testing.T) { storms(t, 1, Storm{}, Lossy, 3*time.Millisecond, 0.02) }
+func TestStorm_Lossy(t *testing.T) {
+	tier.Long(t)
+	storms(t, 1, Storm{}, Lossy, 3*time.Millisecond, 0.02)
+}
 
 // TestStorm_Wipes_NoRace has nodes lose their disks as well, and come back as members
 // that were never there before.
 func TestStorm_Wipes_NoRace(t *testing.T) {
+	tier.Long(t)
 	storms(t, 1, Storm{Wipes: true}, Rough, time.Millisecond, 0.01)
 }
 
 // TestStorm_Moves_NoRace has nodes leave for good and new ones take their places, which
 // may lose their disks in turn.
 func TestStorm_Moves_NoRace(t *testing.T) {
+	tier.Long(t)
 	storms(t, 1, Storm{Moves: true, Wipes: true}, Rough, time.Millisecond, 0.01)
 }
 
 // TestStorm_Calm_NoRace runs the same workload without a fault.
 func TestStorm_Calm_NoRace(t *testing.T) {
+	tier.Long(t)
 	h := storm(t, Storm{Seed: 1, Duration: 10 * time.Second, Calm: true}, Options{Net: LAN, Sync: time.Millisecond})
 	for _, op := range h.Ops {
 		if op.Outcome == Unknown || op.Outcome == NotApplied {

@@ -13,6 +13,7 @@ import (
 	"conclave/access/token"
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // testKeys makes a keys file with the key "app", which may sign all roles.
@@ -67,6 +68,7 @@ func (n *testNode) dialAs(source client.TokenSource) *client.Client {
 
 // What clients do with tokens and policies, against a real server.
 func TestAuth(t *testing.T) {
+	tier.Long(t)
 	n, keys := withAuth(t)
 	t.Run("clients learn why", func(t *testing.T) { clientsLearnWhy(t, n, keys) })
 	t.Run("policy", func(t *testing.T) { policyCommands(t, n, keys) })
@@ -74,7 +76,7 @@ func TestAuth(t *testing.T) {
 }
 
 // A token counts for joining, not for staying: five seconds later, nobody joins with it, but its peer writes on, also
-// after a lost connection. TOKEN_STAYS=2m looks for longer.
+// after a lost connection.
 func peerOutlivesToken(t *testing.T, n *testNode, keys string) {
 	var (
 		text string
@@ -113,10 +115,6 @@ func peerOutlivesToken(t *testing.T, n *testNode, keys string) {
 	write("another connection")
 	if room.Peer() != peer {
 		t.Errorf("it came back as %s, and was %s", room.Peer(), peer)
-	}
-	stays, _ := time.ParseDuration(os.Getenv("TOKEN_STAYS"))
-	for end := time.Now().Add(stays); time.Now().Before(end); time.Sleep(time.Second) {
-		write(time.Now())
 	}
 }
 

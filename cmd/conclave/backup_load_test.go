@@ -14,11 +14,13 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/internal/tier"
 )
 
 // Backups are made while 50 clients write as fast as they can, and no request fails. Then a new cluster begins with the
 // last backup. What the test logs with ROOMS=100000 are the figures of docs/benchmarks.md.
 func TestBackup_under_load(t *testing.T) {
+	tier.Long(t)
 	m := &manyRooms{rooms: sizeOf(t, "ROOMS", 200)}
 	m.testCluster = startCluster(t, 3)
 	m.fill()

@@ -9,9 +9,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"conclave/internal/tier"
 )
 
 func TestServe_behind_a_TCP_balancer(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	_, n := one(t, "--proxy-protocol", "127.0.0.1/32", "--idle-timeout", "100ms", "--timeout", "200ms", "--tls", "off")
 	n.start()

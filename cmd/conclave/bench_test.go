@@ -13,9 +13,12 @@ import (
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/load"
+	"conclave/internal/tier"
 )
 
 func TestBench_by_its_command_line(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 1)
 	equal := func(t *testing.T, what string, got, want int64) {
 		t.Helper()

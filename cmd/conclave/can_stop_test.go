@@ -10,6 +10,7 @@ import (
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/exitcode"
+	"conclave/internal/tier"
 )
 
 func TestAwaitSpare(t *testing.T) {
@@ -38,6 +39,8 @@ func TestAwaitSpare(t *testing.T) {
 
 // A node that drains still answers. If it counted, a script would stop a second one, and the majority would be lost.
 func TestRegression_no_node_can_stop_while_another_drains(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, "--drain-delay", "10m")
 	canStop := func() bool {
 		_, _, code := c.conclave([]string{c.nodes[0].url()}, "cluster", "can-stop")

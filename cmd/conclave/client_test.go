@@ -16,11 +16,15 @@ import (
 	"conclave/cmd/conclave/cli"
 
 	"github.com/gorilla/websocket"
+
+	"conclave/internal/tier"
 )
 
 // When the lock is broken, `conclave lock` ends its command: first with SIGTERM, which this one ignores, then with
 // SIGKILL.
 func TestLock_ends_its_command_when_the_lock_is_lost(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c, n := one(t)
 	n.start()
 	n.ready()
@@ -54,6 +58,8 @@ func TestLock_ends_its_command_when_the_lock_is_lost(t *testing.T) {
 
 // When its server dies, the watch continues at the next one, and prints every version once, in order.
 func TestG7_the_command_line_watches_across_the_death_of_its_node(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3)
 	c.open("demo")
 	cmd := exec.Command(binary, "watch", "demo", "spotlight", "--server", strings.Join(c.urls(1), ","), "--json", "--count", "20")
@@ -101,6 +107,8 @@ func TestG7_the_command_line_watches_across_the_death_of_its_node(t *testing.T) 
 // is another node, is killed. The puts take effect in the order sent, and every
 // get sees all puts sent before it.
 func TestG11_a_connections_writes_keep_their_order_while_the_leader_dies(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	const puts = 1500
 	c := startCluster(t, 3)
 	// All puts are within the burst that one peer has there.
@@ -184,6 +192,7 @@ func TestG11_a_connections_writes_keep_their_order_while_the_leader_dies(t *test
 // first one's command writes afterwards, with its fence, is refused, and it is
 // ended when its holder wakes.
 func TestG4_a_paused_holder_cannot_write_afterwards(t *testing.T) {
+	t.Parallel()
 	c, n := one(t)
 	n.start()
 	n.ready()

@@ -11,9 +11,11 @@ import (
 	"testing"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 func TestConnection_token(t *testing.T) {
+	tier.Long(t)
 	var got string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		got = r.Header.Get("Authorization")

@@ -11,9 +11,11 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 func TestConsole_routes_of_three_nodes_and_the_command_Both(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	h, ctx := c.http(0), t.Context()
@@ -45,6 +47,7 @@ func TestConsole_routes_of_three_nodes_and_the_command_Both(t *testing.T) {
 
 // The token must not be among the arguments of the browser, which everybody on the machine can read.
 func TestOpenInBrowser_passes_the_address_by_a_redirect(t *testing.T) {
+	tier.Long(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("the browser of this test is a shell script")
 	}

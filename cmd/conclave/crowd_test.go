@@ -14,6 +14,7 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
+	"conclave/internal/tier"
 )
 
 // crowd is many clients that write the same keys of a room at the same time. Only package client repeats requests.
@@ -87,6 +88,8 @@ func (w *crowd) vote(ctx context.Context, r *client.Room, number int) (voted boo
 // poll, while the leader's process is killed twice: every item is there once and
 // each client's in its order, the counter is exact, each has one vote.
 func TestG9_a_crowd_of_clients_loses_and_doubles_nothing(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	w := &crowd{c: startCluster(t, 3), clients: sizeOf(t, "CLIENTS", 24)}
 	w.c.open(crowdRoom)
 	begun := time.Now()

@@ -10,6 +10,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // unpackReport returns the files of an archive of `conclave debug`, without their common folder.
@@ -33,6 +34,7 @@ func unpackReport(t *testing.T, archive string) map[string]string {
 // The archive has all nodes, and says why one is missing, also without a leader. Nobody can do anything with it that
 // the one who reads it could not do before.
 func TestDebug_collects_all_but_secrets(t *testing.T) {
+	tier.Long(t)
 	t.Parallel() // it waits most of the time
 	keys, certs := testKeys(t), newCertificates(t, "n1,n2,n3")
 	operator := signed(t, keys, "test", "operator", time.Hour)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"conclave/client"
+	"conclave/internal/tier"
 )
 
 // guarded is one node that checks tokens, with its files in a directory.
@@ -96,6 +97,7 @@ func TestServe_refuses_users_until_the_cluster_has_the_policy(t *testing.T) {
 }
 
 func TestServe_no_guest_is_faster_than_the_policy_of_the_first_start(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	g := prepareGuarded(t)
 	g.args = append(g.args, "--policy", g.in("policy.yaml"))

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 func needPrometheus(t *testing.T, program string) {
@@ -18,6 +20,7 @@ func needPrometheus(t *testing.T, program string) {
 }
 
 func TestDeploy_the_alert_rules(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	needPrometheus(t, "promtool")
 	for _, args := range []string{"test rules alerts_test.yaml", "check config --syntax-only prometheus.yaml"} {
@@ -31,6 +34,7 @@ func TestDeploy_the_alert_rules(t *testing.T) {
 
 // The rules are those of deploy, without their delays.
 func TestDeploy_an_alert_fires_while_all_nodes_are_down(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	needPrometheus(t, "prometheus")
 	_, n := one(t, "--timeout", "200ms")

@@ -7,10 +7,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // The package's scripts run on a temporary folder. Programs that would change this machine only print their arguments.
 func TestDeploy_the_package(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if _, err := os.Stat("/etc/debian_version"); err != nil {
 		t.Skip("this test needs Debian's tools")

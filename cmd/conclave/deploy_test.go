@@ -14,6 +14,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // The files in deploy set flags of serve by their variables. A misspelt one would be ignored.
@@ -145,6 +146,8 @@ var metricName = regexp.MustCompile(`\b(conclave|process|go)_\w+`)
 
 // The metrics of a node that leads are compared with the page for operators, the alert rules and the dashboard.
 func TestDeploy_the_names_of_metrics(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	dir := t.TempDir()
 	secret, url, _ := webhookReceiver(t)
 	keys, hook := filepath.Join(dir, "keys"), filepath.Join(dir, "results.yaml")

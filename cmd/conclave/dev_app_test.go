@@ -15,6 +15,7 @@ import (
 
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/dev"
+	"conclave/internal/tier"
 )
 
 // stop ends dev in order, so that no node writes into a folder that the test removes.
@@ -26,6 +27,8 @@ func (d *devRun) stop() {
 
 // A second loopback address stands for that in the network, so the test opens nothing to other machines.
 func TestDev_lan_serves_phones_and_emulators(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has the address 127.0.0.2 without setup")
 	}
@@ -83,6 +86,7 @@ func TestDev_lan_serves_phones_and_emulators(t *testing.T) {
 }
 
 func TestDev_applies_the_policy_when_it_is_saved(t *testing.T) {
+	tier.Long(t)
 	path := filepath.Join(t.TempDir(), "policy.yaml")
 	save := func(rights string) {
 		if err := os.WriteFile(path, []byte("roles: {guest: {"+rights+"}}"), 0o600); err != nil {

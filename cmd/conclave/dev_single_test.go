@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // readyDev is a `conclave dev --ready-json` on free ports.
@@ -63,6 +64,8 @@ func (d readyDev) call(t *testing.T, args ...string) string {
 }
 
 func TestDev_two_single_nodes_run_side_by_side_on_free_ports(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	a, b := startReadyDev(t, "--nodes", "1"), startReadyDev(t, "--nodes", "1")
 	if len(a.Servers) != 1 || a.Servers[0] == b.Servers[0] {
 		t.Fatalf("the servers are %q and %q", a.Servers, b.Servers)
@@ -80,6 +83,8 @@ func TestDev_two_single_nodes_run_side_by_side_on_free_ports(t *testing.T) {
 
 // Followers learn of the leader before they have caught up with it, so the leader alone is no sign of readiness.
 func TestDev_announces_the_cluster_only_when_every_node_is_ready(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	data := t.TempDir()
 	for range 3 { // a new cluster, and two restarts
 		d := startReadyDev(t, "--data", data)
@@ -92,6 +97,8 @@ func TestDev_announces_the_cluster_only_when_every_node_is_ready(t *testing.T) {
 }
 
 func TestDev_starts_from_a_copied_data_directory(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	data, copied := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "copy")
 	original := startReadyDev(t, "--data", data, "--timeout", "500ms")
 	original.call(t, "put", "demo", "k", "7")
@@ -117,6 +124,8 @@ func TestDev_starts_from_a_copied_data_directory(t *testing.T) {
 }
 
 func TestDev_ends_if_a_node_cannot_start(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	data := t.TempDir()
 	if err := os.WriteFile(filepath.Join(data, "n1"), []byte("not a directory"), 0o600); err != nil {
 		t.Fatal(err)
@@ -129,6 +138,7 @@ func TestDev_ends_if_a_node_cannot_start(t *testing.T) {
 }
 
 func TestDev_takes_the_webhook_file_of_production(t *testing.T) {
+	tier.Long(t)
 	var bodies lockedBuffer
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(&bodies, r.Body)

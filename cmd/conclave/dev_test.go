@@ -18,6 +18,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/dev"
+	"conclave/internal/tier"
 )
 
 // devRun is a running `conclave dev`.
@@ -111,6 +112,7 @@ func (d *devRun) put(h *client.HTTP, value int) {
 // through, dev says who leads and starts the dead node again; Ctrl-C leaves
 // nothing behind.
 func TestDev_survives_the_death_of_the_leader_and_leaves_nothing_behind_Both(t *testing.T) {
+	t.Parallel()
 	d := startDev(t, "--restart", "2s")
 	h := newHTTP(t, patience, d.http...)
 	defer h.Close()
@@ -151,6 +153,8 @@ func TestDev_survives_the_death_of_the_leader_and_leaves_nothing_behind_Both(t *
 
 // With --data the state survives dev; a folder of its own is kept.
 func TestDev_keeps_the_data_it_is_given(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	data := t.TempDir()
 	for round := range 2 {
 		d := startDev(t, "--data", data)
@@ -170,6 +174,8 @@ func TestDev_keeps_the_data_it_is_given(t *testing.T) {
 
 // When dev is killed, its nodes end too.
 func TestDev_leaves_no_orphans_when_killed(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	d := startDev(t)
 	pids := d.pids()
 	d.cmd.Process.Kill()
@@ -180,6 +186,8 @@ func TestDev_leaves_no_orphans_when_killed(t *testing.T) {
 }
 
 func TestDev_says_which_port_is_taken(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	first := freePorts(t, dev.Nodes)
 	l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", first+1))
 	if err != nil {
@@ -199,6 +207,8 @@ func TestDev_says_which_port_is_taken(t *testing.T) {
 
 // The commands that dev --auth prints work when they are pasted, and do what the text says.
 func TestDev_auth(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	d := startDev(t, "--auth")
 	var script strings.Builder
 	command := regexp.MustCompile(`(?m)^  (export |CONCLAVE_TOKEN=|\S*conclave ).*$`)

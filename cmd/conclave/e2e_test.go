@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/internal/tier"
 )
 
 // open starts a session and keeps it: a peer joins that stays to the end.
@@ -28,6 +29,7 @@ func (c *testCluster) open(room string) {
 // The leader's process is killed under load, twice. No acknowledged write is
 // lost or doubled, and watchers that began at each node see every version.
 func TestG1_killed_leaders_lose_no_acknowledged_write(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3)
 	c.open("load")
 	var watchers []*watcher
@@ -57,6 +59,7 @@ func TestG1_killed_leaders_lose_no_acknowledged_write(t *testing.T) {
 // All nodes are killed at once under load. What was acknowledged is there when
 // they are back.
 func TestG1_killing_all_nodes_loses_no_acknowledged_write(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3)
 	c.open("load")
 	l := c.startLoad("load", 3)
@@ -83,6 +86,8 @@ func TestG1_killing_all_nodes_loses_no_acknowledged_write(t *testing.T) {
 // A node whose data folder is gone joins anew, catches up and counts again: with
 // one of the others killed afterwards it makes the majority, and nothing is lost.
 func TestG1_a_wiped_node_joins_as_a_new_member(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3)
 	c.open("load")
 	l := c.startLoad("load", 2)
@@ -111,6 +116,8 @@ func TestG1_a_wiped_node_joins_as_a_new_member(t *testing.T) {
 // while the leader is killed. Exactly two thousand versions come of it, and
 // watchers on every node saw each, in order.
 func TestG3_two_clients_reach_version_2000_while_the_leader_dies(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	const each = 1000
 	c := startCluster(t, 3)
 	c.open("race")
@@ -193,6 +200,8 @@ func count(ctx context.Context, r *client.Room, key, own string, times int) erro
 // Reads wait in the sockets of the old leader; when it wakes, none of them may be
 // answered with the old value.
 func TestG2_a_leader_that_wakes_serves_no_stale_read(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3)
 	c.open("pause")
 	ctx := t.Context()
@@ -275,6 +284,8 @@ func readBody(t *testing.T, resp *http.Response) string {
 
 // An orderly stop hands leadership over and exits with 0, and clients go on.
 func TestServe_stops_in_order_Both(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3)
 	c.open("load")
 	l := c.startLoad("load", 2)
@@ -294,6 +305,8 @@ func TestServe_stops_in_order_Both(t *testing.T) {
 
 // A node that cannot reach the others refuses writes in bounded time, and serves stale reads.
 func TestG14_a_node_alone_refuses_and_serves_stale_reads(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, "--deadline", "2s")
 	c.open("alone")
 	ctx := t.Context()

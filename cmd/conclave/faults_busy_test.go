@@ -10,11 +10,13 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // Nothing fails here, but the nodes share each core with two busy loops. A node that waits for its turn must seldom be
 // taken for a silent one: at most three elections in ten minutes, and no holder loses its lock.
 func TestG14_faults_of_busy_loops(t *testing.T) {
+	tier.Long(t)
 	if os.Getenv("BUSY") == "" {
 		t.Skip("it starves all other tests: make faults BUSY=10m TESTFLAGS='-run busy_loops'")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // since is what the node has written since its last start.
@@ -21,6 +22,7 @@ func (n *testNode) since() string { return n.log.String()[n.began:] }
 // snapshots, or their length. The node either names the file and does not start, or has lost nothing. With an empty
 // folder it gets everything from the others.
 func TestG1_faults_of_damaged_files(t *testing.T) {
+	tier.Long(t)
 	t.Parallel() // it waits most of the time
 	s := seed(t)
 	t.Logf("SEED=%d", s)

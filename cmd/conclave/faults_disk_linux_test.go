@@ -18,6 +18,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // stopsItself waits until the node has stopped itself, with exit code 3 and the reason on stderr. It is 4 if
@@ -80,6 +81,8 @@ func fill(t *testing.T, dir string) (ballast string) {
 // A leader's and a follower's disk is full. The node stops itself, does not start
 // while it is, and goes on from what it has when there is space again.
 func TestG1_faults_of_a_full_disk(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := prepareCluster(t, 3)
 	for _, n := range c.nodes {
 		mount := filepath.Join(t.TempDir(), "disk")
@@ -277,6 +280,8 @@ func (n *badNode) Read(ctx context.Context, f fs.FileHandle, dest []byte, off in
 // A disk fails, hangs and is slow. A node whose disk fails, or hangs for longer than
 // its limit, stops itself, whether it leads or not, and the others go on.
 func TestG1_faults_of_a_bad_disk(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := prepareCluster(t, 3)
 	disks := map[string]*badDisk{}
 	for _, n := range c.nodes {
@@ -349,6 +354,7 @@ func TestG1_faults_of_a_bad_disk(t *testing.T) {
 // Clients do not wait for raft.db, but for the journal. If only raft.db hangs, the node serves on, and stops itself
 // long before its journal is full.
 func TestServe_stops_itself_when_only_raft_db_hangs(t *testing.T) {
+	tier.Long(t)
 	t.Parallel() // it waits most of the time
 	c, n := one(t)
 	mount := filepath.Join(t.TempDir(), "disk")
@@ -379,6 +385,8 @@ func TestServe_stops_itself_when_only_raft_db_hangs(t *testing.T) {
 
 // The bad disk delays and fails operations as it is told.
 func TestFaults_the_bad_disk_is_bad(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "disk")
 	d := mountBad(t, dir)
 	path := filepath.Join(dir, "file")

@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"conclave/internal/tier"
 )
 
 // Each generated load gets a node of its own with these limits.
@@ -77,6 +79,7 @@ var loadShapes = map[string]func(*generatedLoad){
 // within the bound of G12, and the node's CPU time within three times what it has charged. LOADS=all runs them all, as
 // `make faults` does.
 func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
+	tier.Long(t)
 	if raceEnabled || runtime.GOOS != "linux" {
 		t.Skip("it needs the CPU time of a node without the race detector, from Linux")
 	}

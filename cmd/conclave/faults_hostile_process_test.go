@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // attackers is a process with the hostile clients of one load.
@@ -84,6 +85,7 @@ func (h *attackers) over() bool {
 
 // TestHostileClients is the process of attack. It prints how many rounds it has made, until its input ends.
 func TestHostileClients(t *testing.T) {
+	tier.Long(t)
 	load := os.Getenv("HOSTILE")
 	if load == "" {
 		t.Skip("TestG12_faults_of_hostile_clients starts it")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"runtime"
@@ -19,6 +20,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"conclave/client"
+	"conclave/internal/tier"
 )
 
 // Hostile clients do the worst that the limits allow, in a room of their own, and
@@ -65,8 +67,9 @@ const (
 // Clients do the worst that the limits allow. Clients of another room must not be refused or wait long, and the memory
 // of each node must stay within its bound.
 func TestG12_faults_of_hostile_clients(t *testing.T) {
+	tier.Long(t)
 	if raceEnabled {
-		t.Skip("the race detector makes the nodes ten times slower: make test runs this one without it")
+		t.Skip("the race detector makes the nodes ten times slower: make test-hostile runs this one without it")
 	}
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has all addresses of 127.0.0.0/8: the hostile clients need one of their own")
@@ -82,9 +85,11 @@ func TestG12_faults_of_hostile_clients(t *testing.T) {
 	}
 	length := time.Duration(rounds(t, 3)) * time.Second
 	loads := hostile
-	if os.Getenv("ROUNDS") == "" { // a plain go test gives the whole package ten minutes
-		loads = hostile[len(hostile)-1:]
-		t.Logf("one of %d loads: make test runs them all", len(hostile))
+	if os.Getenv("ROUNDS") == "" {
+		seed, _ := strconv.ParseUint(os.Getenv("SEED"), 10, 64)
+		some := rand.New(rand.NewPCG(seed, 0)).Perm(len(hostile) - 1)
+		loads = append(hostile[:0:0], hostile[some[0]], hostile[some[1]], hostile[len(hostile)-1])
+		t.Logf("three of %d loads: make test-hostile runs them all", len(hostile))
 	}
 	for i, kind := range loads {
 		t.Run(kind.name, func(t *testing.T) {

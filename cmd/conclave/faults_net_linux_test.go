@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"conclave/internal/tier"
 )
 
 // netns is a small network of its own: a namespace for each node, all on a bridge
@@ -188,6 +190,8 @@ var errAstray = errors.New("the thread cannot go back to its namespace")
 // packet. Clients reach all nodes meanwhile: those that are cut off too, which must
 // not answer from what they have.
 func TestG2_G14_faults_of_the_network(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := prepareCluster(t, 3)
 	n := isolate(t, c)
 	c.found(comparing...)
@@ -258,6 +262,8 @@ func TestG2_G14_faults_of_the_network(t *testing.T) {
 // A node in a namespace is the process that was started, and alone there: `ip
 // netns exec` becomes it, so that signals reach it.
 func TestFaults_a_node_in_a_namespace_is_the_process_started(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := prepareCluster(t, 1)
 	isolate(t, c)
 	c.found()

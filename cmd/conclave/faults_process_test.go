@@ -6,12 +6,15 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // Processes die, sleep and end. A leader that wakes, after another has led meanwhile, is
 // asked at once by clients that know only it: their requests waited in its kernel. Logs are
 // short, so that snapshots are taken, sent and deleted all the time. Every start succeeds.
 func TestG1_G2_faults_of_processes(t *testing.T) {
+	tier.Long(t)
 	t.Parallel() // it waits most of the time
 	// A node looks every 30 to 60 × timeout whether a snapshot is due.
 	short := []string{"--snapshot-threshold", "50", "--trailing-logs", "25", "--timeout", "300ms"}

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"conclave/internal/tier"
 )
 
 // proxy stands before a node's peer port: the others dial it. It passes bytes on
@@ -152,6 +154,8 @@ func (p *proxy) close() {
 // Everything between the nodes comes late, is held for long and comes then all the
 // same, or is reset in the middle.
 func TestG2_faults_of_delay(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := prepareCluster(t, 3)
 	proxies := map[string]*proxy{}
 	for _, n := range c.nodes {

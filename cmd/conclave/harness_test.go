@@ -6,13 +6,14 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"flag"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,6 +34,8 @@ func TestMain(m *testing.M) {
 	if os.Getenv("HOSTILE") != "" { // this process needs no other program
 		os.Exit(m.Run())
 	}
+	// These tests mostly wait for their nodes, so two share a core. The command line can still say otherwise.
+	_ = flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0)))
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "conclave-e2e-")
 		if err != nil {
@@ -203,46 +206,6 @@ func (c *testCluster) add(id string, args ...string) *testNode {
 		}
 	})
 	return node
-}
-
-// givenPorts are those that freePorts has given out, each once.
-var givenPorts = struct {
-	sync.Mutex
-	m map[int]bool
-}{m: map[int]bool{}}
-
-// freePorts finds n loopback ports in a row on which nobody listens, and returns
-// the first. They stay below the ports that the kernel gives to outgoing
-// connections, which could take them again before a node listens on them.
-func freePorts(t *testing.T, n int) (first int) {
-	t.Helper()
-	givenPorts.Lock()
-	defer givenPorts.Unlock()
-search:
-	for range 1000 {
-		first = 10000 + rand.IntN(20000)
-		for port := first; port < first+n; port++ {
-			l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
-			if err != nil {
-				continue search
-			}
-			l.Close()
-			if givenPorts.m[port] {
-				continue search
-			}
-		}
-		for port := first; port < first+n; port++ {
-			givenPorts.m[port] = true
-		}
-		return first
-	}
-	t.Fatal("no free ports found")
-	return 0
-}
-
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(freePorts(t, 1)))
 }
 
 // start starts the node's process.

@@ -5,11 +5,15 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // A web page whose name has been pointed to 127.0.0.1 can neither read, write nor
 // change the cluster. The proxy of --http-advertise and --cors-origin can.
 func TestRegression_DNSRebinding_of_a_running_node(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := prepareCluster(t, 1)
 	c.found("--http-advertise", "rooms.example:443", "--cors-origin", "https://app.example")
 	c.open("room")

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"conclave/client"
+	"conclave/internal/tier"
 )
 
 // lockRun is a process that runs `conclave lock`, with its output.
@@ -56,6 +57,7 @@ func processEnds(t *testing.T, pid any) {
 }
 
 func TestLock_the_whole_job(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c, n := one(t)
 	n.start()

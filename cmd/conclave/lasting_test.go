@@ -10,9 +10,12 @@ import (
 	"conclave/api"
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 func TestLasting_room_survives_a_restart_and_a_restore(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3, "--profile", "100ms") // other rooms of this profile end with their last peer
 	run := func(c *testCluster, want string, args ...string) {
 		t.Helper()

@@ -10,6 +10,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // A mistake in the config file stops serve before anything is opened.
@@ -40,6 +41,8 @@ func TestServe_refuses_limits_that_cannot_be(t *testing.T) {
 // The numbers of a session are its own: nodes whose configurations differ show and
 // enforce those with which it was opened, wherever that was.
 func TestCluster_nodes_with_other_profiles_agree_on_a_session(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := &testCluster{t: t}
 	for i := range 3 {
 		c.add(fmt.Sprintf("n%d", i+1))

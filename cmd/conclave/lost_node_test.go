@@ -16,6 +16,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/load"
+	"conclave/internal/tier"
 )
 
 // survivor is a peer that watches everything in its room, and loses its node.
@@ -56,10 +57,12 @@ func (s *survivor) join(t *testing.T, via *client.Client, room string) error {
 }
 
 // All sockets are at the leader when it is killed. Each comes back through another node as the same peer, and sees
-// every change once and in order. No write fails meanwhile. SOCKETS=10000 makes the figures of docs/sizing.md.
+// every change once and in order. No write fails meanwhile. CLIENTS=10000 makes the figures of docs/sizing.md.
 func TestG7_all_sockets_of_a_lost_node_come_back(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	const roomSize = 10
-	peers := make([]survivor, sizeOf(t, "SOCKETS", 200))
+	peers := make([]survivor, sizeOf(t, "CLIENTS", 200))
 	name := func(room int) string { return fmt.Sprint("call-", room) }
 	c := startCluster(t, 3, "--address-share", "100", "--profiles", "{standard: {grace: 1m}}")
 	lost := c.leader()

@@ -10,6 +10,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // other is a running node that is not the one given.
@@ -34,6 +35,7 @@ func (n *testNode) wipe() {
 // Under load a fourth and a fifth node join by one command each, and two of the
 // first three are removed, the leader among them. No client sees a failure.
 func TestG15_nodes_join_and_leave_under_load(t *testing.T) {
+	tier.Long(t)
 	c := startCluster(t, 3)
 	first := c.nodes[0]
 	var watchers []*watcher
@@ -120,6 +122,8 @@ func newHTTPFor(t *testing.T, nodes ...*testNode) *client.HTTP {
 
 // Changes that would harm the cluster are refused, and change nothing.
 func TestG15_refuses_changes_that_would_hurt(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3)
 	members := c.nodes
 	before := c.leader().status()
@@ -179,6 +183,8 @@ func TestG15_refuses_changes_that_would_hurt(t *testing.T) {
 
 // Leadership goes where an operator wants it; a demoted voter can be promoted.
 func TestCluster_transfer_demote_promote(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3)
 	c.open("load")
 	leader := c.leader()
@@ -227,6 +233,8 @@ func TestCluster_transfer_demote_promote(t *testing.T) {
 // A second process under the name of a living member is not taken in, whatever
 // data folder it has: it ends and says why, and the cluster is as before.
 func TestG15_a_second_node_of_one_name_stays_outside(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3)
 	members := c.nodes
 	before := c.leader().status()
@@ -251,6 +259,8 @@ func (n *testNode) misnamed(why string) {
 
 // A typo in --data: the node joins with a new folder. With the old one it says what to do. Emptied, it joins again.
 func TestRegression_a_node_starts_with_its_folder_of_before(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3)
 	node := c.other(c.leader())
 	right := node.data
@@ -271,6 +281,8 @@ func TestRegression_a_node_starts_with_its_folder_of_before(t *testing.T) {
 // used to take its place. Now it waits, says for what, and ends when the member is
 // back; only an operator gives it the place. Then the member ends, and says why.
 func TestRegression_a_second_machine_with_the_id_of_a_member(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c := startCluster(t, 3)
 	leader := c.leader()
 	first := c.other(leader)

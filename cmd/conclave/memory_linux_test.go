@@ -9,11 +9,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"conclave/internal/tier"
 )
 
 // TestRegression_StrangersCannotFillTheMemory opens rooms and fills them from several addresses, until each is refused.
 // Then the process uses at most the memory that docs/memory.md, "Memory", calculates from the limits.
 func TestRegression_StrangersCannotFillTheMemory(t *testing.T) {
+	tier.Long(t)
 	const most = 40_000_000
 	c := startCluster(t, 1)
 	n := c.nodes[0]

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // The apps themselves are tested in a browser, in sdk/templates.
@@ -19,6 +20,8 @@ func runNew(t *testing.T, args ...string) (code int, output string) {
 }
 
 func TestNew_the_printed_command_leads_to_the_app(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "My Projects", "Zoë's $app")
 	if err := os.MkdirAll(filepath.Join(dir, ".git"), 0o700); err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // inProcess runs a command line without a process of its own.
@@ -32,6 +33,7 @@ func TestServe_refuses_a_bad_name_before_it_makes_anything(t *testing.T) {
 
 // 41fff5e has written the folder, with --id n1.example.com.
 func TestServe_starts_with_a_folder_whose_name_has_dots(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	certs := t.TempDir()
 	if code, _, errs := certNew(t, certs, "--nodes", "n1"); code != cli.ExitDone {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/internal/tier"
 )
 
 // oldFolders has data folders of a single node that earlier builds wrote. Each has what writeOldRoom wrote. A change of
@@ -23,6 +24,8 @@ const oldFolders = "testdata/folders"
 
 // Every later version starts with the data of an earlier one.
 func TestServe_starts_with_the_folders_of_earlier_versions(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	archives, err := filepath.Glob(filepath.Join(oldFolders, "*.tar.gz"))
 	if err != nil || len(archives) < 3 {
 		t.Fatalf("%d folders, %v", len(archives), err)
@@ -45,13 +48,14 @@ func TestServe_starts_with_the_folders_of_earlier_versions(t *testing.T) {
 }
 
 // TestWriteFolder writes a folder for TestServe_starts_with_the_folders_of_earlier_versions. The node is killed. With
-// STOP=1 it is stopped in order. PROGRAM=FILE takes the node from another build.
+// STOP=1 it is stopped in order. CONCLAVE=FILE takes the node from another build.
 func TestWriteFolder(t *testing.T) {
+	tier.Long(t)
 	name := os.Getenv("FOLDER")
 	if name == "" {
 		t.Skip("only to write a new folder: FOLDER=NAME")
 	}
-	if other := os.Getenv("PROGRAM"); other != "" {
+	if other := os.Getenv("CONCLAVE"); other != "" {
 		binary = other
 	}
 	c, n := one(t, "--snapshot-threshold", "50", "--trailing-logs", "20", "--timeout", "300ms")

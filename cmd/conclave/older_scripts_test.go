@@ -14,6 +14,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 func TestRoot_version_flag_prints_what_the_command_prints(t *testing.T) {
@@ -85,6 +86,8 @@ func TestSettings_warn_of_ignored_values_that_41fff5e_obeyed(t *testing.T) {
 }
 
 func TestServe_only_warns_of_a_setting_without_effect_if_it_joins_a_cluster(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	const warning = "only because it joins an existing cluster"
 	data := filepath.Join(t.TempDir(), "data")
 	code, errs := serveChecks(t, "--data", data, "--backup-every", "5m", "--join", "127.0.0.1:1")

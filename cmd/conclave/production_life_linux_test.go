@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // lifeChecks are the shell functions of the test below.
@@ -55,6 +57,7 @@ touch keys fences
 `
 
 func TestProduction_the_life_of_a_cluster(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	_, start, _ := strings.Cut(oneServerPage(t, "Start the server"), "\n")
 	inWorld(t, lifeChecks+appPolicy+`install_conclave
@@ -197,6 +200,7 @@ nothing_lost
 }
 
 func TestProduction_backups_give_way_to_the_data(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	inWorld(t, `install_conclave
 mkdir disk

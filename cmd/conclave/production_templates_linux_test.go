@@ -4,9 +4,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 func TestProduction_the_steps_of_each_template(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	script := "install_conclave\nexport LIVEKIT_API_KEY=APIkey LIVEKIT_API_SECRET=$(openssl rand -hex 32)\n"
 	pages, _ := filepath.Glob("../../sdk/templates/*/README.md")

@@ -16,6 +16,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // startNginx runs nginx with the content of an http block until the test ends.
@@ -40,6 +41,8 @@ func startNginx(t *testing.T, program, block, addr string) {
 }
 
 func TestProxy_the_block_for_nginx_in_the_manual_works(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	program, err := exec.LookPath("nginx")
 	if err != nil {
 		if program, err = exec.LookPath("/usr/sbin/nginx"); err != nil {

@@ -18,12 +18,14 @@ import (
 	"conclave/cluster/disk"
 	"conclave/cmd/conclave/cli"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // Two of three disks are destroyed while 50 clients write. The third node goes on as a new cluster, and two empty ones
 // join it. All that it had is there, all clients go on, and fences are greater than before. An old folder ends its
 // node.
 func TestRecover_goes_on_with_the_node_that_is_left(t *testing.T) {
+	tier.Long(t)
 	t.Parallel() // it waits most of the time
 	const clients = 50
 	c := startCluster(t, 3)

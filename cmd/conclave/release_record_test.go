@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // builtRelease returns the sources and the program of the commit that testdata/releases/run.sh has built.
@@ -22,6 +24,7 @@ func builtRelease(t *testing.T) (sources, program string) {
 
 // TestRecordRelease writes a new folder of releases. It never changes one.
 func TestRecordRelease(t *testing.T) {
+	tier.Long(t)
 	sources, program := builtRelease(t)
 	to := filepath.Join(releases, filepath.Base(sources))
 	noError(t, os.Mkdir(to, 0o755))

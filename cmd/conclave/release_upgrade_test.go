@@ -12,11 +12,13 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // TestUpgradeFromRelease is `make upgrade`. Peers write all the time, and the nodes are a round trip of 10 ms apart, so
 // that entries overlap. After each step, the stories so far must hold.
 func TestUpgradeFromRelease(t *testing.T) {
+	tier.Long(t)
 	sources, old := builtRelease(t)
 	c := prepareCluster(t, 3)
 	for _, n := range c.nodes {

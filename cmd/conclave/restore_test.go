@@ -17,6 +17,7 @@ import (
 // A cluster is lost with all its disks. A new one begins with the backup that a node has written by itself. The flag
 // may stay: neither a restart nor a lost disk brings the old data back.
 func TestServe_begins_a_new_cluster_with_a_backup(t *testing.T) {
+	t.Parallel()
 	backups := t.TempDir()
 	c, old := one(t, "--backup-dir", backups, "--backup-every", "1s", "--backup-keep", "2")
 	old.start()

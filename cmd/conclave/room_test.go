@@ -14,6 +14,8 @@ import (
 	"conclave/cmd/conclave/cli"
 
 	"github.com/google/go-cmp/cmp"
+
+	"conclave/internal/tier"
 )
 
 // joins makes a peer of a room that lasts as long as the test.
@@ -34,6 +36,8 @@ func (n *testNode) joins(room string, opts client.JoinOptions) *client.Room {
 // The table has what each peer says of itself, but what it says cannot break the
 // table or act on the terminal.
 func TestPeers_shows_who_is_in_a_room(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c, n := one(t)
 	n.start()
 	n.ready()
@@ -98,6 +102,8 @@ func TestPeers_shows_who_is_in_a_room(t *testing.T) {
 
 // When a room is ended, its peers are told.
 func TestRoomEnd_tells_the_peers(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c, n := one(t)
 	n.start()
 	n.ready()

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/internal/tier"
 )
 
 // manyRooms is a cluster with many rooms of ten entries each. What its test logs
@@ -254,6 +255,7 @@ func (m *manyRooms) putUntilSnapshot() {
 // Many rooms: every node lists them page by page, snapshots are taken while writes
 // go on, and nodes that were killed come back with all of them.
 func TestRooms_many(t *testing.T) {
+	tier.Long(t)
 	m := &manyRooms{rooms: sizeOf(t, "ROOMS", 1000)}
 	args := []string{"--snapshot-threshold", "100", "--trailing-logs", "100"}
 	if m.rooms < 10_000 {

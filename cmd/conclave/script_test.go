@@ -17,6 +17,7 @@ import (
 // TestScripts runs the files of testdata/script against one cluster of three
 // processes. Each works in rooms of its own.
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3)
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",

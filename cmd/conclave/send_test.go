@@ -9,10 +9,14 @@ import (
 	"conclave/cmd/conclave/cli"
 
 	"github.com/google/go-cmp/cmp"
+
+	"conclave/internal/tier"
 )
 
 // `send` reaches the peers that its flags name, and no others.
 func TestSend_reaches_whom_its_flags_name(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c, n := one(t)
 	n.start()
 	n.ready()

@@ -6,9 +6,11 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 func TestClients_AddressUsers(t *testing.T) {
+	tier.Long(t)
 	keys := testKeys(t)
 	c, n := one(t, "--auth", "jwt", "--keys", keys)
 	operator := signed(t, keys, "test", "operator", time.Hour)

@@ -15,6 +15,7 @@ import (
 
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // one makes a cluster of one node, which is not started.
@@ -36,6 +37,8 @@ func serveAgain(t *testing.T, args ...string) (int, string) {
 }
 
 func TestServe_refuses_a_data_folder_in_use_or_of_another_node(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	_, n := one(t)
 	n.start()
 	n.ready()
@@ -58,6 +61,8 @@ func TestServe_refuses_a_data_folder_in_use_or_of_another_node(t *testing.T) {
 
 // A copy of a data folder would vote with an old log. It starts only with --accept-copy.
 func TestServe_refuses_a_copied_data_folder(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells when a file was made")
 	}
@@ -86,6 +91,8 @@ func TestServe_refuses_a_copied_data_folder(t *testing.T) {
 
 // A disk that is too slow ends the node, with a reason: while it opens, or later.
 func TestServe_stops_itself_when_the_disk_is_too_slow(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	_, n := one(t, "--disk-limit", "1ns")
 	n.start()
 	if code := n.wait(); code != cli.ExitUnavailable {
@@ -99,6 +106,8 @@ func TestServe_stops_itself_when_the_disk_is_too_slow(t *testing.T) {
 // The second signal ends a node at once, while the first one's stop waits for a
 // client that does not finish its request. Nothing acknowledged is lost.
 func TestServe_second_signal_ends_at_once(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c, n := one(t, "--stop-timeout", "10m")
 	n.start()
 	n.ready()
@@ -144,6 +153,8 @@ func TestServe_second_signal_ends_at_once(t *testing.T) {
 // After a signal the node serves for --drain-delay, while load balancers are told that it is not ready. systemd is
 // told, too.
 func TestServe_drains_before_it_stops_Both(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	socket := filepath.Join(t.TempDir(), "notify")
 	systemd, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
 	if err != nil {
@@ -188,6 +199,8 @@ func TestServe_drains_before_it_stops_Both(t *testing.T) {
 
 // A node whose process may open few files used to answer nobody once connections had taken them all.
 func TestRegression_ConnectionsLeaveFilesForOthers(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	_, n := one(t)
 	n.within = []string{"sh", "-c", `ulimit -n 200 && exec "$0" "$@"`}
 	n.start()

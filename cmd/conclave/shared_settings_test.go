@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/internal/tier"
 )
 
 // bodyOf returns the answer to a GET, "" if there is none.
@@ -25,6 +26,7 @@ func bodyOf(url string) string {
 }
 
 func TestG13_nodes_compare_their_settings(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := prepareCluster(t, 3)
 	n1, n3 := c.nodes[0], c.nodes[2]

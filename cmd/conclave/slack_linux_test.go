@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"conclave/cmd/conclave/internal/node"
+	"conclave/internal/tier"
 )
 
 // TestServe_wakes_late_rather_than_often looks at the timers of all threads of a node, which is
 // the process that was started.
 func TestServe_wakes_late_rather_than_often(t *testing.T) {
+	tier.Long(t)
 	_, n := one(t)
 	n.start()
 	n.ready()

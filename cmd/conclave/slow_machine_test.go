@@ -4,10 +4,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"conclave/internal/tier"
 )
 
 // A leader gets a twentieth of the time, as under the quota of a container. It misses no heartbeat.
 func TestServe_a_leader_leaves_a_slow_machine(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startCluster(t, 3, "--timeout", "2s")
 	slow := c.leader()

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // The last node names a leader for some seconds, and scripts took that for a cluster that works.
 func TestRegression_StatusFailsAsSoonAsTheMajorityHasDied(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.nodes[1].kill()

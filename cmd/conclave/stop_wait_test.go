@@ -5,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 func (n *testNode) logged(text string) bool { return strings.Contains(n.log.String(), text) }
@@ -13,6 +15,7 @@ func (n *testNode) waitsToStop() bool { return n.logged("the majority needs this
 
 // With a check before the signal, such as can-stop in a preStop hook, both nodes heard that they could stop.
 func TestRegression_of_two_nodes_that_are_told_to_stop_at_once_one_waits(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startCluster(t, 3, "--stop-wait", "1h")
 	both := []*testNode{c.nodes[0], c.nodes[1]}
@@ -42,6 +45,7 @@ func TestRegression_of_two_nodes_that_are_told_to_stop_at_once_one_waits(t *test
 
 // Each of the two nodes used to wait for the third one, which was never coming back.
 func TestRegression_a_whole_cluster_stops_while_one_node_is_down(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startCluster(t, 3, "--stop-wait", "1h", "--drain-delay", "3s")
 	c.nodes[2].kill()
@@ -56,6 +60,7 @@ func TestRegression_a_whole_cluster_stops_while_one_node_is_down(t *testing.T) {
 }
 
 func TestStopWait_ends(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, test := range []struct {
 		wait, says  string

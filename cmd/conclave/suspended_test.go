@@ -11,6 +11,7 @@ import (
 	"conclave/client"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // A watch that is suspended (a laptop's lid is closed) while a room's session ends
@@ -18,6 +19,8 @@ import (
 // session behind it: whether its connection is still there when it wakes, with
 // what was sent before in it, or its node has been restarted meanwhile.
 func TestG10_a_suspended_watch_wakes_up_in_the_next_session(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	c, n := one(t)
 	n.start()
 	n.ready()

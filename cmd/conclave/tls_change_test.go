@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // rolling restarts one node after the other with more flags, under load.
@@ -31,6 +32,7 @@ func (c *testCluster) rolling(m *mix, flags func(n *testNode) []string) {
 // says. Clients go on, no acknowledged write is lost, and a leader that dies is still replaced at once. With ROUNDS,
 // the cluster also changes back.
 func TestTLS_changes_of_a_running_cluster(t *testing.T) {
+	tier.Long(t)
 	t.Parallel() // it waits most of the time
 	if allCertificates != "" {
 		t.Skip("this test begins without TLS")

@@ -9,14 +9,16 @@ import (
 	"testing"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // TestTLS_cost compares a put on two clusters, without TLS and with TLS everywhere. They take turns, so that both
 // have the same share of a busy machine. Its figures are in docs/benchmarks.md.
 func TestTLS_cost(t *testing.T) {
-	turns, err := strconv.Atoi(os.Getenv("TURNS"))
+	tier.Long(t)
+	turns, err := strconv.Atoi(os.Getenv("ROUNDS"))
 	if err != nil {
-		t.Skip("it measures, and judges nothing: TURNS=10 go test -run TestTLS_cost -v ./cmd/conclave")
+		t.Skip("it measures, and judges nothing: ROUNDS=10 go test -run TestTLS_cost -v ./cmd/conclave")
 	}
 	certs := newCertificates(t, "n1,n2,n3")
 	plain, secure := prepareCluster(t, 3), prepareCluster(t, 3)

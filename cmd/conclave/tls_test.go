@@ -11,6 +11,7 @@ import (
 	"conclave/client"
 	"conclave/cluster/cert"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // newCertificates makes the files of nodes, and returns their folder.
@@ -57,6 +58,8 @@ func TestServe_refuses_what_nobody_has_said(t *testing.T) {
 
 // A client says at once that it does not accept a certificate, and does so for each command.
 func TestTLS_of_a_running_node_Both(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	certs := newCertificates(t, "n1")
 	ca := filepath.Join(certs, "ca.crt")
 	_, n := one(t, "--cert", filepath.Join(certs, "n1.pem"))
@@ -86,6 +89,8 @@ func TestTLS_of_a_running_node_Both(t *testing.T) {
 
 // A certificate for clients that has expired: both sides say so, and a new file helps without a restart.
 func TestTLS_certificate_for_clients(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	dir := t.TempDir()
 	ca, err := cert.NewAuthority("public", time.Now().AddDate(-2, 0, 0))
 	if err != nil {
@@ -134,6 +139,8 @@ func TestTLS_certificate_for_clients(t *testing.T) {
 
 // Operators have a port of their own, also on a node whose clients use TLS.
 func TestServe_admin_Both(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	certs := newCertificates(t, "n1")
 	admin := freeAddr(t)
 	c, n := one(t, "--cert", filepath.Join(certs, "n1.pem"), "--admin", admin)

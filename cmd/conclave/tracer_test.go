@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"conclave/cmd/conclave/internal/node"
+	"conclave/internal/tier"
 )
 
 // receiver is an OTLP server that keeps all spans.
@@ -62,6 +63,7 @@ func (r *receiver) trace(id string) (spans []receivedSpan) {
 
 // A write is one trace: its spans come from the node that took the request, and from the leader.
 func TestTracer_Both(t *testing.T) {
+	tier.Long(t)
 	var r receiver
 	server := httptest.NewServer(&r)
 	defer server.Close()

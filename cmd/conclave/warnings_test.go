@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"conclave/cluster/cert"
+	"conclave/internal/tier"
 )
 
 // warns waits until status and /statusz agree that there is a warning with a text, or with "" that there is none.
@@ -93,6 +94,7 @@ func TestStatus_warns_of_what_would_stop_the_next_start(t *testing.T) {
 }
 
 func TestStatus_warns_of_settings_that_would_spoil_a_recovery(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := prepareCluster(t, 3)
 	first, gone, config := c.nodes[0], freeAddr(t), t.TempDir()+"/conclave.yaml"
@@ -110,6 +112,7 @@ func TestStatus_warns_of_settings_that_would_spoil_a_recovery(t *testing.T) {
 }
 
 func TestServe_warns_if_it_starts_empty_beside_its_backups(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	backups := t.TempDir()
 	_, n := one(t, "--timeout", "200ms", "--backup-dir", backups)
@@ -124,6 +127,7 @@ func TestServe_warns_if_it_starts_empty_beside_its_backups(t *testing.T) {
 }
 
 func TestServe_three_empty_nodes_warn_beside_their_backups_but_one_that_rejoins_does_not(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c, backups := prepareCluster(t, 3), t.TempDir()
 	c.found("--timeout", "500ms", "--backup-dir", backups)

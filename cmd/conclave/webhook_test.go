@@ -16,6 +16,7 @@ import (
 	"conclave/access/token"
 	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 // webhookReceiver returns a new secret, the URL of a receiver that takes everything, and what it has got.
@@ -28,6 +29,8 @@ func webhookReceiver(t *testing.T) (secret, url string, got *lockedBuffer) {
 }
 
 func TestWebhook_a_copy_of_a_cluster_calls_nobody_until_it_is_told_to_Both(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
 	dir := t.TempDir()
 	secret, url, got := webhookReceiver(t)
 	keys, file, backup := filepath.Join(dir, "keys"), filepath.Join(dir, "results.yaml"), filepath.Join(dir, "backup")
@@ -104,6 +107,7 @@ func TestWebhook_a_copy_of_a_cluster_calls_nobody_until_it_is_told_to_Both(t *te
 }
 
 func TestDev_sends_webhooks_and_shows_the_answers_Both(t *testing.T) {
+	tier.Long(t)
 	secret, url, got := webhookReceiver(t)
 	if code, _, errs := runWithInput(t.Context(), "", "dev", "--webhook", url); code != cli.ExitUsage ||
 		!strings.Contains(errs, "export WEBHOOK_SECRET=") {

@@ -102,8 +102,6 @@ export class Stage {
   /** Opens an empty tab that shares nothing with others, and notes its faults. */
   async newTab(options: BrowserContextOptions = {}): Promise<Page> {
     const context = await this.browser.newContext({ viewport: wide, reducedMotion: 'reduce', ...options })
-    // PATIENCE=5000 makes a failing test end after five seconds, and not after two minutes.
-    if (process.env.PATIENCE) context.setDefaultTimeout(Number(process.env.PATIENCE))
     const page = await context.newPage()
     const fault = (what: string) => this.faults.push(what)
     const check = (url: string) => new URL(url).host === new URL(page.url()).host || fault(`a request to ${url}`)

@@ -11,11 +11,13 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"conclave/cluster/cert"
+	"conclave/internal/tier"
 )
 
 // OpenSSL stands in for cert-manager: it issues the chart's Certificates, and writes the files of their secrets. As
 // in cert-manager, a chain leaves out the self-signed root, and the combined file starts with the key.
 func TestChart_asks_cert_manager_for_certificates_that_nodes_accept(t *testing.T) {
+	tier.Long(t)
 	need(t, "helm", "openssl")
 	rendered := run(t, template+"-n rooms --set tls.certManager.enabled=true -s templates/certificates.yaml")
 	t.Chdir(t.TempDir())

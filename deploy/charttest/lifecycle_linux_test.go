@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 const (
@@ -27,6 +29,7 @@ const (
 )
 
 func TestChart_from_install_to_uninstall(t *testing.T) {
+	tier.Long(t)
 	need(t, "helm", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "ip")
 	if os.Getenv(isolated) == "" {
 		t.Skip("network namespaces need root")

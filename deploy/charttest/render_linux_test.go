@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 var update = flag.Bool("update", false, "write the plain manifest")
@@ -17,6 +19,7 @@ const manifestHeader = `# Three nodes in Kubernetes. They need an image and two 
 `
 
 func TestManifest_is_generated_from_the_chart(t *testing.T) {
+	tier.Long(t)
 	need(t, "helm")
 	const path = "../kubernetes/conclave.yaml"
 	want := manifestHeader + run(t, template) + "\n"
@@ -31,6 +34,7 @@ func TestManifest_is_generated_from_the_chart(t *testing.T) {
 }
 
 func TestChart_refuses_values_that_cannot_work(t *testing.T) {
+	tier.Long(t)
 	need(t, "helm")
 	run(t, "helm lint --strict ../helm")
 	for values, want := range map[string]string{
@@ -51,6 +55,7 @@ func TestChart_refuses_values_that_cannot_work(t *testing.T) {
 }
 
 func TestChart_renders_its_options(t *testing.T) {
+	tier.Long(t)
 	need(t, "helm")
 	for _, test := range []struct{ values, has, lacks string }{
 		{"auth.existingSecret=mine,serviceMonitor.enabled=true", `{name: "mine", key: monitor.secret}`, "conclave-access"},

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // The custom resources that Traefik watches, as kind:plural. Their definitions here accept any content.
@@ -36,6 +38,7 @@ const gatewayAndEndpoints = `
 // One node runs with the secrets of the manual, in place of the chart's pods. Traefik reads the chart's objects from
 // the API server. Prometheus gets the configuration that its operator makes of the ServiceMonitor.
 func TestChart_works_with_Traefik_and_Prometheus(t *testing.T) {
+	tier.Long(t)
 	home, _ := os.UserHomeDir()
 	t.Setenv("PATH", os.Getenv("PATH")+":"+filepath.Join(home, ".cache/conclave/traefik/bin"))
 	need(t, "helm", "kubectl", "etcd", "kube-apiserver", "ip", "traefik", "prometheus", "curl")

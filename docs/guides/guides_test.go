@@ -14,6 +14,7 @@ import (
 	"conclave/api"
 	"conclave/client"
 	"conclave/cluster/sim"
+	"conclave/internal/tier"
 )
 
 // theatre is a cluster of three nodes, of the real thing, on which the guides play.
@@ -80,6 +81,7 @@ func race(peers []*client.Room, f func(i int, peer *client.Room)) {
 // TestGuides plays what a user who runs the guides sees, and then races each of
 // them on purpose: peers on three nodes do at once what loses updates elsewhere.
 func TestGuides(t *testing.T) {
+	tier.Long(t)
 	th := newTheatre(t)
 	races := map[string]func(*testing.T, *theatre){
 		"pinned": racePinned, "spotlight": raceSpotlight, "hands": raceHands,

@@ -60,6 +60,9 @@ func (c *Conn) Delay(d time.Duration) { c.both(func(p *pipe) { p.delay = d }) }
 // Hold stops all traffic, including the news of a Close, until it is called with false.
 func (c *Conn) Hold(on bool) { c.both(func(p *pipe) { p.held = on }) }
 
+// Stall blocks the writes of the other end, as a full window does, until it is called with false.
+func (c *Conn) Stall(on bool) { c.in.change(func(p *pipe) { p.stalled = on }) }
+
 // Reset breaks the connection for both ends, and discards what they have not read.
 func (c *Conn) Reset() { c.both(func(p *pipe) { p.reset, p.chunks = true, nil }) }
 

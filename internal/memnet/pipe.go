@@ -31,6 +31,7 @@ type pipe struct {
 
 	delay                  time.Duration
 	held, reset, abandoned bool
+	stalled                bool // writes block, as if the window were full
 }
 
 // chunk is bytes that can be read from some time on.
@@ -100,7 +101,7 @@ func (p *pipe) write(b []byte) (n int, err error) {
 		case p.ended || p.reset || noticed && p.refused:
 			return n, os.NewSyscallError("write", syscall.EPIPE)
 		}
-		if fits := min(len(b)-n, Window-p.size); fits > 0 {
+		if fits := min(len(b)-n, Window-p.size); fits > 0 && (!p.stalled || noticed) {
 			p.chunks = append(p.chunks, chunk{bytes.Clone(b[n : n+fits]), time.Now().Add(p.delay)})
 			p.size, n, p.refused = p.size+fits, n+fits, p.readerClosed
 			p.wake()

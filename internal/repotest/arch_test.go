@@ -123,8 +123,10 @@ var allowed = map[string][]string{
 	"conclave/docs/guides":        {"conclave/client", "conclave/client/wire"},
 	"conclave/docs/guides/result": {"conclave/client/wire"},
 	// Support for tests, never part of a binary (see testSupport).
-	"conclave/cluster/sim":     {"conclave/cluster", "conclave/cluster/consensus", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
-	"conclave/internal/memnet": {},
+	"conclave/cluster/sim":          {"conclave/cluster", "conclave/cluster/consensus", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
+	"conclave/internal/memnet":      {},
+	"conclave/internal/tier":        {},
+	"conclave/internal/tier/report": {"conclave/internal/tier"},
 	"conclave/internal/stack": {
 		"conclave/internal/memnet", "conclave/cluster/sim", "conclave/cluster", "conclave/api", "conclave/client",
 		"conclave/client/wire", "conclave/access/token", "conclave/fsm",
@@ -157,7 +159,9 @@ const maxFilesInAPI = 20
 
 // testSupport are packages that exist for tests of other packages, and so may
 // import testing: the simulated cluster fails the test that it serves.
-var testSupport = []string{"conclave/cluster/sim", "conclave/internal/memnet", "conclave/internal/stack"}
+var testSupport = []string{
+	"conclave/cluster/sim", "conclave/internal/memnet", "conclave/internal/stack", "conclave/internal/tier",
+}
 
 // stdOnly may import nothing but the standard library and each other: lock and
 // access are replicated state and must stay leaves, wire is shared with every client.

@@ -29,6 +29,7 @@ func TestGuarantees_promises_and_tests_match(t *testing.T) {
 		promised[string(m[1])] = true
 	}
 	tests, shown, showing := declaredTests(t), map[string]bool{}, 0
+	inShortTier := map[string]bool{}
 	for name, path := range tests {
 		m := shows.FindStringSubmatch(name)
 		if m == nil {
@@ -36,6 +37,7 @@ func TestGuarantees_promises_and_tests_match(t *testing.T) {
 		}
 		showing++
 		for number := range strings.SplitSeq(strings.Trim(m[1], "_"), "_") {
+			inShortTier[number] = inShortTier[number] || !isLong(t, name, path)
 			if shown[number] = true; !promised[number] {
 				t.Errorf("%s: %s shows %s, which docs/guarantees.md does not promise", path, name, number)
 			}
@@ -44,6 +46,8 @@ func TestGuarantees_promises_and_tests_match(t *testing.T) {
 	for number := range promised {
 		if !shown[number] {
 			t.Errorf("docs/guarantees.md promises %s, and no test Test%s_… shows it", number, number)
+		} else if !inShortTier[number] {
+			t.Errorf("all tests of %s are long, so make test does not show it", number)
 		}
 	}
 	for _, m := range cited.FindAllSubmatch(page, -1) {
@@ -54,4 +58,15 @@ func TestGuarantees_promises_and_tests_match(t *testing.T) {
 	if len(promised) < 10 || showing < 10 {
 		t.Errorf("found %d promises and %d tests: this test does not read them any more", len(promised), showing)
 	}
+}
+
+func isLong(t *testing.T, test, path string) bool {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, body, _ := strings.Cut(string(text), "func "+test+"(")
+	body, _, _ = strings.Cut(body, "\nfunc ")
+	return strings.Contains(body, "tier.Long(")
 }

@@ -7,11 +7,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // The manual's program builds with the module from a git URL, and an empty module cache. git finds the URL in a local
 // repository, and the other modules come from what this machine has downloaded, so the test needs no network.
 func TestReadme_the_module_comes_from_a_git_URL(t *testing.T) {
+	tier.Long(t)
 	t.Chdir(root)
 	if err := exec.Command("git", "ls-files", "--error-unmatch", "go.mod").Run(); err != nil {
 		t.Skip("this test needs git and a checkout")

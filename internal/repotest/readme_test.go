@@ -6,11 +6,14 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // The program that the manual shows builds in a module of its own, which uses the client from this
 // checkout as the manual says.
 func TestReadme_the_program_builds_outside_of_the_module(t *testing.T) {
+	tier.Long(t)
 	t.Chdir(root)
 	readme, err := os.ReadFile("docs/getting-started.md")
 	if err != nil {

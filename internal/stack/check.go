@@ -15,7 +15,7 @@ import (
 // "settles" needs the running clients, and is in settle.go.
 func (r *Record) Check() []error {
 	log, wrong := r.history.Log()
-	return slices.Concat(wrong, r.check(newTruth(log, r.policyRevs)), r.checkShow(log))
+	return slices.Concat(wrong, r.check(newTruth(log, r.policyRevs)), r.checkShow(log), r.checkGallery(log))
 }
 
 func (r *Record) check(t *truth) []error {

@@ -10,10 +10,12 @@ import (
 
 	"conclave/client"
 	"conclave/client/wire"
+	"conclave/internal/tier"
 )
 
 // Nothing in an ordinary build can be switched off, so this test makes a build of its own.
 func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
+	tier.Long(t)
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-tags=broken,nomsgpack", "-run=^TestBroken$", "-v")
 	out, err := cmd.CombinedOutput()
 	if err != nil || strings.Count(string(out), "caught without ") != 2 {
@@ -24,6 +26,7 @@ func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
 
 // Each checker complains of one mistake in the record of a storm that has passed.
 func TestCheck_Fails_NoRace(t *testing.T) {
+	tier.Long(t)
 	for name, test := range map[string]struct {
 		checker string
 		spoil   func(r *Record, t *truth, acknowledged *call)

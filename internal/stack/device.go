@@ -26,13 +26,17 @@ type device struct {
 	offline bool
 }
 
-func (w *world) newDevice(user, role string) *device {
+func (w *world) sign(user, role string) string {
 	claims := token.Claims{User: user, Role: role, Rooms: []string{"*"}, Lifetime: time.Hour}
 	signed, err := token.Sign(w.keys, "app", "", claims, token.Options{})
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	d := &device{world: w, user: user, token: signed, rand: w.rng(user)}
+	return signed
+}
+
+func (w *world) newDevice(user, role string) *device {
+	d := &device{world: w, user: user, token: w.sign(user, role), rand: w.rng(user)}
 	w.working.Go(d.roam)
 	return d
 }

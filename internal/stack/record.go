@@ -12,7 +12,8 @@ import (
 
 // Record is what the clients of a storm asked for and saw, and what the nodes published.
 type Record struct {
-	history *sim.History
+	history    *sim.History
+	spectators []*spectator
 
 	mu         sync.Mutex // guards all below, also the copies of the watchers
 	calls      []call

@@ -100,6 +100,7 @@ func (w *world) run(s sim.Storm) {
 	h := w.newHost()
 	h.prepare()
 	h.startShow()
+	h.openGallery()
 	w.working.Go(h.manage)
 	w.working.Go(h.changePolicies)
 	var people []*person
@@ -130,6 +131,7 @@ func (w *world) run(s sim.Storm) {
 	h.endShow()
 	h.finish()
 	w.settle(people)
+	h.closeGallery()
 }
 
 // rng returns the random numbers of one goroutine.

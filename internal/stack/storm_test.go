@@ -14,20 +14,27 @@ import (
 	"conclave/cluster/sim"
 )
 
-// TestStorm_Both runs a few storms. SEEDS=n runs n, and FROM=m begins with seed m. SEED=n runs that one, and with
-// FAULTS=2,5 only these faults of its schedule.
+// TestStorm_Both runs a few storms. SEEDS=n runs n, and FIRST_SEED=m begins with seed m. SEED=n runs that one, and
+// with FAULTS=2,5 only these faults of its schedule.
 func TestStorm_Both(t *testing.T) {
-	first, count := number(t, "FROM", 1), number(t, "SEEDS", ordinarySeeds)
+	first, count := number(t, "FIRST_SEED", 1), number(t, "SEEDS", ordinarySeeds)
+	if testing.Short() {
+		count = min(count, 10)
+	}
 	if seed := number(t, "SEED", 0); seed > 0 {
 		first, count = seed, 1
 	}
-	var next, acknowledged, copies, locks atomic.Int64
+	var next, acknowledged, copies, locks, merged, shared atomic.Int64
 	t.Run("seeds", func(t *testing.T) {
 		for core := range runtime.GOMAXPROCS(0) {
 			t.Run(fmt.Sprint("core ", core), func(t *testing.T) {
 				t.Parallel()
 				for i := next.Add(1) - 1; i < count; i = next.Add(1) - 1 {
-					a, c, l := runSeed(t, uint64(first+i)).Counts()
+					rec := runSeed(t, uint64(first+i))
+					m, s := rec.FanOut()
+					merged.Add(int64(m))
+					shared.Add(int64(s))
+					a, c, l := rec.Counts()
 					acknowledged.Add(int64(a))
 					copies.Add(int64(c))
 					locks.Add(int64(l))
@@ -35,9 +42,10 @@ func TestStorm_Both(t *testing.T) {
 			})
 		}
 	})
-	t.Logf("%d seeds: %d calls acknowledged, %d copies compared, %d locks held",
-		count, acknowledged.Load(), copies.Load(), locks.Load())
-	if count >= 10 && (acknowledged.Load() < 10*count || copies.Load() < 100*count || locks.Load() < count) {
+	t.Logf("%d seeds: %d calls acknowledged, %d copies compared, %d locks held, %d merged deltas, %d shared frames",
+		count, acknowledged.Load(), copies.Load(), locks.Load(), merged.Load(), shared.Load())
+	if count >= 10 && (acknowledged.Load() < 10*count || copies.Load() < 100*count || locks.Load() < count ||
+		merged.Load() < 2*count || shared.Load() < count/2) {
 		t.Error("that is too little to say anything")
 	}
 }
@@ -52,7 +60,7 @@ func runSeed(t *testing.T, seed uint64) *Record {
 	rec, wrong := Trial(t, s, opts)
 	if len(wrong) > 0 {
 		t.Errorf("seed %d:\n%v\n%v", seed, errors.Join(wrong[:min(len(wrong), 6)]...), s.Schedule)
-		shorter := s.Shrink(int(number(t, "SHRINK", 12)), func(s sim.Storm) bool {
+		shorter := s.Shrink(12, func(s sim.Storm) bool {
 			_, wrong := Trial(t, s, opts)
 			return len(wrong) > 0
 		})

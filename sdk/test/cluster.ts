@@ -1,10 +1,10 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
-import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
+import { deadServer, freePorts } from './ports.js'
 
 /** The repository, from which the server is built. */
 const root = join(import.meta.dirname, '..', '..')
@@ -144,33 +144,6 @@ export function binary(): string {
   return built
 }
 
-// Above the ports of the Go tests, and below those that the kernel gives to connections while a node is down.
-// TEST_PORTS=21000-21999 names another range.
-const [firstPort = 30_100, lastPort = 32_700] = process.env.TEST_PORTS?.split('-').map(Number) ?? []
-const [lowestPort, portCount] = [firstPort + 1, lastPort - firstPort - 20]
-/** An address at which nothing listens: its port is never given out. */
-export const deadServer = `http://127.0.0.1:${firstPort}`
-let portsGiven = Math.floor(Math.random() * portCount)
-
-/** Returns ports that are free, each with so many free ones in a row. */
-export async function freePorts(n: number, row = 1): Promise<number[]> {
-  const listen = (port: number) =>
-    new Promise<Server | undefined>(done => {
-      const s = createServer()
-        .on('error', () => done(undefined))
-        .listen(port, '127.0.0.1', () => done(s))
-    })
-  const open: Server[] = []
-  const firsts: number[] = []
-  while (firsts.length < n) {
-    const port = lowestPort + (portsGiven % portCount)
-    portsGiven += row
-    const tried = await Promise.all(Array.from({ length: row }, (_, i) => listen(port + i)))
-    open.push(...tried.filter(s => !!s))
-    if (tried.every(Boolean)) firsts.push(port)
-  }
-  await Promise.all(open.map(s => new Promise(done => s.close(done))))
-  return firsts
-}
+export { deadServer, freePorts }
 
 export const sleep = (ms: number) => new Promise<void>(done => setTimeout(done, ms))

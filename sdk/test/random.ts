@@ -34,9 +34,9 @@ export class Random {
   }
 }
 
-/** The seeds of a run: the given ones in CI, `HISTORY_SEED=7` for one, or `HISTORY_RUNS=100` for random ones. */
+/** The seeds of a run: the given ones in CI, `SEED=7` for one, or `SEEDS=100` for random ones. */
 export function seeds(quick: number[]): number[] {
-  const { HISTORY_SEED: seed, HISTORY_RUNS: runs } = process.env
+  const { SEED: seed, SEEDS: runs } = process.env
   if (seed) return [Number(seed)]
   return runs ? Array.from({ length: Number(runs) }, () => Math.floor(Math.random() * 2 ** 31)) : quick
 }

@@ -17,6 +17,7 @@ import (
 	"conclave/client/wire"
 	"conclave/cluster/sim"
 	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
 )
 
 const testPatience = time.Minute
@@ -112,6 +113,7 @@ func versions(t *testing.T, rooms *benchRooms, of ...string) map[string]int64 {
 
 // The counts of a workload are those of the cluster.
 func TestBench_counts_what_was_done(t *testing.T) {
+	tier.Long(t)
 	server := startServer(t)
 	n := loadFlags{connections: 6, inFlight: 2, rooms: 3}
 	workers := int64(n.connections * n.inFlight)

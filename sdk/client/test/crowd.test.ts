@@ -1,9 +1,9 @@
-// The README's example in a crowd. PEOPLE=250 prints the bytes for a larger one.
+// The README's example in a crowd. CLIENTS=250 prints the bytes for a larger one.
 import { expect, test } from 'vitest'
 import { Cluster } from '../../test/cluster.js'
 import { patient, stage, until } from './people.js'
 
-const people = Number(process.env.PEOPLE ?? 60)
+const people = Number(process.env.CLIENTS ?? 60)
 const atOnce = 10
 const { enter } = stage(() => Cluster.start(['--address-share', '100']))
 
@@ -27,6 +27,6 @@ test('a vote in a shared object costs each person at most 300 bytes', { timeout:
 
   const received = crowd.map(([, proxy]) => proxy.received)
   const average = received.reduce((a, b) => a + b) / people
-  if (process.env.PEOPLE) console.log(`bytes per person: ${average} on average, ${Math.max(...received)} at most`)
+  if (process.env.CLIENTS) console.log(`bytes per person: ${average} on average, ${Math.max(...received)} at most`)
   expect(average / people).toBeLessThanOrEqual(300)
 })

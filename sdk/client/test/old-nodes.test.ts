@@ -1,26 +1,15 @@
 // This client against the nodes of the release bc2f171, as during an upgrade.
 import { execFile } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { Cluster } from '../../test/cluster.js'
 import { stage, until } from './people.js'
 
-/**
- * Builds the release from the history, unless OLD_CONCLAVE names its binary. The fixed path lets Go use its cache.
- * This can take minutes, and Vitest fails a run whose worker is blocked for one.
- */
+/** The first build of a release takes minutes, and Vitest fails a run whose worker is blocked for one. */
 async function oldBinary(): Promise<string> {
-  if (process.env.OLD_CONCLAVE) return process.env.OLD_CONCLAVE
-  const dir = join(import.meta.dirname, '../node_modules/.cache/server-bc2f171')
-  mkdirSync(dir, { recursive: true })
-  const run = promisify(execFile)
-  const archive = join(dir, 'source.tar')
-  await run('git', ['archive', '--output', archive, 'bc2f171'], { cwd: join(import.meta.dirname, '../../..') })
-  await run('tar', ['-xf', archive], { cwd: dir })
-  await run('go', ['build', '-buildvcs=false', '-o', 'conclave', './cmd/conclave'], { cwd: dir })
-  return join(dir, 'conclave')
+  const { stdout } = await promisify(execFile)(join(import.meta.dirname, '../../../.ci/released'), ['0.3.0'])
+  return join(stdout.trim(), 'conclave')
 }
 
 const program = await oldBinary()

@@ -4,7 +4,7 @@ import { Network } from '../../test/flaky.js'
 import { joinRoom, type Room } from '../src/index.js'
 
 // `make soak` does this for two minutes with 50 clients.
-const seconds = Number(process.env.SOAK_SECONDS ?? 6)
+const seconds = Number(process.env.SOAK ?? 6)
 const clients = seconds > 30 ? 50 : 20
 
 let cluster: Cluster

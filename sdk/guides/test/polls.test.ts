@@ -9,9 +9,9 @@ import { FaultProxy } from '../../test/proxy.js'
 import { clusterWithTokens, setPolicy, sign } from '../../test/tokens.js'
 import { reveal, startRound, vote } from '../src/reveal.js'
 
-// For a long run: POLL_ROOMS=5 POLL_ROUNDS=40, or POLL_GUESTS=900 POLL_ROUNDS=1.
-const { POLL_ROOMS = 1, POLL_ROUNDS = 2, POLL_GUESTS = 50 } = process.env
-const [rounds, guestCount] = [Number(POLL_ROUNDS), Number(POLL_GUESTS)]
+// For a long run: ROOMS=5 ROUNDS=40, or CLIENTS=900 ROUNDS=1.
+const { ROOMS = 1, ROUNDS = 2, CLIENTS = 50 } = process.env
+const [rounds, guestCount] = [Number(ROUNDS), Number(CLIENTS)]
 const timeout = 180_000 + rounds * 30_000
 const until = (what: () => unknown) => vi.waitUntil(what, { timeout: 60_000, interval: 20 })
 
@@ -70,7 +70,7 @@ test('a host on a slow connection reveals every acknowledged vote', { timeout },
     let late = 0
     for (let round = 0; round < rounds; round++) late += await playRound(host, guests, round)
     await until(() => guests.every(guest => guest.get('result')?.guest0 === host.get('result').guest0))
-    if (process.env.POLL_ROUNDS) console.log(`${name}: ${rounds} rounds, ${late} votes while the host revealed`)
+    if (process.env.ROUNDS) console.log(`${name}: ${rounds} rounds, ${late} votes while the host revealed`)
   }
-  await Promise.all(Array.from({ length: Number(POLL_ROOMS) }, (_, i) => play(`poll${i}`)))
+  await Promise.all(Array.from({ length: Number(ROOMS) }, (_, i) => play(`poll${i}`)))
 })

@@ -13,7 +13,7 @@ export async function read(cluster: Cluster, room: string, path: string, method 
   return response.json()
 }
 
-export const timeout = Number(process.env.UNTIL_MS ?? 60_000)
+export const timeout = 60_000
 
 /** Waits for a condition, in steps that React sees. */
 export async function until(condition: () => unknown) {

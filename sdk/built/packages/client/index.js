@@ -510,7 +510,7 @@ function tokenUser(token = "") {
 var percentEncoded = (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, "0")}`;
 
 // src/connection.ts
-var agent = "js/0.5.0";
+var agent = "js/0.6.0";
 var sleepGap = 3e3;
 var pingTimeout2 = 2e3;
 var helloTimeout = 1e4;

@@ -9,9 +9,9 @@ import { joinRoom, type Room } from '../../src/index.js'
 import { Actor, type Run } from './actor.js'
 import { difference, Ledger, partsOf } from './ledger.js'
 
-const seconds = Number(process.env.HISTORY_SECONDS ?? 8)
+const seconds = Number(process.env.SOAK ?? 8)
 /** How long the copies may take to agree after the faults have ended. */
-const patience = 1000 * Number(process.env.HISTORY_PATIENCE ?? 60)
+const patience = 60_000
 const timeout = 300_000 + seconds * 3_000
 
 let cluster: Cluster
@@ -63,8 +63,7 @@ test.each(seeds([1, 2]))('the history of seed %i keeps every promise', { timeout
   const fresh = await converge(run, actors, witness)
   checkResult(ledger, fresh, messages, actors)
   await Promise.all([fresh, witness, ...actors.map(a => a.room)].map(room => room.leave()))
-  if (process.env.HISTORY_VERBOSE) console.log(seed, faults, ledger.counts)
-  expect(ledger.broken, `HISTORY_SEED=${seed}, with ${faults.join('; ')}`).toEqual({})
+  expect(ledger.broken, `SEED=${seed}, with ${faults.join('; ')}`).toEqual({})
 })
 
 async function untilApplied(write: () => Promise<void>) {

@@ -1,6 +1,6 @@
 // @vitest-environment jsdom
 // Random histories of the hooks. Tabs change their props, mount, unmount and write, while proxies and nodes fail.
-// HISTORY_RUNS=100 tries random seeds, and HISTORY_SEED=7 repeats the steps of one.
+// SEEDS=100 tries random seeds, and SEED=7 repeats the steps of one.
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type Cluster, sleep } from '../../../test/cluster.js'

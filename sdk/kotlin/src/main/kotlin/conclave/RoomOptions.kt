@@ -89,7 +89,7 @@ public class RoomOptions internal constructor() {
     internal fun hello() = fields(
         "do" to "hello",
         "v" to 1,
-        "agent" to "kotlin/0.5.0",
+        "agent" to "kotlin/0.6.0",
         "name" to name,
         "ref" to ref,
         "data" to data,
