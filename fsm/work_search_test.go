@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 var mutations = flag.Int("mutations", 150, "how many requests TestG12_NoRequestIsTooMuchWork_NoRace tries beyond the known ones")
@@ -23,10 +25,8 @@ var workScores = [...]struct {
 
 // The test mutates legal requests in a session of the standard profile. For each verb and score it keeps the worst.
 func TestG12_NoRequestIsTooMuchWork_NoRace(t *testing.T) {
+	tier.Long(t)
 	if stepCounters == nil {
-		if testing.Short() {
-			t.Skip("it builds the package again")
-		}
 		runCounted(t, fmt.Sprint("-mutations=", *mutations))
 		return
 	}

@@ -53,7 +53,6 @@ func fileText(t *testing.T, path ...string) string {
 }
 
 func TestReleases_their_folders_open_whole(t *testing.T) {
-	t.Parallel()
 	eachReleased(t, "data-*.tar.gz", func(t *testing.T, archive string) {
 		c, n := one(t, append(patientNode, "--accept-copy", "--timeout", "300ms")...)
 		if strings.Contains(archive, "data-wal") {
@@ -109,7 +108,6 @@ func TestReleases_their_flags_are_known(t *testing.T) {
 
 func TestReleases_their_guides_and_command_lines_run(t *testing.T) {
 	tier.Long(t)
-	t.Parallel()
 	if allCertificates != "" {
 		t.Skip("the guides take no certificates")
 	}

@@ -126,7 +126,7 @@ var allowed = map[string][]string{
 	"conclave/cluster/sim":          {"conclave/cluster", "conclave/cluster/consensus", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
 	"conclave/internal/memnet":      {},
 	"conclave/internal/tier":        {},
-	"conclave/internal/tier/report": {"conclave/internal/tier"},
+	"conclave/internal/tier/report": {},
 	"conclave/internal/stack": {
 		"conclave/internal/memnet", "conclave/cluster/sim", "conclave/cluster", "conclave/api", "conclave/client",
 		"conclave/client/wire", "conclave/access/token", "conclave/fsm",

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"conclave/internal/tier"
 )
 
 const (
@@ -27,6 +29,7 @@ const (
 // among them, because it is the baseline. It fails if a write takes longer than slowestWrite on the slow link, or
 // than slowestMove on a silent node.
 func TestBenchClients(t *testing.T) {
+	tier.Long(t)
 	if os.Getenv("BENCH_CLIENTS") == "" {
 		t.Skip("this is a benchmark; run it with make bench-clients")
 	}

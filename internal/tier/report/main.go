@@ -11,9 +11,10 @@ import (
 	"os/exec"
 	"strings"
 	"time"
-
-	"conclave/internal/tier"
 )
+
+// longTest is the message with which tier.Long skips a test.
+const longTest = "a long test"
 
 // event is a line of `go test -json`.
 type event struct {
@@ -83,11 +84,14 @@ func (r *report) note(e event) {
 		fmt.Fprint(r.to, r.take(e))
 		r.failed = append(r.failed, e.Package+" "+e.Test)
 	case e.Action == "skip":
-		if output := r.take(e); strings.Contains(output, tier.Reason) {
+		output := r.take(e)
+		if strings.Contains(output, longTest) {
 			r.long++
-		} else {
+			return
+		}
+		// Cases that do not apply, such as scenarios for other clients, are only counted. CI checks each of them.
+		if r.skipped++; !strings.Contains(e.Test, "/") || os.Getenv("STRICT") != "" {
 			fmt.Fprint(r.to, output)
-			r.skipped++
 		}
 	}
 }
