@@ -261,7 +261,16 @@ func (p *Policy) Has(role string) bool {
 // SeesAlike reports whether a caller sees the same under p as another does under q: entries, peers and messages. It may
 // miss that two policies which are written differently allow the same.
 func (p *Policy) SeesAlike(who Who, q *Policy, other Who) bool {
-	for _, do := range [...]Action{Peers, Read, Receive} {
+	return p.alike(who, q, other, Peers, Read, Receive)
+}
+
+// ClaimsAlike is like SeesAlike, for the keys that two callers may claim.
+func (p *Policy) ClaimsAlike(who Who, q *Policy, other Who) bool {
+	return p.alike(who, q, other, Claim)
+}
+
+func (p *Policy) alike(who Who, q *Policy, other Who, actions ...Action) bool {
+	for _, do := range actions {
 		all := p.Everywhere(who, do)
 		if all != q.Everywhere(other, do) {
 			return false

@@ -350,6 +350,9 @@ func (c *contract) literal(v string, p parameter) string {
 	if c.fits(v, slices.Clone(p.place)...) == nil {
 		return v
 	}
+	if (v == "" || v == "0" || v == "1") && c.fits("true", slices.Clone(p.place)...) == nil { // see the schema Flag
+		return "true"
+	}
 	return string(protocol.Marshal(v))
 }
 

@@ -3,6 +3,7 @@
 # routes.go is here and the reverse, and what the tests of this package send and get
 # fits. Sets of answers that many routes share stand under x-answers, which is not
 # served. A GET answers HEAD too, streams and /metrics excepted.
+# testdata/generated/check makes sure that code generators accept it. They need a different name for each component.
 openapi: 3.1.0
 info:
   title: Conclave
@@ -78,7 +79,7 @@ x-answers:
     "412": {$ref: "#/components/responses/Failed"}
     "413": {$ref: "#/components/responses/LimitExceeded"}
     "504": {$ref: "#/components/responses/UnknownOutcome"}
-    "200": {$ref: "#/components/responses/Cluster"}
+    "200": {$ref: "#/components/responses/ClusterResponse"}
 
 paths:
   /v1:
@@ -158,21 +159,21 @@ paths:
           in: path
           required: true
           description: "`profile` is the CPU profile. `trace` is for `go tool trace`."
-          schema: {enum: [allocs, goroutine, heap, mutex, profile, threadcreate, trace]}
+          schema: {type: string, enum: [allocs, goroutine, heap, mutex, profile, threadcreate, trace]}
         - name: seconds
           in: query
           description: >-
             How long to record, at most 10 seconds for `trace`. By default, `profile` records for 30 seconds, `trace`
             for one, and the others cover the time since the node started.
-          schema: {type: integer, minimum: 1, maximum: 60}
+          schema: {type: integer, format: int64, minimum: 1, maximum: 60}
         - name: debug
           in: query
           description: The values 1 and 2 return text.
-          schema: {type: integer, minimum: 0, maximum: 2}
+          schema: {type: integer, format: int64, minimum: 0, maximum: 2}
         - name: gc
           in: query
           description: With 1, `heap` runs a garbage collection first.
-          schema: {type: integer, minimum: 0, maximum: 1}
+          schema: {type: integer, format: int64, minimum: 0, maximum: 1}
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -316,13 +317,13 @@ paths:
           in: query
           description: >-
             Adds `bytes` and `writes` to each room. A numeric sort is descending, and cannot be combined with `after`.
-          schema: {enum: [name, peers, bytes, writes]}
+          schema: {type: string, enum: [name, peers, bytes, writes]}
         - name: offset
           in: query
           description: >-
             Starts the page at this position, and adds `total` and each room's figures. The node caches its sorted list
             for three seconds, so a new room may be missing for that long, and a page is shorter if rooms have ended.
-          schema: {type: integer, minimum: 0}
+          schema: {type: integer, format: int64, minimum: 0}
         - name: contains
           in: query
           description: Lists only rooms whose names contain this text, ignoring case. Pagination then uses `offset`.
@@ -340,7 +341,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Rooms"}}}
   /v1/rooms/{room}:
     parameters: &inRoom
-      - {$ref: "#/components/parameters/room"}
+      - {$ref: "#/components/parameters/roomParameter"}
       - {$ref: "#/components/parameters/Conclave-Session"}
       - {$ref: "#/components/parameters/Conclave-Peer"}
       - {$ref: "#/components/parameters/Conclave-Peer-Key"}
@@ -369,6 +370,7 @@ paths:
         persistent.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       requestBody:
         content: {application/json: {schema: {$ref: "#/components/schemas/Open"}}}
@@ -395,10 +397,11 @@ paths:
       description: Send Conclave-Session or an Idempotency-Key, so that a retry cannot end the room's next session.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       responses:
         <<: *write
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
 
   /v1/rooms/{room}/history:
     parameters: *inRoom
@@ -416,14 +419,14 @@ paths:
         - name: limit
           in: query
           description: A transaction is never split, so a page may have more events than this.
-          schema: {type: integer, minimum: 1, maximum: 1000, default: 100}
+          schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 100}
         - name: all
           in: query
           description: >-
             Returns all events that an observer receives. Lock, peer and session events then have `by` and `at`, and
             lock events have the owner's `user`. A put or delete has the `previous` value, if the node still has it.
           schema: {type: boolean}
-        - {name: before, in: query, description: Only events before this revision., schema: {type: integer, minimum: 1}}
+        - {name: before, in: query, description: Only events before this revision., schema: {type: integer, format: int64, minimum: 1}}
         - {$ref: "#/components/parameters/consistency"}
         - {$ref: "#/components/parameters/min_rev"}
       responses:
@@ -434,7 +437,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/History"}}}
   /v1/rooms/{room}/refusals:
     parameters:
-      - {$ref: "#/components/parameters/room"}
+      - {$ref: "#/components/parameters/roomParameter"}
       - name: Conclave-Session
         in: header
         description: The session of the calling peer. It does not filter the list.
@@ -470,7 +473,7 @@ paths:
         - {name: room, in: query, description: "Lists only this room's sessions, at most 20, with their users.", schema: {$ref: "#/components/schemas/Key"}}
         - {name: contains, in: query, description: Only rooms whose names contain this text., schema: {$ref: "#/components/schemas/Key"}}
         - {name: user, in: query, description: "Only sessions in which this user is or was, including live ones.", schema: {$ref: "#/components/schemas/Key"}}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 100}}
         - {$ref: "#/components/parameters/consistency"}
         - {$ref: "#/components/parameters/min_rev"}
       responses:
@@ -495,8 +498,8 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Stores"}}}
   /v1/rooms/{room}/stores/{store}:
     parameters: &inStore
-      - {$ref: "#/components/parameters/room"}
-      - {$ref: "#/components/parameters/store"}
+      - {$ref: "#/components/parameters/roomParameter"}
+      - {$ref: "#/components/parameters/storeParameter"}
       - {$ref: "#/components/parameters/Conclave-Session"}
       - {$ref: "#/components/parameters/Conclave-Peer"}
       - {$ref: "#/components/parameters/Conclave-Peer-Key"}
@@ -525,9 +528,11 @@ paths:
         the request is refused with `locked`, unless `fences` has its fencing token.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
-        - {$ref: "#/components/parameters/owner"}
+        - {$ref: "#/components/parameters/ownerParameter"}
         - {$ref: "#/components/parameters/open_ms"}
+        - {$ref: "#/components/parameters/lasting"}
         - name: fences
           in: query
           description: "The fencing tokens of locked keys, as JSON: `{\"key\": fence}`."
@@ -537,16 +542,18 @@ paths:
         content: {application/json: {schema: {$ref: "#/components/schemas/Values"}}}
       responses:
         <<: *keyed
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
     patch:
       operationId: mergeStore
       tags: [stores]
       summary: Set some keys of a store and delete others
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
-        - {$ref: "#/components/parameters/owner"}
+        - {$ref: "#/components/parameters/ownerParameter"}
         - {$ref: "#/components/parameters/open_ms"}
+        - {$ref: "#/components/parameters/lasting"}
       requestBody:
         required: true
         content:
@@ -561,13 +568,13 @@ paths:
               additionalProperties: false
       responses:
         <<: *keyed
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
 
   /v1/rooms/{room}/stores/{store}/keys/{key}:
     parameters:
-      - {$ref: "#/components/parameters/room"}
-      - {$ref: "#/components/parameters/store"}
-      - {$ref: "#/components/parameters/key"}
+      - {$ref: "#/components/parameters/roomParameter"}
+      - {$ref: "#/components/parameters/storeParameter"}
+      - {$ref: "#/components/parameters/keyParameter"}
       - {$ref: "#/components/parameters/Conclave-Session"}
       - {$ref: "#/components/parameters/Conclave-Peer"}
       - {$ref: "#/components/parameters/Conclave-Peer-Key"}
@@ -606,13 +613,15 @@ paths:
       description: A write without `ttl_ms` or `bind` clears the entry's previous TTL or binding.
       parameters: &keyWrite
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/If-Match"}
         - {$ref: "#/components/parameters/If-None-Match"}
         - {$ref: "#/components/parameters/if_version"}
-        - {$ref: "#/components/parameters/fence"}
-        - {$ref: "#/components/parameters/owner"}
+        - {$ref: "#/components/parameters/fenceParameter"}
+        - {$ref: "#/components/parameters/ownerParameter"}
         - {$ref: "#/components/parameters/open_ms"}
+        - {$ref: "#/components/parameters/lasting"}
         - {$ref: "#/components/parameters/ttl_ms"}
         - {$ref: "#/components/parameters/bind"}
       requestBody:
@@ -650,9 +659,9 @@ paths:
               type: object
               properties:
                 update: {$ref: "#/components/schemas/Value"}
-                append: {type: array}
+                append: {type: array, items: {}}
                 unique: {type: boolean}
-                remove: {type: array}
+                remove: {type: array, items: {}}
                 add: {type: number}
               oneOf: [{required: [update]}, {required: [append]}, {required: [remove]}, {required: [add]}]
               additionalProperties: false
@@ -687,13 +696,15 @@ paths:
       description: It is not an error if the key does not exist.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/If-Match"}
         - {$ref: "#/components/parameters/If-None-Match"}
         - {$ref: "#/components/parameters/if_version"}
-        - {$ref: "#/components/parameters/fence"}
-        - {$ref: "#/components/parameters/owner"}
+        - {$ref: "#/components/parameters/fenceParameter"}
+        - {$ref: "#/components/parameters/ownerParameter"}
         - {$ref: "#/components/parameters/open_ms"}
+        - {$ref: "#/components/parameters/lasting"}
       responses:
         <<: *keyed
         "200":
@@ -712,9 +723,11 @@ paths:
         one revision.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
-        - {$ref: "#/components/parameters/owner"}
+        - {$ref: "#/components/parameters/ownerParameter"}
         - {$ref: "#/components/parameters/open_ms"}
+        - {$ref: "#/components/parameters/lasting"}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/Txn"}}}
@@ -747,9 +760,9 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Locks"}}}
   /v1/rooms/{room}/locks/{store}/{key}:
     parameters:
-      - {$ref: "#/components/parameters/room"}
-      - {$ref: "#/components/parameters/store"}
-      - {$ref: "#/components/parameters/key"}
+      - {$ref: "#/components/parameters/roomParameter"}
+      - {$ref: "#/components/parameters/storeParameter"}
+      - {$ref: "#/components/parameters/keyParameter"}
       - {$ref: "#/components/parameters/Conclave-Session"}
       - {$ref: "#/components/parameters/Conclave-Peer"}
       - {$ref: "#/components/parameters/Conclave-Peer-Key"}
@@ -758,8 +771,8 @@ paths:
       tags: [locks]
       summary: Get a lock, or validate a fencing token
       parameters:
-        - {$ref: "#/components/parameters/fence"}
-        - {$ref: "#/components/parameters/owner"}
+        - {$ref: "#/components/parameters/fenceParameter"}
+        - {$ref: "#/components/parameters/ownerParameter"}
         - {$ref: "#/components/parameters/consistency"}
         - {$ref: "#/components/parameters/min_rev"}
       responses:
@@ -788,8 +801,10 @@ paths:
         grant. If the place was lost, it queues again. If the grant has ended, it fails with `not_holder`.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/open_ms"}
+        - {$ref: "#/components/parameters/lasting"}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/Acquire"}}}
@@ -821,16 +836,17 @@ paths:
         <<: *read
         "409": {$ref: "#/components/responses/Refused"}
         "413": {$ref: "#/components/responses/LimitExceeded"}
-        "200": {$ref: "#/components/responses/Left"}
+        "200": {$ref: "#/components/responses/LeftResponse"}
     delete:
       operationId: releaseLock
       tags: [locks]
       summary: Release a lock, or break it
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
-        - {$ref: "#/components/parameters/fence"}
-        - {$ref: "#/components/parameters/owner"}
+        - {$ref: "#/components/parameters/fenceParameter"}
+        - {$ref: "#/components/parameters/ownerParameter"}
         - name: break
           in: query
           description: >-
@@ -840,7 +856,7 @@ paths:
       responses:
         <<: *write
         "409": {$ref: "#/components/responses/Refused"}
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
 
   /v1/rooms/{room}/peers:
     parameters: *inRoom
@@ -867,8 +883,10 @@ paths:
       description: Starts a session if the room has none. The peer leaves if it sends no heartbeat within its TTL.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/open_ms"}
+        - {$ref: "#/components/parameters/lasting"}
       requestBody:
         required: true
         content:
@@ -879,7 +897,7 @@ paths:
                 name: {$ref: "#/components/schemas/Label"}
                 ref: {$ref: "#/components/schemas/Label"}
                 data: {$ref: "#/components/schemas/Value"}
-                ttl_ms: {type: integer, minimum: 1, maximum: 86400000}
+                ttl_ms: {type: integer, format: int64, minimum: 1, maximum: 86400000}
               required: [ttl_ms]
               additionalProperties: false
       responses:
@@ -890,8 +908,8 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Joined"}}}
   /v1/rooms/{room}/peers/{peer}:
     parameters: &ofPeer
-      - {$ref: "#/components/parameters/room"}
-      - {$ref: "#/components/parameters/peer"}
+      - {$ref: "#/components/parameters/roomParameter"}
+      - {$ref: "#/components/parameters/peerParameter"}
       - {$ref: "#/components/parameters/Conclave-Session"}
       - {$ref: "#/components/parameters/Conclave-Peer"}
       - {$ref: "#/components/parameters/Conclave-Peer-Key"}
@@ -916,6 +934,7 @@ paths:
       description: A request with Conclave-Peer may change only that peer, and not its `role`.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       requestBody:
         required: true
@@ -932,7 +951,7 @@ paths:
               additionalProperties: false
       responses:
         <<: *write
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
     delete:
       operationId: removePeer
       tags: [peers]
@@ -946,10 +965,11 @@ paths:
           description: "`false` only disconnects the peer, and the user can rejoin immediately."
           schema: {$ref: "#/components/schemas/Flag"}
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       responses:
         <<: *write
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
   /v1/rooms/{room}/peers/{peer}/alive:
     parameters: *ofPeer
     put:
@@ -961,10 +981,10 @@ paths:
         with Conclave-Peer may keep only that peer alive.
       responses:
         <<: *read
-        "200": {$ref: "#/components/responses/Left"}
+        "200": {$ref: "#/components/responses/LeftResponse"}
   /v1/rooms/{room}/barred/{user}:
     parameters:
-      - {$ref: "#/components/parameters/room"}
+      - {$ref: "#/components/parameters/roomParameter"}
       - {name: user, in: path, required: true, schema: {$ref: "#/components/schemas/Key"}}
       - {$ref: "#/components/parameters/Conclave-Session"}
       - {$ref: "#/components/parameters/Conclave-Peer"}
@@ -975,10 +995,11 @@ paths:
       summary: Unban a user
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       responses:
         <<: *write
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
 
   /v1/rooms/{room}/messages:
     parameters: *inRoom
@@ -988,18 +1009,20 @@ paths:
       summary: Send a message
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
         - {$ref: "#/components/parameters/open_ms"}
+        - {$ref: "#/components/parameters/lasting"}
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/Message"}}}
       responses:
         <<: *write
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
 
   /v1/rooms/{room}/messages/{topic}:
     parameters:
-      - {$ref: "#/components/parameters/room"}
+      - {$ref: "#/components/parameters/roomParameter"}
       - &topicInPath {name: topic, in: path, required: true, schema: {$ref: "#/components/schemas/Key"}}
       - {$ref: "#/components/parameters/Conclave-Session"}
       - {$ref: "#/components/parameters/Conclave-Peer"}
@@ -1027,7 +1050,7 @@ paths:
 
   /v1/rooms/{room}/messages/{topic}/{id}:
     parameters:
-      - {$ref: "#/components/parameters/room"}
+      - {$ref: "#/components/parameters/roomParameter"}
       - *topicInPath
       - {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/MessageID"}}
       - {$ref: "#/components/parameters/Conclave-Session"}
@@ -1040,6 +1063,7 @@ paths:
       description: Needs the `delete_message` permission for the topic.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
+        - {$ref: "#/components/parameters/Idempotency-Floor"}
         - {$ref: "#/components/parameters/Conclave-Audit"}
       responses:
         <<: *write
@@ -1050,7 +1074,7 @@ paths:
 
   /v1/rooms/{room}/events:
     parameters:
-      - {$ref: "#/components/parameters/room"}
+      - {$ref: "#/components/parameters/roomParameter"}
       - {$ref: "#/components/parameters/Conclave-Session"}
       - {$ref: "#/components/parameters/Conclave-Peer"}
       - {$ref: "#/components/parameters/Conclave-Peer-Key"}
@@ -1083,7 +1107,7 @@ paths:
         - name: kept_last
           in: query
           description: Like `kept`, but the snapshot has only the last so many messages of each topic.
-          schema: {type: integer, minimum: 1, maximum: 10000}
+          schema: {type: integer, format: int64, minimum: 1, maximum: 10000}
         - name: Last-Event-ID
           in: header
           description: >-
@@ -1105,7 +1129,7 @@ paths:
           content: {text/event-stream: {schema: {type: string, contentMediaType: application/json, contentSchema: {$ref: "#/components/schemas/Frame"}}}}
   /v1/rooms/{room}/socket:
     parameters:
-      - {$ref: "#/components/parameters/room"}
+      - {$ref: "#/components/parameters/roomParameter"}
     get:
       operationId: openSocket
       tags: [streams]
@@ -1116,8 +1140,8 @@ paths:
         accepts the upgrade and then refuses the caller with a `CloseCode`. Only a request for an unknown host is refused
         before the upgrade.
       parameters:
-        - {name: Upgrade, in: header, required: true, schema: {const: websocket}}
-        - {name: Sec-WebSocket-Version, in: header, required: true, schema: {const: "13"}}
+        - {name: Upgrade, in: header, required: true, schema: {type: string, enum: [websocket]}}
+        - {name: Sec-WebSocket-Version, in: header, required: true, schema: {type: string, enum: ["13"]}}
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -1130,7 +1154,7 @@ paths:
       tags: [policy]
       summary: Get the policy for a room pattern, or all policies
       parameters:
-        - {$ref: "#/components/parameters/rooms"}
+        - {$ref: "#/components/parameters/roomsParameter"}
         - {$ref: "#/components/parameters/consistency"}
         - {$ref: "#/components/parameters/min_rev"}
       responses:
@@ -1151,7 +1175,7 @@ paths:
       summary: Set the policy for a room pattern
       description: Only the longest pattern that matches a room applies to it.
       parameters: &changesPolicy
-        - {$ref: "#/components/parameters/rooms"}
+        - {$ref: "#/components/parameters/roomsParameter"}
         - name: If-Match
           in: header
           description: The revision of the current policy.
@@ -1159,7 +1183,7 @@ paths:
         - name: If-None-Match
           in: header
           description: Sets the policy only if this exact pattern has none.
-          schema: {const: "*"}
+          schema: {type: string, enum: ["*"]}
       requestBody:
         required: true
         content: {application/json: {schema: {type: object}}}
@@ -1181,7 +1205,7 @@ paths:
       parameters: *changesPolicy
       responses:
         <<: *policyWrite
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
   /v1/policy/default:
     get:
       operationId: getDefaultPolicy
@@ -1268,14 +1292,14 @@ paths:
               properties:
                 user: {type: string}
                 key: {type: string, description: The id of the key.}
-                for_ms: {type: integer, minimum: 1, maximum: 31536000000, default: 86400000}
+                for_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000, default: 86400000}
                 leaked: {type: boolean, description: "With `key`, and in place of `for_ms`: refuse all of the key's tokens, whatever their `iat`, until `unrevoke`. Needs the feature `leaked_keys`."}
               additionalProperties: false
       responses:
         <<: *operators
         "413": {$ref: "#/components/responses/LimitExceeded"}
         "504": {$ref: "#/components/responses/UnknownOutcome"}
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
 
   /v1/policy/unrevoke:
     post:
@@ -1339,7 +1363,7 @@ paths:
       responses: &webhook
         <<: *operators
         "404": {$ref: "#/components/responses/NotFound"}
-        "200": {$ref: "#/components/responses/Webhook"}
+        "200": {$ref: "#/components/responses/WebhookResponse"}
     put:
       operationId: putWebhook
       tags: [webhooks]
@@ -1365,7 +1389,7 @@ paths:
         <<: *operators
         "404": {$ref: "#/components/responses/NotFound"}
         "504": {$ref: "#/components/responses/UnknownOutcome"}
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
   /v1/webhooks/{name}/redeliver:
     parameters: *webhookName
     post:
@@ -1404,7 +1428,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/WebhookAnswer"}}}
   /v1/rooms/{room}/results/{id}:
     parameters:
-      - $ref: "#/components/parameters/room"
+      - $ref: "#/components/parameters/roomParameter"
       - {name: id, in: path, required: true, description: The header `webhook-id`., schema: {type: string}}
       - $ref: "#/components/parameters/Conclave-Session"
       - $ref: "#/components/parameters/Conclave-Peer"
@@ -1433,8 +1457,8 @@ paths:
       requestBody:
         required: true
         content:
-          application/webhook+json: {schema: {type: object}}
-          application/json: {schema: {type: object}}
+          application/webhook+json: {schema: {$ref: "#/components/schemas/LiveKitEvent"}}
+          application/json: {schema: {$ref: "#/components/schemas/LiveKitEvent"}}
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1442,7 +1466,7 @@ paths:
         "413": {$ref: "#/components/responses/LimitExceeded"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "504": {$ref: "#/components/responses/UnknownOutcome"}
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/DoneResponse"}
 
   /v1/cluster:
     get:
@@ -1457,13 +1481,13 @@ paths:
           description: >-
             While the cluster is healthy, accepts a status that is up to four seconds old, so that the node does not
             have to query the others.
-          schema: {const: stale}
+          schema: {type: string, enum: [stale]}
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "500": {$ref: "#/components/responses/Internal"}
-        "200": {$ref: "#/components/responses/Cluster"}
+        "200": {$ref: "#/components/responses/ClusterResponse"}
   /v1/cluster/charts:
     get:
       operationId: getCharts
@@ -1485,8 +1509,8 @@ paths:
       description: >-
         The figures are summed over all nodes, and need no leader. To stop a user, call `POST /v1/policy/revoke`.
       parameters:
-        - {name: sort, in: query, schema: {enum: [writes, bytes, sockets], default: writes}}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
+        - {name: sort, in: query, schema: {type: string, enum: [writes, bytes, sockets], default: writes}}
+        - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 1, maximum: 100, default: 10}}
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1529,9 +1553,9 @@ paths:
             schema:
               type: object
               properties:
-                rooms: {type: integer, minimum: 0}
-                bytes: {type: integer, minimum: 0}
-                peers: {type: integer, minimum: 0}
+                rooms: {type: integer, format: int64, minimum: 0}
+                bytes: {type: integer, format: int64, minimum: 0}
+                peers: {type: integer, format: int64, minimum: 0}
               additionalProperties: false
       responses: {<<: *clusterLimits}
   /v1/cluster/snapshot:
@@ -1584,7 +1608,7 @@ paths:
       responses: {<<: *member}
   /v1/cluster/members/{id}:
     parameters: &ofMember
-      - {$ref: "#/components/parameters/id"}
+      - {$ref: "#/components/parameters/idParameter"}
       - {$ref: "#/components/parameters/If-Config"}
     delete:
       operationId: removeMember
@@ -1606,11 +1630,11 @@ paths:
         The archive (`.tar.gz`) contains the node's status, its settings without secrets, metrics, profiles and recent
         log lines. Any node can serve this for any member, even without a leader.
       parameters:
-        - {$ref: "#/components/parameters/id"}
+        - {$ref: "#/components/parameters/idParameter"}
         - name: seconds
           in: query
           description: How long to record the CPU profile.
-          schema: {type: integer, minimum: 1, maximum: 60, default: 5}
+          schema: {type: integer, format: int64, minimum: 1, maximum: 60, default: 5}
       responses:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthenticated"}
@@ -1620,7 +1644,7 @@ paths:
         "503": {$ref: "#/components/responses/Unavailable"}
         "200":
           description: The archive.
-          content: {application/gzip: {}}
+          content: {application/gzip: {}, application/octet-stream: {schema: {type: string, format: binary}}}
   /v1/cluster/members/{id}/promote:
     parameters: *ofMember
     post:
@@ -1666,16 +1690,16 @@ components:
       description: No token is required with `--auth none`.
 
   parameters:
-    room: {name: room, in: path, required: true, schema: {$ref: "#/components/schemas/Key"}}
-    store: {name: store, in: path, required: true, schema: {$ref: "#/components/schemas/Store"}}
-    key: {name: key, in: path, required: true, schema: {$ref: "#/components/schemas/Key"}}
-    peer: {name: peer, in: path, required: true, schema: {$ref: "#/components/schemas/ID"}}
-    id: {name: id, in: path, required: true, description: The id of a node., schema: {$ref: "#/components/schemas/Store"}}
+    roomParameter: {name: room, in: path, required: true, schema: {$ref: "#/components/schemas/Key"}}
+    storeParameter: {name: store, in: path, required: true, schema: {$ref: "#/components/schemas/Store"}}
+    keyParameter: {name: key, in: path, required: true, schema: {$ref: "#/components/schemas/Key"}}
+    peerParameter: {name: peer, in: path, required: true, schema: {$ref: "#/components/schemas/ID"}}
+    idParameter: {name: id, in: path, required: true, description: The id of a node., schema: {$ref: "#/components/schemas/Store"}}
 
-    rooms: {name: rooms, in: query, description: "A room name, or a prefix followed by `*`.", schema: {$ref: "#/components/schemas/Pattern"}}
+    roomsParameter: {name: rooms, in: query, description: "A room name, or a prefix followed by `*`.", schema: {$ref: "#/components/schemas/Pattern"}}
 
     prefix: {name: prefix, in: query, description: Lists only names that begin with this prefix., schema: {type: string}}
-    limit: {name: limit, in: query, description: The maximum number of items., schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+    limit: {name: limit, in: query, description: The maximum number of items., schema: {type: integer, format: int64, minimum: 1, maximum: 1000, default: 1000}}
     after:
       name: after
       in: query
@@ -1685,7 +1709,7 @@ components:
       name: consistency
       in: query
       description: "`stale` reads this node's local state, even without a leader."
-      schema: {enum: [linearizable, stale], default: linearizable}
+      schema: {type: string, enum: [linearizable, stale], default: linearizable}
     min_rev:
       name: min_rev
       in: query
@@ -1701,21 +1725,31 @@ components:
       name: ttl_ms
       in: query
       description: The entry expires after this time, at most a year.
-      schema: {type: integer, minimum: 1, maximum: 31536000000}
+      schema: {type: integer, format: int64, minimum: 1, maximum: 31536000000}
     bind: {name: bind, in: query, description: The entry is deleted when this peer leaves., schema: {$ref: "#/components/schemas/ID"}}
     if_version: {name: if_version, in: query, description: The entry must have this version. 0 means that it must not exist., schema: {$ref: "#/components/schemas/Rev"}}
-    fence: {name: fence, in: query, description: The fencing token of the caller's grant., schema: {$ref: "#/components/schemas/Fence"}}
-    owner: {name: owner, in: query, description: The name under which a caller that is not a peer owns locks., schema: {$ref: "#/components/schemas/Owner"}}
+    fenceParameter: {name: fence, in: query, description: The fencing token of the caller's grant., schema: {$ref: "#/components/schemas/Fence"}}
+    ownerParameter: {name: owner, in: query, description: The name under which a caller that is not a peer owns locks., schema: {$ref: "#/components/schemas/Owner"}}
     open_ms:
       name: open_ms
       in: query
       description: Opens a session with that idle timeout if the room has none.
-      schema: {type: integer, minimum: 1, maximum: 86400000}
+      schema: {type: integer, format: int64, minimum: 1, maximum: 86400000}
+    lasting:
+      name: lasting
+      in: query
+      description: >-
+        Opens a persistent session if the room has none, and makes a live one persistent. Either step needs the `open`
+        permission. It excludes `open_ms`.
+      allowEmptyValue: true
+      schema: {$ref: "#/components/schemas/Flag"}
 
     Conclave-Session:
       name: Conclave-Session
       in: header
-      description: Restricts the request to this session. It fails with `session_ended` if the session has ended.
+      description: >-
+        Restricts the request to this session. It fails with `session_ended` if the session has ended. The response to a
+        read names its session in a header of the same name.
       schema: {$ref: "#/components/schemas/ID"}
     Conclave-Peer:
       name: Conclave-Peer
@@ -1731,6 +1765,15 @@ components:
         original response, and the request is not applied again. A different request with the same key fails with
         `bad_request`.
       schema: {type: string, minLength: 1, maxLength: 128}
+    Idempotency-Floor:
+      name: Idempotency-Floor
+      in: header
+      description: >-
+        For long-lived clients, whose Idempotency-Key is a random name of at least 16 characters, a dot, and a sequence
+        number of 16 digits: the lowest number that the client may still retry. The session forgets the responses below
+        it, and refuses late copies of those requests with `unknown_outcome`. Without the feature `request_floors`, it
+        is ignored.
+      schema: {type: string, pattern: "^[0-9]+$"}
     If-Match:
       name: If-Match
       in: header
@@ -1738,7 +1781,7 @@ components:
         The entry must have this revision, or with `*` must exist. Send one tag. `W/"12"` and `"12-gzip"` are treated as
         `"12"`, because proxies that compress responses change their tags.
       schema: {type: string, pattern: '^(\*|(W/)?"[0-9]+(-gzip|-br|-zstd)?")$'}
-    If-None-Match: {name: If-None-Match, in: header, description: The entry must not exist., schema: {const: "*"}}
+    If-None-Match: {name: If-None-Match, in: header, description: The entry must not exist., schema: {type: string, enum: ["*"]}}
     Conclave-Audit:
       name: Conclave-Audit
       in: header
@@ -1769,75 +1812,75 @@ components:
       schema: {type: string, pattern: "^[0-9]+$"}
 
   responses:
-    Done:
+    DoneResponse:
       description: The request was applied at this revision.
       headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}
-    Left:
+    LeftResponse:
       description: The time left.
       headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Left"}}}
-    Cluster:
+    ClusterResponse:
       description: The cluster's current status.
       headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}, ETag: {$ref: "#/components/headers/ConfigTag"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}
-    Webhook:
+    WebhookResponse:
       description: The webhook's current settings and status.
       headers: {Conclave-Rev: {$ref: "#/components/headers/Rev"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Webhook"}}}
     BadRequest:
       description: >-
         `bad_request`: the request is malformed, or this server does not support it. The details name the `field`.
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: bad_request}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: bad_request}}}}}
     Unauthenticated:
       description: "`unauthenticated`: the token is missing or invalid."
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: unauthenticated}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: unauthenticated}}}}}
     Forbidden:
       description: >-
         `forbidden`: the token or the policy does not allow the request, the origin or host is not allowed, the peer key
         is wrong, or the request acts for another peer.
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: forbidden}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: forbidden}}}}}
     NotFound:
       description: >-
         `no_session`: the room has no live session. `not_found`: there is no such key, store, lock, peer or member.
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {enum: [not_found, no_session]}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [not_found, no_session]}}}}}
     Refused:
       description: >-
         `not_holder`: the caller does not hold the lock with this fencing token. `lock_timeout`: the wait has ended, and
         the lock will not be granted. `wrong_type`: the operation does not apply to the value's type.
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {enum: [not_holder, lock_timeout, wrong_type]}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [not_holder, lock_timeout, wrong_type]}}}}}
     SessionEnded:
       description: "`session_ended`: the session that the request refers to has ended."
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: session_ended}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: session_ended}}}}}
     Failed:
       description: >-
         `conflict`: a condition failed, and the details give the entry's current state or the cluster's configuration
         index. `stale_fence`: the fencing token does not belong to a current grant of the caller.
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {enum: [conflict, stale_fence]}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {enum: [conflict, stale_fence]}}}}}
     LimitExceeded:
       description: "`limit_exceeded`: nothing was changed. The details have the `limit`, its `max`, and the `actual` figure."
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: limit_exceeded}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: limit_exceeded}}}}}
     Locked:
       description: >-
         `locked`: a write to a locked key has no fencing token, or a non-blocking acquire found the lock held.
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: locked}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: locked}}}}}
     RateLimited:
       description: >-
         `rate_limited`: the request exceeds a rate limit on the writes of a peer or token, on the work of a peer, token
         or room, or on the response bytes of one address. The details name the `limit`.
       headers: {Retry-After: {$ref: "#/components/headers/RetryAfter"}}
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: rate_limited}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: rate_limited}}}}}
     Internal:
       description: "`internal`: a bug in the server. Search its log for the `request_id` in the details."
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: internal}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: internal}}}}}
     Unavailable:
       description: >-
         `unavailable`: there is no leader or no quorum, or the node is draining. The request was not applied.
       headers: {Retry-After: {$ref: "#/components/headers/RetryAfter"}}
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: unavailable}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: unavailable}}}}}
     UnknownOutcome:
       description: "`unknown_outcome`: the request may have been applied. Retry it with the same Idempotency-Key."
-      content: {application/problem+json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {properties: {code: {const: unknown_outcome}}}]}}}
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem", properties: {code: {const: unknown_outcome}}}}}
 
   schemas:
     Policy:
@@ -1850,7 +1893,7 @@ components:
           description: >-
             The current usage of the policy's rooms. Only `GET` returns it, and only for a policy with limits.
           type: object
-          properties: {rooms: {type: integer}, bytes: {type: integer}, peers: {type: integer}}
+          properties: {rooms: {type: integer, format: int64}, bytes: {type: integer, format: int64}, peers: {type: integer, format: int64}}
       required: [rooms, rev, policy]
       additionalProperties: false
     Policies:
@@ -1875,12 +1918,12 @@ components:
               actions: {type: array, items: {type: string}, description: "`write` and `all` expand to several actions."}
               allows: {description: "`true`, a pattern or an object."}
               path: {type: string, description: "The path that a policy test reports, such as `roles.guest.write[1]`."}
-              line: {type: integer, description: The line number in the text.}
+              line: {type: integer, format: int64, description: The line number in the text.}
             required: [role, actions, allows, path, line]
     PolicyRemark:
       type: object
       properties:
-        line: {type: integer, description: "The line number in the text, starting at 1. 0 refers to the whole text."}
+        line: {type: integer, format: int64, description: "The line number in the text, starting at 1. 0 refers to the whole text."}
         text: {type: string}
       required: [line, text]
     PolicyTest:
@@ -1912,10 +1955,11 @@ components:
     Millis: {type: integer, format: int64, minimum: 0}
     Time: {type: string, pattern: '^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$'}
     Tag: {type: string, pattern: '^"[0-9]+"$'}
-    Flag: {description: A parameter without a value means true., enum: ["", "true", "1", "false", "0", true, false, 1, 0]}
-    LockTTL: {type: integer, minimum: 1000, maximum: 86400000, description: Only peers may omit the TTL. The lock then lasts as long as the peer.}
+    Flag: {type: boolean, description: "A parameter without a value means true. 1 and 0 are accepted too."}
+    LockTTL: {type: integer, format: int64, minimum: 1000, maximum: 86400000, description: Only peers may omit the TTL. The lock then lasts as long as the peer.}
     Code:
       description: An error code from a fixed list.
+      type: string
       enum:
         - bad_request
         - unauthenticated
@@ -1941,7 +1985,7 @@ components:
       properties:
         type: {const: "about:blank"}
         title: {type: string}
-        status: {type: integer}
+        status: {type: integer, format: int64}
         detail: {type: string}
         code: {$ref: "#/components/schemas/Code"}
         retry: {$ref: "#/components/schemas/Retry"}
@@ -1976,10 +2020,10 @@ components:
         expires_in_ms: {$ref: "#/components/schemas/Millis"}
         type: {type: string}
         limit: {type: string}
-        max: {type: integer}
-        actual: {type: integer, description: The size that the request would have led to.}
+        max: {type: integer, format: int64}
+        actual: {type: integer, format: int64, description: The size that the request would have led to.}
         retry_after_ms: {$ref: "#/components/schemas/Millis"}
-        index: {type: integer, minimum: 0, description: The index of the operation in the transaction.}
+        index: {type: integer, format: int64, minimum: 0, description: The index of the operation in the transaction.}
         request_id: {type: string}
         node: {type: string}
 
@@ -1997,7 +2041,7 @@ components:
             Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
             `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
-            (LiveKit's `DeleteRoom` and shutdown).
+            (LiveKit's `DeleteRoom` and shutdown). Backends: `lock_instances`, `request_floors`.
       required: [v, version, node, features]
     Ready:
       type: object
@@ -2017,15 +2061,15 @@ components:
               room: {$ref: "#/components/schemas/Key"}
               session: {$ref: "#/components/schemas/ID"}
               started_at: {$ref: "#/components/schemas/Time"}
-              peers: {type: integer}
-              bytes: {type: integer, description: The size of the room's keys and values.}
-              writes: {type: integer, description: The number of the room's revisions in the last minute.}
+              peers: {type: integer, format: int64}
+              bytes: {type: integer, format: int64, description: The size of the room's keys and values.}
+              writes: {type: integer, format: int64, description: The number of the room's revisions in the last minute.}
               lasting: {type: boolean}
-              silence_ms: {type: integer, description: The inactivity timeout of a persistent room. It is absent if the session never expires.}
+              silence_ms: {type: integer, format: int64, description: The inactivity timeout of a persistent room. It is absent if the session never expires.}
               silent_since: {$ref: "#/components/schemas/Time"}
             required: [room, session, started_at, peers]
         next: {type: string}
-        total: {type: integer, description: "With `offset` or `contains`, the number of rooms on all pages."}
+        total: {type: integer, format: int64, description: "With `offset` or `contains`, the number of rooms on all pages."}
       required: [rooms]
     RefusedWrites:
       type: object
@@ -2037,7 +2081,7 @@ components:
             type: object
             properties:
               at: {$ref: "#/components/schemas/Time", description: The time of the last repetition.}
-              count: {type: integer}
+              count: {type: integer, format: int64}
               node: {type: string}
               session: {type: string}
               user: {type: string}
@@ -2068,9 +2112,9 @@ components:
               started_at: {$ref: "#/components/schemas/Time"}
               present: {type: boolean, description: The `user` of the search is in the session now.}
               ended_at: {$ref: "#/components/schemas/Time"}
-              reason: {enum: [ended, empty, idle]}
+              reason: {type: string, enum: [ended, empty, idle]}
               ended_by: {type: string, description: The user or peer whose request ended the session.}
-              user_count: {type: integer}
+              user_count: {type: integer, format: int64}
               users:
                 type: array
                 items:
@@ -2089,7 +2133,7 @@ components:
                   type: object
                   properties:
                     webhook: {type: string}
-                    state: {enum: [waiting, delivered, gone, expired, dropped]}
+                    state: {type: string, enum: [waiting, delivered, gone, expired, dropped]}
                     last: {$ref: "#/components/schemas/WebhookAnswer"}
                   required: [webhook, state]
             required: [room, session, started_at]
@@ -2100,8 +2144,8 @@ components:
       properties:
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}
         whole: {type: boolean, description: The node still has every event of this session.}
-        next: {type: integer, description: There are more events. Send this as `before`.}
-        forgotten: {type: integer, description: "With `all`: the newest revision whose events the node has forgotten."}
+        next: {type: integer, format: int64, description: There are more events. Send this as `before`.}
+        forgotten: {type: integer, format: int64, description: "With `all`: the newest revision whose events the node has forgotten."}
       required: [events, whole]
     Caller:
       type: object
@@ -2115,7 +2159,7 @@ components:
             `monitor`: read the status, the charts and the metrics. `inspect`: see and do everything in the rooms of the token.
             `operate`: manage members and policies.
           type: array
-          items: {enum: [monitor, inspect, operate]}
+          items: {type: string, enum: [monitor, inspect, operate]}
       required: [tokens, may]
     Charts:
       type: object
@@ -2127,8 +2171,8 @@ components:
             properties:
               node: {type: string}
               console: {type: string, description: The URL of the node's console.}
-              max_sockets: {type: integer}
-              max_memory_bytes: {type: integer, description: Absent if it is not known.}
+              max_sockets: {type: integer, format: int64}
+              max_memory_bytes: {type: integer, format: int64, description: Absent if it is not known.}
               points:
                 description: >-
                   One point for each minute since the node started, for at most an hour, oldest first. The last point is
@@ -2141,8 +2185,8 @@ components:
                     writes_per_s: {type: number, description: "Commands that the node has applied, from the clients of all nodes."}
                     write_p50_ms: {type: number, description: The median write latency for this node's own clients. It is absent if there were no writes.}
                     write_p99_ms: {type: number}
-                    sockets: {type: integer, description: Sockets and event streams.}
-                    memory_bytes: {type: integer, description: Resident memory. It is absent if the operating system does not report it.}
+                    sockets: {type: integer, format: int64, description: Sockets and event streams.}
+                    memory_bytes: {type: integer, format: int64, description: Resident memory. It is absent if the operating system does not report it.}
                   required: [at, writes_per_s, sockets]
             required: [node, max_sockets, points]
         missing: {type: array, items: {type: string}, description: Members that sent no figures.}
@@ -2160,17 +2204,17 @@ components:
       type: object
       properties:
         name: {type: string}
-        writes: {type: integer, description: "Writes and messages in the last minute, including refused ones."}
-        bytes: {type: integer, description: Their approximate size.}
-        sockets: {type: integer, description: Sockets and event streams that are open now.}
+        writes: {type: integer, format: int64, description: "Writes and messages in the last minute, including refused ones."}
+        bytes: {type: integer, format: int64, description: Their approximate size.}
+        sockets: {type: integer, format: int64, description: Sockets and event streams that are open now.}
       required: [name, writes, bytes, sockets]
     Open:
       type: object
       properties:
         profile: {type: string, description: "`standard`, `100ms`, `realtimekit`, `daily`, `large`, or a custom profile."}
-        linger_ms: {type: integer, minimum: 0, maximum: 86400000}
-        grace_ms: {type: integer, minimum: 0, maximum: 600000}
-        idle_timeout_ms: {type: integer, minimum: 1, maximum: 86400000, default: 300000}
+        linger_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000}
+        grace_ms: {type: integer, format: int64, minimum: 0, maximum: 600000}
+        idle_timeout_ms: {type: integer, format: int64, minimum: 1, maximum: 86400000, default: 300000}
         lasting:
           type: boolean
           description: >-
@@ -2178,6 +2222,7 @@ components:
             `idle_timeout_ms`.
         silence_ms:
           type: integer
+          format: int64
           minimum: 0
           maximum: 315360000000
           default: 7776000000
@@ -2196,11 +2241,11 @@ components:
       maxProperties: 64
       additionalProperties:
         oneOf:
-          - {type: integer, minimum: 1, maximum: 10000}
+          - {type: integer, format: int64, minimum: 1, maximum: 10000}
           - type: object
             properties:
-              messages: {type: integer, minimum: 1, maximum: 10000}
-              bytes: {type: integer, minimum: 1024, maximum: 1073741824}
+              messages: {type: integer, format: int64, minimum: 1, maximum: 10000}
+              bytes: {type: integer, format: int64, minimum: 1024, maximum: 1073741824}
             required: [messages]
             additionalProperties: false
     MessageID: {type: string, pattern: "^m[0-9a-z]+$", description: Identifies a kept message in its session.}
@@ -2237,16 +2282,16 @@ components:
         linger_ms: {$ref: "#/components/schemas/Millis"}
         idle_timeout_ms: {$ref: "#/components/schemas/Millis"}
         lasting: {type: boolean}
-        silence_ms: {type: integer, description: The inactivity timeout of a persistent room. It is absent if the session never expires.}
+        silence_ms: {type: integer, format: int64, description: The inactivity timeout of a persistent room. It is absent if the session never expires.}
         silent_since: {$ref: "#/components/schemas/Time"}
         counts:
           type: object
           properties:
-            peers: {type: integer}
-            stores: {type: integer}
-            keys: {type: integer}
-            bytes: {type: integer}
-            locks: {type: integer}
+            peers: {type: integer, format: int64}
+            stores: {type: integer, format: int64}
+            keys: {type: integer, format: int64}
+            bytes: {type: integer, format: int64}
+            locks: {type: integer, format: int64}
           required: [peers, stores, keys, bytes, locks]
       required: [room, session, started_at, rev, profile, limits, grace_ms, linger_ms, counts]
     RoomOver:
@@ -2260,17 +2305,17 @@ components:
     Limits:
       type: object
       properties:
-        value_bytes: {type: integer}
-        keys_per_store: {type: integer}
-        stores: {type: integer}
-        session_bytes: {type: integer}
-        peers: {type: integer}
-        peer_data_bytes: {type: integer}
-        message_bytes: {type: integer}
-        locks: {type: integer}
-        lock_waiters: {type: integer}
-        writes_per_s: {type: integer}
-        writes_burst: {type: integer}
+        value_bytes: {type: integer, format: int64}
+        keys_per_store: {type: integer, format: int64}
+        stores: {type: integer, format: int64}
+        session_bytes: {type: integer, format: int64}
+        peers: {type: integer, format: int64}
+        peer_data_bytes: {type: integer, format: int64}
+        message_bytes: {type: integer, format: int64}
+        locks: {type: integer, format: int64}
+        lock_waiters: {type: integer, format: int64}
+        writes_per_s: {type: integer, format: int64}
+        writes_burst: {type: integer, format: int64}
       required: [value_bytes, keys_per_store, stores, session_bytes, peers, peer_data_bytes, message_bytes, locks, lock_waiters, writes_per_s, writes_burst]
 
     Stores:
@@ -2282,8 +2327,8 @@ components:
             type: object
             properties:
               store: {$ref: "#/components/schemas/Store"}
-              keys: {type: integer}
-              bytes: {type: integer}
+              keys: {type: integer, format: int64}
+              bytes: {type: integer, format: int64}
             required: [store, keys, bytes]
       required: [stores]
     By:
@@ -2359,7 +2404,7 @@ components:
       items:
         type: object
         properties:
-          op: {enum: [add, remove, replace, move, copy, test]}
+          op: {type: string, enum: [add, remove, replace, move, copy, test]}
           path: {type: string}
           from: {type: string}
           value: {$ref: "#/components/schemas/Value"}
@@ -2397,7 +2442,7 @@ components:
           properties:
             store: {$ref: "#/components/schemas/Store"}
             prefix: {type: string}
-            count: {type: integer, minimum: 0}
+            count: {type: integer, format: int64, minimum: 0}
             max_rev: {$ref: "#/components/schemas/Rev"}
           required: [prefix, count, max_rev]
           additionalProperties: false
@@ -2426,9 +2471,9 @@ components:
               key: {$ref: "#/components/schemas/Key"}
               if: {$ref: "#/components/schemas/If"}
               fence: {$ref: "#/components/schemas/Fence"}
-              ttl_ms: {type: integer, minimum: 1, maximum: 31536000000}
+              ttl_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000}
               bind: {oneOf: [{const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission."}
-            do: {enum: [put, update]}
+            do: {type: string, enum: [put, update]}
             value: {$ref: "#/components/schemas/Value"}
           required: [do, key, value]
           additionalProperties: false
@@ -2436,7 +2481,7 @@ components:
           properties: &append
             <<: *keyOperation
             do: {const: append}
-            values: {type: array}
+            values: {type: array, items: {}}
             unique: {type: boolean}
           required: [do, key, values]
           additionalProperties: false
@@ -2444,7 +2489,7 @@ components:
           properties: &remove
             <<: *keyOperation
             do: {const: remove}
-            values: {type: array}
+            values: {type: array, items: {}}
           required: [do, key, values]
           additionalProperties: false
         - type: object
@@ -2556,15 +2601,23 @@ components:
               rev: {$ref: "#/components/schemas/Rev", description: The revision of a `get` that has no `entry`.}
       required: [applied, rev, results]
 
-    Mode: {enum: [exclusive, shared], default: exclusive, description: Any number of owners can hold a shared lock at the same time.}
-    Permits: {type: integer, minimum: 1, maximum: 100000, default: 1, description: How many owners may hold an exclusive lock at a time (a semaphore).}
-    Delay: {type: integer, minimum: 0, maximum: 3600000, default: 0, description: How long the lock stays unavailable after its lease has expired.}
+    Mode: {type: string, enum: [exclusive, shared], default: exclusive, description: Any number of owners can hold a shared lock at the same time.}
+    Permits: {type: integer, format: int64, minimum: 1, maximum: 100000, default: 1, description: How many owners may hold an exclusive lock at a time (a semaphore).}
+    Delay: {type: integer, format: int64, minimum: 0, maximum: 3600000, default: 0, description: How long the lock stays unavailable after its lease has expired.}
     Acquire:
       type: object
       properties:
         owner: {$ref: "#/components/schemas/Owner", description: "A secret name. If it is omitted, the server generates an unguessable one. Peers own their locks themselves, and omit it."}
+        instance:
+          type: string
+          minLength: 1
+          maxLength: 64
+          description: >-
+            A random id of this process, the same in all its retries. Instances of one `owner` wait for each other. A
+            request without one acquires any grant of its owner again, and a grant without one goes to the first
+            instance that asks. Not for peers. It needs the feature `lock_instances`.
         ttl_ms: {$ref: "#/components/schemas/LockTTL"}
-        wait_ms: {type: integer, minimum: 0, maximum: 86400000, default: 0}
+        wait_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000, default: 0}
         mode: {$ref: "#/components/schemas/Mode"}
         permits: {$ref: "#/components/schemas/Permits"}
         delay_ms: {$ref: "#/components/schemas/Delay"}
@@ -2585,8 +2638,8 @@ components:
       properties:
         store: {$ref: "#/components/schemas/Store"}
         key: {$ref: "#/components/schemas/Key"}
-        mode: {enum: [exclusive, shared]}
-        permits: {type: integer, minimum: 1}
+        mode: {type: string, enum: [exclusive, shared]}
+        permits: {type: integer, format: int64, minimum: 1}
         holders:
           type: array
           items:
@@ -2640,7 +2693,7 @@ components:
         role: {type: string}
         name: {type: string}
         data: {$ref: "#/components/schemas/Value"}
-        state: {enum: [attached, detached]}
+        state: {type: string, enum: [attached, detached]}
         joined_at: {$ref: "#/components/schemas/Time"}
         joined_rev: {$ref: "#/components/schemas/Rev"}
         node: {type: string, description: "With `who`, the node that serves the peer's WebSocket."}
@@ -2682,7 +2735,7 @@ components:
       required: [topic, data]
       additionalProperties: false
 
-    EventType: {enum: [put, delete, lock, peer, message, session]}
+    EventType: {type: string, enum: [put, delete, lock, peer, message, session]}
     Event:
       oneOf:
         - type: object
@@ -2722,7 +2775,7 @@ components:
             key: {$ref: "#/components/schemas/Key"}
             by: {$ref: "#/components/schemas/By"}
             at: {$ref: "#/components/schemas/Time"}
-            reason: {enum: [deleted, expired, unbound, replaced]}
+            reason: {type: string, enum: [deleted, expired, unbound, replaced]}
             rev: {$ref: "#/components/schemas/Rev"}
             previous: {$ref: "#/components/schemas/Value", description: Only in the history with `all`.}
           required: [type, store, key, by, at, reason, rev]
@@ -2731,10 +2784,11 @@ components:
             type: {const: lock}
             store: {$ref: "#/components/schemas/Store"}
             key: {$ref: "#/components/schemas/Key"}
-            state: {enum: [acquired, released, expired, broken]}
+            state: {type: string, enum: [acquired, released, expired, broken]}
             owner: {type: string}
             fence: {$ref: "#/components/schemas/Fence"}
-            waiting: {type: integer, minimum: 0}
+            waiting: {type: integer, format: int64, minimum: 0}
+            data: {$ref: "#/components/schemas/Value", description: "With `acquired`: the holder's data."}
             rev: {$ref: "#/components/schemas/Rev"}
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
             at: {$ref: "#/components/schemas/Time"}
@@ -2748,8 +2802,8 @@ components:
             type: {const: lock}
             store: {$ref: "#/components/schemas/Store"}
             key: {$ref: "#/components/schemas/Key"}
-            state: {enum: [queue]}
-            waiting: {type: integer, minimum: 0}
+            state: {type: string, enum: [queue]}
+            waiting: {type: integer, format: int64, minimum: 0}
             next: {type: array, items: {type: string}, maxItems: 10, description: The first owners in the queue.}
             rev: {$ref: "#/components/schemas/Rev"}
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
@@ -2758,9 +2812,9 @@ components:
         - type: object
           properties:
             type: {const: peer}
-            state: {enum: [joined, updated, detached, attached, left]}
+            state: {type: string, enum: [joined, updated, detached, attached, left]}
             peer: {$ref: "#/components/schemas/Peer"}
-            reason: {enum: [left, removed, grace, expired], description: Why the peer has left.}
+            reason: {type: string, enum: [left, removed, grace, expired], description: Why the peer has left.}
             rev: {$ref: "#/components/schemas/Rev"}
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
             at: {$ref: "#/components/schemas/Time"}
@@ -2772,7 +2826,7 @@ components:
             type: {const: message_deleted}
             topic: {$ref: "#/components/schemas/Key"}
             id: {$ref: "#/components/schemas/MessageID"}
-            reason: {enum: [deleted, dropped], description: A dropped message was evicted by newer ones.}
+            reason: {type: string, enum: [deleted, dropped], description: A dropped message was evicted by newer ones.}
             rev: {$ref: "#/components/schemas/Rev"}
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
             at: {$ref: "#/components/schemas/Time"}
@@ -2780,9 +2834,9 @@ components:
         - type: object
           properties:
             type: {const: session}
-            state: {enum: [started, ended]}
+            state: {type: string, enum: [started, ended]}
             session: {$ref: "#/components/schemas/ID"}
-            reason: {enum: [ended, empty, idle], description: Why the session has ended.}
+            reason: {type: string, enum: [ended, empty, idle], description: Why the session has ended.}
             rev: {$ref: "#/components/schemas/Rev"}
             by: {$ref: "#/components/schemas/By", description: "Only in the history with `all`, like `at`."}
             at: {$ref: "#/components/schemas/Time"}
@@ -2817,7 +2871,7 @@ components:
         - description: A reset. Discard the local state, because a snapshot follows.
           type: object
           properties:
-            reset: {enum: [compacted, session, restored, policy, slow]}
+            reset: {type: string, enum: [compacted, session, restored, policy, slow]}
           required: [reset]
         - description: The number of peers, on a socket with `peer_count`. Null without the `peers` permission.
           type: object
@@ -2830,11 +2884,12 @@ components:
             tally: {$ref: "#/components/schemas/Tally"}
             for: {$ref: "#/components/schemas/RequestID"}
           required: [tally, for]
+    LiveKitEvent: {type: object, description: LiveKit's `WebhookEvent`.}
     Delta:
       description: >-
         `[v]` is the new value, and `[]` removes a field. An object has the deltas of fields, or of an array's items by
         index. `[from, to, [items], ...]` makes an array of ranges of the old one and new items.
-      type: [object, array]
+      oneOf: [{type: object}, {type: array, items: {}}]
     Tally:
       type: object
       properties:
@@ -2843,10 +2898,10 @@ components:
             The 64 most frequent values, a string as itself and another scalar as its JSON text. By item, the most
             frequent items that fit into 16 KiB. Null if withheld.
           type: [object, "null"]
-          additionalProperties: {type: integer, minimum: 1}
-        other: {type: integer, minimum: 0, description: How many keys are not in `counts`.}
-        total: {type: integer, minimum: 0}
-        users: {type: integer, minimum: 0, description: "By item, how many different authors the keys have."}
+          additionalProperties: {type: integer, format: int64, minimum: 1}
+        other: {type: integer, format: int64, minimum: 0, description: How many keys are not in `counts`.}
+        total: {type: integer, format: int64, minimum: 0}
+        users: {type: integer, format: int64, minimum: 0, description: "By item, how many different authors the keys have."}
         rev: {$ref: "#/components/schemas/Rev", description: The revision at which the counts are exact. A stream cannot be resumed from it.}
         withheld:
           enum: [while, min_changes, min_users, forbidden, tally_bytes]
@@ -2951,7 +3006,7 @@ components:
         waiting:
           type: object
           properties:
-            position: {type: integer, minimum: 1, description: 1 is next in the queue.}
+            position: {type: integer, format: int64, minimum: 1, description: 1 is next in the queue.}
           required: [position]
       required: [id, waiting]
     SocketResults:
@@ -3006,7 +3061,7 @@ components:
         - {const: 4104, title: protocol, description: "The client sent a binary frame, a frame above 2 MiB (32 KiB before `hello`) or a frame without a readable `id`."}
         - {const: 4105, title: replaced, description: "A newer connection has taken over the peer. A late `hello` of an older one causes 4003 (rules 5). If both have the same `client`, the server first waits a second, and closes with 4003 instead if the newer one is gone by then."}
 
-    RequestID: {type: integer, minimum: 1, maximum: 9007199254740991, description: Increases with each new request.}
+    RequestID: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: Increases with each new request.}
     Resume:
       description: The peer and the stream position of an earlier connection. Observers have no `peer` and `key`.
       type: object
@@ -3046,16 +3101,16 @@ components:
         resume: {$ref: "#/components/schemas/Resume"}
         watch: {type: array, maxItems: 64, items: {$ref: "#/components/schemas/Filter"}}
         kept: &kept {type: boolean, description: Also send the kept messages of the topics that `watch` selects.}
-        kept_last: &keptLast {type: integer, minimum: 1, maximum: 10000, description: "Like `kept`, but snapshots have only the last so many messages of each topic."}
+        kept_last: &keptLast {type: integer, format: int64, minimum: 1, maximum: 10000, description: "Like `kept`, but snapshots have only the last so many messages of each topic."}
         keep: {$ref: "#/components/schemas/Keep"}
         deltas: {type: boolean, description: A put of a large value may have `delta` in place of `value`.}
-        interval_ms: {type: integer, minimum: 10, maximum: 10000, description: "At most one frame of events per interval, with only the last change of each key."}
+        interval_ms: {type: integer, format: int64, minimum: 10, maximum: 10000, description: "At most one frame of events per interval, with only the last change of each key."}
         peer_count: {type: boolean, description: Send the number of peers in place of the other peers.}
         own_locks: {type: boolean, description: Send only the locks that this peer holds or waits for.}
         lasting: {type: boolean, description: Make the room persistent.}
-        silence_ms: {type: integer, minimum: 0, maximum: 315360000000}
-        grace_ms: {type: integer, minimum: 0, maximum: 600000}
-        linger_ms: {type: integer, minimum: 0, maximum: 86400000}
+        silence_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000}
+        grace_ms: {type: integer, format: int64, minimum: 0, maximum: 600000}
+        linger_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000}
       required: [id, do, v]
     GetRequest:
       description: Reads one key.
@@ -3073,7 +3128,7 @@ components:
       properties:
         <<: &page
           after: {type: string, description: The `next` of the previous page.}
-          limit: {type: integer, minimum: 1, maximum: 1000}
+          limit: {type: integer, format: int64, minimum: 1, maximum: 1000}
           consistency: *consistency
           min_rev: {$ref: "#/components/schemas/Rev"}
         id: {$ref: "#/components/schemas/RequestID"}
@@ -3212,7 +3267,7 @@ components:
       properties:
         <<: *acquire
         id: {$ref: "#/components/schemas/RequestID"}
-        wait_ms: {type: integer, minimum: 0, maximum: 86400000}
+        wait_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000}
       required: [id, do, key]
       additionalProperties: false
     RenewRequest:
@@ -3225,12 +3280,14 @@ components:
       required: [id, do, key, fence]
       additionalProperties: false
     ReleaseRequest:
-      description: Releases a lock.
+      description: Releases a lock, or breaks it.
       type: object
       properties:
         <<: *release
         id: {$ref: "#/components/schemas/RequestID"}
-      required: [id, do, key, fence]
+        break: {type: boolean, description: "Ends all grants and any lock delay, whoever holds the lock. With `fence`, it ends only that grant."}
+      required: [id, do, key]
+      anyOf: [{required: [fence]}, {required: [break]}]
       additionalProperties: false
     CancelRequest:
       description: Ends the wait of an earlier `acquire`.
@@ -3290,7 +3347,7 @@ components:
         do: {const: messages}
         topic: {$ref: "#/components/schemas/Key"}
         before: {type: string, description: "The id of a message, such as the `next` of the previous page. Default: `end`."}
-        limit: {type: integer, minimum: 1, maximum: 1000}
+        limit: {type: integer, format: int64, minimum: 1, maximum: 1000}
         consistency: *consistency
         min_rev: {$ref: "#/components/schemas/Rev"}
       required: [id, do, topic]
@@ -3385,9 +3442,9 @@ components:
         limits: {$ref: "#/components/schemas/Limits"}
         grace_ms: {$ref: "#/components/schemas/Millis"}
         ping_ms: {$ref: "#/components/schemas/Millis"}
-        window: {type: integer, description: How many requests may be in flight.}
+        window: {type: integer, format: int64, description: How many requests may be in flight.}
         ignored: {type: array, items: {type: string}, description: The unknown fields of the request.}
-        options: {type: array, items: {enum: [deltas, interval_ms, own_locks, peer_count]}, description: The options of the request that are in effect.}
+        options: {type: array, items: {type: string, enum: [deltas, interval_ms, own_locks, peer_count]}, description: The options of the request that are in effect.}
       required: [v, features, session, rev, now, node, peer_resumed, stream_resumed, ping_ms, window]
     Empty: {type: object, additionalProperties: false}
     GetResult:
@@ -3449,9 +3506,9 @@ components:
     Totals:
       type: object
       properties: &totals
-        rooms: {type: integer}
-        bytes: {type: integer, description: "The approximate memory for keys, values, peers, locks and the responses that are kept for retries."}
-        peers: {type: integer}
+        rooms: {type: integer, format: int64}
+        bytes: {type: integer, format: int64, description: "The approximate memory for keys, values, peers, locks and the responses that are kept for retries."}
+        peers: {type: integer, format: int64}
       required: [rooms, bytes, peers]
     ClusterLimits:
       description: The limits on all rooms together. 0 means no limit.
@@ -3463,7 +3520,7 @@ components:
     LogLevel:
       type: object
       properties:
-        level: {enum: [debug, info, warn, error]}
+        level: {type: string, enum: [debug, info, warn, error]}
       required: [level]
       additionalProperties: false
     WebhookSettings:
@@ -3475,15 +3532,16 @@ components:
         events: {type: array, minItems: 1, items: {$ref: "#/components/schemas/WebhookType"}, default: [session.ended]}
         stores: {type: array, minItems: 1, maxItems: 100, items: {$ref: "#/components/schemas/Store"}}
         watch: {type: array, minItems: 1, maxItems: 16, items: {$ref: "#/components/schemas/Pattern"}, description: The keys of `key.ended`.}
-        max_bytes: {type: integer, minimum: 65536, description: "The size of the outbox. When it is full, the deliveries of its largest user are dropped first."}
+        max_bytes: {type: integer, format: int64, minimum: 65536, description: "The size of the outbox. When it is full, the deliveries of its largest user are dropped first."}
         max_body:
           type: integer
+          format: int64
           minimum: 4096
           maximum: 4194304
           description: A larger delivery is sent with `state_url` in place of its state. The default is 262144.
         allow_http: {type: boolean}
       required: [url, key]
-    WebhookType: {enum: [session.started, session.changed, session.empty, session.ended, key.ended]}
+    WebhookType: {type: string, enum: [session.started, session.changed, session.empty, session.ended, key.ended]}
     Webhook:
       type: object
       properties:
@@ -3491,19 +3549,19 @@ components:
         name: {type: string}
         rev: {$ref: "#/components/schemas/Rev"}
         paused: {type: boolean}
-        waiting: {type: integer}
+        waiting: {type: integer, format: int64}
         waiting_since: {type: string, format: date-time}
-        bytes: {type: integer}
-        limit_bytes: {type: integer}
-        delivered: {type: integer}
+        bytes: {type: integer, format: int64}
+        limit_bytes: {type: integer, format: int64}
+        delivered: {type: integer, format: int64}
         dropped:
           type: object
           properties:
-            full: {type: integer}
-            too_large: {type: integer, description: Deliveries that were sent without their state.}
-            expired: {type: integer}
-            gone: {type: integer, description: Deliveries to which the receiver responded with 410.}
-            evicted: {type: integer, description: Completed deliveries whose `state_url` expired early.}
+            full: {type: integer, format: int64}
+            too_large: {type: integer, format: int64, description: Deliveries that were sent without their state.}
+            expired: {type: integer, format: int64}
+            gone: {type: integer, format: int64, description: Deliveries to which the receiver responded with 410.}
+            evicted: {type: integer, format: int64, description: Completed deliveries whose `state_url` expired early.}
             at: {type: string, format: date-time, description: The time of the last drop.}
           required: [full, too_large, expired, gone]
         last: {$ref: "#/components/schemas/WebhookAnswer"}
@@ -3525,7 +3583,7 @@ components:
       properties:
         at: {type: string, format: date-time}
         ok: {type: boolean}
-        status: {type: integer}
+        status: {type: integer, format: int64}
         error: {type: string, description: Why there is no status.}
       required: [at, ok]
     WebhookEvent:
@@ -3543,8 +3601,8 @@ components:
             rev: {$ref: "#/components/schemas/Rev"}
             started_at: {type: string, format: date-time}
             ended_at: {type: string, format: date-time}
-            reason: {enum: [empty, idle, ended]}
-            peers: {type: integer, description: The number of peers that have joined.}
+            reason: {type: string, enum: [empty, idle, ended]}
+            peers: {type: integer, format: int64, description: The number of peers that have joined.}
             users:
               type: array
               items:
@@ -3564,7 +3622,7 @@ components:
                 properties:
                   store: {type: string}
                   key: {type: string}
-                  reason: {enum: [expired, deleted, changed, replaced, unbound, session]}
+                  reason: {type: string, enum: [expired, deleted, changed, replaced, unbound, session]}
                 required: [store, key, reason]
             stores:
               description: The entries by store and key.
@@ -3581,16 +3639,16 @@ components:
         cluster: {type: string}
         id: {type: string, description: The node that sent this response.}
         leader: {type: [string, "null"]}
-        term: {type: integer}
-        config_index: {type: integer}
-        applied: {type: integer}
-        commit: {type: integer}
+        term: {type: integer, format: int64}
+        config_index: {type: integer, format: int64}
+        applied: {type: integer, format: int64}
+        commit: {type: integer, format: int64}
         rev: {$ref: "#/components/schemas/Rev"}
         upgrade:
           description: Rules that the responding node supports, and that are not in effect yet.
           type: object
           properties:
-            rules: {type: integer}
+            rules: {type: integer, format: int64}
             waiting: {type: array, items: {type: string}, description: Members that last ran an earlier version.}
             begins: {type: string, format: date-time, description: When the rules take effect. It is absent while some members have not been upgraded.}
           required: [rules]
@@ -3623,8 +3681,8 @@ components:
               http_addr: {type: string}
               voter: {type: boolean}
               leader: {type: boolean}
-              applied: {type: integer}
-              lag: {type: integer, description: The number of log entries by which the member lags behind the leader.}
+              applied: {type: integer, format: int64}
+              lag: {type: integer, format: int64, description: The number of log entries by which the member lags behind the leader.}
               last_contact_ms: {$ref: "#/components/schemas/Millis"}
               disk_ms: {type: number}
               version: {type: string}
@@ -3634,7 +3692,7 @@ components:
                 type: string
                 enum: [reachable, catching up, refused, timeout, another node answers, error]
               reach_error: {type: string, description: What went wrong.}
-              slow_ms: {type: integer, description: "How late the member's timers fire, if it is starved of CPU time."}
+              slow_ms: {type: integer, format: int64, description: "How late the member's timers fire, if it is starved of CPU time."}
               stopping: {type: boolean, description: "The member is shutting down, but still serving."}
               newcomer: {type: string, description: The peer address of a new machine that is waiting to replace this member.}
               differs:

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 
 	"conclave/client/wire"
@@ -39,8 +40,8 @@ func (r *Room) List(ctx context.Context, opts ...ListOption) (*Entries, error) {
 // read runs a verb that reads. A stale read is never behind what the room has seen in answers and
 // events, although its connection may have moved to a node that lags (G11).
 func (r *Room) read(ctx context.Context, q *query, out any) error {
-	if q.err != nil {
-		return q.err
+	if err := cmp.Or(q.err, q.request.refuseInRoom()); err != nil {
+		return err
 	}
 	if q.Consistency == "stale" {
 		r.mu.Lock()

@@ -13,9 +13,9 @@ import (
 // Fenced writes to a room as the holder of a lock. The servers apply its writes, to any key of any store, only while
 // the lock is held. Otherwise the error is ErrStaleFence, even if this process does not know of the loss yet.
 //
-// Its methods do what those of Room do, and need no Under for the locked key. Read through the Room.
+// Its methods do what those of Room do, and need no Under for the locked key. Read through the Room or the HTTP.
 type Fenced struct {
-	room *Room
+	room roomAccess
 	lock *Lock
 }
 
@@ -64,6 +64,9 @@ func (f *Fenced) Add(ctx context.Context, key string, by any, opts ...WriteOptio
 
 // Transact is the function Transact under the lock.
 func (f *Fenced) Transact(ctx context.Context, work func(tx *Tx) error) (rev uint64, err error) {
+	if f.lock == nil {
+		return 0, errNoLock()
+	}
 	return transact(ctx, f.room, f.Txn, work)
 }
 
@@ -73,7 +76,7 @@ func (f *Fenced) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
 	l := f.lock
 	switch {
 	case l == nil:
-		return nil, wire.Errorf(wire.BadRequest, "Fenced(nil): there is no lock; look at the error of Lock")
+		return nil, errNoLock()
 	case l.Err() != nil:
 		return nil, lostError(l, l.Err())
 	case slices.ContainsFunc(t.Else, func(op Op) bool { return op.Do != "get" }):
@@ -84,6 +87,9 @@ func (f *Fenced) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
 		under.Then = append(under.Then, f.withFence(op))
 	}
 	result, err := f.room.Txn(ctx, under)
+	if l.overHTTP && (errors.Is(err, ErrNoSession) || errors.Is(err, ErrSessionEnded)) {
+		return nil, lostError(l, err)
+	}
 	if err != nil || result.Applied {
 		return result, err
 	}
@@ -95,6 +101,10 @@ func (f *Fenced) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
 		}
 	}
 	return nil, lostError(l, errors.New("the servers have refused its fence"))
+}
+
+func errNoLock() error {
+	return wire.Errorf(wire.BadRequest, "Fenced(nil): there is no lock of this client; look at the error of Lock")
 }
 
 // withFence adds the fence to an operation that may write the locked key.

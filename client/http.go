@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -46,6 +45,7 @@ type HTTP struct {
 	health map[string]*serverHealth // by URL
 
 	shortTimes shortTimes
+	sequences  sequences
 
 	ctx    context.Context // ends with Close, and with it the locks
 	cancel context.CancelCauseFunc
@@ -104,7 +104,8 @@ func NewHTTP(cfg Config) (*HTTP, error) {
 }
 
 // Close stops the renewal of all locks that were not unlocked, so they end with their leases, ends
-// all Mirrors, and closes idle connections. Calls that are running go on. It waits for up to 2 s
+// all Mirrors, and closes idle connections. Lock, TryLock and WithLock stop waiting, with ErrClosed;
+// other calls that are running go on. It waits for up to 2 s
 // for the release of locks whose Unlock was called with a context that has ended.
 func (h *HTTP) Close() error {
 	h.cancel(ErrClosed)
@@ -120,19 +121,23 @@ type call struct {
 	header       http.Header
 	body         []byte
 	repeat       bool          // an unknown outcome may be repeated
-	ownKey       bool          // the call has drawn its Idempotency-Key itself
+	ownKey       bool          // do chooses the Idempotency-Key
 	wait         time.Duration // how much longer than usual the server may take
 	err          error         // the body cannot be encoded
 	refusal      error         // the last response that was not a success
+	session      string        // that the last response has named
+
+	// Only a wait for a lock has these. beforeRetry reports whether it has changed the request.
+	until       time.Time
+	beforeRetry func() bool
 }
 
 // write makes c a write that may be repeated: it has an Idempotency-Key, the caller's or one of its
 // own.
 func (c *call) write(key string) *call {
-	if c.ownKey = key == ""; c.ownKey {
-		key = rand.Text()
+	if c.ownKey = key == ""; !c.ownKey {
+		c.header.Set("Idempotency-Key", key)
 	}
-	c.header.Set("Idempotency-Key", key)
 	c.repeat = true
 	return c
 }
@@ -155,7 +160,16 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 	if c.err != nil {
 		return c.err
 	}
-	giveUp := time.Now().Add(h.patience + c.wait)
+	var keys *sequence
+	if c.ownKey {
+		keys = h.sequences.take()
+		defer h.sequences.give(keys)
+		keys.number(c.header)
+	}
+	giveUp := time.Now().Add(h.patience)
+	if c.until.After(giveUp) {
+		giveUp = c.until
+	}
 	unsure := false // an attempt may have been applied
 	unverified := 0 // servers in a row whose certificates this client does not accept
 	for n := 0; ; n++ {
@@ -194,10 +208,10 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 				Do: c.name(), MayHaveApplied: unsure && c.method != http.MethodGet, Err: ctx.Err(), Last: err,
 			}
 		}
-		if c.ownKey && !unsure {
-			// Nothing was applied, so this may be another request. It has to be for an acquire
+		if changed := c.beforeRetry != nil && c.beforeRetry(); changed || c.ownKey && !unsure {
+			// If nothing was applied, this may be another request. It has to be for an acquire
 			// whose wait a node has ended because it drains: the servers remember that answer.
-			c.header.Set("Idempotency-Key", rand.Text())
+			keys.number(c.header)
 		}
 	}
 }
@@ -256,6 +270,7 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 		return err
 	}
 	defer resp.Body.Close()
+	c.session = resp.Header.Get("Conclave-Session")
 	if resp.StatusCode >= 300 {
 		if err = answerError(resp); conns.Load() > 1 {
 			err = maybeApplied(c, err)
@@ -283,6 +298,9 @@ func (h *HTTP) send(ctx context.Context, c *call, base serverURL, token string) 
 	req, err := http.NewRequestWithContext(ctx, c.method, target, bytes.NewReader(c.body))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.name(), err)
+	}
+	if c.beforeRetry != nil && h.patience >= 0 {
+		req.GetBody = nil // otherwise net/http may repeat the request itself, with the whole wait
 	}
 	req.Header = c.header.Clone()
 	req.Header.Set("User-Agent", h.cfg.agent())
@@ -362,6 +380,9 @@ func problemError(body []byte) error {
 	message := p.Detail
 	if message == "" {
 		message = p.Title
+	}
+	if p.Code == wire.NoSession {
+		message = "the room has no live session; to open a persistent one, write or lock with client.OpenLasting()"
 	}
 	return refusalError(&wire.Error{Code: p.Code, Message: message, Retry: p.Retry, Details: p.Details})
 }

@@ -33,6 +33,9 @@ func read[T any](ctx context.Context, h *HTTP, path string, q *query) (*T, error
 func readCall(path string, q *query) *call {
 	c := newCall(http.MethodGet, path, nil)
 	c.err = q.err
+	if q.request.session != "" {
+		c.header.Set("Conclave-Session", q.request.session)
+	}
 	setString(c.query, "store", q.Store)
 	setString(c.query, "consistency", q.Consistency)
 	setNumber(c.query, "min_rev", q.MinRev)

@@ -27,10 +27,11 @@ type Grant struct {
 
 // Lock waits for a lock, takes it and renews it until Unlock, as Room.Lock does. The lock is a
 // lease (TTL, otherwise DefaultTTL), which belongs to the owner that LockOwner names. If the
-// connection breaks while the call waits, the call loses its place in the queue and waits again at
-// the end.
+// connection breaks while the call waits, the call asks again for the rest of its time.
+//
+// With OpenLasting, the room needs no session yet.
 func (h *HTTP) Lock(ctx context.Context, room, key string, opts ...LockOption) (*Lock, error) {
-	return h.lock(ctx, room, key, longestWait, opts)
+	return h.lock(ctx, room, key, noLimit, opts)
 }
 
 // TryLock takes a lock if nobody holds it. Otherwise the error is ErrLocked.
@@ -46,13 +47,25 @@ func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, o
 	if err != nil {
 		return nil, err
 	}
+	if h.ctx.Err() != nil {
+		return nil, ErrClosed
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(h.ctx, cancel)()
 	g, sent, err := h.acquireConfirmed(ctx, room, key, o)
+	if h.ctx.Err() != nil { // nobody would renew the lock
+		if err == nil {
+			h.undo(ctx, room, key, o)
+		}
+		return nil, ErrClosed
+	}
 	if err != nil {
 		return nil, err
 	}
 	l := &Lock{
 		store: storeName(o.store), key: key, owner: o.request.owner, holder: g.Holder, fence: g.Fence,
-		lease: o.ttl, onStatus: o.onStatus, overHTTP: true,
+		lease: o.ttl, onStatus: o.onStatus, overHTTP: true, named: o.named, instance: o.instance,
 	}
 	return l.begin(h.ctx, &h.work, httpKeeper{h, room, o.request.session}, sent), nil
 }
@@ -64,7 +77,7 @@ func newHTTPLockOptions(wait time.Duration, opts []LockOption) (lockOptions, err
 	if err == nil && o.onDetach {
 		err = wire.Errorf(wire.BadRequest, "ReleaseOnDetach is for locks of a Room")
 	}
-	if o.request.owner == "" {
+	if o.named = o.request.owner != ""; !o.named {
 		o.request.owner = rand.Text()
 	}
 	if o.ttl == 0 {
@@ -122,11 +135,12 @@ func (h *HTTP) acquireInTime(
 // Acquire takes a lock as Lock does, but does not renew it: the caller calls Renew and Release. Use
 // it where one process takes a lock and another one goes on with it.
 func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption) (*Grant, error) {
-	o, err := newHTTPLockOptions(longestWait, opts)
+	o, err := newHTTPLockOptions(noLimit, opts)
 	if err != nil {
 		return nil, err
 	}
-	return h.acquire(ctx, room, key, o)
+	g, _, err := h.acquireInTime(ctx, room, key, o)
+	return g, err
 }
 
 // acquire asks for a lock. If a response was lost and its grant has ended, the servers refuse the
@@ -163,13 +177,53 @@ func (h *HTTP) acquireOnce(ctx context.Context, room, key string, o lockOptions)
 		Mode    string `json:"mode,omitempty"`
 		Permits int    `json:"permits,omitempty"`
 		DelayMs int64  `json:"delay_ms,omitempty"`
-	}{o.request.owner, o.ttl.Milliseconds(), o.wait.Milliseconds(), o.data, o.mode(), o.permits, o.delay.Milliseconds()}
+
+		Instance string `json:"instance,omitempty"`
+	}{
+		o.request.owner, o.ttl.Milliseconds(), min(o.wait, longestWait).Milliseconds(), o.data,
+		o.mode(), o.permits, o.delay.Milliseconds(), o.instance,
+	}
 	c := newCall(http.MethodPost, roomPath(room, "locks", storeName(o.store), key), body)
 	request := o.request
 	request.owner = "" // it is in the body
 	request.set(c)
-	c.wait = o.wait
+	if o.wait <= 0 {
+		return answer[Grant](ctx, h, c)
+	}
+	until := time.Now().Add(o.wait)
+	c.wait, c.until = min(o.wait, longestWait), until.Add(lastAttempt)
+	if !c.ownKey {
+		return h.waitUnderChosenKey(ctx, c)
+	}
+	// A new request is as safe as a repeat: its owner gets the same grant, or the same place in the queue.
+	c.beforeRetry = func() bool {
+		c.wait = min(max(time.Until(until), time.Millisecond), longestWait)
+		body.WaitMs = c.wait.Milliseconds()
+		c.body, _ = marshalRequest(body) // it was encoded before
+		return true
+	}
 	return answer[Grant](ctx, h, c)
+}
+
+// lastAttempt is how long after the end of a wait another server may still be asked for its outcome.
+const lastAttempt = time.Second
+
+// waitUnderChosenKey runs a wait whose retries must be identical, so they ask for the whole time again. It hangs up
+// when the time is over, which ends the wait at the servers.
+func (h *HTTP) waitUnderChosenKey(ctx context.Context, c *call) (*Grant, error) {
+	waiting, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	timer := time.AfterFunc(noLimit, hangUp)
+	defer timer.Stop()
+	c.beforeRetry = func() bool {
+		timer.Reset(max(time.Until(c.until), 2*lastAttempt))
+		return false
+	}
+	g, err := answer[Grant](waiting, h, c)
+	if ended(waiting, err) && ctx.Err() == nil {
+		return nil, wire.Errorf(wire.LockTimeout, "the wait for the lock is over")
+	}
+	return g, err
 }
 
 // Renew renews the lease of a lock and returns how long it lasts from now. If the lock is not held
@@ -236,7 +290,7 @@ const lateRelease = 2 * time.Second
 func (h *HTTP) undo(ctx context.Context, room, key string, o lockOptions) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lateRelease)
 	defer cancel()
-	o.wait, o.request.idempotencyKey, o.request.open = 0, "", 0
+	o.wait, o.request.idempotencyKey, o.request.open, o.request.lasting = 0, "", 0, false
 	g, err := h.acquire(ctx, room, key, o)
 	if err == nil {
 		err = h.Release(ctx, room, key, g.Fence, g.Owner, InStore(o.store))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"conclave/client/wire"
@@ -112,7 +113,11 @@ func (h *HTTP) OpenRoom(ctx context.Context, room string, opts ...OpenOption) (*
 func (h *HTTP) EndRoom(ctx context.Context, room string, opts ...RequestOption) error {
 	c := newCall(http.MethodDelete, roomPath(room), nil)
 	newRequestOptions(opts).set(c)
-	return h.do(ctx, c, nil)
+	err := h.do(ctx, c, nil)
+	if ended, underLock := ctx.Value(endedKey{room}).(*atomic.Bool); underLock && err == nil {
+		ended.Store(true)
+	}
+	return err
 }
 
 // Stores returns the stores of a room, with the number and the size of their keys.

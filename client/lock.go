@@ -32,6 +32,8 @@ type Lock struct {
 	keeper            keeper
 	onStatus          func(LockStatus) // called at changes; may be nil
 	overHTTP          bool             // writes under it must name its owner
+	named             bool             // the caller has chosen the owner, so other processes may use it too
+	instance          string
 
 	held    context.Context // ends, with its cause, when the lock is lost or released
 	end     context.CancelCauseFunc
@@ -40,6 +42,7 @@ type Lock struct {
 	mu        sync.Mutex
 	confirmed time.Time // send time of the last request that was confirmed; guarded by mu
 	jeopardy  bool      // a renewal was due and has not been confirmed; guarded by mu
+	refused   error     // why the servers will not extend the lease, which lasts until its end; guarded by mu
 }
 
 // keeper renews and releases locks: for a peer in a Room, or over HTTP.
@@ -89,7 +92,7 @@ func (l *Lock) Done() <-chan struct{} { return l.held.Done() }
 // is closed.
 func (l *Lock) Err() error {
 	if l.held.Err() == nil && !time.Now().Before(l.expiry()) {
-		l.end(ErrExpired)
+		l.expire()
 	}
 	if l.held.Err() == nil {
 		return nil
@@ -144,6 +147,17 @@ func lostError(l *Lock, err error) error {
 		wire.Errorf(wire.StaleFence, "the lock is not held with fence %d any more", l.fence))
 }
 
+// expire ends a lock whose lease has run out.
+func (l *Lock) expire() {
+	l.mu.Lock()
+	why := ErrExpired
+	if l.refused != nil {
+		why = fmt.Errorf("%w: %w", why, l.refused)
+	}
+	l.mu.Unlock()
+	l.end(why)
+}
+
 func (l *Lock) expiry() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -182,7 +196,7 @@ func (l *Lock) renew() {
 		case err == nil:
 			l.mu.Lock()
 			was := l.jeopardy
-			l.confirmed, l.jeopardy = sent, false
+			l.confirmed, l.jeopardy, l.refused = sent, false, nil
 			l.mu.Unlock()
 			if was {
 				l.callOnStatus()
@@ -194,14 +208,16 @@ func (l *Lock) renew() {
 		}
 		l.mu.Lock()
 		first := !l.jeopardy && l.held.Err() == nil && ctx.Err() == nil
-		l.jeopardy = true
+		if l.jeopardy = true; errors.Is(err, ErrLimitExceeded) {
+			l.refused = err
+		}
 		l.mu.Unlock()
 		if first {
 			l.callOnStatus()
 		}
 		if sleep(ctx, min(l.lease/12, time.Second)) != nil {
 			if l.held.Err() == nil {
-				l.end(ErrExpired)
+				l.expire()
 			}
 			return
 		}

@@ -18,8 +18,7 @@ const (
 )
 
 // watchForLoss ends a lock as soon as the servers say that it is lost, for example because somebody
-// has broken it. Without it, the holder would learn that only at the next renewal. It needs the right to
-// read the key; a holder without it has the renewals.
+// has broken it. Without it, the holder would learn that only at the next renewal.
 func (r *Room) watchForLoss(l *Lock) {
 	if sleep(l.held, watchLossAfter) != nil || !r.countLossWatch(1) {
 		return

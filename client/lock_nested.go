@@ -30,7 +30,7 @@ func (k heldKey) enclose(ctx context.Context, l *Lock) context.Context {
 // causes a warning.
 func (k heldKey) refuseNested(ctx context.Context, log *slog.Logger, o lockOptions) error {
 	outer, nested := ctx.Value(k).(enclosing)
-	if !nested || o.wait != longestWait || outer.lock.Err() != nil || outer.lock.owner == o.request.owner {
+	if !nested || o.wait < longestWait || outer.lock.Err() != nil || outer.lock.isAcquiredAgain(o) {
 		return nil
 	}
 	if ctx.Done() == outer.done {
@@ -38,4 +38,9 @@ func (k heldKey) refuseNested(ctx context.Context, log *slog.Logger, o lockOptio
 	}
 	log.Warn("waiting for a lock from the work that holds it: locks are not reentrant", "key", k.name.key)
 	return nil
+}
+
+// isAcquiredAgain reports whether the servers would answer a request with this grant.
+func (l *Lock) isAcquiredAgain(o lockOptions) bool {
+	return l.owner == o.request.owner && (l.instance == o.instance || l.instance == "" || o.instance == "")
 }

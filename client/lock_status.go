@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"conclave/client/wire"
@@ -107,7 +108,8 @@ func lostReason(err error) LostReason {
 // context of work ends when ctx does and when the lock is lost; context.Cause says which.
 //
 // It returns the error of work. If the lock was lost before work returned, the error is also
-// ErrStaleFence. If the lock cannot be released, that is not an error: it ends by itself.
+// ErrStaleFence, even if only the release shows the loss. If no server can be reached for the
+// release, that is not an error: the lock ends by itself.
 //
 // Locks are not reentrant. With the context of work, a call that would wait for the same lock
 // without a limit fails with ErrBadRequest.
@@ -132,18 +134,37 @@ func (h *HTTP) WithLock(
 	return l.run(ctx, heldKey{h, room, lockName{l.store, key}}, work)
 }
 
-func (l *Lock) run(ctx context.Context, as heldKey, work func(context.Context, *Lock) error) error {
+func (l *Lock) run(ctx context.Context, as heldKey, work func(context.Context, *Lock) error) (err error) {
+	ended, nested := ctx.Value(endedKey{as.room}).(*atomic.Bool)
+	if !nested {
+		ended = new(atomic.Bool)
+		ctx = context.WithValue(ctx, endedKey{as.room}, ended)
+	}
 	under, cancel := l.Context(ctx)
 	defer cancel()
 	defer func() {
 		// After the length of the lease the lock has ended by itself.
 		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.lease)
 		defer cancel()
-		_ = l.Unlock(release)
+		switch refused := l.Unlock(release); {
+		case errors.Is(refused, ErrStaleFence):
+			err = errors.Join(refused, err)
+		case l.showsLoss(refused, ended.Load()):
+			err = errors.Join(lostError(l, refused), err)
+		}
 	}()
-	err := work(as.enclose(under, l), l)
-	if lost := l.Err(); lost != nil && !errors.Is(lost, ErrReleased) {
-		return errors.Join(lostError(l, lost), err)
+	return work(as.enclose(under, l), l)
+}
+
+// endedKey finds a flag in the context of the work under a lock: the work itself has ended the session of this room.
+type endedKey struct{ room string }
+
+// showsLoss reports whether the error of a release shows that somebody else may have taken the lock from its work.
+func (l *Lock) showsLoss(err error, workEndedRoom bool) bool {
+	if !errors.Is(err, ErrNotHolder) {
+		return l.overHTTP && errors.Is(err, ErrNoSession) && !workEndedRoom
 	}
-	return err
+	// The lease was still running when the work returned, so an expiry came later.
+	why := lostReason(err)
+	return why != LostExpired && (why != LostReleased || l.named)
 }

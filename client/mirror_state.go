@@ -105,7 +105,7 @@ func (m *Mirror) lock(name lockName, e *Event) {
 		l.Next = e.Next
 	case LockAcquired:
 		l.Next = slices.DeleteFunc(slices.Clone(l.Next), func(owner string) bool { return owner == e.Owner })
-		l.Holders = append(l.Holders, Holder{Owner: e.Owner, Fence: e.Fence, Since: e.At})
+		l.Holders = append(l.Holders, Holder{Owner: e.Owner, Fence: e.Fence, Since: e.At, Data: e.Data})
 	}
 	if e.Waiting != nil {
 		l.Waiting = *e.Waiting

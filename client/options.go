@@ -13,7 +13,7 @@ import (
 // comment of each type lists the functions that return one. The servers refuse an option that has
 // no meaning for a call (Unique with Put, say) with ErrBadRequest.
 
-// ReadOption modifies the read of a key: InStore, Stale, MinRev.
+// ReadOption modifies the read of a key: InStore, Stale, MinRev, InSession.
 type ReadOption interface {
 	list(*query)
 	key()
@@ -30,7 +30,7 @@ type ListOption any
 type WriteOption interface{ write(*change) error }
 
 // LockOption modifies the taking of a lock: InStore, TTL, Wait, LockData, Shared, Permits,
-// LockDelay, ReleaseOnDetach, OnLockStatus, and every RequestOption.
+// LockDelay, LockInstance, ReleaseOnDetach, OnLockStatus, and every RequestOption.
 type LockOption interface{ lock(*lockOptions) error }
 
 // StoreOption names a store: InStore.
@@ -55,7 +55,8 @@ type query struct {
 	Consistency string `json:"consistency,omitempty"`
 	MinRev      uint64 `json:"min_rev,omitempty"`
 
-	err error // of an option
+	request requestOptions
+	err     error // of an option
 }
 
 func newQuery(do string, opts []ListOption) *query {

@@ -18,10 +18,14 @@ type lockOptions struct {
 	delay    time.Duration
 	onStatus func(LockStatus)
 	request  requestOptions
+	instance string
+	named    bool // the caller has chosen the owner
 }
 
-// longestWait is the wait of a lock that only its context bounds. The servers allow no longer one.
-const longestWait = 24 * time.Hour
+const (
+	longestWait = 24 * time.Hour          // of one request. A longer wait asks again
+	noLimit     = 100 * 365 * longestWait // the wait of a lock that only its context bounds
+)
 
 func newLockOptions(wait time.Duration, opts []LockOption) (lockOptions, error) {
 	o := lockOptions{wait: wait}
@@ -41,10 +45,17 @@ func (o *lockOptions) mode() string {
 	return ""
 }
 
-// Wait bounds how long to wait for the lock, at most 24 h. After that the error is ErrLockTimeout.
+// Wait bounds how long to wait for the lock. After that the error is ErrLockTimeout.
 // With 0 the call does not wait: if the lock is held, the error is ErrLocked.
 func Wait(d time.Duration) LockOption {
-	return lockFunc(func(o *lockOptions) error { o.wait = d; return tooShort("Wait", d) })
+	return lockFunc(func(o *lockOptions) error { o.wait = min(d, noLimit); return tooShort("Wait", d) })
+}
+
+// LockInstance tells apart the processes that use the same LockOwner. Without it, they all get the owner's grant. With
+// a random id in each process, of at most 64 bytes, they wait for each other, and one that gives up frees nothing. It
+// is for HTTP, and needs the feature "lock_instances".
+func LockInstance(id string) LockOption {
+	return lockFunc(func(o *lockOptions) error { o.instance = id; return nil })
 }
 
 // LockData is a value that everybody sees with the lock.

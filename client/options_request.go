@@ -6,10 +6,11 @@ import (
 	"conclave/client/wire"
 )
 
-// RequestOption modifies a change over HTTP: InSession, IdempotencyKey, LockOwner, OpenSession, Audit. A
-// Room refuses them with ErrBadRequest: it belongs to one session, numbers its requests by itself,
-// and holds locks as its peer.
+// RequestOption modifies a change over HTTP: InSession, IdempotencyKey, LockOwner, OpenLasting, OpenSession,
+// Audit. InSession also modifies a read. A Room refuses them with ErrBadRequest: it belongs to one session,
+// numbers its requests by itself, and holds locks as its peer.
 type RequestOption interface {
+	ReadOption
 	WriteOption
 	LockOption
 	SendOption
@@ -20,6 +21,7 @@ type RequestOption interface {
 type requestOptions struct {
 	session, idempotencyKey, owner string
 	open                           time.Duration
+	lasting                        bool
 	audit                          string
 }
 
@@ -29,6 +31,13 @@ func (f requestFunc) request(r *requestOptions) { f(r) }
 func (f requestFunc) write(c *change) error     { f(&c.request); return nil }
 func (f requestFunc) send(c *change) error      { f(&c.request); return nil }
 func (f requestFunc) lock(o *lockOptions) error { f(&o.request); return nil }
+func (f requestFunc) key()                      {}
+
+func (f requestFunc) list(q *query) {
+	if f(&q.request); q.request != (requestOptions{session: q.request.session}) {
+		q.err = wire.Errorf(wire.BadRequest, "InSession is the only RequestOption that a read takes")
+	}
+}
 
 func newRequestOptions(opts []RequestOption) (r requestOptions) {
 	for _, o := range opts {
@@ -41,7 +50,8 @@ func newRequestOptions(opts []RequestOption) (r requestOptions) {
 func (r requestOptions) refuseInRoom() error {
 	if r != (requestOptions{}) {
 		return wire.Errorf(wire.BadRequest,
-			"InSession, IdempotencyKey, LockOwner, OpenSession, Audit and locks of HTTP are for calls of HTTP, not of a Room")
+			"InSession, IdempotencyKey, LockOwner, OpenLasting, OpenSession, Audit and locks of HTTP "+
+				"are for calls of HTTP, not of a Room")
 	}
 	return nil
 }
@@ -55,11 +65,15 @@ func (r requestOptions) set(c *call) {
 		c.header.Set("Conclave-Audit", r.audit)
 	}
 	setString(c.query, "owner", r.owner)
-	setMillis(c.query, "open_ms", r.open)
+	if r.lasting {
+		c.query.Set("lasting", "true")
+	} else {
+		setMillis(c.query, "open_ms", r.open)
+	}
 	c.write(r.idempotencyKey)
 }
 
-// InSession makes the change only in that session of the room. If it is over, the error is
+// InSession makes the change or the read only in that session of the room. If it is over, the error is
 // ErrSessionEnded. "" means the live session, whichever it is.
 func InSession(session string) RequestOption {
 	return requestFunc(func(r *requestOptions) { r.session = session })
@@ -68,7 +82,8 @@ func InSession(session string) RequestOption {
 // IdempotencyKey identifies the change, so that a program can safely repeat it, even after a
 // restart: the servers apply changes with the same key once, and remember the answer for at least
 // 10 minutes. A key has 1 to 128 characters and should be random. Without one (or with ""), each
-// call draws its own, which covers the retries that the call makes itself.
+// call draws its own, which covers the retries that the call makes itself. Prefer that for
+// frequent calls: a room remembers only about 100 chosen keys a second for one caller.
 func IdempotencyKey(key string) RequestOption {
 	return requestFunc(func(r *requestOptions) { r.idempotencyKey = key })
 }
@@ -79,6 +94,10 @@ func IdempotencyKey(key string) RequestOption {
 func LockOwner(owner string) RequestOption {
 	return requestFunc(func(r *requestOptions) { r.owner = owner })
 }
+
+// OpenLasting opens a persistent session if the room has none, and makes a live one persistent: see Lasting. Use it for
+// the locks and keys of backends. Either step needs the right "open". It takes precedence over OpenSession.
+func OpenLasting() RequestOption { return requestFunc(func(r *requestOptions) { r.lasting = true }) }
 
 // OpenSession opens a session if the room has none. That session ends when it was not used for the
 // time idle. Without it (or with 0), the error in a room without a session is ErrNoSession.

@@ -19,6 +19,8 @@ func (p RequestParams) request(r *requestOptions) {
 func (p RequestParams) write(c *change) error     { p.request(&c.request); return nil }
 func (p RequestParams) send(c *change) error      { p.request(&c.request); return nil }
 func (p RequestParams) lock(o *lockOptions) error { p.request(&o.request); return nil }
+func (p RequestParams) key()                      {}
+func (p RequestParams) list(q *query)             { requestFunc(p.request).list(q) }
 
 // ReadParams is a ReadOption: InStore, Stale and MinRev.
 type ReadParams struct {

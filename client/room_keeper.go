@@ -20,10 +20,16 @@ type roomKeeper struct {
 // confirm takes no place in the window: it must not wait behind many writes, and the servers do not
 // remember it.
 func (k *roomKeeper) confirm(ctx context.Context, l *Lock) error {
-	do := "renew"
 	if k.bound {
-		do = "validate"
+		// Earlier versions validate only for those who may read the key. A renewal also shows that the lock is held.
+		if err := k.ask(ctx, "validate", l); !errors.Is(err, ErrForbidden) {
+			return err
+		}
 	}
+	return k.ask(ctx, "renew", l)
+}
+
+func (k *roomKeeper) ask(ctx context.Context, do string, l *Lock) error {
 	req, err := newRequest(do, fenced{do, l.store, l.key, l.fence})
 	if err != nil {
 		return err

@@ -46,7 +46,7 @@ type fenced struct {
 //
 // If ctx ends while the lock may have been granted, the Room releases it in the background.
 func (r *Room) Lock(ctx context.Context, key string, opts ...LockOption) (*Lock, error) {
-	return r.lock(ctx, key, longestWait, opts)
+	return r.lock(ctx, key, noLimit, opts)
 }
 
 // TryLock takes a lock if nobody holds it. Otherwise the error is ErrLocked.
@@ -58,6 +58,9 @@ func (r *Room) lock(ctx context.Context, key string, wait time.Duration, opts []
 	o, err := newLockOptions(wait, opts)
 	if err == nil {
 		err = o.request.refuseInRoom()
+	}
+	if err == nil && o.instance != "" {
+		err = wire.Errorf(wire.BadRequest, "LockInstance is for locks of HTTP, not of a Room")
 	}
 	if err != nil {
 		return nil, err
@@ -82,6 +85,9 @@ func (r *Room) lock(ctx context.Context, key string, wait time.Duration, opts []
 	return l, nil
 }
 
+// errWaitOver is the ErrLockTimeout of a request that has waited for its whole time.
+var errWaitOver error = &wire.Error{Code: wire.LockTimeout, Details: map[string]any{"reason": "timeout"}}
+
 // cancelAgain is how long to wait for the end of an acquire that was cancelled before it is
 // cancelled again.
 const cancelAgain = time.Second
@@ -93,7 +99,7 @@ type undoing struct{ error }
 // grant asks the servers for the lock until it is certain that the lock is held.
 func (r *Room) grant(ctx context.Context, name lockName, o lockOptions, until time.Time) (*Lock, error) {
 	for {
-		left := max(time.Until(until), 0)
+		left := min(max(time.Until(until), 0), longestWait)
 		req, err := newRequest("acquire", acquire{
 			Do: "acquire", Store: name.store, Key: name.key, TTLMs: o.ttl.Milliseconds(),
 			WaitMs: left.Milliseconds(), OnDetach: o.onDetach, Data: o.data,
@@ -107,6 +113,9 @@ func (r *Room) grant(ctx context.Context, name lockName, o lockOptions, until ti
 		fence, err := r.acquire(ctx, req, name)
 		if errors.Is(err, ErrNotHolder) && !req.orphaned {
 			continue // the response was lost, and the grant ended before the request was repeated
+		}
+		if left == longestWait && errors.Is(err, errWaitOver) && time.Now().Before(until) {
+			continue
 		}
 		if errors.Is(err, ErrLocked) && o.wait > 0 {
 			return nil, wire.Errorf(wire.LockTimeout, "%q is held, and the wait is over", name.key)

@@ -15,7 +15,7 @@ import (
 // Tx is a transaction while the function that was given to Transact runs. It is not valid after the
 // function has returned, and only one goroutine at a time may use it.
 type Tx struct {
-	room    *Room
+	room    roomAccess
 	known   map[lockName]*Entry // read by runs before, all at one revision; nil: absent
 	read    map[lockName]*Entry // read by this run
 	order   []lockName          // of read
@@ -44,10 +44,18 @@ func Transact(ctx context.Context, room *Room, f func(tx *Tx) error) (rev uint64
 	return transact(ctx, room, room.Txn, f)
 }
 
+// roomAccess is what transactions and fenced handles need of a room: a *Room or an *httpRoom.
+type roomAccess interface {
+	Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, error)
+	List(ctx context.Context, opts ...ListOption) (*Entries, error)
+	Txn(ctx context.Context, t Txn) (*TxnResult, error)
+	Validate(ctx context.Context, key string, fence uint64, in ...StoreOption) (bool, error)
+}
+
 // txnFunc is Room.Txn or Fenced.Txn.
 type txnFunc func(context.Context, Txn) (*TxnResult, error)
 
-func transact(ctx context.Context, room *Room, txn txnFunc, f func(tx *Tx) error) (rev uint64, err error) {
+func transact(ctx context.Context, room roomAccess, txn txnFunc, f func(tx *Tx) error) (rev uint64, err error) {
 	var known map[lockName]*Entry
 	for conflicts := 1; ; conflicts++ {
 		begun := time.Now()

@@ -81,6 +81,9 @@ type Config struct {
 	// WriteFirst makes a leader write entries to its disk before it sends them, not at the same time. Then a leader
 	// whose disk hangs sends nothing new, like a stopped process. See package consensus.
 	WriteFirst bool
+	// SlowTimers is for simulations, in which computing takes no time. A new leader's first pass over the deadlines takes
+	// that much longer, as it does in a large state.
+	SlowTimers time.Duration
 
 	// Traced receives the steps of traced commands; nil: nothing is traced. It is called on the goroutine that applies
 	// the log, so it must not block.

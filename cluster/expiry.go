@@ -58,13 +58,14 @@ func newTimers(l *leadership) *timers {
 }
 
 // scheduleAll schedules a check for every deadline in the state. Leases get their full TTL from now, because the
-// renewals that earlier leaders acknowledged are not known here.
-func (t *timers) scheduleAll(v *fsm.View) {
-	now := t.l.clusterTime()
+// renewals that earlier leaders acknowledged are not known here. This leader acknowledges renewals meanwhile, so the
+// later deadline wins.
+func (t *timers) scheduleAll(v *fsm.View, now int64) {
 	v.Deadlines(func(d fsm.Deadline) {
 		if d.Lease && !skipLeaseExtension {
+			k := timerKeyOf(d.Timer)
 			t.mu.Lock()
-			t.renewed[timerKeyOf(d.Timer)] = now + d.TTL
+			t.renewed[k] = max(t.renewed[k], now+d.TTL)
 			t.mu.Unlock()
 			d.At = max(d.At, now+d.TTL)
 		}
@@ -90,7 +91,7 @@ func (t *timers) schedule(d fsm.Deadline) {
 // observe takes new deadlines, and the results of proposed ends, from a publication.
 func (t *timers) observe(p *fsm.Published) {
 	if p.Restored {
-		t.scheduleAll(p.View)
+		t.scheduleAll(p.View, t.l.clusterTime())
 	}
 	for _, d := range p.Deadlines {
 		t.schedule(d)
@@ -112,7 +113,12 @@ func (t *timers) observe(p *fsm.Published) {
 
 // run proposes the end of what has expired, and logs the time at least every logTimeEvery.
 func (t *timers) run() {
-	t.scheduleAll(t.l.n.machine.View())
+	view, now := t.l.n.machine.View(), t.l.clusterTime()
+	select {
+	case <-time.After(t.l.n.cfg.SlowTimers):
+	case <-t.l.ctx.Done():
+	}
+	t.scheduleAll(view, now)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {

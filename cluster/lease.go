@@ -11,7 +11,8 @@ import (
 
 // Renew extends a lease: of a lock, or of a peer without a socket. It returns the time left, counted from when the
 // leader recorded the renewal. It returns 0 for a lock without a TTL and a peer with a socket, which do not expire.
-// The error is a *fsm.Refusal (not_holder, not_found, session_ended, no_session) or an *UnavailableError.
+// The error is a *fsm.Refusal (not_holder, not_found, session_ended, no_session, limit_exceeded) or an
+// *UnavailableError.
 func (n *Node) Renew(ctx context.Context, r fsm.LeaseRef) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.deadline)
 	defer cancel()
@@ -69,6 +70,9 @@ func (l *leadership) renew(ctx context.Context, ref fsm.LeaseRef) (time.Duration
 		}
 		if d.TTL == 0 { // it lasts as long as its peer or the peer's socket: nothing to extend
 			return 0, l.confirmLeading(ctx)
+		}
+		if no := view.Session(ref.Room).RefuseLease(l.clusterTime(), d.TTL); no != nil {
+			return 0, cmp.Or[error](l.confirmLeading(ctx), no)
 		}
 		left, ending, held := l.timers.renew(d)
 		if !held {

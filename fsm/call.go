@@ -45,7 +45,7 @@ func (c *change) call(e *CallEvent) *Refusal {
 	}
 	switch e.Kind {
 	case CallFinished:
-		if c.ses.overSince(e.At, c.wall-c.s.now) && !c.ses.interruptedNear(e.At) {
+		if c.ses.overSince(e.At, c.wall-c.s.now) && !c.ses.interruptedNear(e.At) && !c.needsLinger() {
 			c.end("empty")
 		}
 		return nil

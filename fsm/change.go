@@ -121,8 +121,9 @@ var firstPut = &Event{Type: EventPut}
 
 // emitPut adds the event of an entry that this change has made.
 func (c *change) emitPut(store string, e, old *Entry) {
-	if put := (stored{store, e, replacedBy(e, old)}); len(c.events) > 0 {
-		c.emit(new(put.event()))
+	unbinds := old != nil && old.Bound != "" && old.Binding() != e.Binding()
+	if put := (stored{store, e, replacedBy(e, old)}); len(c.events) > 0 || unbinds {
+		c.emit(new(put.event()).replacing(old))
 	} else {
 		c.first, c.events, c.changed = put, append(c.events, firstPut), true
 	}

@@ -20,6 +20,9 @@ const (
 	maxVars       = 16     // of a token
 )
 
+// MaxInstanceBytes bounds Acquire.Instance.
+const MaxInstanceBytes = 64
+
 // MaxKeys is how many keys one operation may name before rules 4. From then on, the limit is MaxStoreKeys.
 const MaxKeys = 10_000
 
@@ -48,6 +51,7 @@ func (cmd *Command) Check() *Refusal {
 	f.check("caller", cmd.Caller.Kind <= CallerSystem && (cmd.Caller.Kind == CallerPeer) == (cmd.Caller.Peer != ""))
 	f.token(cmd.Caller.Token)
 	f.open(cmd)
+	f.check("Idempotency-Floor", cmd.Floor == 0 || cmd.Client == "" && IsFloorOf(cmd.Floor, cmd.Idem))
 	switch cmd.Kind {
 	case CommandOpen:
 		f.check("open", cmd.Open != nil)
@@ -76,6 +80,8 @@ func (cmd *Command) Check() *Refusal {
 			f.duration("wait_ms", a.Wait)
 			f.text("node", a.Node)
 			f.text("name", a.Name)
+			f.text("instance", a.Instance)
+			f.check("instance", a.Instance == "" || cmd.Caller.Kind != CallerPeer && len(a.Instance) <= MaxInstanceBytes)
 		}
 	case CommandCancel:
 		if cancel := cmd.Cancel; f.check("cancel", cancel != nil) {
@@ -83,6 +89,7 @@ func (cmd *Command) Check() *Refusal {
 			f.text("key", cancel.Key)
 			f.text("name", cancel.Name)
 			f.text("idempotency key", cancel.Idem)
+			f.text("instance", cancel.Instance)
 			f.check("name", cancel.Name != "" || cmd.Client != "")
 		}
 	case CommandLimits:

@@ -166,6 +166,9 @@ type Command struct {
 
 	Webhook *WebhookChange `cbor:"23,keyasint,omitempty"`
 	Call    *CallEvent     `cbor:"24,keyasint,omitempty"`
+
+	// Floor is the lowest number that the client of a numbered Idem may still repeat: see request_floor.go.
+	Floor uint64 `cbor:"25,keyasint,omitempty"`
 }
 
 // CallerKind is the kind of a Caller.
@@ -421,6 +424,8 @@ type Acquire struct {
 	Node        string `cbor:"5,keyasint,omitempty"`
 	Incarnation uint64 `cbor:"6,keyasint,omitempty"`
 	Name        string `cbor:"7,keyasint,omitempty"`
+
+	Instance string `cbor:"8,keyasint,omitempty"` // see lock.Waiter.Instance; not for peers
 }
 
 // Cancel ends the wait of a client's request (Command.Client, Request). The answer is the fence if the lock was
@@ -435,6 +440,8 @@ type Cancel struct {
 	Request uint64 `cbor:"3,keyasint,omitempty"`
 	Name    string `cbor:"4,keyasint,omitempty"`
 	Idem    string `cbor:"5,keyasint,omitempty"`
+
+	Instance string `cbor:"6,keyasint,omitempty"` // of the acquire
 }
 
 // Limits are the limits of a session; see docs/limits.md, "Limits".

@@ -15,7 +15,7 @@ func (v *View) Deadlines(f func(Deadline)) {
 }
 
 func (s *Session) deadlines(f func(Deadline)) {
-	if s.emptySince != 0 {
+	if s.lingers() {
 		f(lingerDeadline(s))
 	}
 	if !s.joined && s.Idle > 0 {
@@ -174,7 +174,7 @@ func (s *Session) pending(timer *Control) (Deadline, bool) {
 			return peerDeadline(p), true
 		}
 	case ControlLingerEnd:
-		return lingerDeadline(s), s.emptySince != 0
+		return lingerDeadline(s), s.lingers()
 	case ControlTidy:
 		return tidyDeadline(s), s.tidyAt != 0
 	case ControlTellChanged:

@@ -186,6 +186,8 @@ func (d *decoder) command(c *Command) {
 			d.rest(&c.Webhook)
 		case 24:
 			d.rest(&c.Call)
+		case 25:
+			c.Floor = d.uint()
 		default:
 			d.bad = true
 		}

@@ -114,6 +114,9 @@ func (c *change) perform(cmd *Command) Result {
 	if opens {
 		no = c.open(cmd.Open, cmd.Kind == CommandJoin)
 	}
+	if c.makesLasting(cmd) && c.ses.leasesUntil != 0 { // first, because the command may ask for a lease
+		c.write().leasesUntil = 0
+	}
 	if no == nil {
 		no = c.dispatch(cmd, &r)
 	}

@@ -31,6 +31,7 @@ func (e *writeEncoder) command(cmd *Command) {
 	}
 	e.key(10).txn(cmd.Txn)
 	e.uint(18, cmd.Hello)
+	e.uint(25, cmd.Floor)
 }
 
 func (e *writeEncoder) caller(c *Caller) {

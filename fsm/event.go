@@ -45,10 +45,12 @@ type Event struct {
 	Session string      // session
 	Reason  string      // delete: deleted, expired, unbound, replaced; also of left peers and ended sessions
 	Topic   string      // message
-	Data    []byte      // message
+	Data    []byte      // message; lock, if it was acquired
 	To      *Recipients // message
 	ID      MessageID   // message, if it is kept; message_deleted
 	Name    string      // message, if it is kept: see KeptMessage.Name
+
+	was *Binding // put, delete: see FormerBinding
 
 	once    sync.Once
 	encoded []byte
@@ -62,6 +64,37 @@ type Event struct {
 func (e *Event) Encoded(encode func(*Event) []byte) []byte {
 	e.once.Do(func() { e.encoded = encode(e) })
 	return e.encoded
+}
+
+// Binding says to which peer an entry is bound. It is zero if there is none.
+type Binding struct {
+	Peer     string
+	IsAuthor bool // the peer has written the entry
+}
+
+// Binding returns the binding of an entry, which may be nil.
+func (e *Entry) Binding() Binding {
+	if e == nil || e.Bound == "" {
+		return Binding{}
+	}
+	return Binding{e.Bound, e.By.Peer == e.Bound}
+}
+
+// FormerBinding returns the binding of the entry that a put or delete has replaced, unless the put has kept it. A peer
+// learns from it that its claim is over, even if it may not read the key.
+func (e *Event) FormerBinding() Binding {
+	if e.was == nil {
+		return Binding{}
+	}
+	return *e.was
+}
+
+// replacing notes the entry that an event replaces, which may be nil.
+func (e *Event) replacing(old *Entry) *Event {
+	if b := old.Binding(); b != (Binding{}) && b != e.Entry.Binding() {
+		e.was = new(b)
+	}
+	return e
 }
 
 // Replaced is the entry that a put has replaced. Events keep it for large objects and arrays, so that watchers can be

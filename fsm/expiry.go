@@ -70,7 +70,7 @@ func (c *change) timer(ctl *Control) {
 		case s.emptyUntil > c.s.now:
 			c.deadline(lingerDeadline(s))
 		default:
-			c.end("empty")
+			c.lingerEnd()
 		}
 	case ControlIdleEnd:
 		c.idleEnd(ctl)

@@ -38,6 +38,8 @@ var features = []feature{
 	{"app_rules", appsHaveRules, appRuleIn},
 	{"message_pages", nodesPageMessages, func(*Command) string { return "" }},
 	{"key_ended", keysCanEnd, watchIn},
+	{"lock_instances", ownersHaveInstances, instanceIn},
+	{"request_floors", requestsHaveAFloor, floorIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.
@@ -121,6 +123,20 @@ func manyKeysIn(cmd *Command) string {
 func maxBodyIn(cmd *Command) string {
 	if x := cmd.Webhook; x != nil && x.Settings != nil && x.Settings.MaxBody != 0 {
 		return "max_body"
+	}
+	return ""
+}
+
+func instanceIn(cmd *Command) string {
+	if cmd.Acquire != nil && cmd.Acquire.Instance != "" || cmd.Cancel != nil && cmd.Cancel.Instance != "" {
+		return "instance"
+	}
+	return ""
+}
+
+func floorIn(cmd *Command) string {
+	if cmd.Floor != 0 {
+		return "Idempotency-Floor"
 	}
 	return ""
 }

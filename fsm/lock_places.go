@@ -22,13 +22,17 @@ func placeKey(store, key string, w *lock.Waiter) string {
 	if !w.Shared {
 		mode = strconv.Itoa(max(w.Permits, 1))
 	}
+	if w.Instance != "" {
+		mode += " " + w.Instance
+	}
 	return place("", place(place(store, key), place(mode, place(w.Owner.Peer, place(w.Owner.Subject, w.Owner.Name)))))
 }
 
 // keepPlace remembers the place of a waiter over HTTP whose request has ended without the lock.
 func (c *change) keepPlace(store, key string, w *lock.Waiter) {
 	l := c.ses.Lock(store, key)
-	if w.Name == "" || !c.has(placesInLineAreKept) || l.FirstPlace(w) != nil || l.Holder(w.Owner) != nil {
+	if w.Name == "" || !c.has(placesInLineAreKept) || l.FirstPlace(w) != nil ||
+		l.HolderFor(w.Owner, w.Instance) != nil {
 		return
 	}
 	payer := place(w.Address, w.Owner.Peer)

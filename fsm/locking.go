@@ -3,6 +3,7 @@ package fsm
 import (
 	"math"
 	"slices"
+	"strconv"
 
 	"conclave/access"
 	"conclave/lock"
@@ -48,7 +49,7 @@ func (c *change) acquireOrWait(cmd *Command, r *Result) *Refusal {
 	a := cmd.Acquire
 	answer, no := c.acquire(a.Store, a.Key, &a.Lock, lock.Waiter{
 		Client: cmd.Client, Request: cmd.Request, Node: a.Node, Incarnation: a.Incarnation, Name: a.Name,
-		User: cmd.Caller.User, Idem: cmd.Idem,
+		User: cmd.Caller.User, Idem: cmd.Idem, Instance: a.Instance,
 	}, a.Wait)
 	if no != nil {
 		return c.redact(no, &Operation{Kind: OpAcquire, Store: a.Store, Key: a.Key})
@@ -78,9 +79,12 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 	old := c.ses.Lock(store, key)
 	// Locks are immutable: the session's lock changes only with setLock.
 	l, a := old.Acquire(w, wait > 0, c.moment(store, key))
+	if no := c.ses.RefuseLease(c.s.now, w.TTL); no != nil && a.Outcome != lock.Refused {
+		return a, no
+	}
 	switch a.Outcome {
 	case lock.Refused:
-		return a, c.refuseAcquire(store, key, l, w.Owner)
+		return a, c.refuseAcquire(store, key, l, &w)
 	case lock.Granted, lock.Queued:
 		if no := c.withinShare("locks", c.ses.Limits.Locks, c.ses.locks.len()+1); old == nil && no != nil {
 			return a, no
@@ -107,10 +111,10 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 	case lock.Granted:
 		c.noteFence(store, key, a.Fence)
 		c.indexLock(w.Owner, w.Address, store, key)
-		c.emitLock("acquired", store, key, w.Owner, a.Fence, l.Waiting())
-		c.leaseDeadline(store, key, l.Holder(w.Owner))
+		c.emitLock("acquired", store, key, l.HolderWith(a.Fence), l.Waiting())
+		c.leaseDeadline(store, key, l.HolderWith(a.Fence))
 	case lock.Held:
-		c.leaseDeadline(store, key, l.Holder(w.Owner))
+		c.leaseDeadline(store, key, l.HolderWith(a.Fence))
 	case lock.Queued:
 		c.changed = true // this revision is the id of the place in line
 		c.indexLock(w.Owner, w.Address, store, key)
@@ -182,7 +186,7 @@ func (c *change) endHolds(store, key string, holders []*lock.Holder, state strin
 	c.handOver(store, key, l, func(waiting int) {
 		for _, h := range holders {
 			c.unindexLock(h.Owner, h.Address, store, key)
-			c.emitLock(state, store, key, h.Owner, h.Fence, waiting)
+			c.emitLock(state, store, key, h, waiting)
 		}
 	})
 	return true
@@ -231,9 +235,10 @@ func (c *change) handOver(store, key string, l *lock.Lock, emit func(waiting int
 	for i := range grants {
 		w := grants[i].Waiter
 		// One grant ends all waits of its owner. They are next to each other in grants.
-		if i == 0 || grants[i-1].Waiter.Owner != w.Owner {
-			c.emitLock("acquired", store, key, w.Owner, grants[i].Fence, next.Waiting())
-			c.leaseDeadline(store, key, next.Holder(w.Owner))
+		if i == 0 || grants[i-1].Fence != grants[i].Fence {
+			h := next.HolderWith(grants[i].Fence)
+			c.emitLock("acquired", store, key, h, next.Waiting())
+			c.leaseDeadline(store, key, h)
 			c.noteFence(store, key, grants[i].Fence)
 		} else {
 			c.countPlace(w.Owner, w.Address, -1)
@@ -281,11 +286,15 @@ func (c *change) tellQueue(store, key string) {
 }
 
 // emitLock emits an event of a lock that was granted, or whose grant ended.
-func (c *change) emitLock(state, store, key string, o lock.Owner, fence uint64, waiting int) {
-	c.emit(&Event{
-		Type: EventLock, State: state, Store: store, Key: key, Owner: o, Holder: c.ses.ShowOwner(o), Fence: fence,
-		Waiting: waiting,
-	})
+func (c *change) emitLock(state, store, key string, h *lock.Holder, waiting int) {
+	e := &Event{
+		Type: EventLock, State: state, Store: store, Key: key, Owner: h.Owner, Holder: c.ses.ShowOwner(h.Owner),
+		Fence: h.Fence, Waiting: waiting,
+	}
+	if state == "acquired" && c.has(grantsShowTheirData) {
+		e.Data = h.Data
+	}
+	c.emit(e)
 }
 
 // deny returns why a waiter cannot get the lock any more, nil if it can. Its peer must be in the session. If it has no
@@ -303,6 +312,9 @@ func (c *change) deny(store, key string, w *lock.Waiter) *Refusal {
 	}
 	if no == nil {
 		no = c.s.nameCondition(r.allow(access.Lock, store, key, asOf{c.ses}), &r, c.ses)
+	}
+	if no == nil {
+		no = c.ses.RefuseLease(c.s.now, w.TTL)
 	}
 	if no != nil || w.Node == "" {
 		return no
@@ -374,6 +386,9 @@ func (c *change) setLock(store, key string, l *lock.Lock) {
 	}
 	s.lockPlaces += l.Holding() + l.Waiting() - old.Holding() - old.Waiting()
 	s.lockBytes += LockBytes(l) - LockBytes(old)
+	if s.leasesUntil != 0 && s.lingers() {
+		c.deadline(lingerDeadline(s))
+	}
 }
 
 // indexLock adds a lock to the index of the peers that hold or wait for it. It is called for each new holder and
@@ -426,7 +441,7 @@ func (c *change) cancel(cmd *Command, r *Result) *Refusal {
 func (c *change) undoAcquire(x *Cancel, owner lock.Owner) *Refusal {
 	l, no := c.ses.Lock(x.Store, x.Key), waitOver(x.Store, x.Key, reasonGone)
 	c.endWaits(x.Store, x.Key, l.PlacesNamed(owner, x.Name), reasonGone)
-	if h := l.Holder(owner); h != nil && h.Name == x.Name {
+	if h := l.HolderFor(owner, x.Instance); h != nil && h.Name == x.Name {
 		c.endHolds(x.Store, x.Key, []*lock.Holder{h}, "released", false)
 		c.rememberWaitEnd(&lock.Waiter{User: c.caller.User, Idem: x.Idem},
 			Result{Rev: c.rev, Session: c.ses.ID, Refusal: no})
@@ -473,14 +488,20 @@ func (s *Session) locked(store, key string, l *lock.Lock) *Refusal {
 
 // refuseAcquire refuses an acquire. If the caller holds the lock in another mode, the refusal names its own
 // grant: the caller would wait for itself.
-func (c *change) refuseAcquire(store, key string, l *lock.Lock, o lock.Owner) *Refusal {
+func (c *change) refuseAcquire(store, key string, l *lock.Lock, w *lock.Waiter) *Refusal {
 	no := c.ses.locked(store, key, l)
-	switch h := l.Holder(o); {
+	switch h := l.HolderFor(w.Owner, w.Instance); {
 	case h != nil:
 		no.Message, no.Details.Reason = "the caller holds the lock in a mode that does not cover this one", "mode"
 		no.Details.Owner, no.Details.Fence = c.ses.ShowOwner(h.Owner), h.Fence
 	case l.Delayed(c.s.now):
 		no.Message, no.Details.Reason = "a lease on the lock has expired, and its delay is not over", "delay"
+	case c.has(otherModesAreNamed) && l.Held() && !l.Shared && !w.Shared && l.Permits != max(w.Permits, 1):
+		no.Message, no.Details.Reason = "the lock is held with another number of permits", "permits"
+		if c.mayRead(store, key) {
+			no.Message = "the lock is held with permits = " + strconv.Itoa(l.Permits)
+		}
+		no.Message += "; all owners must ask for the same number"
 	}
 	return no
 }

@@ -57,7 +57,7 @@ func (c *change) join(cmd *Command, r *Result) *Refusal {
 		c.deadline(peerDeadline(p))
 	}
 	s := c.write()
-	s.joined, s.emptySince, s.emptyUntil = true, 0, 0
+	s.joined, s.emptySince, s.emptyUntil, s.leasesUntil = true, 0, 0, 0
 	c.setPeerState(p, state)
 	r.Peer, r.Gen = p.ID, p.Gen
 	return nil

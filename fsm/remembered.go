@@ -105,6 +105,9 @@ func (c *change) recallInSession(cmd *Command) (*Result, *Refusal) {
 	}
 	m, _ := s.remembered.idems.get(key)
 	if m == nil || m.expires <= now {
+		if floor, number := c.knownFloor(cmd); number < floor {
+			return nil, forgotten()
+		}
 		return nil, nil
 	}
 	if !bytes.Equal(m.hash, cmd.Hash) {
@@ -221,6 +224,7 @@ func (c *change) admit(cmd *Command) *Refusal {
 		return nil
 	}
 	c.dropExpiredIdems()
+	c.raiseFloor(cmd, false)
 	return c.roomForIdem(cmd.Caller.payer())
 }
 
@@ -258,6 +262,7 @@ func (c *change) remember(cmd *Command, r Result) {
 	}
 	a := newAnswer(cmd.Request, &r)
 	if cmd.Client == "" {
+		c.raiseFloor(cmd, true)
 		c.setIdem(c.request, &idem{a, cmd.Hash, c.s.now + rememberFor, cmd.Caller.payer()})
 		return
 	}

@@ -385,6 +385,7 @@ func (r *recordReader) session(data []byte) error {
 			usedAt: x.UsedAt, tidyAt: r.backup.later(x.TidyAt), userEndedRev: x.UserEndedRev, churn: x.Churn,
 			gen: r.state.gen, joined: x.Joined, emptySince: x.EmptySince, emptyUntil: r.backup.later(x.EmptyUntil),
 			usedRev: x.UsedRev, idleUntil: r.backup.later(x.IdleUntil), remembered: remembered{sweepAt: x.SweepAt},
+			leasesUntil: r.backup.later(x.LeasesUntil),
 		},
 	}
 	if r.backup != nil {

@@ -35,6 +35,12 @@ func (r *Rights) SeesAlike(other *Rights) bool {
 	return r.bound == other.bound && (!r.bound || r.policy.SeesAlike(r.Who, other.policy, other.Who))
 }
 
+// SeesOwnAlike is SeesAlike for one caller at two times. It also compares the claims that a peer sees without the right
+// to read them.
+func (r *Rights) SeesOwnAlike(other *Rights) bool {
+	return r.SeesAlike(other) && (r.Everywhere(access.Read) || r.policy.ClaimsAlike(r.Who, other.policy, other.Who))
+}
+
 // NoRights returns the rights of somebody who is not there.
 func NoRights() Rights { return Rights{bound: true} }
 

@@ -74,6 +74,12 @@ const (
 
 	appsHaveRules = 5 // in policies: see access.Policy.AppRule
 	keysCanEnd    = 5 // NoticeKeyEnded
+
+	ownersHaveInstances = 6 // see Acquire.Instance
+	requestsHaveAFloor  = 6 // see request_floor.go
+	leasesOutlastLinger = 6 // see linger.go
+	grantsShowTheirData = 6 // in their events
+	otherModesAreNamed  = 6 // in the refusal of an acquire
 )
 
 // has reports whether a rule is in force.

@@ -57,6 +57,8 @@ type contents struct {
 	usedRev    uint64 // rev of the last use, while nobody has joined
 	idleUntil  int64  // cluster time at which the idle timeout is over
 
+	leasesUntil int64 // cluster time; not 0 if the linger is over, and the session waits for its locks: see linger.go
+
 	// Only lasting sessions have these. In them, joined is false again when the last peer has left.
 	usedAt       int64  // wall time of usedRev, Unix ms, for display
 	tidyAt       int64  // cluster time of the next ControlTidy; 0: there is nothing to drop

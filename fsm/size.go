@@ -91,7 +91,8 @@ func (cmd *Command) Size() int {
 		n += t.size()
 	}
 	if a := cmd.Acquire; a != nil {
-		n += acquireHeads + len(a.Store) + len(a.Key) + len(a.Node) + len(a.Name) + len(a.Lock.Data)
+		n += acquireHeads + len(a.Store) + len(a.Key) + len(a.Node) + len(a.Name) + len(a.Lock.Data) +
+			len(a.Instance)
 	}
 	if j := cmd.Join; j != nil {
 		n += joinHeads + len(j.Key) + len(j.Name) + len(j.Ref) + len(j.Role) + len(j.Data) + len(j.Node) + len(j.Peer)
@@ -108,7 +109,7 @@ func (cmd *Command) Size() int {
 		}
 	}
 	if c := cmd.Cancel; c != nil {
-		n += cancelHeads + len(c.Store) + len(c.Key) + len(c.Name) + len(c.Idem)
+		n += cancelHeads + len(c.Store) + len(c.Key) + len(c.Name) + len(c.Idem) + len(c.Instance)
 	}
 	if w := cmd.Webhook; w != nil {
 		n += w.size()

@@ -130,6 +130,8 @@ type sessionRecord struct {
 	Keep   []Keep  `cbor:"23,keyasint,omitempty"`
 	Untold *untold `cbor:"24,keyasint,omitempty"`
 	Churn  uint64  `cbor:"25,keyasint,omitempty"`
+
+	LeasesUntil int64 `cbor:"26,keyasint,omitempty"`
 }
 
 type entryRecord struct {
@@ -338,7 +340,7 @@ func (w *recordWriter) session(s *Session) {
 		Grace: s.Grace, Linger: s.Linger, Idle: s.Idle, LastEventRev: s.LastEventRev, Joined: s.joined,
 		Lasting: s.Lasting, UsedAt: s.usedAt, TidyAt: s.tidyAt, UserEndedRev: s.userEndedRev,
 		EmptySince: s.emptySince, EmptyUntil: s.emptyUntil, UsedRev: s.usedRev, IdleUntil: s.idleUntil,
-		SweepAt: s.remembered.sweepAt, Opener: s.Opener, Salt: salt,
+		SweepAt: s.remembered.sweepAt, Opener: s.Opener, Salt: salt, LeasesUntil: s.leasesUntil,
 	})
 	s.Peers(func(p *Peer) bool {
 		w.record(recordPeer, p)

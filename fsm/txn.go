@@ -333,7 +333,7 @@ func (c *change) opDelete(op *Operation, r *OpResult) *Refusal {
 func (c *change) delete(store string, e *Entry, reason string) {
 	c.remove(store, e)
 	c.addChurn(0)
-	c.emit(&Event{Type: EventDelete, Store: store, Key: e.Key, Reason: reason})
+	c.emit((&Event{Type: EventDelete, Store: store, Key: e.Key, Reason: reason}).replacing(e))
 }
 
 // checkWrite checks the peer to bind to, then the lock on the key, then the condition of the operation.

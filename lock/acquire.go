@@ -25,7 +25,8 @@ type Answer struct {
 //
 // An owner that already holds the lock gets the same fence, and its lease starts again with the new TTL. Nothing else
 // changes. This also works during a delay. The request is refused if it asks for more than the owner holds (an
-// exclusive lock while it shares the lock): it would wait for itself.
+// exclusive lock while it shares the lock): it would wait for itself. Another instance of the owner is treated like
+// another owner: see HolderFor.
 //
 // A repeated request (see Lock.same) keeps its place in the queue, and the node that asked last gets the answer.
 // Another request of an owner that waits gets a place of its own. Both are answered together. A request with a
@@ -35,9 +36,9 @@ func (l *Lock) Acquire(w Waiter, wait bool, t Moment) (*Lock, Answer) {
 	if l == nil {
 		l = &Lock{}
 	}
-	if h := l.Holder(w.Owner); h != nil {
+	if h := l.HolderFor(w.Owner, w.Instance); h != nil {
 		if l.exclusive() || l.sameMode(&w) {
-			return l.extend(h, w.TTL, t), Answer{Outcome: Held, Fence: h.Fence}
+			return l.extend(h, &w, t), Answer{Outcome: Held, Fence: h.Fence}
 		}
 		return l, Answer{Outcome: Refused}
 	}
@@ -119,19 +120,25 @@ func (l *Lock) grant(w *Waiter, t Moment) *Holder {
 	}
 	h := &Holder{
 		Owner: w.Owner, Fence: t.Rev, Since: t.Wall, OnDetach: w.OnDetach, Data: w.Data, Delay: w.Delay, Name: w.Name,
-		Address: w.Address,
+		Address: w.Address, Instance: w.Instance,
 	}
 	h.lease(w.TTL, t)
 	l.addHolder(h)
 	return h
 }
 
-// extend starts the lease of a holder again.
-func (l *Lock) extend(h *Holder, ttl int64, t Moment) *Lock {
+// extend starts the lease of a holder again. A grant without an instance goes to the first one that asks.
+func (l *Lock) extend(h *Holder, w *Waiter, t Moment) *Lock {
 	extended := *h
 	extended.Name = ""
-	extended.lease(ttl, t)
+	extended.lease(w.TTL, t)
 	next := l.change()
+	if h.Instance == "" && w.Instance != "" {
+		extended.Instance = w.Instance
+		next.dropHolder(h)
+		next.addHolder(&extended)
+		return next
+	}
 	next.holders = l.holders.with(number(h.Fence), &extended, next.draft)
 	return next
 }

@@ -21,8 +21,8 @@ type indexKey struct {
 type keyKind uint8
 
 const (
-	keyHolder  keyKind = iota // a holder, by its owner alone: an owner holds a lock once
-	keyMode                   // a waiter: number is its mode
+	keyHolder  keyKind = iota // a holder: name is its instance
+	keyMode                   // a waiter: name is its instance, number its mode
 	keyRequest                // a waiter: name is the client, number the request, scope the user
 	keyIdem                   // a waiter: name is the idempotency key, scope the user
 	keyName                   // a waiter: name is Waiter.Name, number the incarnation, scope the node
@@ -50,10 +50,14 @@ func (w *Waiter) mode() uint64 {
 // indexKeys yields the keys of a waiter.
 func (w *Waiter) indexKeys(yield func(*indexKey) bool) {
 	id := number(w.ID)
-	_ = yield(&indexKey{owner: w.Owner, kind: keyMode, number: w.mode(), id: id}) &&
+	_ = yield(&indexKey{owner: w.Owner, kind: keyMode, name: w.Instance, number: w.mode(), id: id}) &&
 		(w.Client == "" || yield(&indexKey{w.Owner, keyRequest, w.Client, w.Request, w.User, id})) &&
 		(w.Idem == "" || yield(&indexKey{w.Owner, keyIdem, w.Idem, 0, w.User, id})) &&
 		(w.Name == "" || yield(&indexKey{w.Owner, keyName, w.Name, w.Incarnation, w.Node, id}))
+}
+
+func (h *Holder) indexKey() *indexKey {
+	return &indexKey{owner: h.Owner, kind: keyHolder, name: h.Instance, id: number(h.Fence)}
 }
 
 // change returns a copy of the lock. It may be changed until it is returned to a caller.
@@ -67,13 +71,13 @@ func (l *Lock) change() *Lock {
 func (l *Lock) addHolder(h *Holder) {
 	l.data += len(h.Data)
 	l.holders = l.holders.with(number(h.Fence), h, l.draft)
-	l.index = l.index.with(&indexKey{owner: h.Owner, kind: keyHolder, id: number(h.Fence)}, number(h.Fence), l.draft)
+	l.index = l.index.with(h.indexKey(), number(h.Fence), l.draft)
 }
 
 func (l *Lock) dropHolder(h *Holder) {
 	l.data -= len(h.Data)
 	l.holders = l.holders.without(number(h.Fence), l.draft)
-	l.index = l.index.without(&indexKey{owner: h.Owner, kind: keyHolder, id: number(h.Fence)}, l.draft)
+	l.index = l.index.without(h.indexKey(), l.draft)
 }
 
 func (l *Lock) addWaiter(w *Waiter) {
@@ -114,13 +118,13 @@ func (l *Lock) Places(o Owner) []*Waiter {
 	return l.places(indexKey{owner: o, kind: keyMode}, func(*indexKey) bool { return true })
 }
 
-// FirstPlace returns the earliest place in the queue that w's owner has for w's mode, nil if it has none.
+// FirstPlace returns the earliest place in the queue that w's owner has for w's instance and mode, or nil.
 func (l *Lock) FirstPlace(w *Waiter) *Waiter {
 	if l == nil {
 		return nil
 	}
 	// A later wait never has an earlier place than the one with the lowest ID, whose place it would have taken.
-	for id := range l.find(indexKey{owner: w.Owner, kind: keyMode, number: w.mode()}) {
+	for id := range l.find(indexKey{owner: w.Owner, kind: keyMode, name: w.Instance, number: w.mode()}) {
 		return l.Waiter(id)
 	}
 	return nil

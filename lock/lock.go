@@ -59,6 +59,8 @@ type Holder struct {
 	Name string `cbor:"9,keyasint,omitempty"`
 
 	Address string `cbor:"10,keyasint,omitempty"` // for which the place counts; package fsm uses it
+
+	Instance string `cbor:"11,keyasint,omitempty"` // see Waiter.Instance
 }
 
 // Waiter is a place in the queue.
@@ -96,6 +98,9 @@ type Waiter struct {
 
 	// Place is the ID of an earlier wait of the owner, whose place in line this one has taken; 0 if there is none.
 	Place uint64 `cbor:"20,keyasint,omitempty"`
+
+	// Instance tells apart the processes that use one owner name. They compete for the lock as different owners do.
+	Instance string `cbor:"21,keyasint,omitempty"`
 }
 
 // QueuedAt returns the revision from which the waiter's place in line dates.
@@ -225,13 +230,33 @@ func (l *Lock) Newest() *Holder {
 // Delayed reports whether nobody can get the lock because of a delay.
 func (l *Lock) Delayed(now int64) bool { return l != nil && l.NotBefore > now }
 
-// Holder returns the holder with this owner, nil if the owner does not hold the lock.
+// Holder returns the holder with this owner, nil if the owner does not hold the lock. Of several instances,
+// it returns the one whose name sorts first.
 func (l *Lock) Holder(o Owner) *Holder {
 	if !l.Held() {
 		return nil
 	}
-	for fence := range l.find(indexKey{owner: o, kind: keyHolder}) {
+	for m, fence := range l.index.from(&indexKey{owner: o, kind: keyHolder}) {
+		if m.owner == o && m.kind == keyHolder {
+			return l.HolderWith(uint64(fence))
+		}
+		break
+	}
+	return nil
+}
+
+// HolderFor returns the grant that an instance of an owner would acquire again, nil if there is none. A request without
+// an instance matches any grant of its owner, and a grant without one matches any request.
+func (l *Lock) HolderFor(o Owner, instance string) *Holder {
+	first := l.Holder(o)
+	if first == nil || instance == "" {
+		return first
+	}
+	for fence := range l.find(indexKey{owner: o, kind: keyHolder, name: instance}) {
 		return l.HolderWith(fence)
+	}
+	if first.Instance == "" {
+		return first
 	}
 	return nil
 }

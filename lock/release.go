@@ -106,12 +106,13 @@ func (l *Lock) HandOver(live func(*Waiter) bool, t Moment, most int) (next *Lock
 
 // covered returns the places in the queue that a grant to w answers: see HandOver.
 func (l *Lock) covered(w *Waiter) []*Waiter {
-	if l.exclusive() {
-		return l.Places(w.Owner)
+	from := indexKey{owner: w.Owner, kind: keyMode, name: w.Instance}
+	if !l.exclusive() {
+		from.number = w.mode()
 	}
-	mode := w.mode()
-	return l.places(indexKey{owner: w.Owner, kind: keyMode, number: mode},
-		func(m *indexKey) bool { return m.number == mode })
+	return l.places(from, func(m *indexKey) bool {
+		return m.name == w.Instance && (l.exclusive() || m.number == from.number)
+	})
 }
 
 // orNil returns l, or nil if nobody holds or wants the lock and there is no delay.

@@ -228,6 +228,8 @@ type Op struct {
 	Ephemeral bool `json:"ephemeral,omitempty"`
 
 	Message string `json:"message,omitempty"` // for delete_message, with Topic: the id of a kept message
+
+	Break bool `json:"break,omitempty"` // for release, whoever holds the lock; a transaction cannot break one
 }
 
 // Recipients are the peers that a message is for: all that one of the lists names.

@@ -152,6 +152,12 @@ func CompactStorm(seed uint64) (Storm, Options) {
 			cfg.WriteFirst = true
 		}
 	}
+	if configure := opts.Configure; seed%5 == 2 {
+		opts.Configure = func(cfg *cluster.Config) {
+			configure(cfg)
+			cfg.SlowTimers = 200 * time.Millisecond
+		}
+	}
 	if seed%5 == 2 {
 		return withUpgrade(s, opts)
 	}

@@ -128,14 +128,14 @@ func shorten(value json.RawMessage) string {
 
 // writeFlags are the flags of commands that change one key.
 type writeFlags struct {
-	store            string
-	ifRev, ifVersion uint64
-	ifAbsent         bool
-	fence            uint64
-	owner, session   string
-	idempotencyKey   string
-	open, ttl        time.Duration
-	bind             string
+	store             string
+	ifRev, ifVersion  uint64
+	ifAbsent, lasting bool
+	fence             uint64
+	owner, session    string
+	idempotencyKey    string
+	open, ttl         time.Duration
+	bind              string
 }
 
 func (p *writeFlags) flags(cmd *cobra.Command) {
@@ -152,6 +152,7 @@ func (p *writeFlags) flags(cmd *cobra.Command) {
 		"a random `key` that makes retries safe: requests with the same key take effect once")
 	f.DurationVar(&p.open, "open", 5*time.Minute,
 		"open a session with this idle timeout if the room has none; 0: never")
+	lastingFlag(cmd, &p.lasting)
 	cmd.MarkFlagsMutuallyExclusive("if-rev", "if-version", "if-absent")
 }
 
@@ -161,7 +162,7 @@ func (p *writeFlags) options(cmd *cobra.Command, room, key string) []client.Writ
 	fence, owner := p.holder(cmd, room, key)
 	opts := []client.WriteOption{
 		client.InStore(p.store), client.InSession(p.session), client.IdempotencyKey(p.idempotencyKey),
-		client.LockOwner(owner), client.OpenSession(p.open),
+		client.LockOwner(owner), openOption(p.lasting, p.open),
 	}
 	for _, o := range []struct {
 		given  bool
@@ -209,6 +210,7 @@ others exit with 1, and print "conflict" with the current version and revision.`
 			if err != nil {
 				return err
 			}
+			p.warnOfShortSession(cmd, h, args[0])
 			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				cli.Row(w, "version", done.Version)
 				cli.Row(w, "rev", done.Rev)

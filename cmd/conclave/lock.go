@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/exitcode"
 )
@@ -23,11 +25,13 @@ import (
 type lockOptions struct {
 	store, owner     string
 	ttl, wait, delay time.Duration
-	shared           bool
+	shared, lasting  bool
 	asJSON           bool
 	permits          int
 	open             time.Duration
 	grace            time.Duration // between SIGTERM and SIGKILL
+	busyCode         int           // negative unless --conflict-exit-code was given
+	instance         string        // tells this process from others with its --owner; not a flag
 }
 
 // newLock makes `conclave lock`, for jobs that must not run twice at the same time. A job that was suspended for
@@ -47,7 +51,8 @@ write the key as the lock's holder:
   conclave lock demo stage -- conclave put demo stage '"me"'
 
 Other programs find the fencing token in CONCLAVE_LOCK_FENCE and the owner's name in
-CONCLAVE_LOCK_OWNER.
+CONCLAVE_LOCK_OWNER. Two commands with the same --owner wait for each other, unless one
+runs inside the other.
 
 The lock is lost if somebody breaks it, or if no node confirms it within --ttl. When the
 lock is lost or COMMAND exits, whatever remains of its process group receives SIGTERM,
@@ -56,7 +61,9 @@ background process running, start it with setsid; nohup is not enough.
 
 Signals are forwarded to the group. The exit code is that of COMMAND, or 128 + N if
 signal N ended it. It is 124 if the lock did not become free within --wait, 1 if it was
-refused or lost, and 3 if no node could be reached.`,
+refused or lost, and 3 if no node could be reached. With --wait 0, a busy lock is
+refused; --conflict-exit-code tells that from a failure of COMMAND.`,
+		Example: `  conclave lock cron backup --lasting --wait 0 --conflict-exit-code 0 -- ./backup.sh`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() != 2 || len(args) < 3 {
 				return fmt.Errorf("want ROOM KEY -- COMMAND")
@@ -64,6 +71,14 @@ refused or lost, and 3 if no node could be reached.`,
 			return nil
 		},
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
+			if !cmd.Flags().Changed("conflict-exit-code") {
+				o.busyCode = -1
+			} else if o.busyCode < 0 || o.busyCode > 255 {
+				return cli.Usagef("--conflict-exit-code must be from 0 to 255")
+			}
+			if !cmd.Flags().Changed("delay") { // a job that is cut off gets SIGTERM only when its lease is over
+				o.delay = min(max(o.grace, 0)+time.Second, time.Hour)
+			}
 			// Check this before the lock is taken: others should not wait for a misspelt command.
 			path, err := exec.LookPath(args[2])
 			if err != nil {
@@ -89,10 +104,13 @@ refused or lost, and 3 if no node could be reached.`,
 	f.IntVar(&o.permits, "permits", 1,
 		"the `number` of owners that may hold the lock at once (a semaphore); all owners must use the same number")
 	f.DurationVar(&o.delay, "delay", 0,
-		"if the lease expires, keep the lock unavailable for this much longer, at most 1h")
+		"if the lease expires, keep the lock unavailable for this much longer, at most 1h; default: --grace plus 1s")
 	f.DurationVar(&o.grace, "grace", 5*time.Second, "time between SIGTERM and SIGKILL")
 	f.DurationVar(&o.open, "open", 5*time.Minute,
 		"open a session with this idle timeout if the room has none; 0: never")
+	f.IntVarP(&o.busyCode, "conflict-exit-code", "E", 0,
+		"exit silently with this `code` if the lock is busy, instead of 1 or 124")
+	lastingFlag(cmd, &o.lasting)
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
 	names := cmd.ValidArgsFunction
 	cmd.ValidArgsFunction = func(
@@ -118,35 +136,58 @@ func underLock(
 	}
 	defer signal.Stop(signals)
 
-	lock, err := acquire(ctx, h, room, key, o, signals)
+	name := lockName(room, o.store, key)
+	outer := inheritedGrant(name)
+	if outer.fence != 0 && outer.owner == o.owner { // another TTL would change the lease that the outer command counts on
+		o.instance, o.ttl = outer.instance, cmp.Or(outer.ttl, o.ttl)
+	} else if o.owner != "" {
+		o.instance = rand.Text()
+	}
+	lock, err := acquire(ctx, h, room, key, o, signals, stderr)
+	if o.busyCode >= 0 && (errors.Is(err, client.ErrLocked) || errors.Is(err, client.ErrLockTimeout)) {
+		return &exitcode.Error{Code: o.busyCode}
+	}
 	if err != nil {
 		return err
 	}
-	child.Env = lockEnvironment(room, o.store, key, lock.Fence(), lock.Owner())
+	child.Env = lockEnvironment(name, grant{lock.Fence(), lock.Owner(), o.instance, o.ttl})
 	var lost error
-	err = supervise(lock, child, signals, o.grace, func() {
-		lost = fmt.Errorf("lock on %s lost: %w", key, lock.Err())
-		report(stderr, lost, o.asJSON) // now, so that it comes before what the job says when it is stopped
-	})
+	lose := func(why error) {
+		if lost == nil && why != nil {
+			lost = fmt.Errorf("lock on %s lost: %w", key, why)
+			report(stderr, lost, o.asJSON) // now, so that it comes before what the job says when it is stopped
+		}
+	}
+	ctx = context.WithoutCancel(ctx)
+	held, stop := o.whileHeld(ctx, h, room, lock)
+	err = supervise(held, child, signals, o.grace, func() { lose(context.Cause(held)) })
+	stop()
 
 	// After the length of the lease, the lock has ended by itself.
-	release, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.ttl)
+	ctx, cancel := context.WithTimeout(ctx, o.ttl)
 	defer cancel()
-	unlockErr := lock.Unlock(release)
-	switch {
+	var lastErr error
+	if lock.Fence() == outer.fence { // the outer command releases it
+		_, lastErr = h.Renew(ctx, room, key, lock.Fence(), lock.Owner(), client.InStore(o.store))
+	} else {
+		lastErr = lock.Unlock(ctx)
+	}
+	switch lose(o.lossIn(lastErr)); {
 	case lost != nil:
 		return &exitcode.Error{Code: exitcode.Of(lost)}
-	case unlockErr != nil:
-		cli.PrintLine(stderr, "the lock on %s could not be released; it ends by itself within %v: %v", key, o.ttl,
-			unlockErr)
+	case lastErr != nil:
+		cli.PrintLine(stderr, "the lock on %s could not be released; it ends by itself within %v: %v", key, o.ttl, lastErr)
 	}
 	return err
 }
 
+// errNoInstances is the refusal of servers that do not know instances, or whose rules do not yet.
+var errNoInstances error = &wire.Error{Code: wire.BadRequest, Details: map[string]any{"field": "instance"}}
+
 // acquire waits for the lock, until a signal comes. If the node fails, it asks another one with the same owner. If the
 // lock was granted before, the repeated request gets that grant.
 func acquire(
-	ctx context.Context, h *client.HTTP, room, key string, o *lockOptions, signals <-chan os.Signal,
+	ctx context.Context, h *client.HTTP, room, key string, o *lockOptions, signals <-chan os.Signal, stderr io.Writer,
 ) (*client.Lock, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -166,21 +207,27 @@ func acquire(
 	}
 	opts := []client.LockOption{
 		client.InStore(o.store), client.LockOwner(owner), client.TTL(o.ttl), client.Permits(o.permits),
-		client.LockDelay(o.delay), client.OpenSession(o.open),
+		client.LockDelay(o.delay), openOption(o.lasting, o.open),
 	}
 	if o.shared {
 		opts = append(opts, client.Shared())
 	}
 	for {
-		lock, err := h.Lock(ctx, room, key, append(opts, client.Wait(wait))...)
+		lock, err := h.Lock(ctx, room, key, append(opts, client.Wait(wait), client.LockInstance(o.instance))...)
 		if err == nil {
 			return lock, nil
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		wait = time.Until(until)
-		if !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknownOutcome) || wait <= 0 {
+		wait = max(time.Until(until).Truncate(time.Millisecond), min(o.wait, time.Millisecond))
+		if o.instance != "" && errors.Is(err, errNoInstances) {
+			cli.PrintLine(stderr, "warning: until the cluster's upgrade is finished, "+
+				"commands with the same --owner do not wait for each other")
+			o.instance = ""
+			continue
+		}
+		if !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknownOutcome) || wait <= time.Millisecond {
 			return nil, err
 		}
 	}
@@ -188,7 +235,7 @@ func acquire(
 
 // supervise runs the child, and returns when none of its processes is left. If the lock is lost first, it calls lost
 // and stops them. The error has the child's exit code.
-func supervise(lock *client.Lock, child *exec.Cmd, signals <-chan os.Signal, grace time.Duration, lost func()) error {
+func supervise(held context.Context, child *exec.Cmd, signals <-chan os.Signal, grace time.Duration, lost func()) error {
 	job, err := startJob(child)
 	if err != nil {
 		return startError(child.Path, err)
@@ -203,7 +250,7 @@ func supervise(lock *client.Lock, child *exec.Cmd, signals <-chan os.Signal, gra
 			kill = time.After(grace)
 		}
 	}
-	for done := lock.Done(); ; {
+	for done := held.Done(); ; {
 		select {
 		case sig := <-signals:
 			job.signal(sig)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"conclave/access/usertext"
 	"conclave/client/wire"
@@ -37,6 +38,11 @@ func report(w io.Writer, err error, asJSON bool) {
 	if exitcode.Of(err) != cli.ExitRefused { // a refusal names no server, and its key may look like a URL
 		shown := *refused
 		shown.Message = usertext.URLsIn(shown.Message)
+		refused = &shown
+	}
+	if refused.Code == wire.NoSession {
+		shown := *refused
+		shown.Message = strings.Replace(shown.Message, "client.OpenLasting()", "--lasting", 1)
 		refused = &shown
 	}
 	if asJSON {

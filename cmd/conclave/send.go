@@ -15,7 +15,7 @@ func newSend() *cobra.Command {
 		conn                      cli.Connection
 		session, idempotencyKey   string
 		peers, users, refs, roles []string
-		text, ephemeral           bool
+		text, ephemeral, lasting  bool
 	)
 	cmd := &cobra.Command{
 		Use:   "send ROOM TOPIC DATA",
@@ -37,7 +37,9 @@ plain string instead of JSON.`,
 			}
 			// An empty flag may come from an empty variable in a script. It must not send the message to all
 			// peers: the client refuses it.
-			opts := []client.SendOption{client.InSession(session), client.IdempotencyKey(idempotencyKey)}
+			opts := []client.SendOption{
+				client.InSession(session), client.IdempotencyKey(idempotencyKey), openOption(lasting, 0),
+			}
 			for flag, option := range map[string]client.SendOption{
 				"to-peer": client.ToPeers(peers...), "to-ref": client.ToRefs(refs...),
 				"to-role": client.ToRoles(roles...), "to-user": client.ToUsers(users...),
@@ -70,6 +72,8 @@ plain string instead of JSON.`,
 		"a random `key` that makes retries safe: requests with the same key send the message once")
 	f.BoolVar(&ephemeral, "ephemeral", false, "bypass the Raft log: deliver at most once, without a revision")
 	f.BoolVar(&text, "string", false, "treat DATA as a plain string instead of JSON")
+	lastingFlag(cmd, &lasting)
+	cmd.MarkFlagsMutuallyExclusive("ephemeral", "lasting")
 	conn.Completes(cmd, cli.CompleteRooms)
 	return cmd
 }

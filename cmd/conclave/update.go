@@ -37,6 +37,7 @@ The server computes the new value, so concurrent updates never overwrite each ot
 			if err != nil {
 				return err
 			}
+			p.warnOfShortSession(cmd, h, args[0])
 			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
 				cli.Row(w, "value", cli.OneLine(done.Value))
 				cli.Row(w, "version", done.Version)

@@ -226,6 +226,9 @@ func AppendEvent(b []byte, e *fsm.Event) []byte {
 			b = AppendNumber(b, "fence", e.Fence)
 		}
 		b = AppendNumber(b, "waiting", uint64(e.Waiting))
+		if e.Data != nil {
+			b = AppendRaw(b, "data", e.Data)
+		}
 		if e.State == "queue" {
 			b = AppendRaw(b, "next", Marshal(append([]string{}, e.Next...)))
 		}

@@ -57,8 +57,15 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 		return wire.Errorf(wire.Internal, "refused with the unknown code %q", r.Code)
 	}
 	message := r.Message
-	if message == "" {
+	switch { // advice is added here, because the messages of the state machine are part of its rules
+	case message == "":
 		message = string(code)
+	case code == wire.NoSession:
+		message = "the room has no live session; add ?lasting=true to a write to open a persistent one, " +
+			"or ?open_ms= for a temporary one, or use PUT /v1/rooms/{room}"
+	case r.Details.Limit == "request_memory":
+		message += ": each Idempotency-Key is kept for ten minutes; let a current client choose the keys, " +
+			"or number them and send Idempotency-Floor"
 	}
 	e := wire.Errorf(code, "%s", message)
 	d := &r.Details

@@ -40,6 +40,7 @@ func (s *Handlers) AcquireLock(c *gin.Context, in *web.Input) error {
 	if nobody := (lock.Owner{}); by.LockOwner() == nobody {
 		owner = generatedName(in, "o")
 	}
+	a.Instance = instanceOf(o, by)
 	a.Wait, _ = o.Number("wait_ms", 0, protocol.MaxWait)
 	a.Lock = *o.LockRequest(by)
 	o.Done()
@@ -90,6 +91,21 @@ func (s *Handlers) AcquireLock(c *gin.Context, in *web.Input) error {
 	}
 	// A fence is the revision of its grant. If the caller held the lock already, that is before r.Rev.
 	return web.Answer(c, http.StatusOK, max(r.Rev, held.Fence), encodeHeld(sess, held, a.Lock.TTL, left))
+}
+
+// instanceOf takes the instance of an acquire, "" if it has none.
+func instanceOf(o *protocol.Object, by fsm.Caller) string {
+	instance, given := o.Str("instance")
+	switch wrong := protocol.BadKey(instance); {
+	case !given:
+	case by.Kind == fsm.CallerPeer:
+		o.Refuse("instance", "is for named owners; a peer is one instance")
+	case wrong != "":
+		o.Refuse("instance", "%s", wrong)
+	case len(instance) > fsm.MaxInstanceBytes:
+		o.Refuse("instance", "must have at most %d bytes", fsm.MaxInstanceBytes)
+	}
+	return instance
 }
 
 // generatedName makes a name for a request. With an Idempotency-Key all repeats of the request get the same name, so
@@ -179,7 +195,7 @@ func (s *Handlers) undoAcquire(ctx context.Context, cmd *fsm.Command, session st
 	a := cmd.Acquire
 	done := s.hub.CleanUp(s.node.NewLane(), &fsm.Command{
 		Kind: fsm.CommandCancel, Room: cmd.Room, Session: session, Caller: cmd.Caller,
-		Cancel: &fsm.Cancel{Store: a.Store, Key: a.Key, Name: a.Name, Idem: cmd.Idem},
+		Cancel: &fsm.Cancel{Store: a.Store, Key: a.Key, Name: a.Name, Idem: cmd.Idem, Instance: a.Instance},
 	})
 	if protocol.WireError(err).Code == wire.UnknownOutcome {
 		return true
@@ -259,21 +275,23 @@ func (s *Handlers) ReleaseLock(c *gin.Context, in *web.Input) error {
 // current grant.
 func (s *Handlers) GetLock(c *gin.Context, in *web.Input) error {
 	store, key, fence, owner := in.Store(), in.Key(), in.Fence(), in.Owner()
-	x, err := s.front.SessionForRead(in, service.ReadKey(store, key))
+	x, err := s.front.SessionForRead(in, service.ReadKeyOrOwn(store, key))
 	if err != nil {
 		return err
 	}
 	sess, v := x.Session, x.View
-	l := sess.Lock(store, key)
 	if fence != 0 {
-		reason := ""
-		valid := protocol.Holds(sess, store, key, fence, owner)
-		if !valid {
-			reason = s.svc.HowGrantEnded(sess.Room, store, key, fence)
+		valid, reason, err := s.svc.Validate(&x.Sight, sess, store, key, fence, owner)
+		if err != nil {
+			return err
 		}
 		return web.Answer(c, http.StatusOK, v.Rev(), append(protocol.AppendValid(nil, valid, reason), '}'))
 	}
+	l := x.SeenLock(store, key, sess.Lock(store, key))
 	if l == nil {
+		if err := service.ReadKey(store, key)(&x.Sight); err != nil {
+			return err
+		}
 		return wire.Errorf(wire.NotFound,
 			"nobody holds this lock or waits for it").With("store", store).With("key", key)
 	}

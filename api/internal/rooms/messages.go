@@ -14,7 +14,7 @@ import (
 // postEphemeral answers POST …/messages with an ephemeral message.
 func (s *Handlers) postEphemeral(c *gin.Context, in *web.Input, cmd *fsm.Command, m *fsm.Message) error {
 	if cmd.Open != nil {
-		in.Refuse("open_ms", "an ephemeral message cannot open a session; leave open_ms out")
+		in.Refuse("open_ms", "an ephemeral message cannot open a session; leave open_ms and lasting out")
 	}
 	if err := in.Done(); err != nil {
 		return err

@@ -57,9 +57,9 @@ func holderRef(sess *fsm.Session, d *fsm.Details) (fsm.LeaseRef, bool) {
 	return fsm.LeaseRef{}, false
 }
 
-// HowGrantEnded is the state of the event that ended a grant: released, expired or broken. It is "" if the
-// grant has not ended, or if this node does not have the event any more.
-func (s *Service) HowGrantEnded(room, store, key string, fence uint64) string {
+// howGrantEnded is the state of the event that ended a grant: released, expired or broken. It is "" if the
+// grant has not ended, if this node does not have the event any more, or if the caller may not see it.
+func (s *Service) howGrantEnded(x *Sight, room, store, key string, fence uint64) string {
 	ring := s.node.Ring(room)
 	if ring == nil {
 		return ""
@@ -74,7 +74,7 @@ func (s *Service) HowGrantEnded(room, store, key string, fence uint64) string {
 		for _, f := range frames {
 			for _, e := range f.Events {
 				if e.Type == fsm.EventLock && e.Fence == fence && e.State != "acquired" && e.Key == key &&
-					e.Store == store {
+					e.Store == store && (x.SeesEvent(e) || x.OwnEvent(e) != nil) {
 					return e.State
 				}
 			}
@@ -86,7 +86,7 @@ func (s *Service) HowGrantEnded(room, store, key string, fence uint64) string {
 	}
 }
 
-// ExplainNotHolder adds to a refused renewal or release how the grant ended, if the caller may read the key: it may
+// ExplainNotHolder adds to a refused renewal or release how the grant ended, if the caller may see that: it may
 // never have had that grant.
 func (s *Service) ExplainNotHolder(by *fsm.Caller, room, store, key string, fence uint64, err error) error {
 	no, ok := err.(*fsm.Refusal)
@@ -94,10 +94,11 @@ func (s *Service) ExplainNotHolder(by *fsm.Caller, room, store, key string, fenc
 		return err
 	}
 	e := protocol.Refusal(no).With("store", store).With("key", key)
-	if x, bad := s.SightOf(s.node.View(), room, by); bad != nil || !x.Reads(store, key) {
+	x, bad := s.SightOf(s.node.View(), room, by)
+	if bad != nil {
 		return e
 	}
-	if state := s.HowGrantEnded(room, store, key, fence); state != "" {
+	if state := s.howGrantEnded(&x, room, store, key, fence); state != "" {
 		e.With("reason", state)
 	}
 	return e

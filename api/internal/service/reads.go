@@ -21,7 +21,7 @@ func (s *Service) TimeLeft(ctx context.Context, refs []fsm.LeaseRef) map[fsm.Lea
 func FindLocks(sess *fsm.Session, x *Sight, p protocol.Page) *protocol.LockPage {
 	l := &protocol.LockPage{Page: p, Sess: sess}
 	sess.LocksAfter(p.Prefix, p.After, func(store, key string, lk *lock.Lock) bool {
-		if !x.Reads(store, key) {
+		if lk = x.SeenLock(store, key, lk); lk == nil {
 			return true
 		}
 		if l.More = len(l.Found) == p.Limit || l.Bytes > protocol.MaxPageBytes; l.More {
@@ -48,7 +48,8 @@ func PagePeers(b []byte, sess *fsm.Session, x *Sight, p protocol.Page, who bool)
 func AppendEntries(b []byte, sess *fsm.Session, x *Sight, store string, p protocol.Page) []byte {
 	g := p.Begin(b)
 	sess.Entries(store, p.Prefix, p.After, func(e *fsm.Entry) bool {
-		return !x.Reads(store, e.Key) || g.Add(e.Key, func(b []byte) []byte { return protocol.AppendEntry(b, e) })
+		e = x.SeenEntry(store, e)
+		return e == nil || g.Add(e.Key, func(b []byte) []byte { return protocol.AppendEntry(b, e) })
 	})
 	return g.End()
 }

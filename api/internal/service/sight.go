@@ -9,8 +9,8 @@ import (
 )
 
 // Sight decides what a caller sees of a session: entries and locks that it may read, peers if it may see them, and
-// messages that it may receive. A peer always sees itself. With the zero value the caller sees everything; only callers
-// of a server without tokens have that.
+// messages that it may receive. A peer always sees itself, its grants and its claims (own.go). With the zero value the
+// caller sees everything; only callers of a server without tokens have that.
 type Sight struct {
 	May  fsm.Rights
 	Self string // the caller's peer, "" if it is none
@@ -160,7 +160,8 @@ func MayWatch(fs protocol.Filters, x *Sight) error {
 	}
 	for _, f := range fs {
 		for _, key := range f.Keys {
-			if !protocol.IsPrefix(key) && f.Types&protocol.TypesOfKeys != 0 && !x.Reads(f.Store, key) {
+			if !protocol.IsPrefix(key) && f.Types&protocol.TypesOfKeys != 0 && !x.Reads(f.Store, key) &&
+				!x.watchesOwn(&f, key) {
 				return fsm.Forbidden(access.Read, f.Store, key)
 			}
 		}

@@ -17,6 +17,15 @@ func (k *Socket) removePeer(r *request) {
 	k.submit(r, c, func(res *fsm.Result) { k.answerAudited(r, c, res) })
 }
 
+// breakLock ends all grants of a lock, or the one with a fence, whoever holds them.
+func (k *Socket) breakLock(r *request) {
+	c := k.command(r, fsm.CommandTxn)
+	c.Txn = protocol.SingleOp(fsm.Operation{
+		Kind: fsm.OpRelease, Store: r.O.Store(), Key: r.O.Key(), Fence: r.O.Fence(), Break: true,
+	})
+	k.submit(r, c, func(res *fsm.Result) { k.answerAudited(r, c, res) })
+}
+
 // setRole gives a peer another role.
 func (k *Socket) setRole(r *request) {
 	c := k.command(r, fsm.CommandSetPeer)

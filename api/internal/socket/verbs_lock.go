@@ -99,6 +99,10 @@ func (k *Socket) release(r *request) {
 	if !k.requirePeer(r) {
 		return
 	}
+	if r.O.Flag("break") {
+		k.breakLock(r)
+		return
+	}
 	op := r.O.Operation(r.do, k.caller)
 	c := k.command(r, fsm.CommandTxn)
 	c.Txn = protocol.SingleOp(op)

@@ -125,8 +125,12 @@ func (k *Socket) readSession(
 
 func (k *Socket) get(r *request) {
 	op := r.O.Operation(r.do, k.caller)
-	k.readSession(r, service.ReadKey(op.Store, op.Key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) error {
-		e := session.Entry(op.Store, op.Key)
+	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) error {
+		e := x.SeenEntry(op.Store, session.Entry(op.Store, op.Key))
+		if e == nil && !x.Reads(op.Store, op.Key) {
+			err := service.ReadKey(op.Store, op.Key)(x)
+			return k.writer.sendError(r, k.clientError(r, err))
+		}
 		if e != nil {
 			r.answerBytes = len(e.Value)
 		}
@@ -190,8 +194,11 @@ func (k *Socket) locks(r *request) {
 // oneLock answers with the named lock, or with an empty list if nobody holds or waits for it.
 func (k *Socket) oneLock(r *request) {
 	store, key := r.O.Store(), r.O.Key()
-	k.readSession(r, service.ReadKey(store, key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) error {
-		l := session.Lock(store, key)
+	k.readSession(r, service.Anything, func(v *fsm.View, session *fsm.Session, x *service.Sight) error {
+		if err := x.ReadOwn(session, store, key); err != nil {
+			return k.writer.sendError(r, k.clientError(r, err))
+		}
+		l := x.SeenLock(store, key, session.Lock(store, key))
 		if l == nil {
 			return k.writer.sendOK(r, func(b []byte) []byte {
 				return append(protocol.AppendNumber(append(b, `{"locks":[]`...), "rev", v.Rev()), '}')
@@ -212,10 +219,11 @@ func (k *Socket) validate(r *request) {
 	if !r.O.Has("fence") {
 		r.O.Refuse("fence", "is missing")
 	}
-	k.readSession(r, service.ReadKey(store, key), func(v *fsm.View, session *fsm.Session, _ *service.Sight) error {
-		valid, reason := protocol.Holds(session, store, key, fence, ""), ""
-		if !valid {
-			reason = k.handler.svc.HowGrantEnded(k.room, store, key, fence)
+	may := service.ReadKeyOrOwn(store, key)
+	k.readSession(r, may, func(v *fsm.View, session *fsm.Session, x *service.Sight) error {
+		valid, reason, err := k.handler.svc.Validate(x, session, store, key, fence, "")
+		if err != nil {
+			return k.writer.sendError(r, k.clientError(r, err))
 		}
 		return k.writer.sendOK(r, func(b []byte) []byte {
 			return append(protocol.AppendNumber(protocol.AppendValid(b, valid, reason), "rev", v.Rev()), '}')

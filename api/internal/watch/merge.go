@@ -97,6 +97,7 @@ func (s *Stream) merge(frames []*fsm.Frame) *merged {
 		frame *fsm.Frame
 		event *fsm.Event    // nil if a later one has replaced it
 		base  *fsm.Replaced // the value that the watcher has, if it can be sent a delta
+		own   []byte        // see watcherRights.ownPart
 	}
 	m := &merged{sight: s.Rights.atFrame(), involved: map[string]bool{}, oldestBase: math.MaxUint64}
 	var list []passed
@@ -109,7 +110,7 @@ func (s *Stream) merge(frames []*fsm.Frame) *merged {
 			if !s.passes(e) {
 				continue
 			}
-			p := passed{f, e, nil}
+			p := passed{f, e, nil, s.Rights.ownPart(e)}
 			if s.hasValue(e.Replaced) {
 				p.base = e.Replaced
 			} else if e.Replaced != nil && s.options.Deltas {
@@ -126,7 +127,9 @@ func (s *Stream) merge(frames []*fsm.Frame) *merged {
 		}
 	}
 	for _, p := range list {
-		if p.event != nil {
+		if p.event != nil && p.own != nil {
+			m.events = append(m.events, p.own)
+		} else if p.event != nil {
 			m.add(p.frame, p.event, p.base, s)
 		}
 	}
@@ -134,6 +137,11 @@ func (s *Stream) merge(frames []*fsm.Frame) *merged {
 }
 
 func (m *merged) noteInvolved(e *fsm.Event, s *Stream) {
+	for _, peer := range [...]string{e.Owner.Peer, e.Entry.Binding().Peer, e.FormerBinding().Peer} {
+		if peer != "" && !m.sight.SeesEvent(e) { // that peer may see its own part
+			m.involved[peer] = true
+		}
+	}
 	switch {
 	case e.Type == fsm.EventPeer, e.Type == fsm.EventLock && s.options.OwnLocks:
 		m.involved[subject(e)] = true

@@ -79,7 +79,7 @@ func (s *snapshot) contents() (err error) {
 			s.openStore(info.Store)
 		}
 		s.match.Entries(s.session, info.Store, func(e *fsm.Entry) bool {
-			if s.sight.Reads(info.Store, e.Key) {
+			if e = s.sight.SeenEntry(info.Store, e); e != nil {
 				if !opened {
 					s.openStore(info.Store)
 					opened = true
@@ -107,8 +107,8 @@ func (s *snapshot) contents() (err error) {
 	}
 	s.openSection(sectionLocks)
 	s.match.Locks(s.session, func(store, key string, l *lock.Lock) bool {
-		switch {
-		case !s.sight.Reads(store, key):
+		switch l = s.sight.SeenLock(store, key, l); {
+		case l == nil:
 		case !s.options.OwnLocks:
 			err = s.item(func(b []byte) []byte { return protocol.AppendLock(b, s.session, store, key, l, nil) })
 		case s.self != "" && protocol.HasPeer(l, s.self):

@@ -380,7 +380,7 @@ func (s *Stream) Send(f *fsm.Frame) error {
 	s.inTurn(len(f.Events), func() {
 		for _, e := range f.Events {
 			if s.passes(e) {
-				passed, whole = passed+1, whole && !s.hasValue(e.Replaced)
+				passed, whole = passed+1, whole && !s.hasValue(e.Replaced) && s.Rights.ownPart(e) == nil
 			}
 		}
 	})
@@ -393,7 +393,14 @@ func (s *Stream) Send(f *fsm.Frame) error {
 	}
 	return s.sendEvents(f.Rev, len(f.Events), func(yield func([]byte) bool) {
 		for _, e := range f.Events {
-			if (passed == len(f.Events) || s.passes(e)) && !yield(s.encoded(f, e)) {
+			if passed < len(f.Events) && !s.passes(e) {
+				continue
+			}
+			b := s.Rights.ownPart(e)
+			if b == nil {
+				b = s.encoded(f, e)
+			}
+			if !yield(b) {
 				return
 			}
 		}

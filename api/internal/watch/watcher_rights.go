@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/fsm"
@@ -95,7 +96,7 @@ func (w *watcherRights) reach(f *fsm.Frame) {
 	}
 	if !same {
 		w.at.May = may
-		w.moved = w.moved || !may.SeesAlike(&w.had.May)
+		w.moved = w.moved || !may.SeesOwnAlike(&w.had.May)
 	}
 }
 
@@ -122,8 +123,21 @@ func (w *watcherRights) untilChange(frames []*fsm.Frame) (n int, changes bool) {
 	return len(frames), false
 }
 
-// sees reports whether the watcher may see an event of the last frame.
-func (w *watcherRights) sees(e *fsm.Event) bool { return w == nil || w.at.SeesEvent(e) }
+// sees reports whether the watcher may see an event of the last frame, or its own part of it.
+func (w *watcherRights) sees(e *fsm.Event) bool {
+	return w == nil || w.at.SeesEvent(e) || w.at.OwnEvent(e) != nil
+}
+
+// ownPart returns the encoding of an event of the last frame of which the watcher sees only its own part, otherwise nil.
+func (w *watcherRights) ownPart(e *fsm.Event) []byte {
+	if w == nil {
+		return nil
+	}
+	if own := w.at.OwnEvent(e); own != nil && !w.at.SeesEvent(e) {
+		return protocol.AppendEvent(nil, own)
+	}
+	return nil
+}
 
 // newRole reports whether an observer's role has changed since the last frame. Unlike a peer, an observer has no event
 // that marks the revision of the change, so it gets a new snapshot instead of the events in between.
@@ -133,7 +147,7 @@ func (w *watcherRights) newRole() bool {
 
 // changed reports whether the watcher needs a new snapshot.
 func (w *watcherRights) changed() bool {
-	return w != nil && !w.gone && (w.moved || !w.now.May.SeesAlike(&w.had.May))
+	return w != nil && !w.gone && (w.moved || !w.now.May.SeesOwnAlike(&w.had.May))
 }
 
 // shown notes that the watcher has all that it may see as of the latest view.

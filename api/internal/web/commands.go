@@ -28,10 +28,17 @@ func NewCommand(in *Input, kind fsm.CommandKind) *fsm.Command {
 	return cmd
 }
 
-// WithOpen takes ?open_ms=, with which a write opens a session if the room has none.
+// WithOpen takes ?open_ms=, with which a write opens a session if the room has none, and ?lasting=, with which that
+// session, or the live one, becomes persistent.
 func (s *Front) WithOpen(in *Input, cmd *fsm.Command) *fsm.Command {
-	if ms, ok := in.Number("open_ms", 1, protocol.MaxSessionTime); ok {
+	ms, opens := in.Number("open_ms", 1, protocol.MaxSessionTime)
+	life := protocol.Lifetime{Lasting: in.Flag("lasting")}
+	if opens && life.Lasting {
+		in.Refuse("open_ms", "is not possible with lasting")
+	}
+	if opens || life.Lasting {
 		cmd.Open = s.OpenFor(in, "", ms)
+		in.Fault.Err = cmp.Or(in.Fault.Err, s.svc.SetLifetime(cmd.Open, life, s.SenderOf(in.Request())))
 	}
 	return cmd
 }
@@ -62,6 +69,9 @@ func (s *Front) Do(in *Input, cmd *fsm.Command, owner string) (*fsm.Result, erro
 	}
 	if cmd.Caller = by; by.Address != "" && by.Kind != fsm.CallerPeer {
 		pause(in.Request().Context(), s.limits.Throttle.Debt(limit.WritersOf(cmd.Room)))
+	}
+	if !s.node.View().HasFloors() {
+		cmd.Floor = 0 // it only saves memory, so clients may send it to any version
 	}
 	if bad := s.reserveAhead(in, cmd); bad != nil {
 		return nil, bad

@@ -364,10 +364,20 @@ func (in *Input) Object() *protocol.Object {
 // maxIdempotencyKey bounds Idempotency-Key, in bytes.
 const maxIdempotencyKey = 128
 
+// headerFloor does not begin with Conclave-, because earlier versions refuse unknown headers that do.
+const headerFloor = "Idempotency-Floor"
+
 // identify takes the Idempotency-Key, which identifies the command. The hash tells whether a request with
 // the same key is a repeat.
 func (in *Input) identify(cmd *fsm.Command) {
 	key, ok := in.Header("Idempotency-Key")
+	if text, given := in.Header(headerFloor); given {
+		var err error
+		if cmd.Floor, err = strconv.ParseUint(text, 10, 64); err != nil || !fsm.IsFloorOf(cmd.Floor, key) {
+			in.Refuse(headerFloor, "must be a number up to that of the Idempotency-Key, "+
+				"which is a random name of at least 16 characters, a dot and 16 digits")
+		}
+	}
 	if !ok {
 		return
 	}

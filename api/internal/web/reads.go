@@ -79,5 +79,8 @@ func (s *Front) SessionForRead(in *Input, may func(*service.Sight) error) (*seen
 		return nil, err
 	}
 	sess, err := protocol.LiveSession(v, room, want)
+	if err == nil { // also with not_found, so that a transaction can stay in the session that it has read
+		in.c.Header(protocol.HeaderSession, sess.ID)
+	}
 	return &seen{sess, x, v.OfRoom(room), by}, err
 }

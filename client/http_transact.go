@@ -1,0 +1,98 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"conclave/client/wire"
+)
+
+// Transact changes keys depending on what they are, as the function Transact does in a Room. It stays in the session
+// that it has read first: if that one ends, the error is ErrSessionEnded. With OpenLasting or OpenSession, a room
+// without a session reads as empty. It refuses IdempotencyKey, because each attempt is another request.
+func (h *HTTP) Transact(
+	ctx context.Context, room string, f func(tx *Tx) error, opts ...RequestOption,
+) (rev uint64, err error) {
+	r := &httpRoom{h: h, name: room, request: newRequestOptions(opts)}
+	if r.request.idempotencyKey != "" {
+		return 0, wire.Errorf(wire.BadRequest, "Transact takes no IdempotencyKey; let it write a key that marks it as done")
+	}
+	return transact(ctx, r, r.Txn, f)
+}
+
+// Fenced returns a handle whose writes depend on a lock that was taken over HTTP. They go to the lock's room.
+func (h *HTTP) Fenced(l *Lock) *Fenced {
+	if l == nil || !l.overHTTP {
+		return &Fenced{}
+	}
+	k := l.keeper.(httpKeeper)
+	return &Fenced{&httpRoom{h: h, name: k.room, request: requestOptions{session: k.session, owner: l.owner}}, l}
+}
+
+// WithFencedLock is WithLock for work that writes through a Fenced.
+func (h *HTTP) WithFencedLock(
+	ctx context.Context, room, key string, work func(ctx context.Context, held *Fenced) error, opts ...LockOption,
+) error {
+	return h.WithLock(ctx, room, key, func(ctx context.Context, l *Lock) error { return work(ctx, h.Fenced(l)) }, opts...)
+}
+
+// httpRoom is one room over HTTP. After its first read, all of its requests name the session of that read.
+type httpRoom struct {
+	h    *HTTP
+	name string
+
+	mu      sync.Mutex
+	request requestOptions // guarded by mu
+}
+
+func (r *httpRoom) options() requestOptions {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.request
+}
+
+func (r *httpRoom) Get(ctx context.Context, key string, opts ...ReadOption) (e *Entry, err error) {
+	q := newRead("get", key, opts)
+	store := q.takeStore()
+	if err = r.read(ctx, roomPath(r.name, "stores", store, "keys", key), q, &e); err == nil && e == nil {
+		err = notFound(store, key)
+	}
+	return e, err
+}
+
+func (r *httpRoom) List(ctx context.Context, opts ...ListOption) (*Entries, error) {
+	q, page := newQuery("list", opts), new(Entries)
+	err := r.read(ctx, roomPath(r.name, "stores", q.takeStore()), q, page)
+	if errors.Is(err, ErrNotFound) { // a store without entries does not exist
+		err = nil
+	}
+	return page, err
+}
+
+// read leaves out as it is if the room has no session, and a write would open one.
+func (r *httpRoom) read(ctx context.Context, path string, q *query, out any) error {
+	if q.request.session != "" {
+		return wire.Errorf(wire.BadRequest, "pass InSession to Transact, not to its reads")
+	}
+	q.request = r.options()
+	c := readCall(path, q)
+	err := r.h.do(ctx, c, out)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.request.session == "" {
+		r.request.session = c.session
+	}
+	if errors.Is(err, ErrNoSession) && (r.request.lasting || r.request.open != 0) {
+		return nil
+	}
+	return err
+}
+
+func (r *httpRoom) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
+	return r.h.txn(ctx, r.name, t, r.options())
+}
+
+func (r *httpRoom) Validate(ctx context.Context, key string, fence uint64, in ...StoreOption) (bool, error) {
+	return r.h.Validate(ctx, r.name, key, fence, in...)
+}

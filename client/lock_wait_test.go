@@ -1,0 +1,59 @@
+package client
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"conclave/client/wire"
+)
+
+func TestHTTP_a_retry_waits_for_the_remaining_time(t *testing.T) {
+	// The first request leaves a connection on which net/http would repeat the second one itself.
+	responses := []http.HandlerFunc{says(`{}`), afterSeconds(16, breaks), says(`{"fence":9}`)}
+	httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
+		_, _ = h.Info(t.Context())
+		if _, err := h.Acquire(t.Context(), "room", "stage", Wait(19900*time.Millisecond)); err != nil {
+			t.Fatal(err)
+		}
+		if again := (*asked)[2]; again.Key == (*asked)[1].Key || !strings.Contains(again.Body, `"wait_ms":3`) {
+			t.Errorf("asked %+v, want a new key and under 4 s", *asked)
+		}
+	})
+}
+
+func TestHTTP_a_wait_under_a_chosen_key_ends_in_time(t *testing.T) {
+	waits := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	httpBubble(t, []http.HandlerFunc{afterSeconds(16, breaks), waits}, func(t *testing.T, h *HTTP, _ *[]heard) {
+		begun := time.Now()
+		_, err := h.Lock(t.Context(), "room", "stage", Wait(20*time.Second), IdempotencyKey("mine"))
+		if took := time.Since(begun); !errors.Is(err, ErrLockTimeout) || took > 21*time.Second {
+			t.Errorf("%v after %v", err, took)
+		}
+	})
+}
+
+func TestHTTP_a_wait_without_a_limit_outlasts_a_day(t *testing.T) {
+	over := afterSeconds(24*3600, refuses(wire.Errorf(wire.LockTimeout, "over")))
+	httpBubble(t, []http.HandlerFunc{over, says(`{"fence":9}`)}, func(t *testing.T, h *HTTP, asked *[]heard) {
+		h.bases = h.bases[:1] // so that it sends no probes
+		if _, err := h.Lock(t.Context(), "room", "stage"); err != nil || !strings.Contains((*asked)[1].Body, ":86400000") {
+			t.Error(err, *asked)
+		}
+	})
+}
+
+func TestLock_a_wait_without_a_limit_asks_again(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		r, k := s.join(c, JoinOptions{})
+		taking := async(func() (*Lock, error) { return r.Lock(t.Context(), "stage") })
+		k.refuse(k.next("acquire"), wire.Errorf(wire.LockTimeout, "a day is over").With("reason", "timeout"))
+		k.refuse(k.next("acquire"), wire.Errorf(wire.Forbidden, "no longer"))
+		if _, err := taking.wait(); !errors.Is(err, ErrForbidden) {
+			t.Error(err)
+		}
+		k.leave(r)
+	})
+}

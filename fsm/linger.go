@@ -1,0 +1,52 @@
+package fsm
+
+import "conclave/lock"
+
+// The linger never cuts a lease or a lock delay short: a session that has locks when its linger is over ends with the
+// last of them. Somebody may be waiting for that end, so no lease is granted or renewed beyond the time until which the
+// longest one could last at that moment (leasesUntil). A join lifts this limit, and so does making the session last.
+
+// lingerEnd ends a session whose linger is over, or limits its leases.
+func (c *change) lingerEnd() {
+	switch s := c.ses; {
+	case s.locks.len() == 0 || !c.has(leasesOutlastLinger):
+		c.end("empty")
+	case s.leasesUntil == 0: // renewals are not logged, so each lease may just have been renewed
+		c.write().leasesUntil = c.s.now + s.longestLease()
+	}
+}
+
+// longestLease returns the longest TTL of the grants that do not end with a peer, 0 if there are none.
+func (s *Session) longestLease() (ttl int64) {
+	s.Locks(func(_, _ string, l *lock.Lock) bool {
+		for h := range l.Holders() {
+			if h.Owner.Peer == "" {
+				ttl = max(ttl, h.TTL)
+			}
+		}
+		return true
+	})
+	return ttl
+}
+
+// lingers reports whether the session needs the timer of its linger. While it waits for its locks, it does not.
+func (s *Session) lingers() bool {
+	return s.emptySince != 0 && (s.leasesUntil == 0 || s.locks.len() == 0)
+}
+
+// needsLinger reports whether the end of a call must leave the session to its linger, because of a lease.
+func (c *change) needsLinger() bool {
+	return c.has(leasesOutlastLinger) && c.ses.Linger > 0 && (c.ses.leasesUntil != 0 || c.ses.longestLease() > 0)
+}
+
+// RefuseLease refuses a lease that begins, or is renewed, at a cluster time, if it would postpone the end of a session
+// whose linger is over.
+func (s *Session) RefuseLease(now, ttl int64) *Refusal {
+	if s.leasesUntil == 0 || now+ttl <= s.leasesUntil {
+		return nil
+	}
+	no := overLimit("linger", int(max(s.leasesUntil-now, 0)), int(ttl))
+	no.Message = "the room is empty and its linger is over, so it ends with its current leases; " +
+		"make it persistent with --lasting, or ?lasting=true on a write"
+	return no
+}
