@@ -120,8 +120,9 @@ var allowed = map[string][]string{
 	"conclave/sdk/demo":          {},
 	"conclave/sdk/templates":     {"conclave/sdk/built"},
 	// What users read and run: it knows what their programs know.
-	"conclave/docs/guides":        {"conclave/client", "conclave/client/wire"},
-	"conclave/docs/guides/result": {"conclave/client/wire"},
+	"conclave/docs/guides":          {"conclave/client", "conclave/client/wire"},
+	"conclave/docs/guides/result":   {"conclave/client/wire"},
+	"conclave/docs/guides/backends": {"conclave/client"},
 	// Support for tests, never part of a binary (see testSupport).
 	"conclave/cluster/sim":          {"conclave/cluster", "conclave/cluster/consensus", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
 	"conclave/internal/memnet":      {},

@@ -1,5 +1,5 @@
 import type { Core } from './core.js'
-import { badRequest } from './errors.js'
+import { badRequest, type ConclaveError, isHiddenConflict } from './errors.js'
 import { copy, equal } from './json.js'
 import type { KeyDraft } from './key-draft.js'
 import { type Entry, isSamePerson } from './replica.js'
@@ -18,6 +18,9 @@ export interface ClaimState<S = object> {
 }
 
 const free: ClaimState<any> = { mine: false, holder: undefined }
+
+/** Without `read`, a peer sees only its own claim, and cannot have the servers confirm that there is nothing to do. */
+const isUnreadable = (e: ConclaveError) => isHiddenConflict(e) || (e.code === 'forbidden' && e.details.action === 'read')
 
 /**
  * A key that only one person has at a time: a seat, a turn, a role. It is an entry that is bound to its holder. So it
@@ -77,6 +80,9 @@ export class Claim<S = object> implements ClaimState<S> {
         if (own !== undefined) key.set(own, { bind: true })
         else if (!mine) key.set(key.exists ? key.result() : (self.user ?? true), { bind: true })
         return { mine: true, holder: self }
+      }).catch(e => {
+        if (!isUnreadable(e)) throw e
+        return this.mine ? this.getState() : { mine: false, holder: {} }
       })
       // The response may have taken longer than the grace period.
       const lost = taken.mine && (this.core.lease.over || taken.holder?.peer !== this.core.self)
@@ -85,9 +91,13 @@ export class Claim<S = object> implements ClaimState<S> {
 
   /** Gives the claim back. Does nothing if this client does not have it. */
   release = (): Promise<void> =>
-    this.write(key => {
-      if (key.isBoundTo(this.core.self)) key.delete()
-    })
+    this.attempt(() =>
+      this.write(key => {
+        if (key.isBoundTo(this.core.self)) key.delete()
+      }).catch(e => {
+        if (!isUnreadable(e)) throw e
+      }),
+    )
 
   /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
   subscribe = (listener: (state: ClaimState<S>) => void): (() => void) => {

@@ -66,3 +66,6 @@ export const roomLeft = new ConclaveError('unavailable', 'the room was left')
 
 /** @internal */
 export const sessionEnded = new ConclaveError('session_ended', 'the session of the room has ended')
+
+/** A conflict with an entry that the caller may not read. The local copy will never have it, so no retry can help. */
+export const isHiddenConflict = (e: ConclaveError) => e.code === 'conflict' && !!e.details.exists && e.details.rev === 0

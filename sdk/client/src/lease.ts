@@ -119,14 +119,33 @@ export class Lease {
     if (this.connection.status !== 'connected' || !this.probes.size) return
     const sentAt = (this.askedAt = now())
     for (const probe of this.probes.values()) {
-      this.connection.request(probe.body, { once: true }).then(
-        ok => {
-          if ('valid' in ok && !ok.valid) probe.invalid?.()
+      this.probe(probe.body, { once: true }).then(
+        valid => {
+          if (!valid) probe.invalid?.()
           this.confirm(sentAt)
         },
-        // A peer may hold a key that it may not read. The servers decide that on their present state, too.
-        (e: ConclaveError) => e.code === 'forbidden' && this.confirm(sentAt),
+        () => undefined, // only a response confirms the lease
       )
+    }
+  }
+
+  /**
+   * Sends a probe, and resolves to false if its grant is over. Earlier servers validate a grant only for those who may
+   * read its key. Then it calls `unreadable`, and asks with a renewal.
+   */
+  async probe(body: Probe['body'], options: Parameters<Connection['request']>[1], unreadable?: () => void) {
+    try {
+      const ok = await this.connection.request(body, options)
+      return !('valid' in ok) || ok.valid
+    } catch (e) {
+      if ((e as ConclaveError).code !== 'forbidden' || body.do !== 'validate') throw e
+    }
+    unreadable?.()
+    try {
+      return !!(await this.connection.request({ ...body, do: 'renew' }, options))
+    } catch (e) {
+      if ((e as ConclaveError).code !== 'not_holder') throw e
+      return false
     }
   }
 

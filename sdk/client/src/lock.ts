@@ -33,7 +33,7 @@ type Work<T> = (lock: HeldLock, guard: Guard) => T | Promise<T>
 
 interface Grant {
   fence: number
-  /** False if this peer may not read the key. Then neither events nor snapshots have its lock. */
+  /** False if earlier servers leave the lock out of events and snapshots, because this peer may not read the key. */
   visible: boolean
 }
 
@@ -90,15 +90,15 @@ export class Locks {
     if (this.turns.get(place) === turn) this.turns.delete(place)
   }
 
-  private release(place: string, fence: number): Promise<void> {
+  private release(place: string, fence: number, wasLost?: () => void): Promise<void> {
     const [store, key] = place.split('\0')
     return this.core.writer
       .call(tx => tx.add({ do: 'release', store, key, fence }), { deadline: Infinity })
-      .catch(() => undefined) // it was lost before
+      .catch(e => void (e.code === 'not_holder' && wasLost?.()))
   }
 
   /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
-  async use<T>(at: Place, work: Work<T>, { wait = longest, signal }: LockOptions, lends: boolean): Promise<T> {
+  async use<T>(at: Place, work: Work<T>, { wait = Infinity, signal }: LockOptions, lends: boolean): Promise<T> {
     const place = placeId(at)
     const begun = now()
     const before = this.turns.get(place)
@@ -132,9 +132,11 @@ export class Locks {
       timer = abortIn(left() + 2000) // without a connection, nobody answers
       while (!grant) {
         if (signal?.aborted || stop.signal.aborted) throw timeout
+        const askedAt = now()
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
           // The repeat of a request gets this refusal if its response was lost, and its grant has ended since.
           if (e.code === 'not_holder') return undefined
+          if (e.code === 'lock_timeout' && now() - askedAt > longest - 60_000 && left()) return undefined // a day is over
           throw e
         })
       }
@@ -169,12 +171,7 @@ export class Locks {
     while (unsure || !lease.covers(sentAt)) {
       if (signal.aborted) throw timeout
       sentAt = now()
-      try {
-        if (!(await connection.request({ do: 'validate', ...at, fence }, options)).valid) return undefined
-      } catch (e) {
-        if ((e as ConclaveError).code !== 'forbidden') throw e
-        visible = false
-      }
+      if (!(await lease.probe({ do: 'validate', ...at, fence }, options, () => (visible = false)))) return undefined
       unsure = false
     }
     lease.confirm(sentAt)
@@ -198,7 +195,7 @@ export class Locks {
     const release = () => {
       this.held.delete(place)
       core.lease.drop(place)
-      return (released ??= this.release(place, fence))
+      return (released ??= this.release(place, fence, () => (guard.loss ??= new ConclaveError('stale_fence', gone))))
     }
     const lose = (why: string) => {
       if (released) return
@@ -212,12 +209,11 @@ export class Locks {
     if (lends) core.fences.set(place, fence)
     core.lease.hold(place, { body: { do: 'validate', ...at, fence }, invalid: () => lose(gone) })
     if (core.lease.over) lose(unconfirmed)
+    let result: T
     try {
       if (stop.signal.aborted) throw stop.signal.reason
-      const result = await work({ fence, signal: stop.signal }, guard)
+      result = await work({ fence, signal: stop.signal }, guard)
       if (!lends && core.lease.over) lose(unconfirmed)
-      if (!lends && guard.loss) throw guard.loss
-      return result
     } catch (e) {
       throw (!lends && guard.loss) || e
     } finally {
@@ -227,6 +223,8 @@ export class Locks {
       // Without a connection, the release comes later, and nobody waits for it.
       await core.whileConnected(release().then(endTurn))
     }
+    if (!lends && guard.loss) throw guard.loss // perhaps only the release has shown it
+    return result
   }
 }
 

@@ -39,12 +39,18 @@ export interface components {
             watch?: components["schemas"]["Filter"][];
             /** @description Also send the kept messages of the topics that `watch` selects. */
             kept?: boolean;
-            /** @description Like `kept`, but snapshots have only the last so many messages of each topic. */
+            /**
+             * Format: int64
+             * @description Like `kept`, but snapshots have only the last so many messages of each topic.
+             */
             kept_last?: number;
             keep?: components["schemas"]["Keep"];
             /** @description A put of a large value may have `delta` in place of `value`. */
             deltas?: boolean;
-            /** @description At most one frame of events per interval, with only the last change of each key. */
+            /**
+             * Format: int64
+             * @description At most one frame of events per interval, with only the last change of each key.
+             */
             interval_ms?: number;
             /** @description Send the number of peers in place of the other peers. */
             peer_count?: boolean;
@@ -52,11 +58,17 @@ export interface components {
             own_locks?: boolean;
             /** @description Make the room persistent. */
             lasting?: boolean;
+            /** Format: int64 */
             silence_ms?: number;
+            /** Format: int64 */
             grace_ms?: number;
+            /** Format: int64 */
             linger_ms?: number;
         };
-        /** @description Increases with each new request. */
+        /**
+         * Format: int64
+         * @description Increases with each new request.
+         */
         RequestID: number;
         /** @description At most 256 bytes. */
         Label: string;
@@ -87,7 +99,7 @@ export interface components {
         Store: string;
         /** @description A name, or a prefix followed by `*`. */
         Pattern: string;
-        /** @enum {unknown} */
+        /** @enum {string} */
         EventType: "put" | "delete" | "lock" | "peer" | "message" | "session";
         /**
          * @description How many messages each topic keeps for late joiners. A name may end in `*`. It needs the `open` permission, also
@@ -95,7 +107,9 @@ export interface components {
          */
         Keep: {
             [key: string]: number | {
+                /** Format: int64 */
                 messages: number;
+                /** Format: int64 */
                 bytes?: number;
             };
         };
@@ -116,6 +130,7 @@ export interface components {
         ListRequest: {
             /** @description The `next` of the previous page. */
             after?: string;
+            /** Format: int64 */
             limit?: number;
             /** @enum {unknown} */
             consistency?: "linearizable" | "stale";
@@ -132,6 +147,7 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
@@ -161,6 +177,7 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
@@ -175,6 +192,7 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
@@ -190,6 +208,7 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
@@ -204,6 +223,7 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
@@ -218,6 +238,7 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
@@ -229,7 +250,7 @@ export interface components {
         };
         /** @description A JSON patch (RFC 6902). */
         JSONPatch: ({
-            /** @enum {unknown} */
+            /** @enum {string} */
             op: "add" | "remove" | "replace" | "move" | "copy" | "test";
             path: string;
             from?: string;
@@ -308,6 +329,7 @@ export interface components {
         } | {
             store?: components["schemas"]["Store"];
             prefix: string;
+            /** Format: int64 */
             count: number;
             max_rev: components["schemas"]["Rev"];
         };
@@ -322,10 +344,11 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
-            /** @enum {unknown} */
+            /** @enum {string} */
             do: "put" | "update";
             value: components["schemas"]["Value"];
         } | {
@@ -333,6 +356,7 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
@@ -345,6 +369,7 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
@@ -356,6 +381,7 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
@@ -367,6 +393,7 @@ export interface components {
             key: components["schemas"]["Key"];
             if?: components["schemas"]["If"];
             fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
@@ -439,20 +466,25 @@ export interface components {
             refs?: string[];
             roles?: string[];
         };
-        /** @description Only peers may omit the TTL. The lock then lasts as long as the peer. */
+        /**
+         * Format: int64
+         * @description Only peers may omit the TTL. The lock then lasts as long as the peer.
+         */
         LockTTL: number;
         /**
          * @description Any number of owners can hold a shared lock at the same time.
          * @default exclusive
-         * @enum {unknown}
+         * @enum {string}
          */
         Mode: "exclusive" | "shared";
         /**
+         * Format: int64
          * @description How many owners may hold an exclusive lock at a time (a semaphore).
          * @default 1
          */
         Permits: number;
         /**
+         * Format: int64
          * @description How long the lock stays unavailable after its lease has expired.
          * @default 0
          */
@@ -465,7 +497,10 @@ export interface components {
             watch: components["schemas"]["Filter"][];
             /** @description Also send the kept messages of the topics that `watch` selects. */
             kept?: boolean;
-            /** @description Like `kept`, but snapshots have only the last so many messages of each topic. */
+            /**
+             * Format: int64
+             * @description Like `kept`, but snapshots have only the last so many messages of each topic.
+             */
             kept_last?: number;
         };
         /** @description Removes the filters of an earlier `watch` or `hello`, or ends a `tally`. */
@@ -502,6 +537,7 @@ export interface components {
             release_on_detach?: boolean;
             data?: components["schemas"]["Value"];
             id: components["schemas"]["RequestID"];
+            /** Format: int64 */
             wait_ms?: number;
         };
         /** @description Renews the lease of a lock. */
@@ -513,14 +549,16 @@ export interface components {
             fence: components["schemas"]["Fence"];
             id: components["schemas"]["RequestID"];
         };
-        /** @description Releases a lock. */
+        /** @description Releases a lock, or breaks it. */
         ReleaseRequest: {
             /** @constant */
             do: "release";
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
-            fence: components["schemas"]["Fence"];
+            fence?: components["schemas"]["Fence"];
             id: components["schemas"]["RequestID"];
+            /** @description Ends all grants and any lock delay, whoever holds the lock. With `fence`, it ends only that grant. */
+            break?: boolean;
         };
         /** @description Ends the wait of an earlier `acquire`. */
         CancelRequest: {
@@ -533,6 +571,7 @@ export interface components {
         LocksRequest: {
             /** @description The `next` of the previous page. */
             after?: string;
+            /** Format: int64 */
             limit?: number;
             /** @enum {unknown} */
             consistency?: "linearizable" | "stale";
@@ -561,6 +600,7 @@ export interface components {
         PeersRequest: {
             /** @description The `next` of the previous page. */
             after?: string;
+            /** Format: int64 */
             limit?: number;
             /** @enum {unknown} */
             consistency?: "linearizable" | "stale";
@@ -589,6 +629,7 @@ export interface components {
             topic: components["schemas"]["Key"];
             /** @description The id of a message, such as the `next` of the previous page. Default: `end`. */
             before?: string;
+            /** Format: int64 */
             limit?: number;
             /** @enum {unknown} */
             consistency?: "linearizable" | "stale";
@@ -677,7 +718,7 @@ export interface components {
         };
         /**
          * @description An error code from a fixed list.
-         * @enum {unknown}
+         * @enum {string}
          */
         Code: "bad_request" | "unauthenticated" | "forbidden" | "not_found" | "no_session" | "conflict" | "locked" | "stale_fence" | "not_holder" | "lock_timeout" | "wrong_type" | "limit_exceeded" | "rate_limited" | "session_ended" | "unavailable" | "unknown_outcome" | "internal";
         /**
@@ -709,11 +750,18 @@ export interface components {
             expires_in_ms?: components["schemas"]["Millis"];
             type?: string;
             limit?: string;
+            /** Format: int64 */
             max?: number;
-            /** @description The size that the request would have led to. */
+            /**
+             * Format: int64
+             * @description The size that the request would have led to.
+             */
             actual?: number;
             retry_after_ms?: components["schemas"]["Millis"];
-            /** @description The index of the operation in the transaction. */
+            /**
+             * Format: int64
+             * @description The index of the operation in the transaction.
+             */
             index?: number;
             request_id?: string;
             node?: string;
@@ -724,7 +772,10 @@ export interface components {
         SocketWaiting: {
             id: components["schemas"]["RequestID"];
             waiting: {
-                /** @description 1 is next in the queue. */
+                /**
+                 * Format: int64
+                 * @description 1 is next in the queue.
+                 */
                 position: number;
             };
         };
@@ -742,7 +793,7 @@ export interface components {
         } | {
             ephemeral: components["schemas"]["Ephemeral"][];
         } | {
-            /** @enum {unknown} */
+            /** @enum {string} */
             reset: "compacted" | "session" | "restored" | "policy" | "slow";
         } | {
             peer_count: number | null;
@@ -795,7 +846,7 @@ export interface components {
             role: string;
             name?: string;
             data?: components["schemas"]["Value"];
-            /** @enum {unknown} */
+            /** @enum {string} */
             state: "attached" | "detached";
             joined_at: components["schemas"]["Time"];
             joined_rev: components["schemas"]["Rev"];
@@ -805,8 +856,9 @@ export interface components {
         Lock: {
             store: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
-            /** @enum {unknown} */
+            /** @enum {string} */
             mode: "exclusive" | "shared";
+            /** Format: int64 */
             permits: number;
             holders: {
                 owner: string;
@@ -890,7 +942,7 @@ export interface components {
             key: components["schemas"]["Key"];
             by: components["schemas"]["By"];
             at: components["schemas"]["Time"];
-            /** @enum {unknown} */
+            /** @enum {string} */
             reason: "deleted" | "expired" | "unbound" | "replaced";
             rev: components["schemas"]["Rev"];
             /** @description Only in the history with `all`. */
@@ -900,11 +952,14 @@ export interface components {
             type: "lock";
             store: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
-            /** @enum {unknown} */
+            /** @enum {string} */
             state: "acquired" | "released" | "expired" | "broken";
             owner: string;
             fence: components["schemas"]["Fence"];
+            /** Format: int64 */
             waiting: number;
+            /** @description With `acquired`: the holder's data. */
+            data?: components["schemas"]["Value"];
             rev: components["schemas"]["Rev"];
             /** @description Only in the history with `all`, like `at`. */
             by?: components["schemas"]["By"];
@@ -916,8 +971,9 @@ export interface components {
             type: "lock";
             store: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
-            /** @enum {unknown} */
+            /** @enum {string} */
             state: "queue";
+            /** Format: int64 */
             waiting: number;
             /** @description The first owners in the queue. */
             next: string[];
@@ -928,12 +984,12 @@ export interface components {
         } | {
             /** @constant */
             type: "peer";
-            /** @enum {unknown} */
+            /** @enum {string} */
             state: "joined" | "updated" | "detached" | "attached" | "left";
             peer: components["schemas"]["Peer"];
             /**
              * @description Why the peer has left.
-             * @enum {unknown}
+             * @enum {string}
              */
             reason?: "left" | "removed" | "grace" | "expired";
             rev: components["schemas"]["Rev"];
@@ -947,7 +1003,7 @@ export interface components {
             id: components["schemas"]["MessageID"];
             /**
              * @description A dropped message was evicted by newer ones.
-             * @enum {unknown}
+             * @enum {string}
              */
             reason: "deleted" | "dropped";
             rev: components["schemas"]["Rev"];
@@ -957,12 +1013,12 @@ export interface components {
         } | {
             /** @constant */
             type: "session";
-            /** @enum {unknown} */
+            /** @enum {string} */
             state: "started" | "ended";
             session: components["schemas"]["ID"];
             /**
              * @description Why the session has ended.
-             * @enum {unknown}
+             * @enum {string}
              */
             reason?: "ended" | "empty" | "idle";
             rev: components["schemas"]["Rev"];
@@ -983,10 +1039,17 @@ export interface components {
             counts: {
                 [key: string]: number;
             } | null;
-            /** @description How many keys are not in `counts`. */
+            /**
+             * Format: int64
+             * @description How many keys are not in `counts`.
+             */
             other?: number;
+            /** Format: int64 */
             total?: number;
-            /** @description By item, how many different authors the keys have. */
+            /**
+             * Format: int64
+             * @description By item, how many different authors the keys have.
+             */
             users?: number;
             /** @description The revision at which the counts are exact. A stream cannot be resumed from it. */
             rev?: components["schemas"]["Rev"];
@@ -1050,7 +1113,10 @@ export interface components {
             limits?: components["schemas"]["Limits"];
             grace_ms?: components["schemas"]["Millis"];
             ping_ms: components["schemas"]["Millis"];
-            /** @description How many requests may be in flight. */
+            /**
+             * Format: int64
+             * @description How many requests may be in flight.
+             */
             window: number;
             /** @description The unknown fields of the request. */
             ignored?: string[];
@@ -1058,16 +1124,27 @@ export interface components {
             options?: ("deltas" | "interval_ms" | "own_locks" | "peer_count")[];
         };
         Limits: {
+            /** Format: int64 */
             value_bytes: number;
+            /** Format: int64 */
             keys_per_store: number;
+            /** Format: int64 */
             stores: number;
+            /** Format: int64 */
             session_bytes: number;
+            /** Format: int64 */
             peers: number;
+            /** Format: int64 */
             peer_data_bytes: number;
+            /** Format: int64 */
             message_bytes: number;
+            /** Format: int64 */
             locks: number;
+            /** Format: int64 */
             lock_waiters: number;
+            /** Format: int64 */
             writes_per_s: number;
+            /** Format: int64 */
             writes_burst: number;
         };
         GetResult: {

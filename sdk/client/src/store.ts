@@ -1,5 +1,6 @@
 import { Answer } from './answer.js'
 import { askInOrder } from './ask.js'
+import { askAsWrite } from './ask.js'
 import { Claim } from './claim.js'
 import type { Core } from './core.js'
 import { badRequest, ConclaveError } from './errors.js'
@@ -316,6 +317,20 @@ export class Store<S extends object> {
    */
   lock<T>(key: LockOf<S>, work: (lock: HeldLock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
     return this.attempt(() => this.locks.use(this.toLock(key), lock => work(lock), options, true))
+  }
+
+  /** Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. */
+  breakLock(key: LockOf<S>): Promise<boolean> {
+    return this.attempt(async () => {
+      if (this.guards) throw badRequest('the handle of a lock cannot break locks; use the room')
+      try {
+        await askAsWrite(this.core, { do: 'release', ...placeOf(this.storeName, key), break: true })
+        return true
+      } catch (e) {
+        if ((e as ConclaveError).code !== 'not_holder') throw e
+        return false
+      }
+    })
   }
 
   private toLock(key: string): Place {

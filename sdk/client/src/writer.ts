@@ -1,5 +1,5 @@
 import { Answer } from './answer.js'
-import { badRequest, ConclaveError } from './errors.js'
+import { badRequest, ConclaveError, isHiddenConflict } from './errors.js'
 import type { Obj } from './json.js'
 import type { Guard } from './lock.js'
 import { mayBeApplied } from './requests.js'
@@ -297,7 +297,8 @@ export class Writer {
 
   private refused(flight: Flight, e: ConclaveError) {
     const open = flight.calls.filter(c => !c.settled)
-    if (e.code === 'conflict' || e.retry === 'safe' || (e.code === 'wrong_type' && this.attempts < 3)) {
+    const isStale = e.code === 'conflict' && !isHiddenConflict(e)
+    if (isStale || e.retry === 'safe' || (e.code === 'wrong_type' && this.attempts < 3)) {
       this.waiting.unshift(...open)
       this.attempts++
       if (e.code === 'conflict') for (const c of open) if (!c.overwrites) c.conflicts++

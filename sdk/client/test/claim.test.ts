@@ -120,3 +120,12 @@ test('a claim is not mine after the grace without a connection, and can be taken
   network.down = false
   await until(async () => (await seat.take()).mine && told.mine)
 })
+
+test('a moderator breaks a lock', async () => {
+  const [ada, bob] = [await enter('break'), await enter('break')]
+  expect(await bob.breakLock('stage')).toBe(false)
+  let wasHeld = false
+  const speech = ada.fenced('stage', async () => (wasHeld = await bob.breakLock('stage')))
+  await expect(speech).rejects.toMatchObject({ code: 'stale_fence' })
+  expect(wasHeld).toBe(true)
+})

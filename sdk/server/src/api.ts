@@ -14,6 +14,14 @@ export interface Holdings {
   guards: Clause[]
 }
 
+/** Which session of a room a handle uses. */
+export interface RoomOptions {
+  /** Only this session, such as a webhook's `data.session`. Once it has ended, calls reject with `session_ended`. */
+  session?: string
+  /** A write or lock opens a persistent session if the room has none, and makes a live one persistent. */
+  lasting?: boolean
+}
+
 /** The HTTP routes of one room. Reads treat a room without a session as empty. */
 export class RoomApi {
   private readonly path: string
@@ -21,13 +29,34 @@ export class RoomApi {
   constructor(
     readonly transport: Transport,
     readonly room: string,
+    private readonly options: RoomOptions = {},
     readonly held?: Holdings,
+    private readonly sawSession?: Call['sawSession'],
   ) {
     this.path = `/v1/rooms/${segment('room', room)}`
   }
 
+  /** Returns the same routes for the holder of some locks. */
+  holding(held: Holdings): RoomApi {
+    return new RoomApi(this.transport, this.room, this.options, held)
+  }
+
+  /** Returns routes that stay in the session of their first read. */
+  inOneSession(): RoomApi {
+    const options = { ...this.options }
+    return new RoomApi(this.transport, this.room, options, this.held, session => {
+      options.session ??= session
+    })
+  }
+
   call<T>(call: Call): Promise<T> {
-    return this.transport.request<T>(this.room, this.path, call)
+    const opens = this.options.lasting && call.method === 'POST' && !call.repeatable
+    return this.transport.request<T>(this.room, this.path, {
+      ...call,
+      query: opens ? { ...call.query, lasting: true } : call.query,
+      session: call.session ?? this.options.session,
+      sawSession: this.sawSession,
+    })
   }
 
   /** Returns `undefined` if the resource, or the room's session, does not exist. */

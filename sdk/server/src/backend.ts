@@ -1,4 +1,4 @@
-import { RoomApi } from './api.js'
+import { RoomApi, type RoomOptions } from './api.js'
 import { badRequest, checkOptions, segment } from './input.js'
 import { ServerRoom } from './room.js'
 import { type Claims, type SigningKey, secretOf, signToken } from './token.js'
@@ -20,6 +20,8 @@ export interface BackendOptions {
 
 /** Your backend's access to a cluster. */
 export interface Backend {
+  /** Returns a handle for one session of a room, or for a persistent room that opens on first use. */
+  room<S extends object = Record<string, any>>(name: string, options: RoomOptions | undefined): ServerRoom<S>
   /** Returns a handle for a room, without sending a request. */
   room<S extends object = Record<string, any>>(name: string): ServerRoom<S>
   /** Signs a user's token with the backend's `key`. */
@@ -43,7 +45,12 @@ export function createBackend(options: BackendOptions): Backend {
     },
   })
   return {
-    room: name => new ServerRoom(new RoomApi(transport, name)),
+    room<S extends object>(name: string, given?: RoomOptions) {
+      const options = { ...given } // `names.map(backend.room)` passes an index
+      checkOptions(options, ['session', 'lasting'])
+      if (options.session !== undefined) segment('session', options.session)
+      return new ServerRoom<S>(new RoomApi(transport, name, options))
+    },
 
     async signToken(claims) {
       if (!key) throw badRequest('key: createBackend needs one to sign tokens')

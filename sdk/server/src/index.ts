@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 export { ConclaveError, DELETE, type Entry, type ErrorCode, type Peer, type RoomType } from '@conclave/client'
+export type { RoomOptions } from './api.js'
 export { type Backend, type BackendOptions, createBackend } from './backend.js'
 export type { LockOptions } from './lock.js'
 export type { OpenOptions, RoomInfo, ServerRoom } from './room.js'

@@ -1,14 +1,18 @@
 import { ConclaveError } from '@conclave/client'
-import { RoomApi } from './api.js'
+import type { RoomApi } from './api.js'
 import { badRequest, checkOptions, hasCode, segment } from './input.js'
 import { isSilence } from './transport.js'
 
 export interface LockOptions {
   /** How long the lock outlives a process that dies, in milliseconds. It is renewed meanwhile. Default: 15,000. */
   ttl?: number
-  /** How long to wait for the lock, in milliseconds. With 0, a held lock rejects with `locked`. Default: 30,000. */
+  /** How many milliseconds to wait, or `Infinity`. With 0, a held lock rejects with `locked`. Default: 30,000. */
   wait?: number
 }
+
+/** Of one request. A longer wait asks again, and keeps its place in the queue. */
+const longestWait = 24 * 60 * 60 * 1000
+const sessionOver = "the room's session has ended"
 
 type Work<T> = (api: RoomApi, fence: number, signal: AbortSignal) => T | Promise<T>
 
@@ -32,20 +36,27 @@ export async function withLock<T>(
   const grant = await acquire(api, path, owner, ttl, wait)
   const { fence } = grant
   const lease = new Lease(key, ttl, () => grant.confirmedAt, grant.renew)
+  const session = { room: api.room, endedHere: false }
+  api.transport.grants.add(session)
+  let result: T
   try {
     const held = {
       owner,
       fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
       guards: guardsAll ? [...guards, { store, key, fence }] : guards,
     }
-    const result = await work(new RoomApi(api.transport, api.room, held), fence, lease.signal)
+    result = await work(api.holding(held), fence, lease.signal)
     lease.check()
-    lease.signal.throwIfAborted()
-    return result
   } finally {
     lease.end()
-    await grant.release()
+    const refusal = await grant.release()
+    api.transport.grants.delete(session)
+    // The lease has been checked against the clock, so an expiry came after the work.
+    if (hasCode(refusal, 'not_holder') && refusal.details.reason !== 'expired') lease.lose(refusal.message)
+    if (hasCode(refusal, 'no_session', 'session_ended') && !session.endedHere) lease.lose(sessionOver)
   }
+  lease.signal.throwIfAborted()
+  return result
 }
 
 /**
@@ -54,11 +65,13 @@ export async function withLock<T>(
  */
 async function acquire(api: RoomApi, path: string, owner: string, ttl: number, wait: number) {
   const until = performance.now() + wait
-  for (let left = wait; ; ) {
+  // Nested locks share their owner, so two concurrent calls for one key would otherwise share its grant.
+  let instance = api.held && crypto.randomUUID()
+  for (let left = Math.min(wait, longestWait); ; ) {
     let grant: Grant | undefined
     try {
       const sentAt = performance.now()
-      const body = { owner, ttl_ms: ttl, wait_ms: left }
+      const body = { owner, instance, ttl_ms: ttl, wait_ms: left }
       const { fence } = await api.call<{ fence: number }>({ method: 'POST', path, body, wait: left })
       grant = new Grant(api, path, owner, ttl, fence, sentAt)
       // The lease began at an unknown moment of the wait.
@@ -66,14 +79,20 @@ async function acquire(api: RoomApi, path: string, owner: string, ttl: number, w
       return grant
     } catch (error) {
       await grant?.release()
-      const again = hasCode(error, 'not_holder') || (left > 0 && isSilence(error))
+      const isOlderCluster = !!instance && hasCode(error, 'bad_request') && error.details.field === 'instance'
+      if (isOlderCluster) instance = undefined
+      const waitsLonger = left === longestWait && performance.now() < until && isTimeUp(error)
+      const again = isOlderCluster || waitsLonger || hasCode(error, 'not_holder') || (left > 0 && isSilence(error))
       // With a TTL below the round trip, every renewal fails, so the wait limits those attempts.
       if (!again || (grant && performance.now() >= until)) throw error
     }
     // Without any wait, the error would be `locked` instead of `lock_timeout`.
-    if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()))
+    if (wait > 0) left = Math.max(1, Math.min(longestWait, Math.floor(until - performance.now())))
   }
 }
+
+const isTimeUp = (error: unknown) =>
+  error instanceof ConclaveError && (error.code === 'lock_timeout' || error.retry !== 'never')
 
 class Grant {
   constructor(
@@ -93,10 +112,13 @@ class Grant {
     this.confirmedAt = sentAt
   }
 
-  /** If the release fails, the lock expires by itself. */
-  async release() {
+  /** Returns the error of a release that fails. The lock then expires by itself. */
+  release(): Promise<unknown> {
     const { api, path, owner, fence } = this
-    await api.call({ method: 'DELETE', path, query: { fence, owner } }).catch(() => undefined)
+    return api.call({ method: 'DELETE', path, query: { fence, owner } }).then(
+      () => undefined,
+      error => error,
+    )
   }
 }
 
@@ -106,6 +128,8 @@ class Lease {
   readonly signal = this.lost.signal
   private readonly renewals: ReturnType<typeof setInterval>
   private expiry?: ReturnType<typeof setTimeout>
+  private ended = false
+  private whyUnrenewed = 'it could not be renewed in time'
 
   constructor(
     private readonly key: string,
@@ -114,7 +138,12 @@ class Lease {
     renew: () => Promise<void>,
   ) {
     this.renewals = setInterval(() => {
-      renew().catch(error => hasCode(error, 'not_holder', 'no_session', 'forbidden') && this.lose(error.message))
+      renew().catch(error => {
+        if (this.ended) return // the release may have overtaken it
+        if (hasCode(error, 'not_holder', 'forbidden')) this.lose(error.message)
+        if (hasCode(error, 'no_session', 'session_ended')) this.lose(sessionOver)
+        if (hasCode(error, 'limit_exceeded')) this.whyUnrenewed = error.message
+      })
     }, ttl / 4)
     this.check()
   }
@@ -123,11 +152,11 @@ class Lease {
   check() {
     clearTimeout(this.expiry)
     const left = this.confirmedAt() + 0.9 * this.ttl - performance.now()
-    if (left <= 0) this.lose('it could not be renewed in time')
+    if (left <= 0) this.lose(this.whyUnrenewed)
     else this.expiry = setTimeout(() => this.check(), left)
   }
 
-  private lose(reason: string) {
+  lose(reason: string) {
     this.end()
     const { key } = this
     this.lost.abort(
@@ -136,6 +165,7 @@ class Lease {
   }
 
   end() {
+    this.ended = true
     clearInterval(this.renewals)
     clearTimeout(this.expiry)
   }

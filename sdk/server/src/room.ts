@@ -75,6 +75,7 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
     checkOptions(options, ['session'])
     try {
       await this.#api.call({ method: 'DELETE', session: options.session })
+      for (const grant of this.#api.transport.grants) grant.endedHere ||= grant.room === this.name
       return true
     } catch (error) {
       if (hasCode(error, 'no_session', 'session_ended')) return false

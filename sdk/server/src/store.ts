@@ -1,6 +1,6 @@
 import { DELETE, type Entry, exactNumber, type KeyOf, type LockOf, type PrefixOf } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { badRequest, copy } from './input.js'
+import { badRequest, copy, hasCode, segment } from './input.js'
 import { type LockOptions, withLock } from './lock.js'
 import { putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
 
@@ -78,6 +78,7 @@ export class ServerStore<S extends object = Record<string, any>> {
    * Runs a function that reads and writes several keys, and returns its result. Its writes are applied together, and
    * only if nothing that it has read has changed. Otherwise it runs again, so it must have no other effects. If it
    * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
+   * If the session that it has read ends, the call rejects with `session_ended`.
    */
   transact<T>(work: (tx: ServerTx<S>) => T | Promise<T>): Promise<T> {
     return transact(this.#api, this.#name, tx => work(tx as ServerTx<any> as ServerTx<S>))
@@ -95,6 +96,19 @@ export class ServerStore<S extends object = Record<string, any>> {
   /** Like `fenced`, which you should prefer. Here, the lock protects only the writes of the locked key. */
   lock<T>(key: LockOf<S>, work: (lock: HeldLock<S>) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
     return this.#hold(key, false, work, options)
+  }
+
+  /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
+  async breakLock(key: LockOf<S>): Promise<boolean> {
+    if (this.#api.held) throw badRequest('the handle of a lock cannot break locks; use the room')
+    const path = `/locks/${segment('store', this.#name)}/${segment('key', key)}`
+    try {
+      await this.#api.call({ method: 'DELETE', path, query: { break: true } })
+      return true
+    } catch (error) {
+      if (hasCode(error, 'not_holder', 'no_session')) return false
+      throw error
+    }
   }
 
   #hold<T>(key: string, guardsAll: boolean, work: (lock: HeldLock<S>) => T | Promise<T>, options: LockOptions) {

@@ -132,8 +132,9 @@ const deletesPrefixOf = (op: Clause, key: string) => typeof op.prefix === 'strin
 /** Runs a function until its reads are still current at its commit, or the backend's timeout has passed. */
 export async function transact<T>(api: RoomApi, store: string, work: (tx: Attempt) => T | Promise<T>): Promise<T> {
   const deadline = Date.now() + api.transport.options.timeout
+  const session = api.inOneSession()
   for (let conflicts = 0; ; conflicts++) {
-    const attempt = new Attempt(api, store)
+    const attempt = new Attempt(session, store)
     let outcome: { result: T } | undefined
     try {
       outcome = { result: await work(attempt) }

@@ -1,6 +1,7 @@
 import { ConclaveError, parseJSON } from '@conclave/client'
 import { badRequest, hasCode, toJSON } from './input.js'
 import { Liveness } from './liveness.js'
+import { type Sequence, withSequence } from './sequences.js'
 
 /** One request to the HTTP API. */
 export interface Call {
@@ -11,7 +12,7 @@ export interface Call {
   body?: object
   /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
   repeatable?: boolean
-  /** How long the servers may hold the request on purpose, in milliseconds. */
+  /** The `wait_ms` of an acquire. A retry asks for the rest of it. */
   wait?: number
   /** Replaces the backend's timeout. */
   timeout?: number
@@ -19,6 +20,8 @@ export interface Call {
   moveOnAfter?: number
   /** The request applies only to this session. */
   session?: string
+  /** Called with the session that a read has found, even if it has no such key. */
+  sawSession?: (session: string) => void
 }
 
 export interface TransportOptions {
@@ -49,6 +52,8 @@ export class Transport {
   /** The index of the node in use. It moves on when that node fails. */
   private current: number
   private readonly liveness: Liveness
+  /** The locks that are held. One whose session this backend ends itself does not count as lost. */
+  readonly grants = new Set<{ room: string; endedHere: boolean }>()
 
   constructor(readonly options: TransportOptions) {
     this.servers = [options.servers ?? []]
@@ -66,15 +71,22 @@ export class Transport {
   }
 
   /** Repeats a request until it has a final response or its time is up. */
-  async request<T>(room: string, roomPath: string, call: Call): Promise<T> {
+  request<T>(room: string, roomPath: string, call: Call): Promise<T> {
+    const isWrite = call.method !== 'GET' && !call.repeatable
+    return isWrite ? withSequence(keys => this.repeat(room, roomPath, call, keys)) : this.repeat(room, roomPath, call)
+  }
+
+  /** Only a write has `keys`. */
+  private async repeat<T>(room: string, roomPath: string, call: Call, keys?: Sequence): Promise<T> {
     const { method, wait = 0, timeout = this.options.timeout } = call
-    const deadline = Date.now() + timeout + wait
+    const begun = Date.now()
+    const deadline = begun + timeout + wait
+    const retryFor = Math.max(timeout, wait + Math.min(timeout, 1_000))
     const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => (v === undefined ? [] : [[k, String(v)]]))
     const path = `${roomPath}${call.path ?? ''}${query.length ? `?${new URLSearchParams(query)}` : ''}`
-    const body = call.body && toJSON(call.body)
-    const isWrite = method !== 'GET' && !call.repeatable
+    let body = call.body && toJSON(call.body)
     const headers = new Headers(body ? { 'Content-Type': 'application/json' } : {})
-    if (isWrite) headers.set('Idempotency-Key', crypto.randomUUID())
+    keys?.number(headers)
     if (call.session) headers.set('Conclave-Session', call.session)
 
     let uncertain = false // an earlier attempt may have been applied
@@ -86,8 +98,14 @@ export class Transport {
       } catch (error) {
         throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error
       }
-      const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait))
-      const attempt = this.exchange(node, path, { method, headers, body }, patience)
+      const left = wait && Math.max(1, begun + wait - Date.now())
+      if (wait && failures) {
+        // A new request is as safe as a repeat: its owner gets the same grant, or the same place in the queue.
+        body = toJSON({ ...call.body, wait_ms: Math.min(wait, left) })
+        keys?.number(headers)
+      }
+      const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + left))
+      const attempt = this.exchange(node, path, { method, headers, body }, patience, call)
       const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter)
       const result = await attempt
         .finally(() => clearTimeout(moving))
@@ -99,11 +117,11 @@ export class Transport {
         throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result
       }
       if (wait && isSilence(result)) throw result // the lock asks again
-      uncertain ||= isWrite && result.retry === 'unknown'
+      uncertain ||= !!keys && result.retry === 'unknown'
       if (result.code !== 'rate_limited') this.leave(node)
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures)
-      if (Date.now() + pause >= deadline) {
-        const message = `no success within ${timeout + wait} ms: ${result.message}`
+      if (Date.now() + pause >= begun + retryFor) {
+        const message = `no success within ${retryFor} ms: ${result.message}`
         const code = result.code === 'unknown_outcome' ? 'unavailable' : result.code
         throw uncertain ? unknownOutcome(message) : new ConclaveError(code, message, 'safe', result.details)
       }
@@ -116,7 +134,7 @@ export class Transport {
   }
 
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  private async exchange(node: number, path: string, init: RequestInit, patience: number): Promise<object> {
+  private async exchange(node: number, path: string, init: RequestInit, patience: number, call: Call): Promise<object> {
     const server = this.servers[node]!
     const { fetch } = this.options // Workers reject a call of fetch as a method
     const stop = new AbortController()
@@ -132,6 +150,8 @@ export class Transport {
     try {
       const response = await fetch(server + path, { ...request, signal: stop.signal })
       this.liveness.heardFrom(node)
+      const session = response.headers?.get('Conclave-Session')
+      if (session) call.sawSession?.(session)
       return interpret(server, response.status, await response.text())
     } catch (error) {
       if (silent) return new ConclaveError('unavailable', `${server} has fallen silent`, 'unknown', { reason: 'silent' })
@@ -168,6 +188,8 @@ function interpret(server: string, status: number, text: string): object {
     // It is reported below.
   }
   if (body && typeof body === 'object' && status < 300) return body
+  if (body?.code === 'no_session')
+    body.detail = 'the room has no live session; use room(name, { lasting: true }) for a persistent one, or call open()'
   if (body?.code && body.retry) return new ConclaveError(body.code, body.detail, body.retry, body.details)
   const message = `${server} responded with the status ${status}, but not as a Conclave node does: ${text.slice(0, 80)}`
   // A proxy may report an error after it has forwarded the request.

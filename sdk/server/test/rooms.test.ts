@@ -328,3 +328,61 @@ test('bad input names its cause, and changes nothing', async () => {
   await expect(stranger.room(room.name).set('k', 1)).rejects.toMatchObject({ code: 'unauthenticated' })
   expect(await room.entries('')).toMatchObject([{ key: 'big', version: 1 }])
 })
+
+describe('a backend', () => {
+  const lasting = () => backend.room(`jobs-${++rooms}`, { lasting: true })
+  const elsewhere = (name: string) => createBackend({ servers: conclave.servers, key: conclave.key }).room(name)
+
+  test('takes a first lock without opening the room', async () => {
+    const room = lasting()
+    await expect(backend.room(room.name).set('a', 1)).rejects.toThrow('{ lasting: true }')
+    await room.fenced('a', ({ store }) => store.change('a', () => 1), { wait: Infinity })
+    expect(await room.info()).toMatchObject({ lasting: true, counts: { keys: 1 } })
+    expect(() => backend.room('a', { sesion: 's1' } as never)).toThrow('sesion')
+  })
+
+  test('writes nothing into the next session', async () => {
+    const room = await open()
+    const last = backend.room(room.name, await room.open())
+    const late = room.transact(async tx => {
+      await tx.get('scores')
+      await room.end()
+      await room.open()
+      tx.set('scores', 1)
+    })
+    for (const call of [() => late, () => last.set('a', 1), () => last.get('a'), () => last.fenced('a', () => 1)])
+      await expect(call()).rejects.toMatchObject({ code: 'session_ended' })
+    expect(await last.end()).toBe(false)
+    expect(await room.entries('')).toEqual([])
+  })
+
+  test('reports a loss that only the release shows', async () => {
+    const room = lasting()
+    expect(await room.breakLock('a')).toBe(false)
+    for (const work of [() => room.breakLock('a'), () => elsewhere(room.name).end()])
+      await expect(room.fenced('a', work, { ttl: 600_000 })).rejects.toMatchObject({ code: 'not_holder' })
+    expect(await room.fenced('a', () => room.end(), { ttl: 600_000 })).toBe(true)
+  })
+
+  test('does not share a nested lock between two calls', async () => {
+    const both = lasting().fenced('a', ({ store }) => store.fenced('b', () => store.fenced('b', () => 1, { wait: 0 })))
+    await expect(both).rejects.toMatchObject({ code: 'locked' })
+  })
+
+  test('numbers its writes, and asks for the rest of a wait', async () => {
+    const sent: { key: string; floor: number; wait?: number }[] = []
+    const lossy = async (url: string, init: RequestInit) => {
+      const headers = new Headers(init.headers)
+      const key = headers.get('Idempotency-Key')
+      const wait = JSON.parse(`${init.body ?? '{}'}`).wait_ms
+      if (key && sent.push({ key, floor: Number(headers.get('Idempotency-Floor')), wait }) === 1) throw new Error('cut')
+      return fetch(url, init)
+    }
+    const { name } = await open()
+    const room = createBackend({ servers: conclave.servers, key: conclave.key, fetch: lossy }).room(name)
+    await room.fenced('a', () => 1)
+    expect(sent[1]!.wait).toBeLessThan(30_000)
+    expect(new Set(sent.map(s => s.key.split('.')[0])).size).toBe(1)
+    expect(sent.slice(0, 3).map(s => s.floor - sent[0]!.floor)).toEqual([0, 1, 2])
+  })
+})

@@ -578,6 +578,8 @@ declare class Store<S extends object> {
      * those of unrelated code, and writes of other keys do not.
      */
     lock<T>(key: LockOf<S>, work: (lock: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T>;
+    /** Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. */
+    breakLock(key: LockOf<S>): Promise<boolean>;
     /** Who holds the lock of a key, and how many wait. */
     lockOf(key: LockOf<S>): Lock | undefined;
 }

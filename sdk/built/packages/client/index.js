@@ -19,6 +19,7 @@ function fromWire({ code, message = code, retry, details }) {
 var badRequest = (message) => new ConclaveError("bad_request", message);
 var roomLeft = new ConclaveError("unavailable", "the room was left");
 var sessionEnded = new ConclaveError("session_ended", "the session of the room has ended");
+var isHiddenConflict = (e) => e.code === "conflict" && !!e.details.exists && e.details.rev === 0;
 
 // src/json.ts
 var isObject = (v) => typeof v === "object" && v !== null && !Array.isArray(v);
@@ -186,80 +187,80 @@ var pingTimeout = 5e3;
 var movesForgotten = 6e4;
 var Liveness = class {
   constructor(watched) {
-    this.jb = watched;
+    this.kb = watched;
     /** The servers send a frame at least so often. */
-    this.eb = 0;
     this.fb = 0;
+    this.gb = 0;
     /** Finite from a ping until the next frame. */
     this.E = Infinity;
     this.T = Infinity;
     /** Without a connection, no time is early enough to set the timer. */
-    this.fa = -Infinity;
-    this.Tb = 0;
-    this.Ub = -Infinity;
+    this.ga = -Infinity;
+    this.Ub = 0;
+    this.Vb = -Infinity;
   }
   /** Reports whether frames have kept arriving. */
-  get hb() {
-    return now() - this.fb < 1.25 * this.eb;
+  get ib() {
+    return now() - this.gb < 1.25 * this.fb;
   }
-  get Vb() {
-    return now() < this.Ub + movesForgotten ? this.Tb : 0;
+  get Wb() {
+    return now() < this.Vb + movesForgotten ? this.Ub : 0;
   }
   /** It doubles with each move, because a large frame on a slow link looks like silence on every socket. */
-  get ib() {
-    return Math.min(maxPatience, Math.max(minPatience, 4 * this.jb.U()) * 2 ** this.Vb);
+  get jb() {
+    return Math.min(maxPatience, Math.max(minPatience, 4 * this.kb.U()) * 2 ** this.Wb);
   }
-  kb(pingEvery) {
-    this.eb = pingEvery;
-    this.fa = Infinity;
-    this.Wb();
-  }
-  lb() {
+  lb(pingEvery) {
+    this.fb = pingEvery;
+    this.ga = Infinity;
     this.Xb();
-    this.fa = -Infinity;
+  }
+  mb() {
+    this.Yb();
+    this.ga = -Infinity;
     clearTimeout(this.p);
   }
-  Xb() {
-    this.fb = now();
+  Yb() {
+    this.gb = now();
     this.E = this.T = Infinity;
-    this.gb?.();
-    this.gb = void 0;
+    this.hb?.();
+    this.hb = void 0;
   }
   /** A request has been sent. */
-  Wb() {
-    this.Ca(now() + this.ib);
+  Xb() {
+    this.Ca(now() + this.jb);
   }
   /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
-  Yb(timeout2) {
+  ha(timeout2) {
     if (this.E === Infinity) {
-      this.T = now() + this.ib;
-      this.jb.Tc();
+      this.T = now() + this.jb;
+      this.kb.Tc();
     }
     this.E = Math.min(this.E, now() + timeout2);
     this.Ca(Math.min(this.T, this.E));
   }
   Uc() {
-    this.Tb = this.Vb + 1;
-    this.Ub = now();
+    this.Ub = this.Wb + 1;
+    this.Vb = now();
   }
   Ca(time) {
-    if (time >= this.fa) return;
+    if (time >= this.ga) return;
     clearTimeout(this.p);
-    this.fa = time;
-    this.p = setTimeout(() => this.q(), Math.ceil(time - now()));
+    this.ga = time;
+    this.p = setTimeout(() => this.r(), Math.ceil(time - now()));
   }
-  q() {
-    const { fb: heardAt, jb: watched } = this;
+  r() {
+    const { gb: heardAt, kb: watched } = this;
     const time = now();
-    this.fa = Infinity;
+    this.ga = Infinity;
     if (time >= this.E) return watched.giveUp();
     if (time >= this.T) {
       this.T = Infinity;
-      this.gb = watched.Vc();
+      this.hb = watched.Vc();
     }
     if (this.E < Infinity) return this.Ca(Math.min(this.T, this.E));
-    const pingAt = Math.min(Math.max(heardAt, watched.mb()) + this.ib, heardAt + this.eb + 1e3);
-    if (time >= pingAt) this.Yb(pingTimeout);
+    const pingAt = Math.min(Math.max(heardAt, watched.nb()) + this.jb, heardAt + this.fb + 1e3);
+    if (time >= pingAt) this.ha(pingTimeout);
     else this.Ca(pingAt);
   }
 };
@@ -360,7 +361,7 @@ var Requests = class {
     this.Zb = 0;
     this.u = /* @__PURE__ */ new Set();
   }
-  nb() {
+  ob() {
     return ++this.Zb;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
@@ -369,7 +370,7 @@ var Requests = class {
       const r = { ...options, body, M: 0, resolve, reject };
       const { stop } = options;
       this.u.add(r);
-      if (this.z.Ea()) this.ga(r);
+      if (this.z.Ea()) this.ia(r);
       const abandon = () => {
         if (!this.u.delete(r)) return;
         reject(stop.error);
@@ -380,18 +381,18 @@ var Requests = class {
     });
   }
   /** Sends something that is lost if there is no connection. */
-  ob(body) {
-    if (this.z.Ea()) this.A(JSON.stringify({ id: this.nb(), ...body }), (e) => this.z.l(e));
+  pb(body) {
+    if (this.z.Ea()) this.A(JSON.stringify({ id: this.ob(), ...body }), (e) => this.z.l(e));
   }
   /** Sends all open requests over a new socket. */
   Wc() {
     this.Da = void 0;
-    for (const r of [...this.u]) this.ga(r);
+    for (const r of [...this.u]) this.ia(r);
   }
-  ga(r) {
+  ia(r) {
     if (r.n) r.n.repeats++;
     else {
-      const id = this.nb();
+      const id = this.ob();
       r.n = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
       r.numbered?.(id);
     }
@@ -414,7 +415,7 @@ var Requests = class {
       r.waiting?.();
     } else if (frame.error) {
       const e = fromWire(frame.error);
-      this.ha(r, e);
+      this.ja(r, e);
       if (e.code !== "unavailable" || r.once || !this.z.Ea()) return;
       this[_a = "Da"] ?? (this[_a] = this.Zb);
       if (frame.id > this.Da) this.z._b(e, 0);
@@ -424,7 +425,7 @@ var Requests = class {
       r.resolve(frame.ok);
     }
   }
-  ha(r, e) {
+  ja(r, e) {
     const { repeats } = r.n;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
@@ -432,15 +433,15 @@ var Requests = class {
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
       r.n = void 0;
       r.M = Infinity;
-      const again = () => this.z.Ea() && this.u.has(r) && !r.n && this.ga(r);
-      return this.z.ia(again, (50 + wait) * (1 + Math.random()));
+      const again = () => this.z.Ea() && this.u.has(r) && !r.n && this.ia(r);
+      return this.z.ka(again, (50 + wait) * (1 + Math.random()));
     }
     this.u.delete(r);
     const isShutOut = e.code === "forbidden" && (e.details.action === "join" || e.details.reason === "barred");
     r.reject(repeats && r.body.do === "txn" && isShutOut ? mayBeApplied(e) : e);
   }
   /** Returns when the oldest request that should have a response was sent. */
-  mb() {
+  nb() {
     return [...this.u].reduce((oldest, r) => Math.min(oldest, r.M), Infinity);
   }
   o(which, e) {
@@ -458,9 +459,9 @@ var Tokens = class {
   constructor(source) {
     this.Fa = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    this.ja = true;
+    this.la = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.pb = false;
+    this.qb = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
     this.$b = false;
   }
@@ -470,7 +471,7 @@ var Tokens = class {
     const { Fa: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this.ja) return void 0;
+      if (resumes && !this.la) return void 0;
       try {
         token = await (this.N = Promise.race(this.N ? [this.N, source()] : [source()]));
       } catch (e) {
@@ -485,17 +486,17 @@ var Tokens = class {
     return token?.trim();
   }
   Yc() {
-    this.ja = this.pb = false;
+    this.la = this.qb = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  ha(e) {
+  ja(e) {
     if (typeof this.Fa !== "function") return e;
-    if (this.ja && this.$b && /^(missing|malformed)$/.test(String(e.details.reason))) {
+    if (this.la && this.$b && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.pb) return e;
-    this.pb = this.ja;
-    this.ja = true;
+    if (this.qb) return e;
+    this.qb = this.la;
+    this.la = true;
   }
 };
 function tokenUser(token = "") {
@@ -522,47 +523,47 @@ var Connection = class {
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.qb = 0;
+    this.rb = 0;
     /** How far the servers' clock is ahead of `now`. */
     this.Ga = Date.now() - now();
     /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
     this.U = Infinity;
-    this.la = 0;
+    this.na = 0;
     /** The attempts since a socket has last opened. */
     this.Ia = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
     this.ac = true;
     this.bc = now();
-    this.rb = /* @__PURE__ */ new Set();
+    this.sb = /* @__PURE__ */ new Set();
     this.Ka = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
     this.dd = () => {
-      if (this.status === "connected") this.ma(1006, "the browser is offline");
+      if (this.status === "connected") this.oa(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       const { status } = this;
-      if (status === "connected") this.F.Yb(pingTimeout2);
+      if (status === "connected") this.F.ha(pingTimeout2);
       else if (status === "reconnecting" ? !this.O && !this.Ha : status === "connecting" && this.ed)
-        this.tb();
+        this.ub();
     };
-    this.ka = new Tokens(options.token);
+    this.ma = new Tokens(options.token);
     this.w = new Requests({
       Ea: () => this.status === "connected",
       send: (text) => this.send(text),
       _b: (e, pause) => this.Ka || this.retry(e, pause),
-      ia: (f, ms) => this.ia(f, ms),
+      ka: (f, ms) => this.ka(f, ms),
       l: (e) => handler.l(e)
     });
     this.F = new Liveness({
       U: () => this.U,
-      mb: () => this.w.mb(),
+      nb: () => this.w.nb(),
       Tc: () => this.dc(0),
       Vc: () => this.race(this.V + 1, (socket) => this.Zc(socket)),
-      giveUp: () => this.ma()
+      giveUp: () => this.oa()
     });
     this.V = Math.floor(Math.random() * options.servers.length);
-    this.cc = setInterval(() => this.q(), 1e3);
+    this.cc = setInterval(() => this.r(), 1e3);
     queueMicrotask(() => void this.La());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
@@ -572,20 +573,20 @@ var Connection = class {
     return this.w.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  ob(body) {
-    this.w.ob(body);
+  pb(body) {
+    this.w.pb(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get hb() {
-    return this.status === "connected" && this.F.hb;
+  get ib() {
+    return this.status === "connected" && this.F.ib;
   }
   send(text) {
     const { O: socket } = this;
-    this.F.Wb();
+    this.F.Xb();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.O === socket && this.ma());
+      queueMicrotask(() => this.O === socket && this.oa());
     }
   }
   ec(server) {
@@ -620,7 +621,7 @@ var Connection = class {
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.ka.get(!!this.resume?.key);
+      token = await this.ma.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
@@ -660,10 +661,10 @@ var Connection = class {
   }
   gc(token) {
     const { options, client, resume } = this;
-    this.after(this.la ? helloTimeout : firstHelloTimeout, () => this.ma());
+    this.after(this.na ? helloTimeout : firstHelloTimeout, () => this.oa());
     this.Ia = 0;
-    this.hello ?? (this.hello = { id: this.w.nb(), ...resume && { resume: { ...resume, rev: this.G.rev() } } });
-    this.qb = now();
+    this.hello ?? (this.hello = { id: this.w.ob(), ...resume && { resume: { ...resume, rev: this.G.rev() } } });
+    this.rb = now();
     this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
   }
   fc(socket) {
@@ -671,8 +672,8 @@ var Connection = class {
     const isCurrent = () => this.O === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.G.sb();
-      this.F.Xb();
+      this.G.tb();
+      this.F.Yb();
       try {
         const frame = parse(String(e.data));
         if (frame.id === void 0) this.G._c(frame);
@@ -682,7 +683,7 @@ var Connection = class {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
     };
-    socket.onclose = (e) => isCurrent() && this.ma(e.code, e.reason);
+    socket.onclose = (e) => isCurrent() && this.oa(e.code, e.reason);
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
@@ -693,7 +694,7 @@ var Connection = class {
     clearTimeout(this.Ja);
     if (frame.error) return this.ad(fromWire(frame.error));
     this.hello = void 0;
-    this.ka.Yc();
+    this.ma.Yc();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
@@ -701,12 +702,12 @@ var Connection = class {
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.F.kb(ok.ping_ms ?? 2e4);
-    this.la = 0;
+    this.F.lb(ok.ping_ms ?? 2e4);
+    this.na = 0;
     this.P = void 0;
     this.status = "connected";
     this.w.Wc();
-    this.ic(ok.now, this.qb, 5);
+    this.ic(ok.now, this.rb, 5);
     this.G.bd(ok, anew);
     this.G.status("connected");
   }
@@ -735,15 +736,15 @@ var Connection = class {
       this.resume = void 0;
       this.w.o(() => true, sessionEnded);
       this.G.cd(sessionEnded);
-      return this.tb();
+      return this.ub();
     }
-    const error = e.code === "unauthenticated" ? this.ka.ha(e) : e;
-    if (!error) return this.tb();
-    const mayBeBack = e.details.action === "call" && !resume && this.la < 7;
+    const error = e.code === "unauthenticated" ? this.ma.ja(e) : e;
+    if (!error) return this.ub();
+    const mayBeBack = e.details.action === "call" && !resume && this.na < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  ma(code = 1006, reason = "") {
+  oa(code = 1006, reason = "") {
     if (this.status === "closed" || this.Ka) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
@@ -759,7 +760,7 @@ var Connection = class {
   retry(e, atLeast = 0) {
     this.o();
     if (this.status === "closed") return;
-    const pause = this.la++ ? Math.min(3300, 50 * 2 ** this.la) * (0.5 + Math.random()) : Math.random() * 50;
+    const pause = this.na++ ? Math.min(3300, 50 * 2 ** this.na) * (0.5 + Math.random()) : Math.random() * 50;
     this.after(Math.max(pause, atLeast), () => void this.La());
     this.hc(e);
   }
@@ -774,14 +775,14 @@ var Connection = class {
   o(code = givenUp) {
     const { O: socket } = this;
     this.O = void 0;
-    this.F.lb();
+    this.F.mb();
     this.Ha?.();
     this.Ha = void 0;
     this.h?.abort();
     clearTimeout(this.Ja);
     socket?.close(code);
   }
-  tb() {
+  ub() {
     this.o();
     void this.La();
   }
@@ -789,26 +790,26 @@ var Connection = class {
   get ed() {
     return !!this.h?.signal.aborted;
   }
-  q() {
+  r() {
     const time = now();
     const slept2 = time > this.bc + sleepGap;
     this.bc = time;
     if (slept2 && this.status === "connected") this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  ia(f, ms) {
+  ka(f, ms) {
     const timer = setTimeout(() => {
-      this.rb.delete(timer);
+      this.sb.delete(timer);
       f();
     }, ms);
-    this.rb.add(timer);
+    this.sb.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
     this.Ka = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this.ia(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this.ka(done, 1e3))]);
     }
     this.close();
   }
@@ -817,7 +818,7 @@ var Connection = class {
     if (this.status === "closed") return;
     this.status = "closed";
     clearInterval(this.cc);
-    this.rb.forEach(clearTimeout);
+    this.sb.forEach(clearTimeout);
     this.o(1e3);
     this.P = error;
     this.w.o(() => true, error ?? roomLeft);
@@ -836,18 +837,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    this.na = /* @__PURE__ */ new Map();
+    this.pa = /* @__PURE__ */ new Map();
   }
   c(topic, f) {
-    const set = getOrMake(this.na, topic, () => /* @__PURE__ */ new Set());
+    const set = getOrMake(this.pa, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.na.get(topic) === set) this.na.delete(topic);
+      if (!set.size && this.pa.get(topic) === set) this.pa.delete(topic);
     };
   }
   g(topic, ...args) {
-    for (const f of [...this.na.get(topic) ?? []]) {
+    for (const f of [...this.pa.get(topic) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -868,10 +869,10 @@ var Lease = class {
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
     this.W = false;
     this.grace = 15e3;
-    this.r = 0;
+    this.s = 0;
     this.Ma = -Infinity;
-    this.ub = -Infinity;
-    this.oa = Infinity;
+    this.vb = -Infinity;
+    this.qa = Infinity;
     this.X = /* @__PURE__ */ new Map();
     this.B = false;
   }
@@ -881,14 +882,14 @@ var Lease = class {
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
   get Y() {
-    return this.W || now() >= this.r && !this.fd;
+    return this.W || now() >= this.s && !this.fd;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
   get fd() {
-    return this.ub <= this.Ma && this.d.hb;
+    return this.vb <= this.Ma && this.d.ib;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
   gd(sentAt) {
@@ -896,70 +897,89 @@ var Lease = class {
   }
   Oa(name, probe2) {
     this.X.set(name, probe2);
-    this.q();
+    this.r();
   }
   o(name) {
-    if (this.X.delete(name)) this.q();
+    if (this.X.delete(name)) this.r();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  pa(sentAt) {
+  Pa(sentAt) {
     if (this.B || sentAt <= this.Ma || this.hd()) return;
     this.Ma = sentAt;
-    this.r = Math.max(this.r, sentAt + this.Na);
-    this.vb(this.W && now() >= this.r);
-    this.q();
+    this.s = Math.max(this.s, sentAt + this.Na);
+    this.wb(this.W && now() >= this.s);
+    this.r();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  kb(helloSentAt, grace = this.grace) {
+  lb(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.W || !this.X.size) this.pa(helloSentAt);
+    if (!this.W || !this.X.size) this.Pa(helloSentAt);
     this.jc();
-    this.q();
+    this.r();
   }
-  lb() {
-    this.r = Math.min(this.r, now() + this.grace);
-    this.q();
+  mb() {
+    this.s = Math.min(this.s, now() + this.grace);
+    this.r();
   }
   /** Ends the lease now, because this client is no longer the peer that had it. With `forGood` it is never renewed. */
   end(forGood = false) {
     var _a;
     this[_a = "B"] || (this[_a] = forGood);
-    this.r = 0;
-    this.vb(true);
-    this.q();
+    this.s = 0;
+    this.wb(true);
+    this.r();
   }
   /** Frames arrive on time even where timers do not. */
-  sb() {
-    if (now() >= this.oa) this.q();
+  tb() {
+    if (now() >= this.qa) this.r();
   }
-  q() {
+  r() {
     clearTimeout(this.p);
-    this.oa = Infinity;
+    this.qa = Infinity;
     if (this.B || !this.X.size) return;
     const time = now();
-    if (this.Y) this.vb(true);
-    else if (time >= this.r) this.r = time + Math.min(2e3, this.Na);
-    const askAt = () => Math.max(this.ub, this.Ma) + this.Na / 3;
+    if (this.Y) this.wb(true);
+    else if (time >= this.s) this.s = time + Math.min(2e3, this.Na);
+    const askAt = () => Math.max(this.vb, this.Ma) + this.Na / 3;
     if (time >= askAt()) this.jc();
-    this.oa = Math.min(this.W ? Infinity : this.r, askAt() > time ? askAt() : Infinity);
+    this.qa = Math.min(this.W ? Infinity : this.s, askAt() > time ? askAt() : Infinity);
     clearTimeout(this.p);
-    if (this.oa < Infinity && !this.B) this.p = setTimeout(() => this.q(), this.oa - time);
+    if (this.qa < Infinity && !this.B) this.p = setTimeout(() => this.r(), this.qa - time);
   }
   jc() {
     if (this.d.status !== "connected" || !this.X.size) return;
-    const sentAt = this.ub = now();
+    const sentAt = this.vb = now();
     for (const probe2 of this.X.values()) {
-      this.d.request(probe2.body, { once: true }).then(
-        (ok) => {
-          if ("valid" in ok && !ok.valid) probe2.invalid?.();
-          this.pa(sentAt);
+      this.ha(probe2.body, { once: true }).then(
+        (valid) => {
+          if (!valid) probe2.invalid?.();
+          this.Pa(sentAt);
         },
-        // A peer may hold a key that it may not read. The servers decide that on their present state, too.
-        (e) => e.code === "forbidden" && this.pa(sentAt)
+        () => void 0
+        // only a response confirms the lease
       );
     }
   }
-  vb(lapsed) {
+  /**
+   * Sends a probe, and resolves to false if its grant is over. Earlier servers validate a grant only for those who may
+   * read its key. Then it calls `unreadable`, and asks with a renewal.
+   */
+  async ha(body, options, unreadable) {
+    try {
+      const ok = await this.d.request(body, options);
+      return !("valid" in ok) || ok.valid;
+    } catch (e) {
+      if (e.code !== "forbidden" || body.do !== "validate") throw e;
+    }
+    unreadable?.();
+    try {
+      return !!await this.d.request({ ...body, do: "renew" }, options);
+    } catch (e) {
+      if (e.code !== "not_holder") throw e;
+      return false;
+    }
+  }
+  wb(lapsed) {
     if (lapsed === this.W) return;
     this.W = lapsed;
     this.x();
@@ -1024,16 +1044,16 @@ var Replica = class {
   jd(last2) {
     for (const [topic, list] of this.H) if (list.length === last2) this.Q.set(topic, { before: list[0].id });
   }
-  wb(e) {
+  xb(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
         return this.kd(at, e);
       case "message":
-        return void (e.id && this.H.set(e.topic, [...this.Pa(e.topic), keptMessage(e)]));
+        return void (e.id && this.H.set(e.topic, [...this.Qa(e.topic), keptMessage(e)]));
       case "message_deleted":
         this.Q.get(e.topic)?.deleted?.add(e.id);
-        return void this.H.set(e.topic, this.Pa(e.topic).filter((m) => m.id !== e.id));
+        return void this.H.set(e.topic, this.Qa(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
@@ -1055,7 +1075,7 @@ var Replica = class {
     }
     this.entries.set(at, e);
   }
-  Pa(topic) {
+  Qa(topic) {
     return this.H.get(topic) ?? none;
   }
   ld(at, e) {
@@ -1098,11 +1118,11 @@ var Draft = class _Draft {
     /** What was assigned; `undefined` if the member was deleted. */
     this.f = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
-    this.qa = /* @__PURE__ */ new Map();
-    this.yb = /* @__PURE__ */ new Map();
+    this.ra = /* @__PURE__ */ new Map();
+    this.zb = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    this.ra = false;
-    this.xb = new Proxy(
+    this.sa = false;
+    this.yb = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -1122,15 +1142,15 @@ var Draft = class _Draft {
     if (this.f.has(k)) return this.f.get(k)?.value;
     if (!has(this.i, k)) {
       if (k in Object.prototype) return Object.prototype[k];
-      this.ra = true;
+      this.sa = true;
       return void 0;
     }
     const v = this.i[k];
-    if (isObject(v)) return getOrMake(this.qa, k, () => new _Draft(v)).xb;
+    if (isObject(v)) return getOrMake(this.ra, k, () => new _Draft(v)).yb;
     refuseInexact(this.i, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.yb, k, () => {
+    return getOrMake(this.zb, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -1146,35 +1166,35 @@ var Draft = class _Draft {
     if (has(this.i, k)) this.f.set(k, void 0);
     else {
       this.f.delete(k);
-      this.ra = true;
+      this.sa = true;
     }
     return true;
   }
   keys() {
     refuseInexact(this.i);
-    this.ra = true;
+    this.sa = true;
     const all = /* @__PURE__ */ new Set([...Object.keys(this.i), ...this.f.keys()]);
     return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  zb() {
+  Ab() {
     const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.yb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
+    for (const [k, { value }] of this.zb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
   D() {
-    for (const part of [this.qa, this.yb, this.f]) part.forEach((v) => v?.D());
+    for (const part of [this.ra, this.zb, this.f]) part.forEach((v) => v?.D());
   }
   get x() {
-    return this.zb().size > 0 || [...this.qa].some(([k, d]) => !this.f.has(k) && d.x);
+    return this.Ab().size > 0 || [...this.ra].some(([k, d]) => !this.f.has(k) && d.x);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
     if (!this.x) return this.i;
     const result = { ...this.i };
-    for (const [k, d] of this.qa) put(result, k, d.value());
-    for (const [k, v] of this.zb()) {
+    for (const [k, d] of this.ra) put(result, k, d.value());
+    for (const [k, v] of this.Ab()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
@@ -1185,25 +1205,25 @@ var Draft = class _Draft {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
-        patch.Qa = true;
-      else patch.Ra.push({ op: "test", path: path2, value });
+        patch.Ra = true;
+      else patch.Sa.push({ op: "test", path: path2, value });
     };
-    if (this.ra) {
+    if (this.sa) {
       test(path, this.i);
       tested = true;
     }
     for (const k of this.read) test(pointer(path, k), this.i[k]);
-    for (const [k, d] of this.qa) {
-      const { length } = patch.sa;
-      const size = () => patch.Ra.length + patch.sa.length + Number(patch.Qa);
+    for (const [k, d] of this.ra) {
+      const { length } = patch.ta;
+      const size = () => patch.Sa.length + patch.ta.length + Number(patch.Ra);
       const before2 = size();
       d.lc(patch, pointer(path, k), tested);
       if (size() === before2) test(pointer(path, k), this.i[k]);
-      if (this.f.has(k)) patch.sa.length = length;
+      if (this.f.has(k)) patch.ta.length = length;
     }
-    for (const [k, v] of this.zb()) {
+    for (const [k, v] of this.Ab()) {
       const at = pointer(path, k);
-      patch.sa.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
+      patch.ta.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
   }
 };
@@ -1227,9 +1247,9 @@ var KeyDraft = class {
     this.options = {};
     this.read = false;
     /** A function has read the key through the room, not through its draft. */
-    this.ta = false;
+    this.ua = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.Sa = false;
+    this.Ta = false;
   }
   /** The value before the transaction. */
   get mc() {
@@ -1239,7 +1259,7 @@ var KeyDraft = class {
     var _a;
     const { entry, mc: old } = this;
     if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "R"] ?? (this[_a] = new Draft(old))).xb;
+      if (entry && isObject(old)) return (this[_a = "R"] ?? (this[_a] = new Draft(old))).yb;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
@@ -1249,7 +1269,7 @@ var KeyDraft = class {
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
   md() {
-    if (this.entry && !this.f) this.Sa = true;
+    if (this.entry && !this.f) this.Ta = true;
     return this.exists;
   }
   set(value, options) {
@@ -1281,7 +1301,7 @@ var KeyDraft = class {
     return this.I() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  Ab(peer, self = peer) {
+  Bb(peer, self = peer) {
     this.read = true;
     const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
@@ -1298,24 +1318,24 @@ var KeyDraft = class {
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  Bb(ifs, then, peeks) {
+  Cb(ifs, then, peeks) {
     const { entry, R: draft, options, fence, f: written, nc: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { Ra: [], sa: [], Qa: this.read || this.ta || !!draft?.ra };
-    draft?.lc(patch, "", patch.Qa);
+    const patch = { Sa: [], ta: [], Ra: this.read || this.ua || !!draft?.sa };
+    draft?.lc(patch, "", patch.Ra);
     if (!written && !changedInPlace) {
       if (this.read || draft) ifs.push({ ...this.m, ...unchanged });
-      else if (this.Sa && !this.ta) ifs.push({ ...this.m, exists: true });
-      else if (this.ta) (this.Sa ? ifs : peeks).push({ ...this.m, ...unchanged });
+      else if (this.Ta && !this.ua) ifs.push({ ...this.m, exists: true });
+      else if (this.ua) (this.Ta ? ifs : peeks).push({ ...this.m, ...unchanged });
       return;
     }
-    if (this.Sa) ifs.push({ ...this.m, exists: true });
+    if (this.Ta) ifs.push({ ...this.m, exists: true });
     const patches = !written && draft;
-    const depends = patch.Qa || !patches && patch.Ra.length;
+    const depends = patch.Ra || !patches && patch.Sa.length;
     const rest = { ...this.m, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.Ra, ...patch.sa], ...rest });
+      then.push({ do: "patch", ops: [...patch.Sa, ...patch.ta], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1344,9 +1364,9 @@ var _Transaction = class _Transaction {
     this.J = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.Ta = /* @__PURE__ */ new Map();
-    /** The prefixes that the functions have deleted, each with its operation. */
     this.Ua = /* @__PURE__ */ new Map();
+    /** The prefixes that the functions have deleted, each with its operation. */
+    this.Va = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
     this.before = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
@@ -1355,20 +1375,20 @@ var _Transaction = class _Transaction {
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.Cb = false;
+    this.Db = false;
     /** How many keys were read through the room, for which `encode` had no condition left. */
     this.oc = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.J.has(id)) this.before.set(id, this.Va(at));
+    if (!this.J.has(id)) this.before.set(id, this.Wa(at));
     this.J.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.i.entry(at), this.i.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  Va(at) {
+  Wa(at) {
     const id = placeId(at);
     return this.J.has(id) ? this.before.get(id) : this.pc(at);
   }
@@ -1379,14 +1399,14 @@ var _Transaction = class _Transaction {
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
   qc(at) {
-    this.key(at).ta = true;
-    return freeze(this.Va(at));
+    this.key(at).ua = true;
+    return freeze(this.Wa(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
   od(at) {
     const entries = this.i.entriesUnder(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.Ta.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.Ua.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
@@ -1395,20 +1415,20 @@ var _Transaction = class _Transaction {
     for (const { key } of this.i.entriesUnder(at)) this.key({ store: store2, key });
     for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.m).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.Ua.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.Va.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
   Z(call) {
     this.J.clear();
     this.before.clear();
-    _Transaction.s = true;
+    _Transaction.t = true;
     try {
       const result = call(this);
       for (const id of this.J) this.keys.get(id).D();
       this.pd();
       return result;
     } finally {
-      _Transaction.s = false;
+      _Transaction.t = false;
     }
   }
   pd() {
@@ -1416,7 +1436,7 @@ var _Transaction = class _Transaction {
     const { nd: created } = this;
     const made = [...this.J].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "Cb"] || (this[_a] = keys.some((k) => k.entry || k.m.key < (created.get(k.m.store) ?? "")));
+    this[_a = "Db"] || (this[_a] = keys.some((k) => k.entry || k.m.key < (created.get(k.m.store) ?? "")));
     for (const { m: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
@@ -1439,19 +1459,19 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.Ta.size + this.Ua.size;
+    return this.keys.size + this.others.length + this.Ua.size + this.Va.size;
   }
-  Bb() {
-    const ifs = [...this.Ta.values()];
-    const then = [...this.Ua.values()];
+  Cb() {
+    const ifs = [...this.Ua.values()];
+    const then = [...this.Va.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.Ta) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.Ua) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.Bb(ownIfs, ops, ownPeeks);
+      k.Cb(ownIfs, ops, ownPeeks);
       for (const op of ops) {
-        if (isUnder(this.Ua)) {
+        if (isUnder(this.Va)) {
           if (op.if) ownIfs.push({ ...k.m, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
@@ -1466,7 +1486,7 @@ var _Transaction = class _Transaction {
   }
 };
 /** A function of the app runs. It may run again, so it must not write in any other way. */
-_Transaction.s = false;
+_Transaction.t = false;
 var Transaction = _Transaction;
 
 // src/answer.ts
@@ -1504,13 +1524,13 @@ var Writer = class {
     this.K = link;
     this.waiting = [];
     /** They end together, when the last answer is there. */
-    this.Wa = [];
-    this.Xa = false;
+    this.Xa = [];
+    this.Ya = false;
     this.S = false;
     /** So many calls are sent one by one, because one of them was refused. */
     this._ = 0;
-    this.ua = 0;
-    this.Ya = 0;
+    this.va = 0;
+    this.Za = 0;
     this.sc = [];
     this.j = new Transaction(base);
   }
@@ -1523,7 +1543,7 @@ var Writer = class {
     return this.S || this.waiting.length > 0;
   }
   get n() {
-    return this.Wa.flatMap((f) => f.va);
+    return this.Xa.flatMap((f) => f.wa);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
   uc(place) {
@@ -1532,7 +1552,7 @@ var Writer = class {
   call(run, { deadline = 1e4, optimistic = true } = {}, traits) {
     return Answer.of(
       (resolve, reject) => {
-        const refused = Transaction.s ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.B;
+        const refused = Transaction.t ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.B;
         if (refused) return reject(refused);
         const call = {
           ...traits,
@@ -1540,40 +1560,40 @@ var Writer = class {
           vc: 0,
           optimistic,
           aa: false,
-          r: performance.now() + deadline,
+          s: performance.now() + deadline,
           resolve,
           reject
         };
         if (deadline < 2 ** 31) call.p = setTimeout(() => this.rd(), deadline);
-        if (!this.N) this.Ya = 0;
+        if (!this.N) this.Za = 0;
         this.waiting.push(call);
-        if (optimistic) this.Eb(call);
+        if (optimistic) this.Fb(call);
         if (!call.aa) this.ba();
       },
       (e) => this.K.l(e)
     );
   }
   Z(tx, call) {
-    for (const { wa: loss } of call.guards ?? []) if (loss) throw loss;
-    this.s = tx;
+    for (const { ca: loss } of call.guards ?? []) if (loss) throw loss;
+    this.t = tx;
     try {
       return tx.Z(call.Z);
     } finally {
-      this.s = void 0;
+      this.t = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  Eb(call) {
+  Fb(call) {
     try {
       this.Z(this.j, call);
     } catch (e) {
       this.y([call], e);
-      return this.ca();
+      return this.da();
     }
     this.K.x(this.j.J);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
-  ca() {
+  da() {
     const before2 = this.j;
     this.j = this.wc([...this.n, ...this.waiting].filter((c) => c.optimistic)).xa;
     this.K.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
@@ -1588,15 +1608,15 @@ var Writer = class {
       const results = [];
       const uses = [];
       try {
-        const splits = enough < Infinity && this.Ya < maxSplits;
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.Cb)) {
+        const splits = enough < Infinity && this.Za < maxSplits;
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.Db)) {
           const before2 = tx.others.length;
           results.push(this.Z(tx, calls[results.length]));
           uses.push([...tx.J, ...tx.others.slice(before2)]);
         }
         calls.length = results.length;
-        if (!splits || !tx.Cb || calls.length < 2) return { xa: tx, results, sd: uses };
-        this.Ya++;
+        if (!splits || !tx.Db || calls.length < 2) return { xa: tx, results, sd: uses };
+        this.Za++;
         calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
@@ -1607,25 +1627,25 @@ var Writer = class {
   /** Sends what waits, if nothing is under way. */
   ba() {
     if (!this.K.xc() || !this.waiting.length) return;
-    if (this.Xa) return queueMicrotask(() => this.Fb(this.Xa));
+    if (this.Ya) return queueMicrotask(() => this.Gb(this.Ya));
     if (this.S || this.$) return;
     this.S = true;
-    queueMicrotask(() => this.Wa.length || this.yc());
+    queueMicrotask(() => this.Xa.length || this.yc());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  Fb(on) {
-    this.Xa = on;
+  Gb(on) {
+    this.Ya = on;
     while (on && this.K.xc() && this.waiting.length) void this.yc();
-    this.Za();
+    this._a();
     this.ba();
   }
   async yc() {
-    const { Wa: flights } = this;
+    const { Xa: flights } = this;
     const base = flights[flights.length - 1]?.xa.qd();
-    let calls = this.waiting.slice(0, this._ > flights.length ? 1 : this.Db);
+    let calls = this.waiting.slice(0, this._ > flights.length ? 1 : this.Eb);
     const guards = calls[0]?.guards;
     const otherAt = calls.findIndex((c) => c.guards !== guards);
     if (otherAt > 0) calls.length = otherAt;
@@ -1634,8 +1654,8 @@ var Writer = class {
     let body;
     let flight;
     for (; ; ) {
-      flight = { va: calls, ...this.wc(calls, maxOperations, base) };
-      body = flight.xa.Bb();
+      flight = { wa: calls, ...this.wc(calls, maxOperations, base) };
+      body = flight.xa.Cb();
       const size = flight.xa.size + (guards?.length ?? 0);
       if (calls.length < 2 || size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
       calls = calls.slice(0, calls.length >> 1);
@@ -1663,40 +1683,41 @@ var Writer = class {
     } catch (e) {
       flight.error = e;
     }
-    flight.Gb = true;
-    if (flights.every((f) => f.Gb)) this.ud();
+    flight.Hb = true;
+    if (flights.every((f) => f.Hb)) this.ud();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
   ud() {
-    const flights = this.Wa.splice(0);
-    if (flights.some((f) => !f.error)) this.Db = void 0;
-    for (const { va: calls, results } of flights.filter((f) => !f.error)) {
-      this.ua = 0;
+    const flights = this.Xa.splice(0);
+    if (flights.some((f) => !f.error)) this.Eb = void 0;
+    for (const { wa: calls, results } of flights.filter((f) => !f.error)) {
+      this.va = 0;
       this._ = Math.max(0, this._ - 1);
       for (const [i, c] of calls.entries()) this.D(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
     for (const flight of flights.reverse()) {
-      const { va: calls, error } = flight;
+      const { wa: calls, error } = flight;
       if (error && overtaken) this.y(calls, error);
-      else if (error) this.ha(flight, error);
+      else if (error) this.ja(flight, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
     this.S = false;
-    this.K.Gb();
+    this.K.Hb();
     this.ba();
-    this.Za();
+    this._a();
   }
-  ha(flight, e) {
-    const open = flight.va.filter((c) => !c.aa);
-    if (e.code === "conflict" || e.retry === "safe" || e.code === "wrong_type" && this.ua < 3) {
+  ja(flight, e) {
+    const open = flight.wa.filter((c) => !c.aa);
+    const isStale = e.code === "conflict" && !isHiddenConflict(e);
+    if (isStale || e.retry === "safe" || e.code === "wrong_type" && this.va < 3) {
       this.waiting.unshift(...open);
-      this.ua++;
+      this.va++;
       if (e.code === "conflict") {
         for (const c of open) if (!c.overwrites) c.vc++;
       }
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.ua > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.ua) : 0;
+      const more = this.va > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.va) : 0;
       if (!(wait + more)) return;
       clearTimeout(this.$);
       this.$ = setTimeout(() => {
@@ -1706,9 +1727,9 @@ var Writer = class {
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
       const bad = condemned(flight, e).filter((c) => !c.aa);
-      if (bad.length) this.Db = Math.min(open.length - bad.length, waryCompany) || void 0;
+      if (bad.length) this.Eb = Math.min(open.length - bad.length, waryCompany) || void 0;
       else this._ = open.length;
-      this.Ya = maxSplits;
+      this.Za = maxSplits;
       this.y(bad, e);
     } else {
       this._ = Math.max(0, this._ - 1);
@@ -1724,11 +1745,11 @@ var Writer = class {
   y(calls, e) {
     for (const c of calls) this.D(c, () => c.reject(e));
     this.waiting = this.waiting.filter((c) => !c.aa);
-    this.Za();
+    this._a();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
   rd() {
-    const due = (c) => performance.now() + 5 >= c.r;
+    const due = (c) => performance.now() + 5 >= c.s;
     this.y(
       this.n.filter(due),
       new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")
@@ -1740,12 +1761,12 @@ var Writer = class {
       new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe")
     );
     this.y(waiting, new ConclaveError("unavailable", "no server has applied the write in time", "safe"));
-    this.ca();
+    this.da();
   }
   /** Rejects the writes that were not sent. */
   o(e) {
     this.y(this.waiting, e);
-    this.ca();
+    this.da();
   }
   /** Rejects everything that has no answer, also in the future. */
   end(e) {
@@ -1754,20 +1775,20 @@ var Writer = class {
     this.$ = void 0;
     this.y(this.n, e.code === "session_ended" ? e : mayBeApplied(e));
     this.y(this.waiting, e);
-    this.ca();
+    this.da();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
   vd() {
     return new Promise((done) => {
       this.sc.push(done);
-      this.Za();
+      this._a();
     });
   }
-  Za() {
-    if ((this.Xa || !this.S) && !this.waiting.length) this.sc.splice(0).forEach((done) => done());
+  _a() {
+    if ((this.Ya || !this.S) && !this.waiting.length) this.sc.splice(0).forEach((done) => done());
   }
 };
-function condemned({ va: calls, sd: uses, td: operations }, { code, details }) {
+function condemned({ wa: calls, sd: uses, td: operations }, { code, details }) {
   const op = operations?.[details.index];
   const isOfOneWrite = code === "limit_exceeded" ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : (
     // The servers may judge a policy's `while` and `exists` without the writes before it.
@@ -1789,12 +1810,12 @@ var Core = class extends Emitter {
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this._a = /* @__PURE__ */ new Map();
+    this.$a = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.$a = 0;
+    this.ab = 0;
     /** What the unanswered writes show. */
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
@@ -1802,7 +1823,7 @@ var Core = class extends Emitter {
     this.Ac = 0;
     /** Frames that wait for the answer of the transaction under way. */
     this.za = [];
-    this.ab = false;
+    this.bb = false;
     /** Reports whether the last page of the snapshot has arrived. */
     this.L = false;
     this.detail = {};
@@ -1811,11 +1832,11 @@ var Core = class extends Emitter {
         try {
           const sentAt = now();
           const ok = await this.d.request(body);
-          this.k.pa(sentAt);
+          this.k.Pa(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
-          throw lists ? this.Ib(e, "prefix_conditions") : e;
+          throw lists ? this.Jb(e, "prefix_conditions") : e;
         } finally {
           if (!this.L) {
             await new Promise((done) => {
@@ -1827,12 +1848,12 @@ var Core = class extends Emitter {
       xc: () => this.d?.status === "connected" && this.L,
       l: (e) => this.l(e),
       x: (places) => this.update(() => {
-        for (const p of places) this.Eb(p);
+        for (const p of places) this.Fb(p);
       }),
-      Gb: () => this.update(() => {
-        this.ab = false;
+      Hb: () => this.update(() => {
+        this.bb = false;
         this.Bc();
-        this.e.ca();
+        this.e.da();
       })
     });
     this.d = new Connection(options, this);
@@ -1858,20 +1879,20 @@ var Core = class extends Emitter {
     const self = this.b.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  Eb(place) {
-    this.Jb(place);
+  Fb(place) {
+    this.Kb(place);
     const written = this.e.uc(place);
     if (written) this.j.set(place, written.I());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  Jb(place) {
+  Kb(place) {
     if (!this.ya.has(place)) this.ya.set(place, [this.value(place), this.b.entries.get(place)]);
     this.Dc(place);
   }
   Dc(place) {
     const store2 = storeOf(place);
-    this._a.set(store2, (this._a.get(store2) ?? 0) + 1);
+    this.$a.set(store2, (this.$a.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
@@ -1913,32 +1934,32 @@ var Core = class extends Emitter {
     return Promise.race([what, disconnected]).then(stop);
   }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  Ib(e, feature) {
-    return e.code === "bad_request" && !this.features.includes(feature) ? this.bb(feature) : e;
+  Jb(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this.cb(feature) : e;
   }
   /** The error for a feature that the node lacks. */
-  bb(feature) {
+  cb(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   l(e) {
-    if (this.na.has("error")) this.g("error", e);
+    if (this.pa.has("error")) this.g("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.L ? this.Hb : void 0;
+    return this.L ? this.Ib : void 0;
   }
   bd(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.zc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.da.messages;
-    this.$a++;
+    this.zc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ea.messages;
+    this.ab++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.l(this.bb("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.l(this.cb("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.l(this.bb("lasting, grace and linger"));
+      this.l(this.cb("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.g("locks lost");
@@ -1947,11 +1968,11 @@ var Core = class extends Emitter {
       this.L = false;
       this.za.push({ reset: "reconnected" });
     }
-    this.ab = this.e.tc;
-    this.k.kb(this.d.qb, ok.grace_ms);
+    this.bb = this.e.tc;
+    this.k.lb(this.d.rb, ok.grace_ms);
   }
-  sb() {
-    this.k.sb();
+  tb() {
+    this.k.tb();
   }
   cd(e) {
     this.detail.newSession = true;
@@ -1959,11 +1980,11 @@ var Core = class extends Emitter {
     this.e.o(e);
     this.L = false;
     this.za = [];
-    this.ab = false;
+    this.bb = false;
   }
   status(status, error) {
     if (status === "closed" || !this.d.resume?.peer) this.k.end(status === "closed");
-    else if (status === "reconnecting") this.k.lb();
+    else if (status === "reconnecting") this.k.mb();
     if (status === "closed") this.e.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
@@ -1982,7 +2003,7 @@ var Core = class extends Emitter {
     this.za.push(frame);
     if (frame.reset) this.L = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.Hb = frame.rev;
+      this.Ib = frame.rev;
       if (frame.snapshot) this.L = true;
     }
     this.update(() => this.Bc());
@@ -1994,7 +2015,7 @@ var Core = class extends Emitter {
   /** The event of a write arrives just before its answer, and both are applied together. */
   xd(frame) {
     if (!this.e.tc) return false;
-    return this.ab || this.watch.Fc || // somebody else's later write may stand for this client's
+    return this.bb || this.watch.Fc || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
   Bc() {
@@ -2002,12 +2023,12 @@ var Core = class extends Emitter {
     let below = false;
     while ((frame = this.za[0]) && !this.xd(frame)) {
       this.za.shift();
-      below = this.wb(frame) || below;
+      below = this.xb(frame) || below;
     }
-    if (below) this.e.ca();
+    if (below) this.e.da();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  wb(frame) {
+  xb(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -2015,10 +2036,10 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Jb(at);
+      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Kb(at);
       this.b = next;
       next.jd(this.zc);
-      this.$a++;
+      this.ab++;
       this.g("replaced", frame.rev);
       this.g("peers");
       this.g("locks");
@@ -2034,11 +2055,11 @@ var Core = class extends Emitter {
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
         before2 = this.b.entries.get(at);
-        this.Jb(at);
+        this.Kb(at);
         below || (below = !!this.e.uc(at));
       }
-      if (e.type === "peer") this.$a++;
-      this.b.wb(e);
+      if (e.type === "peer") this.ab++;
+      this.b.xb(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
@@ -2071,32 +2092,32 @@ var Locks = class {
   constructor(core) {
     this.a = core;
     this.Aa = /* @__PURE__ */ new Map();
-    this.ea = /* @__PURE__ */ new Map();
+    this.fa = /* @__PURE__ */ new Map();
     core.c("locks lost", () => this.Gc(notInRoom));
     core.c("lease", () => {
       const { status } = core.d;
       if (core.k.Y) this.Gc(status === "closed" || core.e.B ? notInRoom : unconfirmed);
     });
     core.c("lock received", (e) => {
-      const held = this.ea.get(placeId(e));
+      const held = this.fa.get(placeId(e));
       if (e.state !== "acquired" && e.state !== "queue" && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
     core.c("replaced", (rev) => {
-      for (const [place, held] of this.ea) {
+      for (const [place, held] of this.fa) {
         if (held.visible && held.fence <= rev && !this.Hc(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.b.locks.keys()) this.Kb(place);
+      for (const place of core.b.locks.keys()) this.Lb(place);
     });
-    core.c("locks", (e) => e && this.Kb(placeId(e)));
+    core.c("locks", (e) => e && this.Lb(placeId(e)));
   }
   Hc(place, fence) {
     return !!this.a.b.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
   Gc(why) {
-    for (const h of this.ea.values()) h.lose(why);
+    for (const h of this.fa.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  Kb(place) {
+  Lb(place) {
     const { b: replica, self } = this.a;
     const stray = !this.Aa.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
     if (stray) void this.Ic(place, this.release(place, stray.fence));
@@ -2106,12 +2127,12 @@ var Locks = class {
     await turn;
     if (this.Aa.get(place) === turn) this.Aa.delete(place);
   }
-  release(place, fence) {
+  release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
-    return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch(() => void 0);
+    return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch((e) => void (e.code === "not_holder" && wasLost?.()));
   }
   /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
-  async Jc(at, work, { wait = longest2, signal }, lends) {
+  async Jc(at, work, { wait = Infinity, signal }, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.Aa.get(place);
@@ -2132,7 +2153,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= longest2 && !signal && connection.status !== "closed";
-        if (queued) connection.ia(() => queued && this.yd(at), suspiciousWait);
+        if (queued) connection.ka(() => queued && this.yd(at), suspiciousWait);
         await Promise.race([before2, aborted]);
         queued = false;
       }
@@ -2144,14 +2165,16 @@ var Locks = class {
       timer = abortIn(left() + 2e3);
       while (!grant) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
+        const askedAt = now();
         grant = await this.acquire(at, left(), stop.signal).catch((e) => {
           if (e.code === "not_holder") return void 0;
+          if (e.code === "lock_timeout" && now() - askedAt > longest2 - 6e4 && left()) return void 0;
           throw e;
         });
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.Kb(place));
+      void turnOver.then(() => this.Lb(place));
       throw e;
     } finally {
       clearTimeout(timer);
@@ -2161,7 +2184,7 @@ var Locks = class {
   }
   /** JavaScript cannot tell whether the function that holds a lock awaits another call for it, or only came first. */
   yd(at) {
-    if (!this.ea.has(placeId(at))) return;
+    if (!this.fa.has(placeId(at))) return;
     console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
@@ -2177,15 +2200,10 @@ var Locks = class {
     while (unsure || !lease.gd(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
-      try {
-        if (!(await connection.request({ do: "validate", ...at, fence }, options)).valid) return void 0;
-      } catch (e) {
-        if (e.code !== "forbidden") throw e;
-        visible = false;
-      }
+      if (!await lease.ha({ do: "validate", ...at, fence }, options, () => visible = false)) return void 0;
       unsure = false;
     }
-    lease.pa(sentAt);
+    lease.Pa(sentAt);
     return { fence, visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
@@ -2196,41 +2214,45 @@ var Locks = class {
     const guard = { at, fence };
     let released;
     const release = () => {
-      this.ea.delete(place);
+      this.fa.delete(place);
       core.k.o(place);
-      return released ?? (released = this.release(place, fence));
+      return released ?? (released = this.release(place, fence, () => {
+        var _a;
+        return guard[_a = "ca"] ?? (guard[_a] = new ConclaveError("stale_fence", gone));
+      }));
     };
     const lose = (why) => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.wa = reason;
+      guard.ca = reason;
       if (!("reason" in stop.signal)) Object.assign(stop.signal, { reason });
       stop.abort(reason);
       void release();
     };
-    this.ea.set(place, { ...grant, lose });
+    this.fa.set(place, { ...grant, lose });
     if (lends) core.fences.set(place, fence);
     core.k.Oa(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
     if (core.k.Y) lose(unconfirmed);
+    let result;
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
-      const result = await work({ fence, signal: stop.signal }, guard);
+      result = await work({ fence, signal: stop.signal }, guard);
       if (!lends && core.k.Y) lose(unconfirmed);
-      if (!lends && guard.wa) throw guard.wa;
-      return result;
     } catch (e) {
-      throw !lends && guard.wa || e;
+      throw !lends && guard.ca || e;
     } finally {
       guard.zd = true;
       core.fences.delete(place);
       await core.Ec(release().then(endTurn));
     }
+    if (!lends && guard.ca) throw guard.ca;
+    return result;
   }
 };
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
 
 // src/older.ts
-async function loadOlder(core, topic, limit = core.watch.da.messages) {
+async function loadOlder(core, topic, limit = core.watch.ea.messages) {
   const older = core.b.Q.get(topic);
   if (older) await (older.loading ?? (older.loading = loadPage(core, topic, older, limit)));
 }
@@ -2245,7 +2267,7 @@ async function loadPage(core, topic, older, limit = 50) {
   const { b: replica } = core;
   if (replica.Q.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter((m) => !deleted.has(m.id));
-  replica.H.set(topic, [...page, ...replica.Pa(topic)]);
+  replica.H.set(topic, [...page, ...replica.Qa(topic)]);
   if (next) older.before = next;
   else replica.Q.delete(topic);
   core.g(`kept ${topic}`);
@@ -2318,11 +2340,11 @@ function watchPage(room, core, self) {
     if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.B);
   };
   const hide = () => {
-    writer.Fb(true);
+    writer.Gb(true);
     save();
   };
   const back = () => {
-    writer.Fb(false);
+    writer.Gb(false);
     takeStored(room);
     connection.wake();
   };
@@ -2355,7 +2377,7 @@ var Presence = class {
     /** Who needs the own value: everybody, or only these peers. */
     this.Ba = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.cb = false;
+    this.db = false;
     core.c(`message ${presenceTopic}`, (data, { peer }) => {
       if (!peer || !core.b.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
@@ -2395,28 +2417,28 @@ var Presence = class {
     this.send("all");
   }
   retry() {
-    if (this.cb) this.send("all");
+    if (this.db) this.send("all");
   }
   send(to, pause = this.M + interval - now()) {
     var _a;
     if (this.C === void 0 || this.a.d.status !== "connected") return;
     this.Ba = to === "all" || this.Ba === "all" ? "all" : [...this.Ba, ...to];
-    this[_a = "p"] ?? (this[_a] = setTimeout(() => this.ga(), Math.max(0, pause)));
+    this[_a = "p"] ?? (this[_a] = setTimeout(() => this.ia(), Math.max(0, pause)));
   }
-  ga() {
+  ia() {
     const { Ba: audience, a: core } = this;
     this.stop();
     this.M = now();
     const to = audience === "all" ? void 0 : { peers: audience };
     const body = { do: "send", topic: presenceTopic, data: this.C, to, ephemeral: true };
     core.d.request(body, { once: true }).then(
-      () => this.cb = false,
+      () => this.db = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
         if (core.d.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.cb) core.l(e);
-        this[_a = "cb"] || (this[_a] = e.code === "forbidden");
+        if (e.code !== "forbidden" || !this.db) core.l(e);
+        this[_a = "db"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
@@ -2429,21 +2451,22 @@ var Presence = class {
 
 // src/claim.ts
 var free = { mine: false, holder: void 0 };
+var isUnreadable = (e) => isHiddenConflict(e) || e.code === "forbidden" && e.details.action === "read";
 var Claim = class {
   /** @internal Use `room.claim`. */
   constructor(core, at, attempt) {
     this.a = core;
     this.at = at;
     this.h = attempt;
-    this.Lb = free;
+    this.Mb = free;
     this.Kc = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
       const holder = this.Lc(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
       const now2 = mine && this.a.k.Y ? free : { mine, holder };
-      if (!equal(now2, this.Lb)) this.Lb = now2;
-      return this.Lb;
+      if (!equal(now2, this.Mb)) this.Mb = now2;
+      return this.Mb;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
@@ -2455,20 +2478,27 @@ var Claim = class {
       const taken = await this.A((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Ab(self.peer);
+        const mine = key.Bb(self.peer);
         const holder = this.Lc(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
         else if (!mine) key.set(key.exists ? key.I() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
+      }).catch((e) => {
+        if (!isUnreadable(e)) throw e;
+        return this.mine ? this.getState() : { mine: false, holder: {} };
       });
       const lost = taken.mine && (this.a.k.Y || taken.holder?.peer !== this.a.self);
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
-    this.release = () => this.A((key) => {
-      if (key.Ab(this.a.self)) key.delete();
-    });
+    this.release = () => this.h(
+      () => this.A((key) => {
+        if (key.Bb(this.a.self)) key.delete();
+      }).catch((e) => {
+        if (!isUnreadable(e)) throw e;
+      })
+    );
     /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */
     this.subscribe = (listener) => {
       let told;
@@ -2508,7 +2538,7 @@ var Claim = class {
     this.Kc = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.A((key) => key.Ab(holder.peer, this.a.self) && key.set(key.I(), { bind: true }));
+    void this.A((key) => key.Bb(holder.peer, this.a.self) && key.set(key.I(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   A(run) {
@@ -2544,7 +2574,7 @@ function watchTally(core, scope, listener) {
       id = void 0;
       if (!stops.length || connection.status !== "connected") return;
       if (e.retry !== "never") return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
-      core.l(scope.by === "item" ? core.Ib(e, "app_rules") : e);
+      core.l(scope.by === "item" ? core.Jb(e, "app_rules") : e);
       if (isShown && stops.length) show();
     });
   };
@@ -2578,7 +2608,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.Mb(draft.m);
+    core.watch.Nb(draft.m);
     return draft;
   };
   const under = (prefix) => {
@@ -2611,7 +2641,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       ownKeys: () => [.../* @__PURE__ */ new Set([...Object.keys(defaults), ...entries("").map((item2) => item2.key)])],
       getOwnPropertyDescriptor: (_, k) => {
         const draft = toRead(k);
-        draft.ta = true;
+        draft.ua = true;
         const field = { get: () => draft.get(), enumerable: true, configurable: true };
         return draft.exists || has(defaults, k) ? field : void 0;
       }
@@ -2639,19 +2669,19 @@ var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.a = core;
     this.locks = locks;
-    this.t = storeName;
+    this.q = storeName;
     this.defaults = defaults;
     this.guards = guards;
-    this.Nb = /* @__PURE__ */ new Map();
+    this.Ob = /* @__PURE__ */ new Map();
     this.Bd = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.Mb(placeOf(this.t, key));
+    return this.a.watch.Nb(placeOf(this.q, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
-    const { s: running } = this.a.e;
+    const { t: running } = this.a.e;
     const value = running ? running.qc(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
@@ -2661,7 +2691,7 @@ var Store = class _Store {
    */
   read(key) {
     return this.h(async () => {
-      const at = placeOf(this.t, key);
+      const at = placeOf(this.q, key);
       const found = await askInOrder(this.a, { do: "get", ...at }).catch((e) => {
         if (e.code !== "no_session") throw e;
       });
@@ -2673,8 +2703,8 @@ var Store = class _Store {
    * if the option `watch` selects only a part of the store.
    */
   getState() {
-    const { s: running } = this.a.e;
-    const version = this.a._a.get(this.t) ?? 0;
+    const { t: running } = this.a.e;
+    const version = this.a.$a.get(this.q) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
@@ -2695,11 +2725,11 @@ var Store = class _Store {
   }
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
-    if (this.a.e.s) {
+    if (this.a.e.t) {
       return this.list(prefix).map((item2) => this.Mc(item2, "value", item2.key));
     }
-    const version = this.a._a.get(this.t) ?? 0;
-    const old = this.Nb.get(prefix);
+    const version = this.a.$a.get(this.q) ?? 0;
+    const old = this.Ob.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2707,31 +2737,31 @@ var Store = class _Store {
       return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.Nb.set(prefix, { version, items: same ? old.items : items });
+    this.Ob.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
-    const { a: core, t: store2 } = this;
-    core.watch.Mb({ store: store2, key: `${prefix}*` });
+    const { a: core, q: store2 } = this;
+    core.watch.Nb({ store: store2, key: `${prefix}*` });
     const { entries, kc: byAge } = core.b;
-    const { s: running } = core.e;
+    const { t: running } = core.e;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.pc({ store: store2, key }) : running?.Va({ store: store2, key });
+      const pending = withOwnWrites ? running?.pc({ store: store2, key }) : running?.Wa({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
   Mc(holder, field, key) {
     const { e: writer } = this.a;
-    const tx = writer.s;
-    const at = { store: this.t, key };
-    const value = tx.Va(at);
+    const tx = writer.t;
+    const at = { store: this.q, key };
+    const value = tx.Wa(at);
     const get = () => {
-      if (writer.s === tx) tx.qc(at);
+      if (writer.t === tx) tx.qc(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2747,8 +2777,8 @@ var Store = class _Store {
    */
   subscribeAll(listener) {
     const stops = [
-      this.Nc(`store ${this.t}`, listener),
-      this.a.c(`metadata ${this.t}`, () => this.Nb.size && listener())
+      this.Nc(`store ${this.q}`, listener),
+      this.a.c(`metadata ${this.q}`, () => this.Ob.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -2763,7 +2793,7 @@ var Store = class _Store {
    * @returns A function that ends the subscription.
    */
   onTally(prefix, listener, options) {
-    return watchTally(this.a, { store: this.t, prefix, by: options?.by }, listener);
+    return watchTally(this.a, { store: this.q, prefix, by: options?.by }, listener);
   }
   Nc(topic, listener) {
     let first = true;
@@ -2822,7 +2852,7 @@ var Store = class _Store {
   }
   A(key, run, options, isBlind) {
     return this.h(() => {
-      const at = placeOf(this.t, key);
+      const at = placeOf(this.q, key);
       const place = placeId(at);
       const fence = this.Oc().get(place);
       const traits = { guards: this.guards, overwrites: isBlind ? place : void 0 };
@@ -2832,7 +2862,7 @@ var Store = class _Store {
   /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
   Oc() {
     const fences = new Map(this.a.fences);
-    for (const { at, fence, wa: loss, zd: hasEnded } of this.guards ?? []) {
+    for (const { at, fence, ca: loss, zd: hasEnded } of this.guards ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -2855,7 +2885,7 @@ var Store = class _Store {
       const fences = this.Oc();
       const run = (tx) => {
         const list = (prefix) => this.list(prefix, true);
-        const [state, more] = txArguments(this.a, tx, this.t, this.defaults ?? {}, fences, list);
+        const [state, more] = txArguments(this.a, tx, this.q, this.defaults ?? {}, fences, list);
         const result = refusePromise(change(state, more));
         return typeof result === "object" && result !== null ? copy(result) : result;
       };
@@ -2876,7 +2906,7 @@ var Store = class _Store {
    * handle, which refuses a key that it already holds.
    */
   fenced(key, work, options = {}) {
-    const { a: core, locks, t: storeName, defaults } = this;
+    const { a: core, locks, q: storeName, defaults } = this;
     const run = (lock, guard) => {
       const guards = [...this.guards ?? [], guard];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
@@ -2891,6 +2921,19 @@ var Store = class _Store {
    */
   lock(key, work, options = {}) {
     return this.h(() => this.locks.Jc(this.Pc(key), (lock) => work(lock), options, true));
+  }
+  /** Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. */
+  breakLock(key) {
+    return this.h(async () => {
+      if (this.guards) throw badRequest("the handle of a lock cannot break locks; use the room");
+      try {
+        await askAsWrite(this.a, { do: "release", ...placeOf(this.q, key), break: true });
+        return true;
+      } catch (e) {
+        if (e.code !== "not_holder") throw e;
+        return false;
+      }
+    });
   }
   Pc(key) {
     const at = this.at(key);
@@ -2913,8 +2956,8 @@ function refusePromise(returned) {
 var matches = (patterns, name) => patterns?.some((p) => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
 var Watch = class {
   constructor(options = {}) {
-    this.da = copy(options, "watch");
-    const { keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown } = this.da;
+    this.ea = copy(options, "watch");
+    const { keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown } = this.ea;
     const lists = [keys ?? [], topics ?? [], ...Object.values(stores ?? {})];
     const valid = lists.every(Array.isArray) && (peers ?? "count") === "count" && (locks ?? "own") === "own";
     if (!valid || Object.keys(unknown).length) {
@@ -2927,7 +2970,7 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.Ob = patterns;
+    this.Pb = patterns;
     this.Fc = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
@@ -2940,21 +2983,21 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  Mb(at) {
-    if (!this.Ob || matches(this.Ob[at.store], at.key)) return at;
+  Nb(at) {
+    if (!this.Pb || matches(this.Pb[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  db(topic) {
-    if (!matches(this.da.topics ?? ["*"], topic))
+  eb(topic) {
+    if (!matches(this.ea.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
   Qc() {
-    if (this.da.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+    if (this.ea.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
   Cd() {
     this.Qc();
-    this.db(presenceTopic);
+    this.eb(presenceTopic);
   }
 };
 
@@ -2993,15 +3036,15 @@ var Room = class extends Store {
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
     this.C = self;
-    this.Sb = copy({ name: options.name, ref, data });
-    this.Qb = new Presence(core);
+    this.Tb = copy({ name: options.name, ref, data });
+    this.Rb = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
       core.c("complete", () => resolve(this));
       core.c("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.Rb = watchPage(name, core, self);
-    core.c("self differs", () => this.Rc({ name: "", data: null, ...this.Sb }).catch(() => void 0));
+    this.Sb = watchPage(name, core, self);
+    core.c("self differs", () => this.Rc({ name: "", data: null, ...this.Tb }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
@@ -3017,7 +3060,7 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.Hb ?? 0;
+    return this.a.Ib ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
@@ -3053,12 +3096,12 @@ var Room = class extends Store {
     return this.a.peerCount ?? this.a.b.peers.size;
   }
   Sc() {
-    const { $a: version, b: replica } = this.a;
-    if (this.Pb?.version !== version) {
+    const { ab: version, b: replica } = this.a;
+    if (this.Qb?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.Pb = { version, peers, others: peers.filter((p) => this.a.Cc(p)) };
+      this.Qb = { version, peers, others: peers.filter((p) => this.a.Cc(p)) };
     }
-    return this.Pb;
+    return this.Qb;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -3095,7 +3138,7 @@ var Room = class extends Store {
   }
   async Rc(self) {
     const own = copy(self, "self");
-    Object.assign(this.Sb, own);
+    Object.assign(this.Tb, own);
     await ask(this.a, { ...own, do: "set_self" });
     Object.assign(this.C, own);
   }
@@ -3107,7 +3150,7 @@ var Room = class extends Store {
     return this.h(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
-      const { ka: tokens2 } = this.a.d;
+      const { ma: tokens2 } = this.a.d;
       if (typeof tokens2.Fa === "string") tokens2.Fa = token;
       return role;
     });
@@ -3149,12 +3192,12 @@ var Room = class extends Store {
     return this.h(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.d.ob({ ...op, ephemeral });
+      if (ephemeral) this.a.d.pb({ ...op, ephemeral });
       else await this.a.e.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    this.a.watch.db(topic);
+    this.a.watch.eb(topic);
     return this.a.c(`message ${topic}`, listener);
   }
   /**
@@ -3162,8 +3205,8 @@ var Room = class extends Store {
    * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
    */
   messages(topic) {
-    this.a.watch.db(topic);
-    return this.a.b.Pa(topic);
+    this.a.watch.eb(topic);
+    return this.a.b.Qa(topic);
   }
   /** The topics for which `messages` has at least one message. */
   keptTopics() {
@@ -3185,9 +3228,9 @@ var Room = class extends Store {
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
     const { a: core } = this;
-    core.watch.db(topic);
+    core.watch.eb(topic);
     const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.c(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.l(core.bb("kept_messages"));
+    const check = () => core.features.includes("kept_messages") || core.l(core.cb("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -3199,18 +3242,18 @@ var Room = class extends Store {
     return this.h(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
       await this.a.e.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.Ib(e, "kept_messages");
+        throw this.a.Jb(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.Qb.set(value);
+    this.Rb.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
     this.a.watch.Cd();
-    return this.Qb.others;
+    return this.Rb.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
@@ -3220,14 +3263,14 @@ var Room = class extends Store {
   giveUp() {
     const { d: connection } = this.a;
     connection.close(connection.P ?? unreachable(connection.options.servers));
-    this.Rb();
+    this.Sb();
   }
   /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
   async leave() {
     this.a.e.B = roomLeft;
     await this.a.Ec(this.a.e.vd());
     this.a.k.end(true);
-    this.Rb();
+    this.Sb();
     await this.a.d.leave();
   }
 };

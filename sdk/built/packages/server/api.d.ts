@@ -10,13 +10,26 @@ export interface Holdings {
     /** The conditions of every write: that the locks of `fenced` are still held. */
     guards: Clause[];
 }
+/** Which session of a room a handle uses. */
+export interface RoomOptions {
+    /** Only this session, such as a webhook's `data.session`. Once it has ended, calls reject with `session_ended`. */
+    session?: string;
+    /** A write or lock opens a persistent session if the room has none, and makes a live one persistent. */
+    lasting?: boolean;
+}
 /** The HTTP routes of one room. Reads treat a room without a session as empty. */
 export declare class RoomApi {
     readonly transport: Transport;
     readonly room: string;
+    private readonly options;
     readonly held?: Holdings | undefined;
+    private readonly sawSession?;
     private readonly path;
-    constructor(transport: Transport, room: string, held?: Holdings | undefined);
+    constructor(transport: Transport, room: string, options?: RoomOptions, held?: Holdings | undefined, sawSession?: Call['sawSession']);
+    /** Returns the same routes for the holder of some locks. */
+    holding(held: Holdings): RoomApi;
+    /** Returns routes that stay in the session of their first read. */
+    inOneSession(): RoomApi;
     call<T>(call: Call): Promise<T>;
     /** Returns `undefined` if the resource, or the room's session, does not exist. */
     read<T>(path: string, query?: Call['query']): Promise<T | undefined>;

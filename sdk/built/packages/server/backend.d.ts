@@ -1,3 +1,4 @@
+import { type RoomOptions } from './api.js';
 import { ServerRoom } from './room.js';
 import { type Claims, type SigningKey } from './token.js';
 import { type Delivery, type VerifyOptions, type WebhookEvent } from './webhook.js';
@@ -15,6 +16,8 @@ export interface BackendOptions {
 }
 /** Your backend's access to a cluster. */
 export interface Backend {
+    /** Returns a handle for one session of a room, or for a persistent room that opens on first use. */
+    room<S extends object = Record<string, any>>(name: string, options: RoomOptions | undefined): ServerRoom<S>;
     /** Returns a handle for a room, without sending a request. */
     room<S extends object = Record<string, any>>(name: string): ServerRoom<S>;
     /** Signs a user's token with the backend's `key`. */

@@ -50,16 +50,35 @@ function checkOptions(options, known) {
 }
 
 // src/api.ts
-var RoomApi = class {
-  constructor(transport, room, held) {
+var RoomApi = class _RoomApi {
+  constructor(transport, room, options = {}, held, sawSession) {
     this.transport = transport;
     this.room = room;
+    this.options = options;
     this.held = held;
+    this.sawSession = sawSession;
     __publicField(this, "path");
     this.path = `/v1/rooms/${segment("room", room)}`;
   }
+  /** Returns the same routes for the holder of some locks. */
+  holding(held) {
+    return new _RoomApi(this.transport, this.room, this.options, held);
+  }
+  /** Returns routes that stay in the session of their first read. */
+  inOneSession() {
+    const options = { ...this.options };
+    return new _RoomApi(this.transport, this.room, options, this.held, (session) => {
+      options.session ?? (options.session = session);
+    });
+  }
   call(call) {
-    return this.transport.request(this.room, this.path, call);
+    const opens = this.options.lasting && call.method === "POST" && !call.repeatable;
+    return this.transport.request(this.room, this.path, {
+      ...call,
+      query: opens ? { ...call.query, lasting: true } : call.query,
+      session: call.session ?? this.options.session,
+      sawSession: this.sawSession
+    });
   }
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
   async read(path, query) {
@@ -198,6 +217,32 @@ var Liveness = class {
   }
 };
 
+// src/sequences.ts
+var longestPause = 6e4;
+var Sequence = class {
+  constructor() {
+    __publicField(this, "name", crypto.randomUUID());
+    __publicField(this, "next", 0);
+    __publicField(this, "usedAt", 0);
+  }
+  /** Gives a request the next key. The servers will refuse late copies of all earlier ones. */
+  number(headers) {
+    headers.set("Idempotency-Key", `${this.name}.${String(this.next).padStart(16, "0")}`);
+    headers.set("Idempotency-Floor", String(this.next++));
+    this.usedAt = Date.now();
+  }
+};
+var free = [];
+async function withSequence(write) {
+  const last = free.pop();
+  const keys = last && Date.now() - last.usedAt < longestPause ? last : new Sequence();
+  try {
+    return await write(keys);
+  } finally {
+    free.push(keys);
+  }
+}
+
 // src/transport.ts
 var responseTimeout = 6e3;
 var notRemembered = ["unauthenticated", "forbidden", "no_session", "session_ended"];
@@ -212,6 +257,8 @@ var Transport = class {
     /** The index of the node in use. It moves on when that node fails. */
     __publicField(this, "current");
     __publicField(this, "liveness");
+    /** The locks that are held. One whose session this backend ends itself does not count as lost. */
+    __publicField(this, "grants", /* @__PURE__ */ new Set());
     this.servers = [options.servers ?? []].flat().flatMap((s) => String(s).split(",")).map((s) => s.trim().replace(/\/+$/, ""));
     if (!this.servers.length || !this.servers.every((s) => /^https?:\/\/[^/\s@]+(\/\S*)?$/.test(s))) {
       throw badRequest("servers: must be one or more URLs that begin with http:// or https://, without a password");
@@ -223,15 +270,21 @@ var Transport = class {
     this.liveness = new Liveness(this.servers, options.fetch);
   }
   /** Repeats a request until it has a final response or its time is up. */
-  async request(room, roomPath, call) {
+  request(room, roomPath, call) {
+    const isWrite = call.method !== "GET" && !call.repeatable;
+    return isWrite ? withSequence((keys) => this.repeat(room, roomPath, call, keys)) : this.repeat(room, roomPath, call);
+  }
+  /** Only a write has `keys`. */
+  async repeat(room, roomPath, call, keys) {
     const { method, wait = 0, timeout = this.options.timeout } = call;
-    const deadline = Date.now() + timeout + wait;
+    const begun = Date.now();
+    const deadline = begun + timeout + wait;
+    const retryFor = Math.max(timeout, wait + Math.min(timeout, 1e3));
     const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => v === void 0 ? [] : [[k, String(v)]]);
     const path = `${roomPath}${call.path ?? ""}${query.length ? `?${new URLSearchParams(query)}` : ""}`;
-    const body = call.body && toJSON(call.body);
-    const isWrite = method !== "GET" && !call.repeatable;
+    let body = call.body && toJSON(call.body);
     const headers = new Headers(body ? { "Content-Type": "application/json" } : {});
-    if (isWrite) headers.set("Idempotency-Key", crypto.randomUUID());
+    keys?.number(headers);
     if (call.session) headers.set("Conclave-Session", call.session);
     let uncertain = false;
     for (let failures = 0; ; failures++) {
@@ -242,8 +295,13 @@ var Transport = class {
       } catch (error) {
         throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error;
       }
-      const patience2 = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + wait));
-      const attempt = this.exchange(node, path, { method, headers, body }, patience2);
+      const left = wait && Math.max(1, begun + wait - Date.now());
+      if (wait && failures) {
+        body = toJSON({ ...call.body, wait_ms: Math.min(wait, left) });
+        keys?.number(headers);
+      }
+      const patience2 = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + left));
+      const attempt = this.exchange(node, path, { method, headers, body }, patience2, call);
       const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter);
       const result = await attempt.finally(() => clearTimeout(moving)).catch((error) => {
         throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
@@ -253,11 +311,11 @@ var Transport = class {
         throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result;
       }
       if (wait && isSilence(result)) throw result;
-      uncertain || (uncertain = isWrite && result.retry === "unknown");
+      uncertain || (uncertain = !!keys && result.retry === "unknown");
       if (result.code !== "rate_limited") this.leave(node);
       const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures);
-      if (Date.now() + pause >= deadline) {
-        const message = `no success within ${timeout + wait} ms: ${result.message}`;
+      if (Date.now() + pause >= begun + retryFor) {
+        const message = `no success within ${retryFor} ms: ${result.message}`;
         const code = result.code === "unknown_outcome" ? "unavailable" : result.code;
         throw uncertain ? unknownOutcome(message) : new ConclaveError3(code, message, "safe", result.details);
       }
@@ -268,7 +326,7 @@ var Transport = class {
     if (this.current === node) this.current = (node + 1) % this.servers.length;
   }
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  async exchange(node, path, init, patience2) {
+  async exchange(node, path, init, patience2, call) {
     const server = this.servers[node];
     const { fetch: fetch2 } = this.options;
     const stop = new AbortController();
@@ -283,6 +341,8 @@ var Transport = class {
     try {
       const response = await fetch2(server + path, { ...request, signal: stop.signal });
       this.liveness.heardFrom(node);
+      const session = response.headers?.get("Conclave-Session");
+      if (session) call.sawSession?.(session);
       return interpret(server, response.status, await response.text());
     } catch (error) {
       if (silent) return new ConclaveError3("unavailable", `${server} has fallen silent`, "unknown", { reason: "silent" });
@@ -312,6 +372,8 @@ function interpret(server, status, text) {
   } catch {
   }
   if (body && typeof body === "object" && status < 300) return body;
+  if (body?.code === "no_session")
+    body.detail = "the room has no live session; use room(name, { lasting: true }) for a persistent one, or call open()";
   if (body?.code && body.retry) return new ConclaveError3(body.code, body.detail, body.retry, body.details);
   const message = `${server} responded with the status ${status}, but not as a Conclave node does: ${text.slice(0, 80)}`;
   const retry = status >= 500 || status < 300 ? "unknown" : status === 429 ? "safe" : "never";
@@ -319,6 +381,8 @@ function interpret(server, status, text) {
 }
 
 // src/lock.ts
+var longestWait = 24 * 60 * 60 * 1e3;
+var sessionOver = "the room's session has ended";
 async function withLock(api, { store, key, guardsAll }, work, options) {
   checkOptions(options, ["ttl", "wait"]);
   const { ttl = 15e3, wait = 3e4 } = options;
@@ -329,40 +393,51 @@ async function withLock(api, { store, key, guardsAll }, work, options) {
   const grant = await acquire(api, path, owner, ttl, wait);
   const { fence } = grant;
   const lease = new Lease(key, ttl, () => grant.confirmedAt, grant.renew);
+  const session = { room: api.room, endedHere: false };
+  api.transport.grants.add(session);
+  let result;
   try {
     const held = {
       owner,
       fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
       guards: guardsAll ? [...guards, { store, key, fence }] : guards
     };
-    const result = await work(new RoomApi(api.transport, api.room, held), fence, lease.signal);
+    result = await work(api.holding(held), fence, lease.signal);
     lease.check();
-    lease.signal.throwIfAborted();
-    return result;
   } finally {
     lease.end();
-    await grant.release();
+    const refusal = await grant.release();
+    api.transport.grants.delete(session);
+    if (hasCode(refusal, "not_holder") && refusal.details.reason !== "expired") lease.lose(refusal.message);
+    if (hasCode(refusal, "no_session", "session_ended") && !session.endedHere) lease.lose(sessionOver);
   }
+  lease.signal.throwIfAborted();
+  return result;
 }
 async function acquire(api, path, owner, ttl, wait) {
   const until = performance.now() + wait;
-  for (let left = wait; ; ) {
+  let instance = api.held && crypto.randomUUID();
+  for (let left = Math.min(wait, longestWait); ; ) {
     let grant;
     try {
       const sentAt = performance.now();
-      const body = { owner, ttl_ms: ttl, wait_ms: left };
+      const body = { owner, instance, ttl_ms: ttl, wait_ms: left };
       const { fence } = await api.call({ method: "POST", path, body, wait: left });
       grant = new Grant(api, path, owner, ttl, fence, sentAt);
       if (performance.now() - sentAt > ttl / 3) await grant.renew();
       return grant;
     } catch (error) {
       await grant?.release();
-      const again = hasCode(error, "not_holder") || left > 0 && isSilence(error);
+      const isOlderCluster = !!instance && hasCode(error, "bad_request") && error.details.field === "instance";
+      if (isOlderCluster) instance = void 0;
+      const waitsLonger = left === longestWait && performance.now() < until && isTimeUp(error);
+      const again = isOlderCluster || waitsLonger || hasCode(error, "not_holder") || left > 0 && isSilence(error);
       if (!again || grant && performance.now() >= until) throw error;
     }
-    if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()));
+    if (wait > 0) left = Math.max(1, Math.min(longestWait, Math.floor(until - performance.now())));
   }
 }
+var isTimeUp = (error) => error instanceof ConclaveError4 && (error.code === "lock_timeout" || error.retry !== "never");
 var Grant = class {
   constructor(api, path, owner, ttl, fence, confirmedAt) {
     this.api = api;
@@ -378,10 +453,13 @@ var Grant = class {
       this.confirmedAt = sentAt;
     });
   }
-  /** If the release fails, the lock expires by itself. */
-  async release() {
+  /** Returns the error of a release that fails. The lock then expires by itself. */
+  release() {
     const { api, path, owner, fence } = this;
-    await api.call({ method: "DELETE", path, query: { fence, owner } }).catch(() => void 0);
+    return api.call({ method: "DELETE", path, query: { fence, owner } }).then(
+      () => void 0,
+      (error) => error
+    );
   }
 };
 var Lease = class {
@@ -393,8 +471,15 @@ var Lease = class {
     __publicField(this, "signal", this.lost.signal);
     __publicField(this, "renewals");
     __publicField(this, "expiry");
+    __publicField(this, "ended", false);
+    __publicField(this, "whyUnrenewed", "it could not be renewed in time");
     this.renewals = setInterval(() => {
-      renew().catch((error) => hasCode(error, "not_holder", "no_session", "forbidden") && this.lose(error.message));
+      renew().catch((error) => {
+        if (this.ended) return;
+        if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
+        if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
+        if (hasCode(error, "limit_exceeded")) this.whyUnrenewed = error.message;
+      });
     }, ttl / 4);
     this.check();
   }
@@ -402,7 +487,7 @@ var Lease = class {
   check() {
     clearTimeout(this.expiry);
     const left = this.confirmedAt() + 0.9 * this.ttl - performance.now();
-    if (left <= 0) this.lose("it could not be renewed in time");
+    if (left <= 0) this.lose(this.whyUnrenewed);
     else this.expiry = setTimeout(() => this.check(), left);
   }
   lose(reason) {
@@ -413,6 +498,7 @@ var Lease = class {
     );
   }
   end() {
+    this.ended = true;
     clearInterval(this.renewals);
     clearTimeout(this.expiry);
   }
@@ -503,8 +589,9 @@ var Attempt = class {
 var deletesPrefixOf = (op, key) => typeof op.prefix === "string" && key.startsWith(op.prefix);
 async function transact(api, store, work) {
   const deadline = Date.now() + api.transport.options.timeout;
+  const session = api.inOneSession();
   for (let conflicts = 0; ; conflicts++) {
-    const attempt = new Attempt(api, store);
+    const attempt = new Attempt(session, store);
     let outcome;
     try {
       outcome = { result: await work(attempt) };
@@ -574,6 +661,7 @@ var _ServerStore = class _ServerStore {
    * Runs a function that reads and writes several keys, and returns its result. Its writes are applied together, and
    * only if nothing that it has read has changed. Otherwise it runs again, so it must have no other effects. If it
    * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
+   * If the session that it has read ends, the call rejects with `session_ended`.
    */
   transact(work) {
     return transact(__privateGet(this, _api), __privateGet(this, _name), (tx) => work(tx));
@@ -589,6 +677,18 @@ var _ServerStore = class _ServerStore {
   /** Like `fenced`, which you should prefer. Here, the lock protects only the writes of the locked key. */
   lock(key, work, options = {}) {
     return __privateMethod(this, _ServerStore_instances, hold_fn).call(this, key, false, work, options);
+  }
+  /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
+  async breakLock(key) {
+    if (__privateGet(this, _api).held) throw badRequest("the handle of a lock cannot break locks; use the room");
+    const path = `/locks/${segment("store", __privateGet(this, _name))}/${segment("key", key)}`;
+    try {
+      await __privateGet(this, _api).call({ method: "DELETE", path, query: { break: true } });
+      return true;
+    } catch (error) {
+      if (hasCode(error, "not_holder", "no_session")) return false;
+      throw error;
+    }
   }
 };
 _api = new WeakMap();
@@ -644,6 +744,7 @@ var ServerRoom = class extends ServerStore {
     checkOptions(options, ["session"]);
     try {
       await __privateGet(this, _api2).call({ method: "DELETE", session: options.session });
+      for (const grant of __privateGet(this, _api2).transport.grants) grant.endedHere || (grant.endedHere = grant.room === this.name);
       return true;
     } catch (error) {
       if (hasCode(error, "no_session", "session_ended")) return false;
@@ -778,7 +879,12 @@ function createBackend(options) {
     }
   });
   return {
-    room: (name) => new ServerRoom(new RoomApi(transport, name)),
+    room(name, given) {
+      const options2 = { ...given };
+      checkOptions(options2, ["session", "lasting"]);
+      if (options2.session !== void 0) segment("session", options2.session);
+      return new ServerRoom(new RoomApi(transport, name, options2));
+    },
     async signToken(claims) {
       if (!key) throw badRequest("key: createBackend needs one to sign tokens");
       return signToken(key, claims);

@@ -1,8 +1,8 @@
-import { RoomApi } from './api.js';
+import type { RoomApi } from './api.js';
 export interface LockOptions {
     /** How long the lock outlives a process that dies, in milliseconds. It is renewed meanwhile. Default: 15,000. */
     ttl?: number;
-    /** How long to wait for the lock, in milliseconds. With 0, a held lock rejects with `locked`. Default: 30,000. */
+    /** How many milliseconds to wait, or `Infinity`. With 0, a held lock rejects with `locked`. Default: 30,000. */
     wait?: number;
 }
 type Work<T> = (api: RoomApi, fence: number, signal: AbortSignal) => T | Promise<T>;

@@ -32,6 +32,7 @@ export declare class ServerStore<S extends object = Record<string, any>> {
      * Runs a function that reads and writes several keys, and returns its result. Its writes are applied together, and
      * only if nothing that it has read has changed. Otherwise it runs again, so it must have no other effects. If it
      * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
+     * If the session that it has read ends, the call rejects with `session_ended`.
      */
     transact<T>(work: (tx: ServerTx<S>) => T | Promise<T>): Promise<T>;
     /**
@@ -42,4 +43,6 @@ export declare class ServerStore<S extends object = Record<string, any>> {
     fenced<T>(key: LockOf<S>, work: (lock: HeldLock<S>) => T | Promise<T>, options?: LockOptions): Promise<T>;
     /** Like `fenced`, which you should prefer. Here, the lock protects only the writes of the locked key. */
     lock<T>(key: LockOf<S>, work: (lock: HeldLock<S>) => T | Promise<T>, options?: LockOptions): Promise<T>;
+    /** Takes a lock away from its holders, so that the next waiter gets it. Reports whether anybody held it. */
+    breakLock(key: LockOf<S>): Promise<boolean>;
 }

@@ -7,7 +7,7 @@ export interface Call {
     body?: object;
     /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
     repeatable?: boolean;
-    /** How long the servers may hold the request on purpose, in milliseconds. */
+    /** The `wait_ms` of an acquire. A retry asks for the rest of it. */
     wait?: number;
     /** Replaces the backend's timeout. */
     timeout?: number;
@@ -15,6 +15,8 @@ export interface Call {
     moveOnAfter?: number;
     /** The request applies only to this session. */
     session?: string;
+    /** Called with the session that a read has found, even if it has no such key. */
+    sawSession?: (session: string) => void;
 }
 export interface TransportOptions {
     servers: string | string[];
@@ -34,9 +36,16 @@ export declare class Transport {
     /** The index of the node in use. It moves on when that node fails. */
     private current;
     private readonly liveness;
+    /** The locks that are held. One whose session this backend ends itself does not count as lost. */
+    readonly grants: Set<{
+        room: string;
+        endedHere: boolean;
+    }>;
     constructor(options: TransportOptions);
     /** Repeats a request until it has a final response or its time is up. */
     request<T>(room: string, roomPath: string, call: Call): Promise<T>;
+    /** Only a write has `keys`. */
+    private repeat;
     private leave;
     /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
     private exchange;

@@ -114,13 +114,17 @@ class AsyncStore:
         """
         remote = self._remote
         lock = AsyncLock(cast(AsyncTransport, remote.transport), remote.room_path, (remote.store, key), ttl, wait)
-        await lock.enter()
+        await lock._through(remote.target, remote.guards).enter()
         try:
             yield AsyncFenced(remote.under(lock), lock)
         except BaseException as error:
             await lock.exit(error)
             raise
         await lock.exit(None)
+
+    async def break_lock(self, key: str) -> bool:
+        """Take a lock away from its holders, so that the next waiter gets it. Return whether anybody held it."""
+        return await self._remote.break_lock(key)
 
 
 class AsyncFenced(AsyncStore):
@@ -164,8 +168,8 @@ class AsyncRoom(AsyncStore):
         name: The name of the room.
     """
 
-    def __init__(self, transport: AsyncTransport, name: str) -> None:
-        super().__init__(Remote.room(transport, name))
+    def __init__(self, transport: AsyncTransport, name: str, session: str | None = None, lasting: bool = False) -> None:
+        super().__init__(Remote.room(transport, name, session, lasting))
         self.name = name
 
     def store(self, name: str) -> AsyncStore:
@@ -225,9 +229,9 @@ class AsyncClient:
     ) -> None:
         self._transport = AsyncTransport(server_list(servers), token, seconds("timeout", timeout), ssl)
 
-    def room(self, name: str) -> AsyncRoom:
-        """Return a room. This makes no request."""
-        return AsyncRoom(self._transport, name)
+    def room(self, name: str, *, session: str | None = None, lasting: bool = False) -> AsyncRoom:
+        """Return a room. This makes no request. The arguments are those of `Client.room`."""
+        return AsyncRoom(self._transport, name, session, lasting)
 
     async def close(self) -> None:
         """Wait for the releases of locks that are under way, and close the connections of this event loop."""

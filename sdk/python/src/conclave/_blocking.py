@@ -115,7 +115,8 @@ class BlockingStore:
             ttl: How many seconds the lock outlives this process, at least 1. A background thread renews it.
         """
         remote = self._remote
-        with BlockingLock(remote.transport, remote.room_path, (remote.store, key), ttl, wait, lends=False) as lock:
+        lock = BlockingLock(remote.transport, remote.room_path, (remote.store, key), ttl, wait, lends=False)
+        with lock._through(remote.target, remote.guards):
             yield BlockingFenced(remote.under(lock), lock)
 
     def lock(self, key: str, *, wait: float | None = None, ttl: float = 15) -> BlockingLock:
@@ -123,7 +124,12 @@ class BlockingStore:
 
         The code in the block can write the locked key, and other keys are protected only with `under=lock`.
         """
-        return BlockingLock(self._remote.transport, self._remote.room_path, (self._remote.store, key), ttl, wait)
+        lock = BlockingLock(self._remote.transport, self._remote.room_path, (self._remote.store, key), ttl, wait)
+        return lock._through(self._remote.target, self._remote.guards)
+
+    def break_lock(self, key: str) -> bool:
+        """Take a lock away from its holders, so that the next waiter gets it. Return whether anybody held it."""
+        return finish(self._remote.break_lock(key))
 
 
 class BlockingFenced(BlockingStore):
@@ -163,8 +169,8 @@ class BlockingRoom(BlockingStore):
         name: The name of the room.
     """
 
-    def __init__(self, transport: Transport, name: str) -> None:
-        super().__init__(Remote.room(transport, name))
+    def __init__(self, transport: Transport, name: str, session: str | None = None, lasting: bool = False) -> None:
+        super().__init__(Remote.room(transport, name, session, lasting))
         self.name = name
 
     def store(self, name: str) -> BlockingStore:
@@ -231,9 +237,16 @@ class Client:
     ) -> None:
         self._transport = BlockingTransport(server_list(servers), token, seconds("timeout", timeout), ssl)
 
-    def room(self, name: str) -> BlockingRoom:
-        """Return a room. This makes no request."""
-        return BlockingRoom(self._transport, name)
+    def room(self, name: str, *, session: str | None = None, lasting: bool = False) -> BlockingRoom:
+        """Return a room. This makes no request.
+
+        Args:
+            name: The name of the room.
+            session: Use only this session, such as a webhook's. Once it has ended, calls raise `session_ended`.
+            lasting: A write or lock opens a persistent session if the room has none, and makes a live one persistent.
+                Until then, its keys read as absent.
+        """
+        return BlockingRoom(self._transport, name, session, lasting)
 
     def close(self) -> None:
         """Close the idle connections."""

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from ._arguments import segment
 from ._batch import Write
 from ._draft import Draft
+from ._errors import ConclaveError, is_hidden_conflict
 from ._json import Object
 from ._model import Place
 from ._operations import conditional, operation
@@ -46,12 +49,19 @@ class Claim:
                 draft.write(conditional(put, entry["rev"] if entry else 0))
 
         try:
-            await self._scope.submit(Write(build, rebuilds=True, leads=True))
+            await self._write(build)
         finally:
             if not core.closed:  # the write may also be applied after a timeout
                 probe = {"do": "locks", "store": self._place[0], "key": self._place[1]}
                 core.lease.hold(self._place, probe, self._probed)
         return self.mine
+
+    async def _write(self, build: Callable[[Draft], None]) -> None:
+        try:
+            await self._scope.submit(Write(build, rebuilds=True, leads=True))
+        except ConclaveError as error:
+            if not is_hidden_conflict(error):  # somebody else has the claim
+                raise
 
     def _probed(self, _: Object) -> None:
         if not self._is_bound() and not self._core.writer.busy:
@@ -66,7 +76,7 @@ class Claim:
             if self._is_bound():
                 draft.write(conditional(delete, core.replica.entries[self._place]["rev"]))
 
-        await self._scope.submit(Write(build, rebuilds=True, leads=True))
+        await self._write(build)
 
     async def wait_lost(self) -> None:
         """Return as soon as `mine` is false."""

@@ -83,3 +83,8 @@ def retry_after(error: ConclaveError) -> float:
 def describe(error: BaseException) -> str:
     """Name an exception of another library. Some have no text."""
     return f"{type(error).__name__}: {error}".removesuffix(": ")
+
+
+def is_hidden_conflict(error: ConclaveError) -> bool:
+    """Report a conflict with an entry that the caller may not read. The local copy will never have it."""
+    return error.code == "conflict" and bool(error.details.get("exists")) and error.details.get("rev") == 0

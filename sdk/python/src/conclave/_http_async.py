@@ -14,7 +14,7 @@ from yarl import URL
 
 from ._credentials import Token
 from ._errors import ConclaveError
-from ._http import CONNECT_TIMEOUT, Transport, interpret, no_connection, no_response
+from ._http import CONNECT_TIMEOUT, SESSION, Transport, interpret, no_connection, no_response
 from ._http_liveness import PATIENCE
 from ._json import Object
 from ._time import now
@@ -64,7 +64,7 @@ class AsyncTransport(Transport):
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
             raise no_response(server, error) from error
         self._liveness.heard_from(server)
-        return interpret(server, response.status, content)
+        return interpret(server, response.status, content, response.headers.get(SESSION))
 
     def _session(self) -> aiohttp.ClientSession:
         """Return the connections of the present event loop. Some frameworks start a loop for each request."""

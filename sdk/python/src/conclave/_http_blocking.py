@@ -18,7 +18,7 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from ._errors import ConclaveError
-from ._http import CONNECT_TIMEOUT, Transport, interpret, no_connection, no_response
+from ._http import CONNECT_TIMEOUT, SESSION, Transport, interpret, no_connection, no_response
 from ._http_liveness import PATIENCE
 from ._json import Object
 from ._time import now
@@ -106,7 +106,7 @@ class BlockingTransport(Transport):
                 self._idle.append((server, connection))
             else:
                 connection.close()
-        return interpret(server, response.status, content)
+        return interpret(server, response.status, content, response.headers.get(SESSION))
 
     def _take_idle(self, server: str) -> http.client.HTTPConnection | None:
         if self._pid != os.getpid():  # a forked worker must not share its parent's sockets

@@ -10,14 +10,17 @@ import secrets
 import threading
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from typing import TypeVar
 
-from ._arguments import millis, seconds, segment
-from ._errors import ConclaveError, bad_request, lock_lost
-from ._http import Transport, is_silence
+from ._arguments import millis, present, seconds, segment
+from ._errors import ConclaveError, bad_request, lock_lost, log
+from ._http import Target, Transport, is_silence
 from ._model import Place
 from ._time import now
 
 _LONGEST_WAIT = 20  # of one request. An owner that asks again keeps its place in the queue.
+
+L = TypeVar("L", bound="HttpLock")
 
 # The locks in whose blocks the present code runs, or was started. Threads that share a client must not share fences.
 _held: ContextVar[tuple[HttpLock, ...]] = ContextVar("conclave_locks", default=())
@@ -42,6 +45,7 @@ class _Owner:
     caller: tuple[int, object, object] = field(default_factory=_caller)
     name: str = field(default_factory=lambda: secrets.token_urlsafe(16))
     places: set[Place] = field(default_factory=set)
+    plain: set[Place] = field(default_factory=set)  # asked for without an instance, which any instance would share
 
 
 class HttpLock:
@@ -56,7 +60,12 @@ class HttpLock:
         self._ttl = seconds("ttl", ttl)
         self._wait = math.inf if wait is None else seconds("wait", wait)
         self._lends = lends  # writes of the key in the block carry the fence, also without a handle
-        self._owner = _Owner()
+        self._owner = self._named = _Owner()  # requests have the name of the second
+        self._instance: str | None = None
+        self._target = Target()
+        self._guards: tuple[HttpLock, ...] = ()
+        self._ended_room = False  # its block has ended the session
+        self._why_unrenewed = "it could not be renewed within its TTL"
         self._entered = self._ended = False
         self._trusted_until = math.inf
         self._loss: str | None = None
@@ -65,13 +74,18 @@ class HttpLock:
     def lost(self) -> bool:
         """Whether the lock was lost. Without a connection, this turns true before anybody else can get the lock."""
         if now() >= self._trusted_until:
-            self._loss = self._loss or "it could not be renewed within its TTL"
+            self._loss = self._loss or self._why_unrenewed
         return self._loss is not None
 
     def check(self) -> None:
         """Raise `LockLost` if the lock was lost. Call it between the steps of long work."""
         if self.lost:
             raise lock_lost(self.place[1], str(self._loss))
+
+    def _through(self: L, target: Target, guards: tuple[HttpLock, ...]) -> L:
+        """Take the session, and the outer locks, of the store through which this lock is acquired."""
+        self._target, self._guards = target, guards
+        return self
 
     def _check_write(self) -> None:
         if self._ended:
@@ -93,6 +107,16 @@ class HttpLock:
         if self._entered or self.place in owner.places or any(lock.place == self.place for lock in outer):
             raise bad_request(f"the lock {self.place[1]!r} is not reentrant, and each lock() can be entered only once")
         self._entered, self._owner = True, owner
+        # With an instance, so can those of other tasks and threads. The servers then check all locks with each write.
+        around = [*outer, *self._guards]
+        if around and self.place not in around[-1]._named.plain:
+            self._named, self._instance = around[-1]._named, secrets.token_urlsafe(16)
+        else:
+            self._drop_instance()
+
+    def _drop_instance(self) -> None:
+        self._named, self._instance = self._owner, None
+        self._owner.plain.add(self.place)
 
     async def _acquire(self) -> None:
         until = now() + self._wait
@@ -109,7 +133,10 @@ class HttpLock:
             except ConclaveError as error:
                 if wait and is_silence(error) and not self.fence:
                     continue  # under the old key, the silent node's late copy would take over the place and cancel it
-                if self._wait == math.inf and self._is_outage(error):
+                if self._instance and error.details.get("field") == "instance":  # the cluster is older
+                    self._drop_instance()
+                elif now() < until and self._is_outage(error):
+                    log.warning("still waiting for the lock %r: %s", self.place[1], error)
                     await self._transport.sleep(0.5)
                 elif error.code == "not_holder" and not self.fence:
                     continue  # the response was lost, and the grant ended before the request was repeated
@@ -121,18 +148,19 @@ class HttpLock:
                 return
 
     def _is_outage(self, error: ConclaveError) -> bool:
-        # If no server has ever responded, the URLs are more likely to be wrong.
-        return error.retry != "never" and error.code in ("unavailable", "unknown_outcome") and self._transport.reached
+        return error.retry != "never" and error.code in ("unavailable", "unknown_outcome")
 
     async def _ask(self, wait: float, timeout: float | None = None) -> None:
-        body = {"owner": self._owner.name, "ttl_ms": millis("ttl", self._ttl), "wait_ms": millis("wait", wait)}
-        self.fence = (await self._transport.request("POST", self._path, body, wait=wait, timeout=timeout))["fence"]
+        body = {"owner": self._named.name, "ttl_ms": millis("ttl", self._ttl), "wait_ms": millis("wait", wait)}
+        body |= present(instance=self._instance)
+        grant = await self._transport.request("POST", self._path, body, wait=wait, timeout=timeout, target=self._target)
+        self.fence = grant["fence"]
 
     def _trust(self, sent_at: float) -> None:
         self._trusted_until = sent_at + 0.9 * self._ttl
 
     async def _renew(self, timeout: float) -> None:
-        sent_at, body = now(), {"fence": self.fence, "owner": self._owner.name}
+        sent_at, body = now(), {"fence": self.fence, "owner": self._named.name}
         await self._transport.request("PUT", self._path, body, timeout=timeout, idempotent=True)
         if not self._ended:
             self._trust(sent_at)
@@ -143,8 +171,11 @@ class HttpLock:
         try:
             await self._renew(min(self._ttl / 5, 2))  # short, so that a silent node leaves time to try another
         except ConclaveError as error:
+            if error.code == "limit_exceeded":  # the lease cannot be extended, but lasts until its end
+                self._why_unrenewed = error.message
+                return self._ttl / 10
             if error.retry == "never":
-                self._loss = error.message
+                self._lose(error)
             return 0.05
         return max(0, began + self._ttl / 3 - now())
 
@@ -157,8 +188,11 @@ class HttpLock:
 
     async def _release(self) -> None:
         try:
-            query = {"fence": self.fence, "owner": self._owner.name}
+            query = {"fence": self.fence, "owner": self._named.name}
             await self._transport.request("DELETE", self._path, query=query, timeout=1 if self._loss else None)
         except ConclaveError as failure:  # if the servers cannot be reached, the TTL frees the lock
-            if failure.code == "not_holder":
-                self._loss = self._loss or failure.message
+            if failure.code == "not_holder" or (failure.code == "no_session" and not self._ended_room):
+                self._lose(failure)
+
+    def _lose(self, error: ConclaveError) -> None:
+        self._loss = self._loss or ("the room's session has ended" if error.code == "no_session" else error.message)

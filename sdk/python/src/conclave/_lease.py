@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Callable, Hashable
-from functools import partial
 from typing import TYPE_CHECKING
 
 from ._errors import ConclaveError
@@ -26,7 +25,7 @@ class Lease:
         self._core = core
         self._grace = 15.0
         self._until = self._renewed_at = -math.inf
-        self._probes: dict[Hashable, tuple[str, Callable[[Object], None]]] = {}
+        self._probes: dict[Hashable, tuple[Object, Callable[[Object], None]]] = {}
         self._timer: asyncio.TimerHandle | None = None
 
     @property
@@ -44,7 +43,7 @@ class Lease:
 
     def hold(self, name: Hashable, probe: Object, on_response: Callable[[Object], None]) -> None:
         """Keep the lease alive with a linearizable read, until `drop`."""
-        self._probes[name] = dumps(probe), on_response
+        self._probes[name] = probe, on_response
         self.check()
 
     def drop(self, name: Hashable) -> None:
@@ -87,16 +86,22 @@ class Lease:
         if time >= self._renewed_at + self._term / 3:
             self._renewed_at = time
             for body, on_response in self._probes.values():
-                request = self._core.connection.request(body, "once")
-                request.response.add_done_callback(partial(self._probed, time, on_response))
+                self._probe(body, on_response)
         due = min(self._renewed_at + self._term / 3, self._until if self._until > time else math.inf)
         self._timer = asyncio.get_running_loop().call_later(due - time, self.check)
 
-    def _probed(self, sent_at: float, on_response: Callable[[Object], None], response: asyncio.Future[Object]) -> None:
-        try:
-            on_response(response.result())
-        except ConclaveError as error:
-            # A peer may hold a key that it may not read. The servers decide that on their present state, too.
-            if error.code != "forbidden":
-                return
-        self.confirm(sent_at)
+    def _probe(self, body: Object, on_response: Callable[[Object], None]) -> None:
+        sent_at = now()
+
+        def probed(response: asyncio.Future[Object]) -> None:
+            try:
+                on_response(response.result())
+            except ConclaveError as error:
+                if error.code == "forbidden" and body["do"] == "validate":
+                    self._probe(body | {"do": "renew"}, on_response)  # earlier servers validate only for readers
+                elif error.code in ("forbidden", "not_holder"):
+                    on_response({"valid": False})
+            else:
+                self.confirm(sent_at)
+
+        self._core.connection.request(dumps(body), "once").response.add_done_callback(probed)

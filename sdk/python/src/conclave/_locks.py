@@ -46,7 +46,7 @@ class Lock:
         self._lends = lends  # all writes of the key through this room carry the fence
         self._wait = math.inf if wait is None else seconds("wait", wait)
         self._turn: asyncio.Future[None] | None = None
-        self._visible = True  # false if this peer may not read the key: then the local copy never shows the lock
+        self._visible = True  # earlier servers neither show nor validate the lock of a key that one may not read
         self._loss: LockLost | None = None
         self._block: Interrupter | None = None  # set while the block runs
 
@@ -159,14 +159,15 @@ class Lock:
         unsure = waited or self.fence not in core.replica.holders.get(self.place, ())
         while unsure or not core.lease.covers(sent_at):
             sent_at, unsure = now(), False
-            request = core.connection.request(dumps(self._body("validate", fence=self.fence)), "peer")
+            do = "validate" if self._visible else "renew"
+            request = core.connection.request(dumps(self._body(do, fence=self.fence)), "peer")
             try:
-                if not (await _result(request.response, deadline))["valid"]:
+                if not (await _result(request.response, deadline)).get("valid", True):
                     return False
             except ConclaveError as error:
-                if error.code != "forbidden":
+                if error.code != "forbidden" or not self._visible:
                     raise
-                self._visible = False
+                self._visible, unsure = False, True
         core.lease.confirm(sent_at)
         return not self._has_ended()
 
@@ -177,7 +178,7 @@ class Lock:
         return self._visible and recent and self.fence not in replica.holders.get(self.place, ())
 
     def _validated(self, ok: Object) -> None:
-        if not ok["valid"]:
+        if not ok.get("valid", True):
             self._lose(_GONE)
 
     def _lose(self, why: str) -> None:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from typing import Protocol, TypedDict, runtime_checkable
 
 from ._arguments import millis, present
-from ._errors import bad_request, unknown_result
+from ._errors import ConclaveError, bad_request, unknown_result
 from ._json import Object
 from ._model import Place
 
@@ -78,3 +78,14 @@ def item_list(items: Iterable[object]) -> list[object]:
 
 def message(topic: str, data: object, to: Mapping[str, Sequence[str]] | None, ephemeral: bool) -> Object:
     return {"topic": topic, "data": data, **present(to=to, ephemeral=ephemeral or None)}
+
+
+async def was_held(broken: Awaitable[object]) -> bool:
+    """Wait for the response to a break, and report whether anybody held the lock."""
+    try:
+        await broken
+    except ConclaveError as error:
+        if error.code not in ("not_holder", "no_session"):
+            raise
+        return False
+    return True

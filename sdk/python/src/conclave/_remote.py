@@ -5,19 +5,19 @@ from __future__ import annotations
 import itertools
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, TypeVar
 
 from ._arguments import millis, present, seconds, segment
 from ._change import DELETE, KEEP, changed, returned
 from ._draft import Draft, Operation, fence_conditions
 from ._errors import ConclaveError, bad_request, lock_lost, unknown_result
-from ._http import Transport
+from ._http import Target, Transport
 from ._http_blocking import finish
 from ._http_lock import HttpLock, held_in
 from ._json import Object, check_size, dumps
 from ._model import KeptMessage, Peer, Place, Tally, to_kept, to_peer
-from ._operations import WriteOptions, lacks_result, message, operation
+from ._operations import WriteOptions, lacks_result, message, operation, was_held
 from ._time import backoff, now
 
 T = TypeVar("T")
@@ -29,10 +29,31 @@ class Remote:
     room_path: str
     store: str = "default"
     guards: tuple[HttpLock, ...] = ()  # writes are applied only while these locks are held
+    target: Target = field(default_factory=Target)
 
     @classmethod
-    def room(cls, transport: Transport, name: str) -> Remote:
-        return cls(transport, f"/v1/rooms/{segment('room', name)}")
+    def room(cls, transport: Transport, name: str, session: str | None, lasting: bool) -> Remote:
+        target = Target(None if session is None else segment("session", session), lasting)
+        return cls(transport, f"/v1/rooms/{segment('room', name)}", target=target)
+
+    async def _request(
+        self,
+        method: str,
+        path: str,
+        body: Object | str | None = None,
+        query: Object | None = None,
+        timeout: float | None = None,
+    ) -> Object:
+        return await self.transport.request(method, path, body, query, timeout=timeout, target=self.target)
+
+    def _in_one_session(self) -> Remote:
+        return replace(self, target=replace(self.target, sticky=True))
+
+    def _is_absent(self, error: ConclaveError) -> bool:
+        """Tell a missing key or store from a missing route, which means that the server's URL is wrong."""
+        if error.code == "no_session":
+            return self.target.lasting
+        return error.code == "not_found" and ("key" in error.details or "store" in error.details)
 
     def in_store(self, name: str) -> Remote:
         segment("store", name)
@@ -59,9 +80,9 @@ class Remote:
 
     async def entry(self, key: str, timeout: float | None = None) -> Object | None:
         try:
-            return await self.transport.request("GET", f"{self._path}/keys/{segment('key', key)}", timeout=timeout)
+            return await self._request("GET", f"{self._path}/keys/{segment('key', key)}", timeout=timeout)
         except ConclaveError as error:
-            if _is_absent(error):
+            if self._is_absent(error):
                 return None
             raise
 
@@ -70,15 +91,15 @@ class Remote:
         try:
             return await self._list(self._path, "entries", present(prefix=prefix or None), timeout)
         except ConclaveError as error:
-            if _is_absent(error):
+            if self._is_absent(error):
                 return [], 0
             raise
 
     async def _list(self, path: str, field: str, query: Object, timeout: float | None) -> tuple[list[Object], int]:
-        page = await self.transport.request("GET", path, query=query, timeout=timeout)
+        page = await self._request("GET", path, query=query, timeout=timeout)
         items, rev = page[field], page.get("rev", 0)  # a list of peers has none
         while page.get("next"):
-            page = await self.transport.request("GET", path, query={**query, "after": page["next"]}, timeout=timeout)
+            page = await self._request("GET", path, query={**query, "after": page["next"]}, timeout=timeout)
             items += page[field]
         return items, rev
 
@@ -113,14 +134,14 @@ class Remote:
         written = [lock for place, lock in self.locks().items() if any(op.affects(place) for op in operations)]
         for lock in (*self.guards, *written):
             lock._check_write()
-        owner = next((lock._owner.name for lock in (*written, *reversed(self.guards))), None)
-        # A request names one owner. The lock of a thread that has started this one is confirmed just before instead.
-        await _confirm([lock for lock in self.guards if lock._owner.name != owner], timeout)
-        guards = [lock for lock in self.guards if lock._owner.name == owner]
+        owner = next((lock._named.name for lock in (*written, *reversed(self.guards))), None)
+        # A request names one owner. Locks that could not share it (see HttpLock._begin) are confirmed just before.
+        await _confirm([lock for lock in self.guards if lock._named.name != owner], timeout)
+        guards = [lock for lock in self.guards if lock._named.name == owner]
         required = [*fence_conditions({lock.place: lock.fence for lock in guards}), *conditions]
         head = f'"if":{dumps(required)},' if required else ""
         body = check_size(f'{{{head}"then":[{",".join(op.text for op in operations)}]}}')
-        ok = await self.transport.request("POST", f"{self.room_path}/txn", body, present(owner=owner), timeout=timeout)
+        ok = await self._request("POST", f"{self.room_path}/txn", body, present(owner=owner), timeout=timeout)
         if ok["applied"]:
             return ok
         if conditions or len(guards) > 1:
@@ -132,36 +153,39 @@ class Remote:
     async def change(self, key: str, function: Callable[[Any], object], default: Any, options: WriteOptions) -> Any:
         if options.get("if_rev") is not None:
             raise bad_request("if_rev: change sets its own condition")
+        remote = self._in_one_session()
 
         async def attempt(left: Callable[[], float]) -> Any:
-            entry = await self.entry(key, left())
+            entry = await remote.entry(key, left())
             old = entry["value"] if entry else default
             result = changed(key, function, old)
             if result is not KEEP:
                 once: WriteOptions = {**options, "if_rev": entry["rev"] if entry else 0, "timeout": left()}
                 if result is DELETE:
-                    await self.write("delete", key, {**once, "ttl": None})
+                    await remote.write("delete", key, {**once, "ttl": None})
                 else:
-                    await self.write("put", key, once, value=result)
+                    await remote.write("put", key, once, value=result)
             return returned(result, old)
 
         return await self._until_no_conflict(attempt, options.get("timeout"), f"the key {key!r}")
 
     async def transact(self, run: Callable[[Draft, Reads], Awaitable[T]], timeout: float | None) -> T:
+        remote = self._in_one_session()
+
         async def attempt(left: Callable[[], float]) -> T:
-            reads = Reads(self, left)
+            reads = Reads(remote, left)
             draft = Draft(reads)
             try:
                 result = await run(draft, reads)
             except Exception as error:
                 # The reads are separate requests, so the function may have failed on a state that never existed.
                 if len(draft.conditions) > 1 and not isinstance(error, ConclaveError):
-                    await self._commit([], draft.conditions, left())
+                    await remote._commit([], draft.conditions, left())
                 raise
             finally:
                 draft.over = True
             if draft.operations or draft.conditions:
-                await self._commit(draft.operations, draft.conditions, left())
+                await remote._commit(draft.operations, draft.conditions, left())
             return result
 
         return await self._until_no_conflict(attempt, timeout, "what the transaction reads")
@@ -195,10 +219,18 @@ class Remote:
     ) -> None:
         body = present(lasting=lasting or None, profile=profile, idle_timeout_ms=millis("idle_timeout", idle_timeout))
         body |= present(grace_ms=millis("grace", grace), linger_ms=millis("linger", linger))
-        await self.transport.request("PUT", self.room_path, body)
+        await self._request("PUT", self.room_path, body)
 
     async def end(self) -> None:
-        await self.transport.request("DELETE", self.room_path)
+        await self._request("DELETE", self.room_path)
+        for lock in held_in(self.transport, self.room_path):
+            lock._ended_room = True
+
+    async def break_lock(self, key: str) -> bool:
+        if self.guards:
+            raise bad_request("the handle of a lock cannot break locks; use the room")
+        path = f"{self.room_path}/locks/{segment('store', self.store)}/{segment('key', key)}"
+        return await was_held(self._request("DELETE", path, query={"break": "true"}))
 
     async def peers(self) -> list[Peer]:
         peers, _ = await self._list(f"{self.room_path}/peers", "peers", {}, None)
@@ -209,7 +241,7 @@ class Remote:
         if self.guards:
             await self._write_one(Operation.of({"do": "send", **body}), self.transport.timeout)
         else:
-            await self.transport.request("POST", f"{self.room_path}/messages", body)
+            await self._request("POST", f"{self.room_path}/messages", body)
 
     async def kept(self, topic: str, before: str | None, limit: int) -> list[KeptMessage]:
         path = f"{self.room_path}/messages/{segment('topic', topic)}"
@@ -217,13 +249,13 @@ class Remote:
         cursor: str | None = before or "end"
         while cursor and len(found) < limit:  # the servers also limit a page's size in bytes
             query = {"before": cursor, "limit": min(limit - len(found), 1000)}
-            page = await self.transport.request("GET", path, query=query)
+            page = await self._request("GET", path, query=query)
             found, cursor = page["messages"] + found, page.get("next")
         return [to_kept(m) for m in found]
 
     async def delete_message(self, topic: str, message_id: str) -> bool:
         path = f"{self.room_path}/messages/{segment('topic', topic)}/{segment('message_id', message_id)}"
-        return bool((await self.transport.request("DELETE", path)).get("existed"))
+        return bool((await self._request("DELETE", path)).get("existed"))
 
 
 class Reads:
@@ -266,8 +298,3 @@ async def _confirm(locks: list[HttpLock], timeout: float) -> None:
             if error.code == "not_holder":
                 raise lock_lost(lock.place[1], error.message) from error
             raise
-
-
-def _is_absent(error: ConclaveError) -> bool:
-    """Tell a missing key or store from a missing route, which means that the server's URL is wrong."""
-    return error.code == "not_found" and ("key" in error.details or "store" in error.details)

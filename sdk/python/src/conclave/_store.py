@@ -15,7 +15,7 @@ from ._errors import ConclaveError, bad_request, unknown_result
 from ._json import Object, clone, dumps, same
 from ._locks import Lock
 from ._model import Change, Entry, Place, Tally, to_entry
-from ._operations import WriteOptions, conditional, item_list, lacks_result, message, operation
+from ._operations import WriteOptions, conditional, item_list, lacks_result, message, operation, was_held
 from ._scope import Scope
 from ._streams import Stream
 from ._transaction import Transaction, not_async
@@ -197,6 +197,13 @@ class Store:
         All tasks that share the room can write the locked key, and other keys are protected only with `under=lock`.
         """
         return Lock(self._core, self._watched(key), wait)
+
+    async def break_lock(self, key: str) -> bool:
+        """Take a lock away from its holders, so that the next waiter gets it. Return whether anybody held it."""
+        if self._scope.guards:
+            raise bad_request("the handle of a lock cannot break locks; use the room")
+        body = dumps({"do": "release", "store": self._store, "key": key, "break": True})
+        return await was_held(self._scope.submit(Write(request=body)))
 
     def claim(self, key: str) -> Claim:
         """Return the claim on a key, without taking it."""

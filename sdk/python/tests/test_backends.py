@@ -1,0 +1,102 @@
+"""Sessions, persistent rooms and waits of the HTTP clients."""
+
+import asyncio
+import re
+from urllib.parse import urlsplit
+
+import pytest
+from nodes import PATIENCE, Proxy
+
+import conclave
+from conclave import ConclaveError, LockLost
+
+
+def test_a_first_lock_opens_a_persistent_room(node, name):
+    with conclave.Client(node.servers, timeout=PATIENCE) as client:
+        with pytest.raises(ConclaveError, match="lasting=True"):
+            client.room(name).set("n", 1)
+        room = client.room(name, lasting=True)
+        assert room.get("n") is None
+        with room.fenced("n") as held:
+            assert held.add("n") == 1
+            room.end()  # its own end is no loss
+        with pytest.raises(LockLost), room.fenced("n", ttl=600):
+            node.request("DELETE", f"/v1/rooms/{name}")
+
+
+def test_nothing_is_written_into_the_next_session(node, backend):
+    session = node.request("GET", f"/v1/rooms/{backend.name}")["session"]
+
+    def late(tx):
+        tx.get("scores")
+        backend.end()
+        backend.open()
+        tx.set("scores", 1)
+
+    with conclave.Client(node.servers, timeout=PATIENCE) as client:
+        last = client.room(backend.name, session=session)
+        for call in (lambda: backend.transact(late), lambda: last.set("a", 1), last.lock("a").__enter__, last.end):
+            with pytest.raises(ConclaveError, match="session_ended"):
+                call()
+    assert backend.to_dict() == {}
+
+
+async def test_break_lock(room, http, backend):
+    assert not backend.break_lock("stage")
+    for moderator in (room, http):
+        assert not await moderator.break_lock("stage")
+        with pytest.raises(LockLost):
+            async with http.fenced("stage", ttl=600):
+                assert await moderator.break_lock("stage")
+
+
+async def test_the_write_of_another_task_depends_on_the_outer_lock(node, http, backend, monkeypatch):
+    transport = http._remote.transport
+    exchange = transport._exchange
+
+    async def overtaken(server, method, path, *rest):
+        if "/txn" in path:
+            node.break_lock(backend.name, "outer")
+        return await exchange(server, method, path, *rest)
+
+    async def nested(outer):
+        async with outer.fenced("inner") as inner:
+            await inner.set("stock", 1)
+
+    monkeypatch.setattr(transport, "_exchange", overtaken)
+    with pytest.raises(LockLost):
+        async with http.fenced("outer", ttl=600) as outer:
+            await asyncio.create_task(nested(outer))
+    assert backend.to_dict() == {}
+
+
+async def test_a_first_wait_has_no_limit(dead_server, monkeypatch):
+    monkeypatch.setattr("conclave._http_lock._LONGEST_WAIT", 0.01)
+    async with conclave.AsyncClient(dead_server, timeout=0.01) as client:
+        with pytest.raises(asyncio.TimeoutError):
+            await asyncio.wait_for(client.room("jobs").fenced("a").__aenter__(), 0.5)
+
+
+async def test_a_retry_has_the_next_number_and_the_rest_of_the_wait(node, backend):
+    async def lost_request():
+        text = b""
+        while b"wait_ms" not in text:
+            text += await proxy.lost.get()
+        return [int(re.search(pattern, text)[1]) for pattern in (rb"Floor: (\d+)", rb'"wait_ms":(\d+)')]
+
+    async def work():
+        async with client.room(backend.name).fenced("a", wait=19):
+            pass
+
+    async with Proxy(urlsplit(node.servers[0]).port) as proxy, conclave.AsyncClient(proxy.url) as client:
+        proxy.lose = "requests"
+        working = asyncio.create_task(work())
+        floor, wait = await lost_request()
+        await asyncio.sleep(0.01)
+        proxy.cut()
+        next_floor, rest = await lost_request()
+        proxy.lose = None
+        proxy.cut()
+        await working
+    assert next_floor == floor + 1
+    assert rest < wait
