@@ -1,0 +1,85 @@
+//go:build unix
+
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"conclave/internal/tier"
+)
+
+// TestBackends runs the blocks of backends.md as they are.
+func TestBackends(t *testing.T) {
+	tier.Long(t)
+	dir := t.TempDir()
+	if out, err := exec.Command("go", "build", "-o", dir, "conclave/cmd/conclave", "./backends").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	th := newTheatre(t)
+	command := func(name string, args ...string) *exec.Cmd {
+		cmd := exec.CommandContext(patience(t), name, args...)
+		cmd.Dir, cmd.Stderr = dir, t.Output()
+		cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "CONCLAVE_SERVER="+strings.Join(th.nodes, ","))
+		return cmd
+	}
+	_, scripts := page(t, "backends", "sh")
+
+	// The first run fails, the second succeeds, and there is no third.
+	for name, body := range map[string]string{
+		"report.sh": "printf '(' >>runs; sleep 0.1; printf ')' >>runs; ! mkdir failed-once 2>/dev/null",
+		"date":      "echo 2030-01-01", // the test may run at midnight
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+body), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var machines sync.WaitGroup
+	for range 3 {
+		machines.Go(func() { _ = command("sh", "-c", scripts[0]).Run() })
+	}
+	machines.Wait()
+	if runs, err := os.ReadFile(filepath.Join(dir, "runs")); string(runs) != "()()" {
+		t.Errorf("the job has run as %q, %v", runs, err)
+	}
+
+	if err := command("sh", "-ec", scripts[1]).Run(); err != nil {
+		t.Errorf("curl: %v", err)
+	}
+
+	program, err := os.ReadFile("backends/main.go")
+	if _, blocks := page(t, "backends", "go"); err != nil || !strings.HasSuffix(string(program), blocks[0]) {
+		t.Errorf("backends/main.go does not have what its page shows: %v", err)
+	}
+	var fences [2]string
+	for i := range fences {
+		leader := command("./backends")
+		out, _ := leader.StdoutPipe()
+		if err := leader.Start(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := fmt.Fscanf(bufio.NewReader(out), "leading with the fence %s", &fences[i]); err != nil {
+			t.Error(err)
+		}
+		_ = leader.Process.Signal(os.Interrupt)
+		_ = leader.Wait()
+	}
+
+	// The first leader wakes up after the second one has written.
+	_, statements := page(t, "backends", "sql")
+	changed, err := command("python3", "-c", `
+import sqlite3, sys
+db = sqlite3.connect(":memory:")
+db.executescript("CREATE TABLE reports (id, body, fence bigint NOT NULL DEFAULT 0); INSERT INTO reports (id) VALUES (1)")
+print(*(db.execute(sys.argv[1], dict(id=1, body="", fence=int(fence))).rowcount for fence in sys.argv[2:]))
+`, statements[0], fences[0], fences[1], fences[1], fences[0]).Output()
+	if string(changed) != "1 1 1 0\n" {
+		t.Errorf("the statement has changed %q rows, %v", changed, err)
+	}
+}
