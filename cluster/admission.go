@@ -65,6 +65,9 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 	if r.PeerAddr == "" {
 		return refuseField("peer_addr", "the address of the node's peer port is missing")
 	}
+	if r.Asker == string(l.n.self.ServerID()) && r.PeerAddr != l.n.cfg.PeerAddr {
+		return nameRefusal(reasonTaken, "%s", twinReason(r.ID, l.n.cfg.PeerAddr))
+	}
 	probe, cancel := context.WithTimeout(ctx, 2*l.n.timeout)
 	defer cancel()
 	who, data, err := l.n.channel.Dial(probe, r.PeerAddr, methodProbe, encode(struct{}{}))
@@ -103,6 +106,9 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 			return err
 		}
 	}
+	if err := l.refuseTakenAddress(r.PeerAddr); err != nil {
+		return err
+	}
 	select {
 	case l.adding <- struct{}{}:
 		defer func() { <-l.adding }()
@@ -119,12 +125,13 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 // replace it. newcomer answers at r.PeerAddr. It cannot take over the member's server id: it would vote without the
 // member's log.
 func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcomer Identity, r memberRequest) error {
-	addr := cmp.Or(l.addressOf(old), string(old.Address))
+	addr := cmp.Or(l.health.of(old.ID).Report.Addr, string(old.Address))
 	at := l.n.self
 	if old.ID != l.n.self.ServerID() {
 		at, _, _ = l.n.probe(ctx, addr) // the zero Identity if nobody answers
 	}
-	since, first := l.lastHeartbeat(old.ID), time.Now()
+	verdict := l.health.of(old.ID)
+	since, first := verdict.Heard, time.Now()
 	if r.Asker != "" {
 		first = l.recordNewcomer(newcomer.ServerID(), r.PeerAddr)
 	}
@@ -135,7 +142,7 @@ func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcome
 			"with another data directory than the node at %s: give that one another --id, or remove the member first",
 			r.ID, addr, r.PeerAddr)
 	case r.Replace:
-	case l.responds(old.ID), time.Since(l.start) < deadAfter*l.n.timeout: // this leader is too new to know
+	case verdict.Responds(), time.Since(l.start) < deadAfter*l.n.timeout: // this leader is too new to know
 		return nameRefusal(reasonSilent, "%s is a member already and may still run, "+
 			"with another data directory than the node at %s: try again", r.ID, r.PeerAddr)
 	case at == newcomer && since.Before(first.Add(l.n.timeout)): // a later heartbeat would mean that old has moved
@@ -148,7 +155,7 @@ func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcome
 			"and has been silent since %s: %s with conclave cluster join --replace %s %s",
 			r.ID, addr, formatTime(since), next, r.ID, r.PeerAddr)
 	}
-	if err := l.checkQuorumWithout(old, false); err != nil {
+	if err := l.checkQuorumWithout(ctx, old, false); err != nil {
 		return err
 	}
 	l.n.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr,

@@ -38,7 +38,7 @@ func (l *leadership) awaitAcknowledged(ctx context.Context) error {
 func (l *leadership) awaitPromised(ctx context.Context, index uint64) error {
 	for index > l.readIndex() {
 		survey := l.joinSurvey(index)
-		if l.n.indexes.waitUnless(ctx, survey.done, index) == nil {
+		if l.n.indexes.waitUnless(ctx, survey.done, nil, index) == nil {
 			break
 		}
 		if ctx.Err() != nil || l.ctx.Err() != nil {
@@ -46,7 +46,7 @@ func (l *leadership) awaitPromised(ctx context.Context, index uint64) error {
 		}
 		index = min(index, survey.index)
 	}
-	if l.n.indexes.waitUnless(ctx, l.ctx.Done(), index) != nil || !l.n.leadsTerm(l.term) {
+	if l.n.indexes.waitUnless(ctx, l.ctx.Done(), nil, index) != nil || !l.n.leadsTerm(l.term) {
 		return errNotLeader
 	}
 	return nil

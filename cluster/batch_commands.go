@@ -294,6 +294,10 @@ func (b *batcher) expireCommands(now time.Time) {
 		err error
 	}
 	var over []ended
+	due := now
+	if b.n.isCutOff() { // another node can answer their clients sooner
+		due = now.Add(b.n.deadline)
+	}
 	b.mu.Lock()
 	if (len(b.inflight) > 0 || !b.registered) && b.resend.IsZero() && now.After(b.retryAfter) {
 		if !b.retryAfter.IsZero() {
@@ -302,7 +306,7 @@ func (b *batcher) expireCommands(now time.Time) {
 		b.retryAfter = now.Add(b.n.timeout)
 	}
 	for _, sent := range b.inflight {
-		if len(sent.commands) == 0 || now.Before(sent.deadline) {
+		if len(sent.commands) == 0 || due.Before(sent.deadline) {
 			continue
 		}
 		var err error = &UnknownError{"no outcome in time"}
@@ -317,7 +321,7 @@ func (b *batcher) expireCommands(now time.Time) {
 	lanes := slices.Concat(b.small, b.large)
 	b.small, b.large = nil, nil
 	for _, lane := range lanes {
-		for len(lane.queue) > 0 && !now.Before(lane.queue[0].deadline) {
+		for len(lane.queue) > 0 && !due.Before(lane.queue[0].deadline) {
 			over = append(over, ended{lane.queue[0], &UnavailableError{"no leader in time"}})
 			b.queuedBytes -= lane.queue[0].size
 			b.queuedCommands--

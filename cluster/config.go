@@ -56,6 +56,9 @@ type Config struct {
 	BootstrapExpect int
 	Join            []string
 	Replica         bool
+	// KeepVoters is the intended number of voters. While there are more, this node as the leader removes those that
+	// have been silent for 60 times Timeout. With 0 it removes none.
+	KeepVoters int
 	// Lookup returns all addresses for those in Join, whose names may stand for several nodes. It is called again
 	// before each search. nil means that each name stands for one node.
 	Lookup func(ctx context.Context, addrs []string) []string
@@ -100,7 +103,7 @@ type Config struct {
 	Fatal func(error)
 	// Rand is the source of random ids (of the data folder and the cluster); nil means crypto/rand.
 	Rand io.Reader
-	// Logger receives messages for operators; nil discards them.
+	// Logger receives messages for operators; nil discards them. It must not block.
 	Logger *slog.Logger
 }
 

@@ -1,63 +1,38 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"sync"
-	"time"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/cluster/internal/health"
 )
 
-// A follower may lose only its link to the leader. Raft rightly holds no election then, but the follower can serve no
-// write, and its clients should move to another node.
-//
-// A node is cut off if it knows no leader or its heartbeats have had no answer for a timeout, while another voter can
-// serve a linearizable read. Without that second opinion, moving would not help the clients. If no follower can dial
-// the leader, none can give it. Then the leader's own requests show that it serves, but only after deadAfter timeouts,
-// when it detaches this node's peers anyway: a leader that is merely slow must not get the clients of all nodes.
-//
-// The state changes only if two checks in a row agree, because during an election nodes learn of the new leader at
-// different times. An answer from a leader ends it at once.
+// A follower may lose only its link to the leader, or fail to keep up with it. Raft rightly holds no election then, but
+// the follower can serve no write in time, and its clients should move to another node. health.Link decides that.
 
-// leaderLink holds what this node knows of its link to the leader.
+// largeProbe is the size of a message that fills several packets, even with jumbo frames.
+const largeProbe = 12 << 10
+
+// leaderLink makes the checks that health.Link needs, and announces its decisions.
 type leaderLink struct {
-	mu       sync.Mutex
-	answered time.Time     // when a leader last answered a heartbeat
-	cutOff   bool          // set by watchLink alone
-	changed  chan struct{} // closed and replaced when cutOff changes
+	*health.Link
+	n *Node
+
+	mu      sync.Mutex
+	aside   bool          // as last announced
+	changed chan struct{} // closed and replaced when aside changes
 }
 
-func (k *leaderLink) noteAnswer() {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.answered = time.Now()
-}
-
-func (k *leaderLink) unansweredFor() time.Duration {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return time.Since(k.answered)
-}
-
-// set reports whether it has changed cutOff.
-func (k *leaderLink) set(cutOff bool) bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.cutOff == cutOff {
-		return false
-	}
-	close(k.changed)
-	k.cutOff, k.changed = cutOff, make(chan struct{})
-	return true
-}
-
-// CutOff reports whether this node cannot reach the leader although that still serves. Its clients should move then.
-// changed is closed when that begins, and soon after it has ended.
+// CutOff reports whether this node cannot reach the leader, or cannot keep up with it, although that still serves. Its
+// clients should move then. changed is closed soon after that begins or ends.
 func (n *Node) CutOff() (is bool, changed <-chan struct{}) {
 	n.link.mu.Lock()
-	is, changed = n.link.cutOff, n.link.changed
+	is, changed = n.link.aside, n.link.changed
 	n.link.mu.Unlock()
-	return is && !n.reachesLeader(), changed
+	return is && n.link.Aside(n.vitals.contact()), changed
 }
 
 func (n *Node) isCutOff() bool {
@@ -65,55 +40,72 @@ func (n *Node) isCutOff() bool {
 	return is
 }
 
-// reachesLeader reports whether this node leads, or a leader has answered it within the last timeout.
-func (n *Node) reachesLeader() bool {
-	id := n.leaderID()
-	return id == n.self.ServerID() || id != "" && n.link.unansweredFor() <= n.timeout
-}
+// reason returns why the node is cut off; "" if the only known cause is the link itself.
+func (k *leaderLink) reason() string { return k.Reason(k.n.vitals.contact(), k.n.vitals.report()) }
 
-// missesLeader reports whether this node knows no leader, or has known it for d and had no answer in that time.
-func (n *Node) missesLeader(d time.Duration) bool {
-	if id := n.leaderID(); id == "" || id == n.self.ServerID() {
-		return id == ""
+// publish announces a change of the decision.
+func (k *leaderLink) publish() {
+	k.mu.Lock()
+	aside := k.Aside(k.n.vitals.contact())
+	same := aside == k.aside
+	if !same {
+		close(k.changed)
+		k.aside, k.changed = aside, make(chan struct{})
 	}
-	n.mu.Lock()
-	known := n.leaderSince
-	n.mu.Unlock()
-	return time.Since(known) > d && n.link.unansweredFor() > d
-}
-
-// hearsLeader reports whether the leader's own requests still arrive.
-func (n *Node) hearsLeader() bool {
-	return n.leaderID() != "" && time.Since(n.raft.Heard()) < n.timeout/2
-}
-
-// watchLink decides whether this node is cut off.
-func (n *Node) watchLink() {
-	if n.playsEarlierRelease() {
-		return
+	k.mu.Unlock()
+	switch {
+	case same, !k.n.caughtUp.Load():
+	case !aside:
+		k.n.log.Info("this node is no longer cut off from the leader")
+	default:
+		k.n.log.Warn("this node is cut off from the leader: its clients move to other nodes",
+			"reason", cmp.Or(k.reason(), "the leader does not respond"))
 	}
-	for cutOff, before := false, false; n.sleep(n.timeout / 2); {
-		seems := n.seemsCutOff(cutOff)
-		if seems == before || n.reachesLeader() {
-			cutOff = seems
+}
+
+// watch checks the link until the node closes.
+func (k *leaderLink) watch() {
+	for n := k.n; !n.playsEarlierRelease() && n.sleep(n.timeout/2); {
+		seems := n.caughtUp.Load() && k.seemsCutOff()
+		k.Check(n.vitals.contact(), seems)
+		k.publish()
+	}
+}
+
+func (k *leaderLink) seemsCutOff() bool {
+	suspects, certain := k.Suspects(k.n.vitals.contact())
+	if certain || !suspects || !k.n.anotherVoterServes() {
+		return certain
+	}
+	suspects, _ = k.Suspects(k.n.vitals.contact()) // a leader may have responded meanwhile
+	return suspects
+}
+
+// watchPackets finds out, while the node is cut off, whether only its large messages are lost. Otherwise it would
+// invite its clients back with each new connection to the leader.
+func (k *leaderLink) watchPackets() {
+	for n := k.n; n.vitals.watchesProgress() && n.sleep(n.timeout/2); {
+		if !n.isCutOff() {
+			continue
 		}
-		switch before = seems; {
-		case !n.link.set(cutOff):
-		case cutOff:
-			n.log.Warn("this node is cut off from the leader: its clients move to other nodes")
-		default:
-			n.log.Info("this node is no longer cut off from the leader")
+		addr, ok := n.resolve(n.leaderID())
+		if !ok || !k.arrives(addr, 0) {
+			continue
+		}
+		if large := k.arrives(addr, largeProbe); large || k.arrives(addr, 0) { // otherwise the whole link has failed
+			k.SetLosesPackets(!large)
+			k.publish()
 		}
 	}
 }
 
-// seemsCutOff makes one check. A node that is cut off already gives a new leader no time to answer.
-func (n *Node) seemsCutOff(already bool) bool {
-	misses := func() bool { return already && !n.reachesLeader() || n.missesLeader(n.timeout) }
-	if !n.caughtUp.Load() || !misses() {
-		return false
-	}
-	return n.hearsLeader() && n.missesLeader(deadAfter*n.timeout) || n.anotherVoterServes() && misses()
+// arrives reports whether a request with so much padding gets a response. It has a connection of its own, which a lost
+// packet may block.
+func (k *leaderLink) arrives(addr string, padding int) bool {
+	ctx, cancel := context.WithTimeout(k.n.ctx, k.n.timeout)
+	defer cancel()
+	_, _, err := k.n.channel.Dial(ctx, addr, methodProbe, encode(map[int][]byte{1: make([]byte, padding)}))
+	return err == nil
 }
 
 // statusThroughOthers asks the other voters for the leader's status, and reports whether one has got it.

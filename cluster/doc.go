@@ -11,7 +11,9 @@
 // node's own copy of the log (Node.published).
 //
 // Who leads: a node leads as long as raft says so in the same term (who_leads.go). It hands leadership over when it
-// closes, when its disk hangs or when an operator asks (transfer_leadership.go).
+// closes, when an operator asks (transfer_leadership.go), or when it is sick (sick_leader.go).
+//
+// Who is healthy: package health decides, from what observe_health.go and heartbeat.go collect.
 //
 // Leases: the leader alone knows their renewals (lease.go). It proposes the end of what has expired (expiry.go), and
 // the state machine decides (fsm/expiry.go).

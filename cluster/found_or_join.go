@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -34,6 +35,7 @@ var promiseKey = []byte("conclave.founding")
 // joinCluster runs until the node closes or has been removed. It looks for a cluster until the node has a leader, and
 // again when no leader has been known for some time: the other members may have moved, or replaced this node.
 func (n *Node) joinCluster() {
+	n.ruleOutOriginal()
 	entered := false
 	told := "" // the reason that was logged last; it is logged again only if it changes
 	for !n.removed.Load() {
@@ -96,7 +98,10 @@ func (n *Node) findCluster(ctx context.Context) error {
 		switch {
 		case err != nil:
 			silent += fmt.Sprintf("; %v", err)
-		case who == n.self: // this node, under another address
+		case who == n.self: // this node, under another address, or its original
+			if n.lookForOriginal(ctx, addr); n.removed.Load() {
+				return nil
+			}
 		case len(members) > 0:
 			cluster := n.clusterID()
 			if answer.isOther(cluster) && !slices.Contains(answer.Former, cluster) && !answer.has(n.self) {
@@ -387,7 +392,10 @@ func (n *Node) describeSelf(ctx context.Context) (probeAnswer, error) {
 	view := n.machine.View()
 	a := probeAnswer{
 		Cluster: view.Cluster(), Logged: n.loggedCluster, Promise: promise, Former: view.Former(), Config: index,
-		Addr: n.cfg.PeerAddr, CutOff: n.isCutOff(),
+		Addr: n.cfg.PeerAddr, CutOff: n.isCutOff(), Process: n.process,
+	}
+	if a.CutOff {
+		a.Reason = n.link.reason()
 	}
 	for _, s := range n.configuration().Servers {
 		a.Members = append(a.Members, memberAddress{ServerID: string(s.ID), Addr: string(s.Address)})
@@ -411,7 +419,9 @@ func (n *Node) askToJoin(ctx context.Context, addr string) error {
 	if err != nil {
 		return fmt.Errorf("ask %s to join: %w", addr, err)
 	}
-	if answer.NameTaken != "" {
+	if strings.HasPrefix(answer.NameTaken, twinRefusal) {
+		n.stopAsTwin(answer.NameTaken)
+	} else if answer.NameTaken != "" {
 		n.endMembership(errors.New(answer.NameTaken))
 	}
 	return nil
@@ -428,6 +438,10 @@ func (n *Node) serveJoin(ctx context.Context, from Identity, r joinRequest) (any
 	var refusal *fsm.Refusal
 	if errors.As(err, &refusal) && refusal.Details.Reason == reasonTaken {
 		return joinAnswer{NameTaken: refusal.Message}, nil
+	}
+	if why := n.leaderless.Load(); err != nil && why != nil {
+		err = fmt.Errorf("%w: %s. Dead voters count towards the quorum, so start one of them again, "+
+			"or follow docs/lost-majority.md. %s", err, *why, removeAdvice)
 	}
 	return joinAnswer{}, err
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"conclave/cluster/internal/health"
 	"conclave/fsm"
 )
 
@@ -87,10 +88,8 @@ func (s *lostPeers) detach() {
 func (l *leadership) isSilent(node string) bool {
 	server, ok := l.n.memberNamed(node)
 	loss, _ := l.n.losses.get() // of an earlier leader
-	l.mu.Lock()
-	seen := l.nodes[server.ID]
-	ended := seen != nil && seen.dead || seen == nil && loss.leader == server.ID && !loss.isSilence()
-	l.mu.Unlock()
+	v := l.health.of(server.ID)
+	ended := v.Condition == health.Ended || v.Report.Addr == "" && loss.leader == server.ID && !loss.isSilence()
 	if !ok || ended {
 		return false
 	}
@@ -102,8 +101,8 @@ func (l *leadership) isSilent(node string) bool {
 
 // nodeAlive reports whether a node of that name is alive, with any data folder.
 func (l *leadership) nodeAlive(node string) bool {
-	for _, server := range l.n.configuration().Servers {
-		if nodeOf(server.ID) == node && l.alive(server.ID) {
+	for _, v := range l.health.all() {
+		if nameOf(v) == node && v.Quiet < deadAfter*l.n.timeout {
 			return true
 		}
 	}

@@ -98,7 +98,7 @@ func (n *Node) ReplaceMember(ctx context.Context, id, peerAddr string, replica b
 	})
 }
 
-// RemoveMember removes a member. It is refused if the remaining live voters would be no majority, unless force is
+// RemoveMember removes a member. It is refused if the remaining current voters would be no majority, unless force is
 // set.
 func (n *Node) RemoveMember(ctx context.Context, id string, force bool, ifConfig uint64) error {
 	return n.changeMembers(ctx, memberRequest{Op: memberRemove, ID: id, Force: force, IfConfig: ifConfig})
@@ -189,7 +189,7 @@ func (l *leadership) tryChange(ctx context.Context, r memberRequest) error {
 		}
 		return l.configure(l.n.raft.AddVoter(server.ID, server.Address, r.IfConfig, l.n.deadline))
 	case memberDemote:
-		if err := l.checkQuorumWithout(server, false); err != nil {
+		if err := l.checkQuorumWithout(ctx, server, false); err != nil {
 			return err
 		}
 		if server.ID == l.n.self.ServerID() {
@@ -240,6 +240,9 @@ func (l *leadership) configure(future raft.IndexFuture) error {
 // answers at that address now, the other member gets its server id as a placeholder until it reports its own new
 // address. So two members can swap addresses.
 func (l *leadership) changeAddress(s raft.Server, r memberRequest) error {
+	if err := l.refuseTwin(s, r.PeerAddr); err != nil {
+		return err
+	}
 	if o, taken := memberAt(l.n.configuration().Servers, r.PeerAddr); taken && o.ID != s.ID {
 		if !l.memberAnswersAt(s.ID, r.PeerAddr) {
 			return refuse(fsm.CodeConflict, "%s is the address of %s", r.PeerAddr, nodeOf(o.ID))
@@ -274,7 +277,7 @@ func refuseField(field, message string) error {
 }
 
 func (l *leadership) remove(ctx context.Context, server raft.Server, r memberRequest) error {
-	if err := l.checkQuorumWithout(server, r.Force); err != nil {
+	if err := l.checkQuorumWithout(ctx, server, r.Force); err != nil {
 		return err
 	}
 	if server.ID == l.n.self.ServerID() {
@@ -291,48 +294,10 @@ func (l *leadership) transferThenRetry(ctx context.Context) error {
 	return errNotLeader
 }
 
-// checkQuorumWithout returns a refusal if a voter may not be removed, because the remaining live voters would be no
-// majority. force overrides this, but the last voter always stays.
-func (l *leadership) checkQuorumWithout(server raft.Server, force bool) error {
-	if server.Suffrage != raft.Voter {
-		return nil
-	}
-	left, live := 0, 0
-	for _, s := range l.n.configuration().Servers {
-		if s.Suffrage != raft.Voter || s.ID == server.ID {
-			continue
-		}
-		left++
-		if l.responds(s.ID) {
-			live++
-		}
-	}
-	if left > 0 && live <= left/2 && time.Since(l.start) < l.n.timeout {
-		return errNotLeader // this leader is too new to know: the caller asks again
-	}
-	if left == 0 {
-		return &fsm.Refusal{
-			Code: fsm.CodeConflict, Message: fmt.Sprintf("%s is the last voter", nodeOf(server.ID)),
-			Details: fsm.Details{Reason: "quorum"},
-		}
-	}
-	if live <= left/2 && !force {
-		return &fsm.Refusal{
-			Code:    fsm.CodeConflict,
-			Message: fmt.Sprintf("only %d of the %d voters left would be alive: quorum would be lost", live, left),
-			Details: fsm.Details{Reason: "quorum"},
-		}
-	}
-	return nil
-}
-
-// nearlyCaughtUp reports whether a member lacked at most caughtUpLag entries at its last heartbeat.
+// nearlyCaughtUp reports whether a member is healthy, and lacked at most caughtUpLag entries at its last heartbeat.
 func (l *leadership) nearlyCaughtUp(id raft.ServerID) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	seen := l.nodes[id]
-	return seen != nil && time.Since(seen.at) < deadAfter*l.n.timeout &&
-		seen.lag <= caughtUpLag
+	v := l.health.of(id)
+	return v.Healthy() && v.Lag <= caughtUpLag
 }
 
 // forgetRemoved deletes the registrations of nodes that are no members any more. It is not part of a removal: the
@@ -351,13 +316,20 @@ func (l *leadership) forgetRemoved() {
 	}
 }
 
+// memberChecks is what reconcile remembers of a member.
+type memberChecks struct {
+	caughtUp      int       // how many checks in a row found that it had caught up
+	unreachableAt string    // an address that it has advertised, if it did not answer there
+	checked       time.Time // when that was found out
+}
+
 // reconcile compares the members with what they should be, and makes at most one change. A non-voter that has caught
 // up becomes a voter, unless it is a replica. A member that reports a new address gets it.
 func (l *leadership) reconcile() {
 	view := l.n.machine.View()
 	prev := l.n.configIndex()
 	for _, s := range l.n.configuration().Servers {
-		addr := l.addressOf(s)
+		addr := l.health.of(s.ID).Report.Addr
 		if addr != "" && addr != string(s.Address) && !l.answersAsAdvertised(s.ID, addr) {
 			addr = string(s.Address)
 		}
@@ -378,57 +350,31 @@ func (l *leadership) reconcile() {
 // answersAsAdvertised reports whether a member answers at the new address that it advertises. Otherwise it keeps its
 // old one, and does not count as healthy. A wrong address is tried again after ten timeouts.
 func (l *leadership) answersAsAdvertised(id raft.ServerID, addr string) bool {
-	l.mu.Lock()
-	seen := l.nodes[id]
-	wrong := seen != nil && seen.unreachableAt == addr
-	wait := wrong && time.Since(seen.checked) < 10*l.n.timeout
-	l.mu.Unlock()
-	if wait {
+	seen := l.checks[id]
+	wrong := seen.unreachableAt == addr
+	if wrong && time.Since(seen.checked) < 10*l.n.timeout {
 		return false
 	}
 	answers := l.memberAnswersAt(id, addr)
 	if !answers && !wrong {
 		l.n.log.Warn("a member does not respond at the address that it advertises", "member", id, "address", addr)
 	}
-	if seen == nil { // this node itself
-		return answers
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	if seen.unreachableAt, seen.checked = addr, time.Now(); answers {
 		seen.unreachableAt = ""
 	}
+	l.checks[id] = seen
+	l.health.NotAt(string(id), seen.unreachableAt)
 	return answers
-}
-
-// addressOf returns the address that a member reports in its heartbeats, "" if none has arrived.
-func (l *leadership) addressOf(s raft.Server) string {
-	if s.ID == l.n.self.ServerID() {
-		return l.n.cfg.PeerAddr
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if seen := l.nodes[s.ID]; seen != nil {
-		return seen.heartbeat.PeerAddr
-	}
-	return ""
 }
 
 // stablyCaughtUp reports whether a member had caught up at this check and the last one.
 func (l *leadership) stablyCaughtUp(id raft.ServerID) bool {
-	current := l.nearlyCaughtUp(id)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	seen := l.nodes[id]
-	switch {
-	case seen == nil:
-		return false
-	case current:
-		seen.caughtUpChecks++
-	default:
-		seen.caughtUpChecks = 0
+	seen := l.checks[id]
+	if seen.caughtUp++; !l.nearlyCaughtUp(id) {
+		seen.caughtUp = 0
 	}
-	return seen.caughtUpChecks >= 2
+	l.checks[id] = seen
+	return seen.caughtUp >= 2
 }
 
 // memberAt returns the member with that address.

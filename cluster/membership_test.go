@@ -209,7 +209,7 @@ func testG15_aRemovalThatWouldLoseQuorumIsRefused(t *testing.T) {
 	eventually(t, dead+" is missed, and what it sent last has arrived", func() bool {
 		leader = g.leader() // which may change on a busy machine
 		l := leader.leads()
-		return l != nil && !l.responds(gone) && l.responds(g.nodes[other].self.ServerID()) &&
+		return l != nil && !l.health.of(gone).Responds() && l.health.of(g.nodes[other].self.ServerID()).Responds() &&
 			time.Since(stopped) > 10*leader.timeout
 	})
 	refused := change(t, func(ctx context.Context) error { return leader.RemoveMember(ctx, other, false, 0) })

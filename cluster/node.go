@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"conclave/cluster/consensus"
+	"conclave/cluster/internal/health"
 	"conclave/fsm"
 )
 
@@ -50,7 +51,7 @@ type Node struct {
 	batcher     *batcher
 	relay       *relay
 	reader      reader
-	lateness    lateness
+	vitals      vitals
 	toLeader    consensus.RoundTrip // of this node's heartbeats
 	link        leaderLink
 	stopping    atomic.Bool   // see WillStop
@@ -69,8 +70,10 @@ type Node struct {
 	loadReport  atomic.Pointer[func() []byte]
 	refusals    atomic.Pointer[func(room string) []byte]
 	reporter    atomic.Pointer[DebugReporter]
+	leaderSince atomic.Pointer[time.Time] // when lastLeader's term and leader were first seen; set under mu
 	rival       atomic.Pointer[rivalCall]
 	removed     atomic.Bool   // the cluster has said that this node is no member
+	unique      atomic.Bool   // see ruleOutOriginal
 	promiseLock chan struct{} // holds one while the promise is read or changed: see lockPromise
 	removedCh   chan struct{} // closed when removed is set; see Removed
 	excluded    error         // set before removedCh is closed; see Excluded
@@ -82,7 +85,6 @@ type Node struct {
 	mu            sync.Mutex
 	changed       chan struct{} // closed and replaced when lastLeader changes
 	lastLeader    leaderState
-	leaderSince   time.Time // when lastLeader's term and leader were first seen
 	noLeaderSince time.Time
 	observers     []*func(*fsm.Published)
 	addrHints     map[raft.ServerID]string // addresses of members that have moved; see resolve
@@ -105,7 +107,8 @@ func Open(cfg Config) (*Node, error) {
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.done = n.ctx.Done()
 	n.noLeaderSince = time.Now()
-	n.link.changed = make(chan struct{})
+	n.vitals.n = n
+	n.link = leaderLink{Link: health.NewLink(n.timeout), n: n, changed: make(chan struct{})}
 
 	n.machine = fsm.NewMachine(n.fatal)
 	var err error
@@ -181,8 +184,8 @@ func Open(cfg Config) (*Node, error) {
 	for _, run := range []func(){
 		func() { n.watchRaft(events) }, n.batcher.run, n.relay.run, n.sendHeartbeats, n.settings.run,
 		n.joinCluster, n.catchUp, n.replaceDeadLeader, n.watchSilence,
-		n.watchLink, n.divergence.run, n.callSilentMembers,
-		func() { n.raft.BoundLog(n.done) }, func() { n.watchUpgrade(old) }, func() { n.lateness.run(n.done) },
+		n.link.watch, n.link.watchPackets, n.relieveSickLeader, n.divergence.run, n.callSilentMembers,
+		func() { n.raft.BoundLog(n.done) }, func() { n.watchUpgrade(old) }, n.vitals.measureLateness,
 	} {
 		n.spawn(run)
 	}
@@ -239,6 +242,7 @@ func (n *Node) raftConfig() consensus.Config {
 		SnapshotThreshold: cfg.SnapshotThreshold, TrailingLogs: cfg.TrailingLogs, SnapshotBytes: cfg.SnapshotBytes,
 		WriteFirst: cfg.WriteFirst, DiskWrote: cfg.DiskWrote, Fatal: n.fatal, Logger: n.log,
 		OneAtATime: n.playsEarlierRelease(),
+		Abstains:   func() bool { return !n.unique.Load() || n.removed.Load() },
 	}
 	if cfg.Traced != nil {
 		c.Applying = func() { n.applying = time.Now() }
@@ -297,7 +301,7 @@ func (n *Node) Close(ctx context.Context) error {
 	n.closing = true
 	n.mu.Unlock()
 	if l := n.leads(); l != nil {
-		if _, _, ok := l.bestFollower(); ok {
+		if _, ok := l.bestFollower(); ok {
 			if err := l.transfer(ctx, raft.Server{}); err != nil {
 				n.log.Warn("transfer leadership", "error", err)
 			}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +10,6 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-
-	"github.com/hashicorp/raft"
 
 	"conclave/internal/errno"
 )
@@ -36,10 +35,10 @@ func (n *Node) addReach(ctx context.Context, members []Member) {
 	if i := slices.IndexFunc(members, func(m Member) bool { return m.Leader }); i >= 0 {
 		leader += " " + members[i].ID
 	}
-	markCutOff := func(m *Member) {
+	markCutOff := func(m *Member, why string) {
 		m.Healthy, m.Reach = false, ReachError
-		m.ReachError = "it cannot reach " + leader + ", so it serves no clients. " +
-			"Check the network between them, in both directions"
+		m.ReachError = cmp.Or(why, "it cannot reach "+leader+", so it serves no clients. "+
+			"Check the network between them, in both directions")
 	}
 	var asking sync.WaitGroup
 	for i := range members {
@@ -47,17 +46,20 @@ func (n *Node) addReach(ctx context.Context, members []Member) {
 		switch {
 		case m.Reach != "": // the leader knows it
 		case m.ID == n.self.Node && cutOff:
-			markCutOff(m)
+			markCutOff(m, n.link.reason())
 		case m.ID == n.self.Node:
 			m.Reach = ReachOK
-		case m.Leader && cutOff && (m.Healthy || n.hearsLeader()): // the fault is in the link, not in the leader
+		case m.Leader && cutOff && (m.Healthy || n.link.Hears(n.vitals.contact())): // the fault is in the link, not in the leader
 			m.Healthy, m.Reach = true, ReachOK
 		default:
 			asking.Go(func() {
+				cause := m.ReachError // of its silence, if the leader knows one
 				m.Reach, m.ReachError = n.reach(ctx, m)
 				switch {
+				case m.Reach == ReachTimeout && cause != "":
+					markCutOff(m, cause)
 				case m.Reach == reachCutOff:
-					markCutOff(m)
+					markCutOff(m, m.ReachError)
 				case !m.Healthy || m.Reach == ReachRefused || m.Reach == ReachOther:
 				case m.Lag > caughtUpLag:
 					m.Reach, m.ReachError = ReachCatchingUp, ""
@@ -142,7 +144,7 @@ func (n *Node) reach(ctx context.Context, m *Member) (how, why string) {
 		return ReachOther, fmt.Sprintf("%s responds at %s", who.Node, addr)
 	case err == nil:
 		if a := new(probeAnswer); decode(data, a) == nil && a.CutOff {
-			return reachCutOff, ""
+			return reachCutOff, a.Reason
 		}
 		return ReachOK, ""
 	case errno.Is(err, syscall.ECONNREFUSED):
@@ -185,32 +187,4 @@ func (n *Node) noLeader(ctx context.Context) string {
 		text += ": " + strings.Join(wrong, ", ")
 	}
 	return text
-}
-
-// addSafety says how many more voters may fail, and which members can be stopped now. l.mu is held.
-//
-// Only those voters count that are in touch with the leader and less than a timeout behind it. While a change of
-// membership is under way, no member is safe to stop.
-func (l *leadership) addSafety(s *Status, servers []raft.Server) {
-	voters, current := 0, 0
-	for _, server := range servers {
-		if server.Suffrage != raft.Voter {
-			continue
-		}
-		voters++
-		if l.isCurrent(server.ID) {
-			current++
-		}
-	}
-	tolerance := max(0, current-(voters/2+1))
-	s.FailureTolerance = &tolerance
-	settled := l.n.raft.CommitIndex() >= l.n.configIndex()
-	for i, server := range servers {
-		others := current
-		if server.Suffrage == raft.Voter && l.isCurrent(server.ID) {
-			others--
-		}
-		safe := settled && others > voters/2
-		s.Members[i].SafeToStop = &safe
-	}
 }

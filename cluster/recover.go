@@ -101,6 +101,10 @@ func ReadStopped(from Stores) (*Stopped, error) {
 	return s, nil
 }
 
+// LastEntry returns the term and the index of the node's last log entry. They tell which of two logs is more up to
+// date. Revisions and times do not: a deposed leader may have many entries that were never committed.
+func (s *Stopped) LastEntry() (term, index uint64) { return s.term, s.index }
+
 // Recover writes the node's state into empty stores, as that of a new cluster whose only voter is this node. random
 // is the source of random ids.
 func (s *Stopped) Recover(to Stores, now time.Time, random io.Reader) (*fsm.View, error) {

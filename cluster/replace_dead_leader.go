@@ -112,8 +112,8 @@ type leaderLostAnswer struct {
 
 // memberLost is called by the channel when a member's process is gone.
 func (n *Node) memberLost(id raft.ServerID) {
-	if l := n.leads(); l != nil {
-		l.markDead(id)
+	if h, ok := n.vitals.leading(); ok {
+		h.End(string(id))
 		return
 	}
 	l := leaderLoss{leader: id, term: n.raft.CurrentTerm(), contact: n.raft.LastContact(), at: time.Now()}
@@ -223,7 +223,7 @@ func (n *Node) recentlyElected(l leaderLoss) bool {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.lastLeader.leader == l.leader && n.lastLeader.term == l.term && l.at.Sub(n.leaderSince) < n.timeout
+	return n.lastLeader.leader == l.leader && n.lastLeader.term == l.term && l.at.Sub(*n.leaderSince.Load()) < n.timeout
 }
 
 // lossPoll is what the other voters say about a lost leader.

@@ -23,7 +23,7 @@ import (
 //     other voters. Only an operator can choose between such clusters, so the node warns: see Node.SplitBrain.
 //   - An empty node can listen for such a call before it bootstraps, and join instead: see Asker.Listen.
 
-// keySecondCluster holds, in the stable store, why the node has stopped for another cluster.
+// keySecondCluster holds, in the stable store, why the node has stopped for another cluster, or as a twin.
 var keySecondCluster = []byte("conclave.second-cluster")
 
 // callSilentMembers runs until the node closes.
@@ -53,15 +53,8 @@ func (n *Node) callSilentMembers() {
 // silentMembers returns the other members that have sent no heartbeat for a timeout.
 func (l *leadership) silentMembers() []raft.Server {
 	servers := slices.Clone(l.n.configuration().Servers)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.DeleteFunc(servers, func(s raft.Server) bool {
-		heard := l.start
-		if seen := l.nodes[s.ID]; seen != nil {
-			heard = seen.at
-		}
-		return s.ID == l.n.self.ServerID() || time.Since(heard) < l.n.timeout
-	})
+	all := l.health.all()
+	return slices.DeleteFunc(servers, func(s raft.Server) bool { return all.Of(string(s.ID)).Quiet < l.n.timeout })
 }
 
 // calls reports whether this is the call of a confirmed leader for another node, the one with that name.

@@ -2,10 +2,11 @@ package cluster
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/cluster/internal/health"
 )
 
 // A leader that falls silent, because its machine is frozen or its network is gone, closes no connection. It is
@@ -17,16 +18,9 @@ import (
 //  2. If nothing arrives for another 3/20 of the timeout, the leader counts as lost, unless this node was late itself.
 //     Both limits grow with the round trip.
 //  3. The rest is as for a leader whose process has ended (replace_dead_leader.go): a majority must confirm the loss.
-//  4. Each such election doubles both limits of the voters that took part, for strikeMemory. After maxStrikes, a voter
-//     leaves silent leaders to raft. Each election takes two of three voters, so these hold at most three needless ones
-//     in that time.
+//  4. Each such election makes the voters that took part more patient: see health.Silence.
 //
 // The clock only chooses when raft holds an election, so no guarantee depends on it.
-
-const (
-	strikeMemory = 600 // timeouts: ten minutes by default
-	maxStrikes   = 2
-)
 
 // support says that this node has stood for election in a silent leader's place, or has confirmed that leader's
 // silence to another voter.
@@ -37,9 +31,8 @@ type support struct {
 
 // silenceWatch is the state of watchSilence.
 type silenceWatch struct {
-	n       *Node
-	strikes []time.Time // of the elections in which this node took part
-	struck  uint64      // the term that the latest of them ended
+	n      *Node
+	limits health.Silence
 }
 
 // watchSilence records the loss of a leader that has fallen silent.
@@ -54,7 +47,7 @@ func (n *Node) watchSilence() {
 	}
 }
 
-// countStrikes adds a strike if an election has followed this node's support, and forgets old ones.
+// countStrikes adds a strike if an election has followed this node's support.
 func (w *silenceWatch) countStrikes() {
 	n := w.n
 	if s := n.losses.support.Load(); s != nil {
@@ -63,20 +56,17 @@ func (w *silenceWatch) countStrikes() {
 			n.losses.support.CompareAndSwap(s, nil)
 		case n.raft.CurrentTerm() > s.term:
 			n.losses.support.CompareAndSwap(s, nil)
-			if s.term > w.struck { // it may have both confirmed and stood
-				w.strikes, w.struck = append(w.strikes, time.Now()), s.term
-			}
+			w.limits.Strike(time.Now(), s.term)
 		}
 	}
-	w.strikes = slices.DeleteFunc(w.strikes, func(at time.Time) bool { return time.Since(at) > strikeMemory*n.timeout })
 }
 
 // check asks the leader if it has been silent, and returns when to check again.
 func (w *silenceWatch) check() (wait time.Duration) {
-	n, trip := w.n, w.n.toLeader.Get()
-	quiet, patience := n.timeout/5<<len(w.strikes)+trip, n.timeout*3/20<<len(w.strikes)+2*trip
+	n := w.n
+	quiet, patience, ok := w.limits.Limits(time.Now(), n.timeout, n.toLeader.Get())
 	l := leaderLoss{leader: n.leaderID(), term: n.raft.CurrentTerm(), heard: n.raft.Heard()}
-	if len(w.strikes) >= maxStrikes || l.leader == "" || l.heard.IsZero() || n.raft.State() != raft.Follower {
+	if !ok || l.leader == "" || l.heard.IsZero() || n.raft.State() != raft.Follower {
 		return n.timeout
 	}
 	if left := quiet - time.Since(l.heard); left > 0 {

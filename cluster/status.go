@@ -2,11 +2,12 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/cluster/internal/health"
 )
 
 // Status describes the cluster as this node sees it. The members' figures are the leader's if it answers.
@@ -125,7 +126,8 @@ func (n *Node) ownStatus() Status {
 		}
 		if server.ID == n.self.ServerID() {
 			m.Applied, m.Disk, m.Healthy = view.Index(), n.raft.DiskLatency(), leader != ""
-			m.Late, m.Stopping = n.lateness.now(), n.stopping.Load()
+			own := n.vitals.report()
+			m.Late, m.Stopping = own.Late, own.Stopping
 		}
 		s.Members = append(s.Members, m)
 	}
@@ -134,34 +136,31 @@ func (n *Node) ownStatus() Status {
 	return s
 }
 
-// status returns the node's status with the figures from the members' heartbeats.
+// status returns the node's status with the members' verdicts. While a change of membership is under way, no member is
+// safe to stop.
 func (l *leadership) status() Status {
-	s := l.n.ownStatus()
-	servers := l.n.configuration().Servers
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	same := func(m Member, server raft.Server) bool { return m.ID == nodeOf(server.ID) }
-	if !slices.EqualFunc(s.Members, servers, same) {
+	s, all := l.n.ownStatus(), l.health.all()
+	if !slices.EqualFunc(s.Members, all, func(m Member, v health.Verdict) bool { return m.ID == nameOf(v) }) {
 		return s // the configuration has changed in between
 	}
-	l.addSafety(&s, servers)
-	for i := range s.Members {
-		m := &s.Members[i]
-		m.Newcomer = l.waitingFor(servers[i].ID)
-		if seen := l.nodes[servers[i].ID]; seen != nil {
-			m.Applied, m.Lag, m.Late = seen.heartbeat.Applied, seen.lag, seen.heartbeat.Late
-			m.Disk = time.Duration(seen.heartbeat.DiskMicros) * time.Microsecond
-			m.LastContact, m.Stopping = time.Since(seen.at), seen.heartbeat.Stopping
-			if m.Healthy = m.LastContact < deadAfter*l.n.timeout; !m.Healthy && m.Applied < s.Applied {
-				m.Lag = s.Applied - m.Applied // its last report is too old
-			}
-			if seen.misplaced() {
-				m.Healthy, m.Reach = false, ReachError
-				m.ReachError = fmt.Sprintf("%s advertises %s, and does not respond there", m.ID, seen.unreachableAt)
-			}
-		} else if !m.Leader {
-			m.LastContact = time.Since(l.start)
-			m.Lag = s.Applied
+	s.FailureTolerance = new(all.Tolerance())
+	settled := l.n.raft.CommitIndex() >= l.n.configIndex()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i, v := range all {
+		m, r := &s.Members[i], v.Report
+		m.Applied, m.Disk, m.Late, m.Stopping = r.Applied, r.Disk, r.Late, r.Stopping
+		m.Healthy, m.ReachError, m.Lag, m.LastContact = v.Healthy(), v.Reason, v.Lag, v.Quiet
+		m.SafeToStop, m.Newcomer = new(settled && all.CanStop(v.ID)), l.waitingFor(raft.ServerID(v.ID))
+		switch {
+		case !v.Responds():
+			m.Lag = s.Applied - min(s.Applied, m.Applied) // its last report is too old
+		case v.Condition == health.Misplaced:
+			m.Reach, m.ReachError = ReachError, m.ID+" "+v.Reason
+		case v.Condition == health.StaysBehind:
+			m.Reach = ReachCatchingUp
+		case !v.Healthy():
+			m.Reach = ReachError
 		}
 	}
 	return s
@@ -189,7 +188,11 @@ func (n *Node) WhyNotReady() []string {
 	}
 	cutOff := n.isCutOff()
 	if cutOff {
-		reasons = append(reasons, "the node cannot reach the leader, which still serves: check the network between them")
+		reason := "the node cannot reach the leader, which still serves: check the network between them"
+		if why := n.link.reason(); why != "" {
+			reason = "the node leaves its clients to the others: " + why
+		}
+		reasons = append(reasons, reason)
 	}
 	if !n.NoLeaderSince().IsZero() && !cutOff {
 		reason := "no leader is known"

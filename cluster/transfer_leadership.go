@@ -20,40 +20,12 @@ import (
 //
 // Here, writes go on when a transfer has failed. Each wait ends with its context, its timeout or the term.
 
-// leaveSlowDisk transfers leadership while a write to this node's disk takes longer than the timeout. The leader
-// applies nothing that its own disk lacks, so all writes of clients wait for it, although a majority may have them.
-//
-// Only a voter that has every entry, and whose disk is fast, takes over. If all disks stall, an election would only add
-// writes.
-func (l *leadership) leaveSlowDisk() {
-	ticker := time.NewTicker(l.n.timeout / 4)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-l.ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		if !l.n.raft.DiskHangs(l.n.timeout) {
-			continue
-		}
-		to, disk, ok := l.bestFollower()
-		if !ok || disk > l.n.timeout/2 || l.n.raft.Match(to.ID, l.term) < l.n.raft.LastIndex() {
-			continue
-		}
-		l.n.log.Warn("this node's disk hangs: another node is to lead", "node", to.ID)
-		if err := l.transfer(l.ctx, to); err != nil {
-			l.n.log.Warn("transfer leadership", "error", err)
-		}
-	}
-}
-
 // transfer transfers leadership to a voter; if to is the zero Server, to the best follower. It returns nil when the
 // term is over, for whatever reason.
 func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
-	switch {
+	switch v := l.health.of(to.ID); {
 	case to.ID == "":
-		best, _, ok := l.bestFollower()
+		best, ok := l.bestFollower()
 		if !ok {
 			return refuse(fsm.CodeConflict, "no other voter is alive")
 		}
@@ -62,8 +34,10 @@ func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
 		return l.confirmLeading(ctx)
 	case to.Suffrage != raft.Voter:
 		return refuse(fsm.CodeConflict, "%s is not a voter", nodeOf(to.ID))
-	case !l.responds(to.ID):
+	case !v.Responds():
 		return refuse(fsm.CodeConflict, "%s is not alive", nodeOf(to.ID))
+	case !v.Healthy():
+		return refuse(fsm.CodeConflict, "%s is unhealthy: %s", nodeOf(to.ID), v.Reason)
 	}
 	if !l.transferring.TryLock() {
 		return errNotLeader // another transfer is under way: the caller asks again
@@ -79,8 +53,8 @@ func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
 
 // handOver returns nil when the term is over. If ctx ends first, the error says what it waited for.
 func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
-	// With every slot taken, no entry is in flight and none can follow. While this node's disk hangs, the entries in
-	// flight cannot end; then it is enough that none can follow.
+	// With every slot taken, no entry is in flight and none can follow. While this node is sick, the entries in
+	// flight may not end; then it is enough that none can follow.
 	look := time.NewTicker(l.n.timeout / 20)
 	defer look.Stop()
 	for taken := 0; taken < cap(l.entrySlots); {
@@ -89,7 +63,7 @@ func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
 			taken++
 			defer func() { <-l.entrySlots }()
 		case <-look.C:
-			if l.n.raft.DiskHangs(l.n.timeout) {
+			if !l.health.of(l.n.self.ServerID()).Healthy() {
 				taken = len(l.entrySlots)
 			}
 		case <-l.ctx.Done():
@@ -128,21 +102,11 @@ func (l *leadership) await(ctx context.Context, holds func() bool) error {
 	return nil
 }
 
-// bestFollower returns the live voter that has most of the log, and how long its disk takes for a write. Of several it
-// is the one with the fastest disk.
-func (l *leadership) bestFollower() (best raft.Server, disk time.Duration, ok bool) {
-	most := uint64(0)
-	for _, s := range l.n.configuration().Servers {
-		if s.Suffrage != raft.Voter || s.ID == l.n.self.ServerID() || !l.responds(s.ID) {
-			continue
-		}
-		l.mu.Lock()
-		takes := time.Duration(l.nodes[s.ID].heartbeat.DiskMicros) * time.Microsecond
-		l.mu.Unlock()
-		match := l.n.raft.Match(s.ID, l.term)
-		if !ok || match > most || match == most && takes < disk {
-			best, disk, most, ok = s, takes, match, true
-		}
+// bestFollower returns the voter that is best placed to lead next.
+func (l *leadership) bestFollower() (raft.Server, bool) {
+	v, ok := l.health.all().Successor(string(l.n.self.ServerID()))
+	if !ok {
+		return raft.Server{}, false
 	}
-	return best, disk, ok
+	return l.n.member(raft.ServerID(v.ID))
 }

@@ -22,11 +22,11 @@ type waiter struct {
 
 // wait returns nil when the number is at least target.
 func (w *waitList) wait(ctx context.Context, target uint64) error {
-	return w.waitUnless(ctx, nil, target)
+	return w.waitUnless(ctx, nil, nil, target)
 }
 
-// waitUnless is like wait, but also fails when giveUp is closed.
-func (w *waitList) waitUnless(ctx context.Context, giveUp <-chan struct{}, target uint64) error {
+// waitUnless is like wait, but also fails when one of two channels is closed.
+func (w *waitList) waitUnless(ctx context.Context, giveUp, orGiveUp <-chan struct{}, target uint64) error {
 	w.mu.Lock()
 	if w.reached >= target {
 		w.mu.Unlock()
@@ -42,9 +42,10 @@ func (w *waitList) waitUnless(ctx context.Context, giveUp <-chan struct{}, targe
 		w.remove(me)
 		return ctx.Err()
 	case <-giveUp:
-		w.remove(me)
-		return context.Canceled
+	case <-orGiveUp:
 	}
+	w.remove(me)
+	return context.Canceled
 }
 
 // advance sets the number. A lower value changes nothing.

@@ -15,7 +15,7 @@ func TestWaitList_WaitersThatGiveUpLeaveTheOthersInOrder(t *testing.T) {
 		served := make(chan int, n)
 		for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(n) {
 			go func() {
-				if w.waitUnless(context.Background(), []chan struct{}{giveUp, nil}[i%2], uint64(i+1)) == nil {
+				if w.waitUnless(context.Background(), []chan struct{}{giveUp, nil}[i%2], nil, uint64(i+1)) == nil {
 					served <- i + 1
 				}
 			}()

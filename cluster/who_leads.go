@@ -60,7 +60,7 @@ func (n *Node) updateLeadership() {
 		return
 	}
 	if now.term != n.lastLeader.term || now.leader != n.lastLeader.leader {
-		n.leaderSince = time.Now()
+		n.leaderSince.Store(new(time.Now()))
 	}
 	if n.lastLeader = now; id != "" {
 		n.noLeaderSince = time.Time{}

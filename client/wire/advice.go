@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// longGoneMs is how long a voter must be silent before the advice mentions its removal.
+const longGoneMs = 3000
+
 // Explain says in sentences what is wrong with the cluster and what to do, in paragraphs of lines. A line that begins
 // with two spaces is an item of a list. It is empty if all is well.
 func (c *Cluster) Explain() (paragraphs [][]string) {
@@ -25,6 +28,10 @@ func (c *Cluster) explainWithLeader() (paragraphs [][]string) {
 	for _, m := range c.Members {
 		if what := m.advice(); what != "" {
 			missing = append(missing, m.ID+": "+what)
+		}
+		if gone := m.LastContactMs >= longGoneMs && m.Reach != "reachable"; gone && m.Voter && m.Newcomer == "" {
+			missing = append(missing, "  It still counts towards the quorum. If it is gone for good: "+
+				"conclave cluster remove "+m.ID)
 		}
 	}
 	if missing != nil {

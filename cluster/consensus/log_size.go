@@ -99,3 +99,11 @@ func (l *raftLog) sends(id raft.ServerID, end uint64) (done func()) {
 		r.done = true
 	}
 }
+
+// isSending reports whether a snapshot is on its way to a node.
+func (l *raftLog) isSending(id raft.ServerID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := l.receivers[id]
+	return r != nil && !r.done
+}

@@ -40,7 +40,8 @@ type Config struct {
 	WriteFirst                           bool
 	OneAtATime                           bool // no pipelines, and so no promises: like releases up to 0.4.0
 
-	Applying  func() // called before committed entries are applied; may be nil
+	Abstains  func() bool // while it returns true, the node asks for no pre-votes; may be nil
+	Applying  func()      // called before committed entries are applied; may be nil
 	DiskWrote func(kind string, took time.Duration)
 	Fatal     func(error)
 	Logger    *slog.Logger
@@ -98,7 +99,7 @@ func (r *Raft) Start(self raft.ServerID, network raft.Transport) (err error) {
 	if r.transport, err = newTransport(network, self, r.cfg.Incoming, r.cfg.Logger); err != nil {
 		return err
 	}
-	r.transport.log, r.transport.oneAtATime = r.log, r.cfg.OneAtATime
+	r.transport.log, r.transport.oneAtATime, r.transport.abstains = r.log, r.cfg.OneAtATime, r.cfg.Abstains
 	r.log.synced = r.transport.notifier.synced
 	c := raft.DefaultConfig()
 	c.LocalID = self
@@ -138,10 +139,20 @@ func (r *Raft) ConfigurationIndex() uint64 { return r.log.latestConfig() }
 // DropLogUpTo has a snapshot taken soon, behind which no entry up to an applied index is kept.
 func (r *Raft) DropLogUpTo(index uint64) { r.log.dropUpTo(index) }
 
-// DiskLatency returns how long a write takes. DiskHangs reports whether one that is under way has taken longer than
-// limit.
-func (r *Raft) DiskLatency() time.Duration         { return r.watchdog.writeTime() }
-func (r *Raft) DiskHangs(limit time.Duration) bool { return r.watchdog.hangs(limit) }
+// DiskLatency returns how long a write takes.
+func (r *Raft) DiskLatency() time.Duration { return r.watchdog.writeTime() }
+
+// DiskTimes returns the median time of the last five writes, and the age of the oldest one in progress.
+func (r *Raft) DiskTimes() (typical, pending time.Duration) { return r.watchdog.times() }
+
+// DurableIndex returns the index up to which the log is on this node's disk.
+func (r *Raft) DurableIndex() uint64 { return min(r.LastIndex(), r.log.durableIndex()) }
+
+// Reaches reports whether a server has responded to this leader's last heartbeat.
+func (r *Raft) Reaches(id raft.ServerID) bool { return r.transport.distances.responded(id) }
+
+// SendsSnapshot reports whether a snapshot is on its way to a server.
+func (r *Raft) SendsSnapshot(id raft.ServerID) bool { return r.log.isSending(id) }
 
 // Match returns the index up to which a server has confirmed in this term that it has the leader's log.
 func (r *Raft) Match(id raft.ServerID, term uint64) uint64 {

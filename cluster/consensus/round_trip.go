@@ -78,6 +78,13 @@ func (d *distances) to(id raft.ServerID) time.Duration {
 	return 0
 }
 
+// responded reports whether a follower has responded to its last heartbeat.
+func (d *distances) responded(id raft.ServerID) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.trips[id] != nil
+}
+
 // noteRoundTrip records the outcome of a heartbeat or of a request for a vote.
 func (t *transport) noteRoundTrip(to raft.ServerID, took time.Duration, err error) {
 	if r := t.raft.Load(); r != nil {

@@ -25,6 +25,7 @@ import (
 //     id.
 //   - Entries go through a pipeline that cannot hang, unlike raft's own (pipeline).
 //   - A follower that is behind gets as many entries in each request as its link allows (resize).
+//   - A follower that returns gets its entries at once, without raft's backoff (retry.go).
 //   - Followers learn of a commit at once (commitNotifier), and with three voters in advance (promise.go).
 //   - Raft receives a snapshot when it has arrived completely, and never an outdated one (incoming.go).
 //   - Terms that no election can have reached are refused (requests.go).
@@ -51,7 +52,8 @@ type transport struct {
 	incoming chan struct{} // holds one for each snapshot that is arriving
 	timeout  time.Duration // raft's heartbeat timeout
 
-	oneAtATime bool // see Config
+	oneAtATime bool        // see Config
+	abstains   func() bool // likewise
 	distances  distances
 	limits     requestLimits
 	promises   promises
@@ -210,6 +212,13 @@ func (t *transport) check(command any) error {
 		}
 		return nil
 	}
+	if req, ok := command.(*raft.RequestPreVoteRequest); ok && req.Term > r.CurrentTerm() {
+		// Raft grants it to its own leader. But one that has restarted or stepped down waits a timeout before it asks.
+		_, leader := r.LeaderWithID()
+		if heard := t.heard.Load(); leader == raft.ServerID(req.ID) && heard != nil && time.Since(*heard) < t.timeout*3/4 {
+			return fmt.Errorf("%q asks for votes while it still leads: a clone of it may be running", req.ID)
+		}
+	}
 	if err := checkForm(command); err != nil {
 		return err
 	}
@@ -337,8 +346,20 @@ func (t *transport) published(index uint64) {
 	t.applied.Store(max(index, t.applied.Load())) // raft's FSM goroutine alone calls this
 }
 
-// AppendEntries sends entries, and notes from the answer what the follower has.
+// AppendEntries sends a heartbeat once, and any other request until the follower responds.
 func (t *transport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) (err error) {
+	t.retryUntil(id, req.Term, func() bool {
+		*resp = raft.AppendEntriesResponse{}
+		err = t.appendOnce(id, target, req, resp)
+		return err == nil || lastCovered(req) == 0
+	})
+	return err
+}
+
+// appendOnce sends entries, and notes from the answer what the follower has.
+func (t *transport) appendOnce(
 	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	t.resize(id, req)
@@ -379,6 +400,9 @@ func (t *transport) RequestVote(
 func (t *transport) RequestPreVote(
 	id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
+	if t.abstains != nil && t.abstains() {
+		return errors.New("this node does not stand for election at present")
+	}
 	err := t.preVote.RequestPreVote(id, target, req, resp)
 	return t.checkAnswer(id, resp.Term, err)
 }
@@ -389,10 +413,14 @@ func (t *transport) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress,
 	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
+	sent := func() {}
 	if t.log != nil {
-		defer t.log.sends(id, req.LastLogIndex)()
+		sent = t.log.sends(id, req.LastLogIndex)
 	}
 	err := t.Transport.InstallSnapshot(id, target, req, resp, &snapshotWhileLeading{data, t.raft.Load()})
+	if sent(); err != nil { // only raft can read the snapshot again: let it, once the follower responds
+		t.retryUntil(id, req.Term, func() bool { return t.distances.responded(id) })
+	}
 	return t.checkAnswer(id, resp.Term, err)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -25,6 +26,7 @@ type watchdog struct {
 	mu      sync.Mutex
 	failed  error
 	latency time.Duration
+	recent  [5]time.Duration     // of the last writes, the newest first
 	writing map[uint64]diskWrite // those under way
 	next    uint64
 }
@@ -48,11 +50,13 @@ func (w *watchdog) writeTime() time.Duration {
 	return max(w.latency, w.longest())
 }
 
-// hangs reports whether a write that is under way has taken longer than limit.
-func (w *watchdog) hangs(limit time.Duration) bool {
+// times returns the median of the recent writes, and the age of the oldest one under way.
+func (w *watchdog) times() (typical, pending time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.longest() > limit
+	sorted := w.recent
+	slices.Sort(sorted[:])
+	return sorted[len(sorted)/2], w.longest()
 }
 
 // longest returns the age of the oldest write under way for which raft waits, 0 if there is none. The caller holds mu.
@@ -69,7 +73,7 @@ func (w *watchdog) longest() (age time.Duration) {
 func (w *watchdog) write(what string, f func() error) error { return w.run(what, false, f) }
 
 // background is write for one that raft does not wait for. While it takes long, the node serves as before, so it counts
-// neither for writeTime nor for hangs. But it must end within the limit too: otherwise the journal is full some time
+// neither for writeTime nor for times. But it must end within the limit too: otherwise the journal is full some time
 // later.
 func (w *watchdog) background(what string, f func() error) error { return w.run(what, true, f) }
 
@@ -105,6 +109,8 @@ func (w *watchdog) run(what string, background bool, f func() error) error {
 			w.latency = took
 		}
 		w.latency += (took - w.latency) / 8
+		copy(w.recent[1:], w.recent[:])
+		w.recent[0] = took
 	}
 	if err == nil {
 		err = w.failed // the write took too long: it must not count as done

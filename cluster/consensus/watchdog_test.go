@@ -152,7 +152,7 @@ func TestWatchdog_AHangingBackgroundWriteIsFatal(t *testing.T) {
 			ended <- s.run("move the journal", func() error { time.Sleep(time.Hour); return nil })
 		}()
 		time.Sleep(9 * time.Second)
-		if err := log.StoreLogs(nil); err != nil || w.writeTime() != time.Millisecond || w.hangs(time.Second) {
+		if err := log.StoreLogs(nil); err != nil || w.writeTime() != time.Millisecond {
 			t.Errorf("the node seems slow: %v, %v", w.writeTime(), err)
 		}
 		if err := <-fatal; !strings.Contains(err.Error(), "move the journal has not returned for 10s") || time.Since(start) != 10*time.Second {

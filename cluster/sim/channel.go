@@ -144,7 +144,7 @@ func (c *channel) Dial(
 				}
 			})
 		}
-		if !callee.handle(c.self, m, req, once(answered), ctx.Done()) {
+		if !net.fits(c.host, len(req), ctx.Done()) || !callee.handle(c.self, m, req, once(answered), ctx.Done()) {
 			got <- reply{err: errReset}
 		}
 	})

@@ -46,6 +46,7 @@ type Cluster struct {
 	root string     // the folder of the nodes' real data folders
 
 	programs programs
+	probes   atomic.Uint64 // makes the values of writesLarge unique
 
 	closing *tasks        // closes killed nodes; a node may also stop itself while the test ends
 	over    chan struct{} // closed when the test ends

@@ -186,7 +186,8 @@ func (k *connection) carry(r *request, callee *channel) bool {
 	net := k.c.host.net
 	limit := time.AfterFunc(k.fate.stall, func() { k.fail(errTimeout) })
 	defer limit.Stop()
-	if !net.depart(k.c.host, k.broken) || !net.travel(k.c.host, callee.host, time.Until(r.due), false, k.broken) {
+	if !net.depart(k.c.host, k.broken) || !net.fits(k.c.host, len(r.body), k.broken) ||
+		!net.travel(k.c.host, callee.host, time.Until(r.due), false, k.broken) {
 		return false
 	}
 	select {
@@ -221,7 +222,8 @@ func (k *connection) linger(callee *channel) {
 		limit := time.AfterFunc(stallLimit, func() { close(stop) })
 		defer limit.Stop()
 		for r := k.next(); r != nil; r = k.next() {
-			if !net.depart(k.c.host, k.c.down) || !net.travel(k.c.host, callee.host, time.Until(r.due), false, stop) {
+			if !net.depart(k.c.host, k.c.down) || !net.fits(k.c.host, len(r.body), stop) ||
+				!net.travel(k.c.host, callee.host, time.Until(r.due), false, stop) {
 				return
 			}
 			if !callee.handle(k.c.self, r.m, r.body, func([]byte, error) {}, stop) {

@@ -24,14 +24,15 @@ import (
 // A write returns when it is durable. Like a bolt transaction with fsync, it is stored completely or not at all. If a
 // crash comes during a write, the seed decides which of the two.
 type Disk struct {
-	mu      sync.Mutex // guards the fields, never held while waiting
-	rng     *rand.Rand
-	sync    time.Duration // how long a write takes: from this to twice as much
-	hiccups float64       // probability of a write that takes fifty times as long
-	slow    int           // how many times as long every write takes
-	folders string        // real data folders are made below it; "": none
-	lives   int           // how many folders there have been
-	vol     *Volume
+	mu       sync.Mutex // guards the fields, never held while waiting
+	rng      *rand.Rand
+	sync     time.Duration // how long a write takes: from this to twice as much
+	hiccups  float64       // probability of a write that takes fifty times as long
+	slow     int           // how many times as long every write takes
+	throttle time.Duration // added to every write
+	folders  string        // real data folders are made below it; "": none
+	lives    int           // how many folders there have been
+	vol      *Volume
 }
 
 // NewDisk makes an empty disk on which a write takes about sync.
@@ -113,9 +114,10 @@ func (d *Disk) Copy() (restore func()) {
 // Hang blocks writes until Work is called or the process ends.
 func (d *Disk) Hang() { d.Open().hang(make(chan struct{})) }
 
-// Work ends Hang, Fail and Slow.
+// Work ends Hang, Fail, Slow and Throttle.
 func (d *Disk) Work() {
 	d.Slow(1)
+	d.Throttle(0)
 	d.Open().hang(nil)
 }
 
@@ -174,13 +176,13 @@ func (d *Disk) delay() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.sync <= 0 {
-		return 0
+		return d.throttle
 	}
 	delay := d.sync + time.Duration(d.rng.Int64N(int64(d.sync)))
 	if d.rng.Float64() < d.hiccups {
 		delay *= 50
 	}
-	return delay * time.Duration(d.slow)
+	return delay*time.Duration(d.slow) + d.throttle
 }
 
 // Volume is a Disk as one process sees it: raft's three stores.

@@ -96,6 +96,10 @@ var faultKinds = []struct {
 	{"leadership transferred again and again", 1, func(t *activeFault) { t.transfer(6) }, nil},
 	{"all stopped in turn", 0, (*activeFault).stopInTurn, nil}, // for folders
 	{"all upgraded in turn", 0, (*activeFault).upgradeInTurn, nil},
+	{throttledDisk, 0, func(t *activeFault) { t.Server(t.victim).Disk.Throttle(t.timeout() * 9 / 10) }, nil},
+	{crawlingDisk, 0, func(t *activeFault) { t.Server(t.victim).Disk.Throttle(8 * t.timeout()) }, nil},
+	{wrongMTU, 0, func(t *activeFault) { t.Net.LoseLarge(t.name(t.victim)) }, nil},
+	{cloned, 0, (*activeFault).clone, nil},
 	{wiped, 0, (*activeFault).wipe, nil},
 	{moved, 0, (*activeFault).move, nil},
 }
@@ -184,6 +188,9 @@ func (s Storm) fault(c *Cluster, f Fault) {
 		}
 		kind.begin(t)
 		time.Sleep(f.Lasts)
+		if s.checksLive {
+			t.checkLive()
+		}
 		if kind.end != nil {
 			kind.end(t)
 		}

@@ -55,7 +55,7 @@ type Network struct {
 	cond  Conditions
 	hosts map[string]*host
 	addrs map[string]*host
-	cuts  map[link]chan struct{} // closed when the link heals
+	cuts  map[link]chan struct{} // closed when the link heals; see LoseLarge for those without a receiver
 	// severed are the links on which new connections are refused. The first host of the link is the one that dials.
 	severed map[link]bool
 	half    chan link // see Midway; nil if no test waits
@@ -239,11 +239,7 @@ func (n *Network) transferTime(to *host, request any) time.Duration {
 	if !ok || to.bandwidth == 0 {
 		return 0
 	}
-	size := 0
-	for _, e := range req.Entries {
-		size += len(e.Data)
-	}
-	return time.Duration(size) * time.Second / time.Duration(to.bandwidth)
+	return time.Duration(payload(req)) * time.Second / time.Duration(to.bandwidth)
 }
 
 // Swap exchanges the addresses of two hosts, as it may happen to pods that restart.

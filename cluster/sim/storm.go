@@ -24,6 +24,8 @@ type Storm struct {
 	Think    time.Duration // about the time between two requests of a client; 0: the default
 	Schedule Schedule      // if not nil, used instead of the one drawn from the seed
 	Roles    []string      // if not nil, only these parts of the workload run
+
+	checksLive bool // set by Run: the checkers of other workloads do not expect the writes of checkLive
 }
 
 // Rooms and keys of the workload.
@@ -150,6 +152,7 @@ func (s Storm) Run(c *Cluster, h *History) {
 	if s.Calm {
 		time.Sleep(s.Duration)
 	}
+	s.checksLive = !c.opts.Folders // those storms are about crashes, and their time is dear
 	s.faults(c, s.schedule())
 	c.Mend()
 	c.AwaitReady()

@@ -44,8 +44,10 @@ var allowed = map[string][]string{
 	"conclave/internal/ledger":   {},
 	"conclave/internal/errno":    {},
 	"conclave/fsm":               {"conclave/fsm/jsontext", "conclave/lock", "conclave/access", "conclave/internal/ledger"},
+	// It judges what it is told, without raft or I/O.
+	"conclave/cluster/internal/health": {},
 	// The core opens no sockets and no stores, so that a whole cluster runs in virtual time.
-	"conclave/cluster":           {"conclave/fsm", "conclave/lock", "conclave/cluster/consensus", "conclave/internal/errno"},
+	"conclave/cluster":           {"conclave/fsm", "conclave/lock", "conclave/cluster/consensus", "conclave/cluster/internal/health", "conclave/internal/errno"},
 	"conclave/cluster/consensus": {"conclave/fsm", "conclave/internal/errno"},
 	"conclave/cluster/disk":      {},
 	"conclave/cluster/cert":      {"conclave/access/usertext"},
@@ -85,6 +87,7 @@ var allowed = map[string][]string{
 		"conclave/fsm", "conclave/client", "conclave/client/wire", "conclave/access/token", "conclave/access/usertext",
 		"conclave/access", "conclave/internal/errno", "conclave/cmd/conclave/cli", "conclave/cmd/conclave/internal/backupfile",
 		"conclave/cmd/conclave/internal/exitcode", "conclave/cmd/conclave/internal/declared",
+		"conclave/cmd/conclave/internal/logqueue",
 		"conclave/cmd/conclave/internal/balancer", "conclave/cmd/conclave/internal/autotls", "conclave", "conclave/docs/site",
 	},
 	"conclave/cmd/conclave/internal/autotls": {"conclave/cmd/conclave/cli"},
@@ -94,6 +97,7 @@ var allowed = map[string][]string{
 		"conclave/client",
 	},
 	"conclave/cmd/conclave/internal/balancer": {},
+	"conclave/cmd/conclave/internal/logqueue": {},
 	"conclave/cmd/conclave/internal/declared": {
 		"conclave/access", "conclave/access/usertext", "conclave/client", "conclave/client/wire", "conclave/cmd/conclave/cli",
 	},

@@ -1,0 +1,56 @@
+package health
+
+import (
+	"slices"
+	"time"
+)
+
+// Verdicts are the verdicts of all members at one moment.
+type Verdicts []Verdict
+
+// Of returns the verdict of a member. Any other node is Silent.
+func (all Verdicts) Of(id string) Verdict {
+	if i := slices.IndexFunc(all, func(v Verdict) bool { return v.ID == id }); i >= 0 {
+		return all[i]
+	}
+	return Verdict{Condition: Silent}
+}
+
+// Without returns the verdicts of the cluster that would remain after a member's removal.
+func (all Verdicts) Without(id string) Verdicts {
+	return all.where(func(v Verdict) bool { return v.ID != id })
+}
+
+// Voters returns the verdicts of the voters.
+func (all Verdicts) Voters() Verdicts { return all.where(func(v Verdict) bool { return v.Voter }) }
+
+// Current returns how many voters are current, and have written the log up to an index.
+func (all Verdicts) Current(index uint64) int {
+	return len(all.where(func(v Verdict) bool { return v.Current() && v.Match >= index }))
+}
+
+// HasQuorum reports whether the voters that Current counts are a majority.
+func (all Verdicts) HasQuorum(index uint64) bool { return all.isMajority(all.Current(index)) }
+
+// Tolerance returns how many more voters may fail.
+func (all Verdicts) Tolerance() int { return max(0, all.Current(0)-(len(all.Voters())/2+1)) }
+
+// CanStop reports whether the others keep their quorum while a member is down.
+func (all Verdicts) CanStop(id string) bool { return all.isMajority(all.Without(id).Current(0)) }
+
+// Replaced returns a voter that has been silent for a time, if there are more voters than wanted.
+func (all Verdicts) Replaced(wanted int, after time.Duration) (dead Verdict, ok bool) {
+	voters := all.Voters()
+	for _, v := range voters {
+		if v.Quiet > dead.Quiet && !v.Reachable {
+			dead = v
+		}
+	}
+	return dead, len(voters) > wanted && dead.Quiet >= after
+}
+
+func (all Verdicts) isMajority(count int) bool { return count > len(all.Voters())/2 }
+
+func (all Verdicts) where(keep func(Verdict) bool) Verdicts {
+	return slices.DeleteFunc(slices.Clone(all), func(v Verdict) bool { return !keep(v) })
+}

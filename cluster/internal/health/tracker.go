@@ -1,0 +1,212 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Member is what the leader's Raft knows of a member of the configuration.
+type Member struct {
+	ID        string
+	Voter     bool
+	Match     uint64 // it has the leader's log on its disk up to this index
+	Reachable bool   // it has responded to Raft's latest heartbeat
+	Restoring bool   // it is being sent a snapshot
+}
+
+// Observation is what the leader knows at one moment, apart from the reports of the others.
+type Observation struct {
+	Own          Report
+	Last, Commit uint64 // of its log
+	Members      []Member
+}
+
+// Tracker holds what a leader has observed during one term. It is safe for concurrent use.
+type Tracker struct {
+	self    string
+	timeout time.Duration
+	start   time.Time
+
+	mu       sync.Mutex
+	records  map[string]record
+	applied  []progress // of the leader during the last timeout, the oldest first
+	sent     uint64     // a sum that grows while replication advances
+	sentTime time.Time  // when that last changed, or nothing was waiting for a commit
+}
+
+// record is what is known of another member.
+type record struct {
+	report      Report
+	at          time.Time // zero if it has not reported
+	lag         uint64
+	behindSince time.Time // zero unless its latest report was a timeout behind
+	ended       bool
+	notAt       string // an address at which it has not responded
+}
+
+// progress says that the leader had applied an entry at a time.
+type progress struct {
+	at    time.Time
+	index uint64
+}
+
+// NewTracker returns the tracker of the leader self, which has applied the log up to an index.
+func NewTracker(now time.Time, self string, applied uint64, timeout time.Duration) *Tracker {
+	return &Tracker{
+		self: self, timeout: timeout, start: now, records: map[string]record{}, sentTime: now,
+		applied: []progress{{now.Add(-timeout), applied}}, // the entries of earlier leaders count as old
+	}
+}
+
+// Hear records a member's report. own is the index that the leader has applied.
+func (t *Tracker) Hear(now time.Time, id string, r Report, own uint64) {
+	t.update(id, func(m *record) {
+		m.report, m.at, m.lag, m.ended = r, now, own-min(own, r.Applied), false
+		switch {
+		case r.Applied >= t.overdue(now, own):
+			m.behindSince = time.Time{}
+		case m.behindSince.IsZero():
+			m.behindSince = now
+		}
+	})
+}
+
+// End records that a member's process has ended.
+func (t *Tracker) End(id string) {
+	t.update(id, func(m *record) { m.ended, m.behindSince = true, time.Time{} })
+}
+
+// NotAt records that a member does not respond at an address. "" withdraws that.
+func (t *Tracker) NotAt(id, addr string) { t.update(id, func(m *record) { m.notAt = addr }) }
+
+func (t *Tracker) update(id string, change func(*record)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	m := t.records[id]
+	change(&m)
+	t.records[id] = m
+}
+
+// overdue notes that the leader has applied own, and returns what it had applied a timeout ago.
+func (t *Tracker) overdue(now time.Time, own uint64) uint64 {
+	if t.applied[len(t.applied)-1].index < own {
+		t.applied = append(t.applied, progress{now, own})
+	}
+	for len(t.applied) > 1 && now.Sub(t.applied[1].at) >= t.timeout {
+		t.applied = t.applied[1:]
+	}
+	return t.applied[0].index
+}
+
+// Judge returns the verdicts of all members, in their order. Call it several times in each timeout.
+func (t *Tracker) Judge(now time.Time, o Observation) Verdicts {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.overdue(now, o.Own.Applied)
+	t.records[t.self] = record{report: o.Own, at: now}
+	all := make(Verdicts, len(o.Members))
+	for i, m := range o.Members {
+		all[i] = t.judgeAlone(now, m)
+	}
+	stalled := t.stalledFor(now, o) > stalledAfter*t.timeout
+	for i := range all {
+		switch v := &all[i]; {
+		case v.Condition > StaysBehind:
+		case t.hasSlowDisk(*v, all):
+			v.Condition, v.Reason = SlowDisk, slowDiskReason(v.Report)
+		case v.ID == t.self && stalled && all.isMajority(1+len(all.couldWrite(t.self, t.timeout))):
+			v.Condition = Stalled
+			v.Reason = "nothing commits: its log entries do not reach the other voters, whose disks are fast. " + checkMTU
+		}
+	}
+	for i, v := range all {
+		all[i].StepAside = v.ID != t.self && v.Responds() && t.othersServeBetter(v, all)
+	}
+	return all
+}
+
+// judgeAlone returns the part of a verdict that needs no comparison with other members.
+func (t *Tracker) judgeAlone(now time.Time, member Member) Verdict {
+	m := t.records[member.ID]
+	v := Verdict{Member: member, Report: m.report, Heard: m.at, Lag: m.lag}
+	if m.at.IsZero() {
+		v.Heard = t.start
+	}
+	v.Quiet = now.Sub(v.Heard)
+	switch v.Condition, v.Reason = m.report.ownFault(t.timeout); {
+	case m.ended:
+		v.Condition, v.Reason = Ended, ""
+	case v.Quiet >= DeadAfter*t.timeout:
+		if v.Condition = Silent; !m.report.LosesPackets { // a lost packet holds up the reports behind it
+			v.Reason = ""
+		}
+	case m.at.IsZero():
+		v.Condition = Unknown
+	case m.notAt != "" && m.notAt == m.report.Addr:
+		v.Condition, v.Reason = Misplaced, fmt.Sprintf("advertises %s, and does not respond there", m.notAt)
+	case v.Condition != OK:
+	case t.staysBehind(m) && member.Restoring:
+		v.Condition, v.Reason = StaysBehind, "it is receiving a snapshot from the leader"
+	case t.staysBehind(m):
+		v.Condition = StaysBehind
+		v.Reason = fmt.Sprintf("it is %d log entries behind the leader. If it does not catch up, "+
+			"check its CPU, and the MTU and the bandwidth of its network", m.lag)
+	case !m.behindSince.IsZero():
+		v.Condition = Behind
+	case m.report.Late > SlowAbove:
+		v.Condition = SlowMachine
+	}
+	return v
+}
+
+// staysBehind reports whether three reports in a row were behind. They are half a timeout apart.
+func (t *Tracker) staysBehind(m record) bool {
+	return !m.behindSince.IsZero() && (m.report.Aside || m.at.Sub(m.behindSince) > t.timeout*3/4)
+}
+
+func (t *Tracker) hasSlowDisk(v Verdict, all Verdicts) bool {
+	limit, takes := slowWrite(t.timeout), v.Report.Typical
+	if v.Report.Aside { // a disk near the limit must not move clients again and again
+		limit /= 2
+	}
+	if v.Condition == StaysBehind { // a very slow disk takes long to finish enough writes for a median
+		takes = v.Report.diskTime()
+	}
+	return takes > limit && slices.ContainsFunc(all, func(o Verdict) bool { return o.outpaces(takes) })
+}
+
+// outpaces reports whether v is a running voter whose disk needs much less than a time.
+func (v Verdict) outpaces(takes time.Duration) bool {
+	return v.Voter && v.Responds() && v.Report.diskTime()*fasterDisk < takes
+}
+
+// stalledFor returns how long entries have waited for a commit while no other voter has received anything.
+func (t *Tracker) stalledFor(now time.Time, o Observation) time.Duration {
+	sent := o.Commit
+	for _, m := range o.Members {
+		if m.Voter && m.ID != t.self {
+			sent += min(m.Match, o.Commit+1) // a minority that goes further commits nothing
+		}
+	}
+	if sent != t.sent || o.Commit >= o.Last {
+		t.sent, t.sentTime = sent, now
+	}
+	return now.Sub(t.sentTime)
+}
+
+// othersServeBetter reports whether a follower's clients should move. That takes a majority, with the leader in it,
+// that does not share the follower's trouble. So an overload cannot drive all clients to one node.
+func (t *Tracker) othersServeBetter(v Verdict, all Verdicts) bool {
+	better := all.where(func(o Verdict) bool { return o.Voter && (o.Healthy() || o.Condition == Unknown) })
+	switch behind, takes := t.staysBehind(t.records[v.ID]), v.Report.diskTime(); {
+	case v.Condition == SlowDisk, v.Condition == DiskHangs && v.Report.Aside, behind && takes > slowWrite(t.timeout):
+		better = better.where(func(o Verdict) bool { return o.outpaces(takes) || o.Condition == Unknown })
+	case behind:
+		better = better.where(func(o Verdict) bool { return o.Condition != Behind })
+	default:
+		return false
+	}
+	return all.isMajority(len(better)) && better.Of(t.self).Responds()
+}

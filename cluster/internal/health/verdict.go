@@ -1,0 +1,112 @@
+// Package health judges the members of a cluster by their progress, not only by their heartbeats.
+//
+// Observations go in: contact, applied index, disk time and timer delay. One Verdict for each member comes out, and
+// readiness, status, membership changes and leadership transfers all use it. The leader has a Tracker, and tells each
+// follower its verdict. A follower has a Link, which also judges while no leader responds.
+//
+// A verdict only decides who leads and who takes clients, so no safety guarantee depends on it. The package does no
+// I/O, reads no clock and starts no goroutines. Only package cluster calls it. Limits are multiples of Raft's timeout.
+package health
+
+import (
+	"fmt"
+	"time"
+)
+
+// Condition is the worst thing that is known about a member.
+type Condition int
+
+// The conditions up to Behind are healthy.
+const (
+	OK           Condition = iota
+	SlowMachine            // its timers are late
+	Behind                 // it is more than a timeout behind the leader
+	StaysBehind            // it has been Behind for a timeout
+	SlowDisk               // most of its writes are slow, and those of another voter are much faster
+	DiskHangs              // a write has been in progress for more than a timeout
+	Stalled                // it leads, but its entries reach no majority
+	LosesPackets           // its large messages do not arrive
+	Misplaced              // it does not respond at the address that it advertises
+	Unknown                // the term has just begun, and it has not reported yet
+	Silent                 // it has not reported for DeadAfter timeouts
+	Ended                  // its process has ended
+)
+
+const (
+	// DeadAfter is how many timeouts after its last report a member counts as dead.
+	DeadAfter = 3
+
+	// stalledAfter is how many timeouts replication may stand still. It allows for one request that times out.
+	stalledAfter = 2
+
+	// fasterDisk is how many times faster another disk must be for one to count as slow. When all disks slow down
+	// together, their moving averages are within this factor after a single write.
+	fasterDisk = 8
+)
+
+// Report is what a node measures about itself. Earlier releases leave some fields at zero.
+type Report struct {
+	Addr     string // the peer address that it advertises
+	Applied  uint64
+	Stopping bool
+
+	Disk    time.Duration // the moving average of its writes, or Pending if that is longer
+	Typical time.Duration // the median of its last writes, which ignores a single slow one
+	Pending time.Duration // the age of its oldest write in progress
+
+	Late         time.Duration  // see Lateness
+	LateAsLeader *time.Duration // nil if it does not tell
+
+	Aside        bool // it takes no clients because of an earlier verdict
+	LosesPackets bool // see Link.SetLosesPackets
+	Yields       int  // see Link.Yield
+}
+
+// Verdict is the judgement of one member, with the observations that it rests on.
+type Verdict struct {
+	Member
+	Report Report        // its latest; zero if there is none
+	Heard  time.Time     // when that arrived, or when the term began
+	Quiet  time.Duration // the time since Heard
+	Lag    uint64        // how many entries it lacked then
+
+	Condition Condition
+	Reason    string // for operators; set from StaysBehind to Misplaced, and if the cause of a silence is known
+	StepAside bool   // its clients are better served by the other members
+}
+
+// Responds reports whether the member's process is known to run.
+func (v Verdict) Responds() bool { return v.Condition < Unknown }
+
+// Healthy reports whether the member makes progress, apart from a short delay.
+func (v Verdict) Healthy() bool { return v.Condition <= Behind }
+
+// Current reports whether the member is a voter on which a quorum can rely.
+func (v Verdict) Current() bool { return v.Voter && v.Condition < Behind && !v.Report.Stopping }
+
+func (r Report) diskTime() time.Duration { return max(r.Disk, r.Typical) }
+
+// slowWrite is the time above which a write is slow. A short timeout does not make ordinary disks slow.
+func slowWrite(timeout time.Duration) time.Duration { return max(timeout/5, 100*time.Millisecond) }
+
+// ownFault returns what a report shows without a comparison with other members.
+func (r Report) ownFault(timeout time.Duration) (Condition, string) {
+	switch {
+	case r.Pending > timeout:
+		return DiskHangs, fmt.Sprintf("its disk hangs: a write has been waiting for %v. %s", round(r.Pending), checkDisk)
+	case r.LosesPackets:
+		return LosesPackets, "its large packets do not reach the leader. " + checkMTU
+	}
+	return OK, ""
+}
+
+const (
+	checkDisk = "Check the volume and its I/O limits"
+	checkMTU  = "Check the MTU and the bandwidth of its network"
+)
+
+func slowDiskReason(r Report) string {
+	return fmt.Sprintf("its disk is slow: a write takes %v. %s", round(r.diskTime()), checkDisk)
+}
+
+func round(d time.Duration) time.Duration { return d.Round(10 * time.Millisecond) }

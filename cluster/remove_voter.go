@@ -1,0 +1,102 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"conclave/fsm"
+)
+
+// removeDeadAfter is how many timeouts a voter must be silent before Config.KeepVoters removes it.
+const removeDeadAfter = 60
+
+// removeAdvice ends the refusals that a dead member may have caused.
+const removeAdvice = "Remove each member that is gone for good with conclave cluster remove NAME"
+
+// checkQuorumWithout returns a refusal if a voter may not be removed, because the remaining current voters would be no
+// majority. force overrides this, but the last voter always stays.
+//
+// In an idle cluster nobody notices a disk that hangs. So the voters also have to write a new entry.
+func (l *leadership) checkQuorumWithout(ctx context.Context, server raft.Server, force bool) error {
+	if server.Suffrage != raft.Voter {
+		return nil
+	}
+	left := l.health.all().Without(string(server.ID)).Voters()
+	if len(left) == 0 {
+		return nameRefusal("quorum", "%s is the last voter", nodeOf(server.ID))
+	}
+	if force {
+		return nil
+	}
+	proof := l.requestEntry()
+	ctx, cancel := context.WithTimeout(ctx, l.n.timeout*5/4)
+	defer cancel()
+	err := l.await(ctx, func() bool {
+		left = l.health.all().Without(string(server.ID)).Voters()
+		return left.HasQuorum(proof)
+	})
+	if !l.n.leadsTerm(l.term) {
+		return errNotLeader
+	}
+	if err == nil {
+		return nil
+	}
+	why, advice := "", ""
+	for _, v := range left {
+		switch {
+		case !v.Responds():
+			why, advice = why+fmt.Sprintf(". %s does not respond", nameOf(v)), ". "+removeAdvice
+		case v.Report.Stopping:
+			why += fmt.Sprintf(". %s is stopping", nameOf(v))
+		case !v.Current() || v.Match < proof:
+			why += fmt.Sprintf(". %s: %s", nameOf(v), cmp.Or(v.Reason, "it has not written the latest log entry"))
+		}
+	}
+	return nameRefusal("quorum", "only %d of the %d voters left would be alive: quorum would be lost%s%s",
+		left.Current(proof), len(left), why, advice)
+}
+
+// requestEntry returns the index of an entry that is not committed yet. If there is none, it has an empty one made.
+func (l *leadership) requestEntry() uint64 {
+	last := l.n.raft.LastIndex()
+	if last > l.n.raft.CommitIndex() {
+		return last
+	}
+	l.mu.Lock()
+	l.timeDue = true
+	l.mu.Unlock()
+	l.wake.send()
+	return last + 1
+}
+
+// removeReplaced removes one dead voter if there are more voters than Config.KeepVoters.
+func (l *leadership) removeReplaced() {
+	if l.n.cfg.KeepVoters <= 0 {
+		return
+	}
+	config := l.n.configIndex()
+	dead, ok := l.health.all().Replaced(l.n.cfg.KeepVoters, removeDeadAfter*l.n.timeout)
+	server, member := l.n.member(raft.ServerID(dead.ID))
+	if !ok || !member {
+		return
+	}
+	if err := l.remove(l.ctx, server, memberRequest{IfConfig: config}); err != nil {
+		l.n.log.Warn("remove a dead voter", "member", nameOf(dead), "error", err)
+		return
+	}
+	l.n.log.Warn("removed a dead voter, because another has taken its place",
+		"member", nameOf(dead), "silent_for", dead.Quiet.Round(time.Second))
+}
+
+// refuseTakenAddress returns a refusal if a member has the address with which another node wants to join.
+func (l *leadership) refuseTakenAddress(addr string) error {
+	if o, taken := memberAt(l.n.configuration().Servers, addr); taken {
+		return refuse(fsm.CodeConflict, "%s is the address of the member %s. If that one is gone for good: "+
+			"conclave cluster remove %[2]s", addr, nodeOf(o.ID))
+	}
+	return nil
+}

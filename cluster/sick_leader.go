@@ -1,0 +1,79 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"conclave/cluster/internal/health"
+)
+
+// All writes wait for the leader's disk, CPU and network. So a leader that is sick in one of them hands over, if
+// package health finds a voter that would do better.
+
+// relieveSickLeader runs until the node closes.
+func (n *Node) relieveSickLeader() {
+	var (
+		term   uint64
+		was    health.Condition
+		lasted time.Duration // counted in checks, so that a pause of the process adds nothing
+	)
+	self, step := string(n.self.ServerID()), n.timeout/4
+	for n.sleep(step) {
+		h, ok := n.vitals.leading()
+		if !ok {
+			continue
+		}
+		all := h.all()
+		own := all.Of(self)
+		if lasted += step; h.term != term || own.Condition != was {
+			if term, was, lasted = h.term, own.Condition, 0; own.Reason != "" {
+				n.log.Warn("this leader is unhealthy", "reason", own.Reason)
+			}
+		}
+		if !n.vitals.watchesProgress() && (was == health.SlowDisk || was == health.Stalled) {
+			continue
+		}
+		if to, ok := all.Relief(self, lasted, n.timeout); ok {
+			if err := h.yield(own, to); err != nil {
+				n.log.Warn("transfer leadership", "error", err)
+				n.sleep(n.timeout)
+			}
+			lasted = 0
+		}
+	}
+}
+
+// yield hands leadership over because of this node's own verdict.
+func (h termHealth) yield(own, successor health.Verdict) error {
+	n := h.n
+	to, ok := n.member(raft.ServerID(successor.ID))
+	if !ok {
+		return nil
+	}
+	switch own.Condition {
+	case health.SlowMachine:
+		n.vitals.lateness.Yield(time.Now(), own.Report.Late)
+		n.log.Warn("this node gets too little processor time: another node is to lead",
+			"timers_late_by", own.Report.Late.Round(time.Millisecond), "successor", nodeOf(to.ID))
+	case health.DiskHangs:
+		if n.leads() != nil && successor.Match < n.raft.LastIndex() {
+			return nil // its disk may have stalled too, since its last report
+		}
+		n.log.Warn("this node's disk hangs: another node is to lead", "successor", nodeOf(to.ID))
+	default:
+		n.link.Yield(time.Now())
+		n.link.SetLosesPackets(own.Condition == health.Stalled) // until a large message proves otherwise
+		n.log.Warn("this node holds up all writes: another node is to lead",
+			"reason", own.Reason, "successor", nodeOf(to.ID))
+	}
+	if l := n.leads(); l != nil && l.term == h.term && own.Condition != health.Stalled {
+		return l.transfer(l.ctx, to)
+	}
+	// The successor cannot get the rest of the log, so it has to win without this node's vote. Raft's rules for votes
+	// keep every committed entry, and the nodes send their other batches again.
+	ctx, cancel := context.WithTimeout(n.ctx, n.timeout)
+	defer cancel()
+	return n.raft.HandOver(ctx, to)
+}

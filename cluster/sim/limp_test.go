@@ -1,0 +1,311 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"conclave/cluster"
+	"conclave/fsm"
+	"conclave/internal/tier"
+)
+
+// TestSim_Limping_NoRace runs storms in which nodes limp. It takes the variables of TestSim.
+func TestSim_Limping_NoRace(t *testing.T) {
+	tier.Long(t)
+	manyStorms(t, LimpingStorm, ordinarySeeds)
+}
+
+// keepWriting starts a client on each node, which moves to the next node when a write fails. stop returns when the last
+// write ended that failed or was slow, from the start.
+func (c *Cluster) keepWriting() (stop func() time.Duration) {
+	ctx, cancel := context.WithCancel(c.t.Context())
+	start, trouble := time.Now(), make([]time.Duration, len(c.Servers()))
+	var clients sync.WaitGroup
+	for i := range trouble {
+		clients.Go(func() {
+			for node := i; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
+				began, tries := time.Now(), 0
+				for ; tries < len(trouble) && !c.writesLarge(node); tries++ {
+					node = (node + 1) % len(trouble)
+				}
+				if tries == len(trouble) || time.Since(began) > 50*time.Millisecond {
+					trouble[i] = time.Since(start)
+				}
+			}
+		})
+	}
+	return func() time.Duration {
+		cancel()
+		clients.Wait()
+		return slices.Max(trouble)
+	}
+}
+
+func throttle(by time.Duration) func(*Cluster, int) {
+	return func(c *Cluster, i int) { c.Server(i).Disk.Throttle(by) }
+}
+
+func hangDisk(c *Cluster, i int)  { c.Server(i).Disk.Hang() }
+func loseLarge(c *Cluster, i int) { c.Net.LoseLarge(c.Server(i).Name) }
+
+func TestLimp_ASickNodeStepsAside(t *testing.T) {
+	for name, test := range map[string]struct {
+		leads  bool
+		sicken func(*Cluster, int)
+		cause  string
+	}{
+		"the leader's syncs take 0.7 s":  {true, throttle(700 * time.Millisecond), "its disk is slow"},
+		"the leader's syncs take 0.3 s":  {true, throttle(300 * time.Millisecond), "its disk is slow"},
+		"the leader's disk hangs":        {true, hangDisk, "its disk hangs"},
+		"the leader loses large packets": {true, loseLarge, "MTU"},
+		"a follower's syncs take 0.7 s":  {false, throttle(700 * time.Millisecond), "its disk is slow"},
+		"a follower's syncs take 8 s":    {false, throttle(8 * time.Second), "its disk"},
+		"a follower loses large packets": {false, loseLarge, "MTU"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, ordinary(200), func(t *testing.T, c *Cluster, _ *History) {
+				sick := c.settled()
+				if !test.leads {
+					sick = c.Followers()[0]
+				}
+				term := c.term(sick)
+				test.sicken(c, sick)
+				stop := c.keepWriting()
+				time.Sleep(5 * time.Second)
+				for i := range 12 {
+					if why := strings.Join(c.Node(sick).WhyNotReady(), "; "); !strings.Contains(why, test.cause) {
+						t.Errorf("check %d: the node's reasons for not being ready are %q", i, why)
+					}
+					s := c.Node(i % 3).Status(t.Context())
+					for _, m := range s.Members {
+						if is := m.ID == c.Server(sick).Name; m.Healthy == is || is && !strings.Contains(m.ReachError, test.cause) {
+							t.Errorf("check %d: %s says %+v", i, s.ID, m)
+						}
+					}
+					time.Sleep(700 * time.Millisecond)
+				}
+				took := stop()
+				if t.Log(took); took > 5*time.Second {
+					t.Errorf("writes were slow for %v", took)
+				}
+				if elections := c.term(c.Leader()) - term; elections > 1 || (elections == 1) != test.leads {
+					t.Errorf("got %d elections", elections)
+				}
+			}) // which also waits until the node is ready again, in a cluster without writes
+		})
+	}
+}
+
+func TestLimp_NoFalseAlarms_NoRace(t *testing.T) {
+	tier.Long(t)
+	for name, test := range map[string]struct {
+		opts Options
+		all  func(*Cluster, int)
+	}{
+		"all syncs take 0.25 s": {ordinary(201), throttle(250 * time.Millisecond)},
+		"all syncs take 0.7 s":  {ordinary(202), throttle(700 * time.Millisecond)},
+		"all syncs take 3 s":    {ordinary(203), throttle(3 * time.Second)},
+		"40 ms between nodes":   {distant(204, 80*time.Millisecond), throttle(0)},
+		"single slow writes":    {Options{Seed: 205, Net: LAN, Sync: 8 * time.Millisecond, Hiccups: 0.005}, throttle(0)},
+		"saturated links": {ordinary(206), func(c *Cluster, i int) {
+			c.Net.mu.Lock()
+			defer c.Net.mu.Unlock()
+			c.Net.hosts[c.Server(i).Name].bandwidth = 15_000
+		}},
+	} {
+		for old := range 3 {
+			t.Run(fmt.Sprintf("%s, %d nodes of the last release", name, old), func(t *testing.T) {
+				opts, started := test.opts, 0
+				opts.Configure = func(cfg *cluster.Config) {
+					if started++; started <= 3 {
+						cfg.Rules = fsm.FifthRules
+					}
+				}
+				inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
+					for i := old; i < 3; i++ {
+						c.Stop(i)
+						c.Restart(i)
+						c.AwaitReady()
+					}
+					c.Await("a new node to lead", func() bool { return c.Node(2).Transfer(t.Context(), "n3") == nil })
+					term := c.term(c.settled())
+					for i := range 3 {
+						test.all(c, i)
+					}
+					defer c.keepWriting()()
+					for i := range 300 {
+						time.Sleep(100 * time.Millisecond)
+						if node := c.Node(i % 3); len(node.WhyNotReady()) > 0 || node.OwnStatus().Term != term {
+							t.Fatalf("%s: term %d after %d, %q", node.ID(), node.OwnStatus().Term, term, node.WhyNotReady())
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+// If it is the leader's work that makes a node sick, no handover helps.
+func TestLimp_LeadershipDoesNotCircle_NoRace(t *testing.T) {
+	tier.Long(t)
+	inBubble(t, ordinary(207), func(t *testing.T, c *Cluster, _ *History) {
+		term := c.term(c.settled())
+		defer c.keepWriting()()
+		for range 120 {
+			for i := range 3 {
+				if throttle(0)(c, i); c.Node(i).OwnStatus().Leader == c.Server(i).Name {
+					throttle(300*time.Millisecond)(c, i)
+				}
+			}
+			time.Sleep(time.Second)
+		}
+		if elections := c.term(c.Leader()) - term; elections > 5 {
+			t.Errorf("got %d elections in two minutes", elections)
+		}
+	})
+}
+
+func TestLimp_TheCheckerFindsANodeThatKeepsLeading(t *testing.T) {
+	s, opts := CompactStorm(4)
+	s.Roles, s.Schedule = []string{}, Schedule{{Kind: wrongMTU, Victim: -1}}
+	configure := opts.Configure
+	opts.Configure = func(cfg *cluster.Config) {
+		configure(cfg)
+		cfg.Rules = fsm.FifthRules
+	}
+	if _, wrong := Trial(t, s, opts); !strings.Contains(fmt.Sprint(wrong), "liveness: writes fail") {
+		t.Errorf("got %v", wrong)
+	}
+}
+
+func TestG15_AVoterWhoseDiskHangsDoesNotCount(t *testing.T) {
+	inBubble(t, ordinary(208), func(t *testing.T, c *Cluster, _ *History) {
+		leader, followers := c.Node(c.settled()), c.Followers()
+		sick, well := c.Server(followers[0]).Name, c.Server(followers[1]).Name
+		hangDisk(c, followers[0])
+		refused := func(err error) {
+			t.Helper()
+			if r, ok := errors.AsType[*fsm.Refusal](err); !ok || !strings.Contains(r.Message, sick) {
+				t.Fatalf("got %v, want a refusal that names %s", err, sick)
+			}
+		}
+		refused(leader.RemoveMember(t.Context(), well, false, 0)) // no write has shown the fault yet
+		refused(leader.Demote(t.Context(), well, 0))
+		refused(leader.Transfer(t.Context(), sick))
+		for _, m := range leader.Status(t.Context()).Members {
+			if *m.SafeToStop != (m.ID == sick) {
+				t.Errorf("%s can stop: %v", m.ID, *m.SafeToStop)
+			}
+		}
+		if err := leader.RemoveMember(t.Context(), sick, false, 0); err != nil {
+			t.Error(err)
+		}
+		c.Retire(followers[0])
+	})
+}
+
+func TestTwin_IsRefusedWhileTheOriginalResponds(t *testing.T) {
+	for _, name := range []string{
+		"of a follower", "of the leader", "out of its reach", "of the leader, out of its reach", "with the same address",
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, ordinary(209), func(t *testing.T, c *Cluster, _ *History) {
+				leader, original := c.settled(), c.Followers()[0]
+				if strings.HasPrefix(name, "of the leader") {
+					original = leader
+				}
+				cfg, before := c.cloneConfig(original), c.Node(leader).OwnStatus()
+				switch name {
+				case "out of its reach", "of the leader, out of its reach":
+					c.Net.Cut(cfg.ID+"-clone", cfg.ID)
+				case "with the same address":
+					cfg.PeerAddr = c.Net.Addr(cfg.ID)
+				}
+				if err := c.runClone(cfg); !strings.Contains(err.Error(), "still runs at "+c.Net.Addr(cfg.ID)) {
+					t.Errorf("the twin stopped with %v", err)
+				}
+				if _, err := cluster.Open(cfg); !errors.As(err, new(*cluster.FolderError)) {
+					t.Errorf("its next start: %v", err)
+				}
+				after := c.Node(leader).OwnStatus()
+				if after.ConfigIndex != before.ConfigIndex || after.Term != before.Term || !c.writesLarge(original) {
+					t.Errorf("the twin has disturbed the cluster: %+v", after)
+				}
+			})
+		})
+	}
+}
+
+func TestCatchUp_AFollowerThatReturnsDoesNotWait(t *testing.T) {
+	for name, fail := range map[string]func(*Cluster, int){
+		"killed": (*Cluster).Kill, "isolated": (*Cluster).Isolate, "its disk hung": hangDisk,
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, ordinary(210), func(t *testing.T, c *Cluster, _ *History) {
+				leader, away := c.settled(), c.Followers()[0]
+				fail(c, away)
+				for range 23 {
+					c.writesLarge(leader)
+					time.Sleep(time.Second)
+				}
+				want := c.Node(leader).View().Index()
+				c.Mend()
+				if time.Sleep(time.Second); c.Node(away).View().Index() < want {
+					t.Errorf("after a second it has applied %d of %d entries", c.Node(away).View().Index(), want)
+				}
+			})
+		})
+	}
+}
+
+func TestKeepVoters_RemovesOnlyAVoterThatWasReplaced_NoRace(t *testing.T) {
+	for keep, want := range map[int]int{0: 4, 3: 3} {
+		opts := ordinary(211)
+		opts.Configure = func(cfg *cluster.Config) { cfg.KeepVoters, cfg.Timeout = keep, 200*time.Millisecond }
+		inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
+			leader, followers := c.Node(c.settled()), c.Followers()
+			expect := func(after time.Duration, members int) {
+				t.Helper()
+				if time.Sleep(after); len(leader.OwnStatus().Members) != members {
+					t.Fatalf("KeepVoters %d: got %+v, want %d members", keep, leader.OwnStatus().Members, members)
+				}
+			}
+			replace := func() {
+				s := c.Server(c.Add())
+				if err := leader.AddMember(t.Context(), s.Name, c.Net.Addr(s.Name), false, 0); err != nil {
+					t.Fatal(err)
+				}
+				c.AwaitVoter(s.number())
+			}
+			c.Retire(followers[0])
+			expect(15*time.Second, 3)
+			replace()
+			if expect(time.Second, want); keep > 0 {
+				c.Retire(followers[1])
+				replace()
+				expect(time.Second, 4) // it may only be restarting
+				expect(15*time.Second, 3)
+			}
+		})
+	}
+}
+
+func TestJoin_AtADeadMembersAddressNamesTheRemedy(t *testing.T) {
+	inBubble(t, ordinary(212), func(t *testing.T, c *Cluster, _ *History) {
+		leader, dead := c.Node(c.settled()), c.Server(c.Followers()[0])
+		c.Retire(dead.number())
+		next := c.Server(c.Add())
+		c.Net.Swap(dead.Name, next.Name)
+		err := leader.AddMember(t.Context(), next.Name, c.Net.Addr(next.Name), false, 0)
+		if !strings.Contains(fmt.Sprint(err), "conclave cluster remove "+dead.Name) {
+			t.Errorf("got %v", err)
+		}
+		c.Retire(next.number())
+	})
+}
