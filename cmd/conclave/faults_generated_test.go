@@ -64,6 +64,27 @@ var loadShapes = map[string]func(*generatedLoad){
 		write(`"do":"txn","then":[{"do":"put","key":"k","value":1},` +
 			joined(30, func(i int) string { return fmt.Sprintf(`{"do":"replace","store":"s%d","data":{}}`, i) }) + `]`)
 	},
+	"many rooms at once": func(l *generatedLoad) {
+		var writers []*generatedSocket
+		for i := 0; i < 64 && !l.full; i++ {
+			room := fmt.Sprint("r", i)
+			l.writer(room)
+			l.crowd(room, 1, max(1, min(32, 20_000/(1+len(l.request(0))))), false)
+			s := l.dial(room, "operator", false)
+			s.send(`"do":"hello","v":1,"observe":true`)
+			s.response()
+			writers = append(writers, s)
+		}
+		longest := joined(1000, func(i int) string { return fmt.Sprintf(`"%s/%0223d":%[2]d`, strings.Repeat("v", 32), i) })
+		var writing sync.WaitGroup
+		for _, s := range writers {
+			writing.Go(func() {
+				s.send(`"do":"merge","store":"s0","set":{` + longest + `}`)
+				s.response()
+			})
+		}
+		writing.Wait()
+	},
 	"many rooms": func(l *generatedLoad) {
 		for i := 0; i < 190 && !l.full; i++ {
 			room := fmt.Sprint("r", i)
@@ -76,8 +97,8 @@ var loadShapes = map[string]func(*generatedLoad){
 }
 
 // Every verb, field of hello and word of an app's rules is used at its limit, in every shape. The live heap must stay
-// within the bound of G12, and the node's CPU time within three times what it has charged. LOADS=all runs them all, as
-// `make faults` does.
+// within the bound of G12, the peak of the memory within twice that, and the node's CPU time within three times what it
+// has charged. LOADS=all runs them all, as `make faults` does.
 func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 	tier.Long(t)
 	if raceEnabled || runtime.GOOS != "linux" {
@@ -103,7 +124,7 @@ func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 		names = append(names[:3], // and those that have exhausted a node
 			"hello watch, filling and emptying", "hello interval_ms, filling and emptying", "tally, many rooms",
-			"hello deltas, the largest frame")
+			"hello deltas, the largest frame", "tally by item, many rooms at once")
 	}
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
@@ -140,6 +161,7 @@ type generatedLoad struct {
 
 func (l *generatedLoad) run(shape func(*generatedLoad)) {
 	c := prepareCluster(l.t, 1)
+	c.nodes[0].within = []string{"env", "-u", "GOGC"} // the bound is for the default
 	flags := []string{"--request-memory", fmt.Sprint(generatedRequestMemory >> 20), "--address-share", "100"}
 	if l.node = c.nodes[0]; l.policy != nil {
 		flags = append(flags, l.tokenFlags()...)
@@ -164,9 +186,25 @@ func (l *generatedLoad) run(shape func(*generatedLoad)) {
 	if heap > most {
 		l.t.Error("the heap is above the bound")
 	}
+	peak := l.peakMemory()
+	if l.t.Logf("peak %d of %d MiB", peak>>20, 2*most>>20); peak > 2*most {
+		l.t.Error("the peak of the memory was above the bound")
+	}
 	if used > 3*(charged+unchargedTime) {
 		l.t.Error("the node has worked more than three times as long as it has charged")
 	}
+}
+
+// peakMemory returns the most memory that the node has had resident. The heap at rest does not show what was allocated
+// first and charged afterwards.
+func (l *generatedLoad) peakMemory() int {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", l.node.cmd.Process.Pid))
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	var kib int
+	if _, unread := fmt.Sscan(rest, &kib); unread != nil {
+		l.t.Fatal(cmp.Or(err, unread))
+	}
+	return kib << 10
 }
 
 // cpu returns the CPU time that the node has used, and that it has charged.

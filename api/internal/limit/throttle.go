@@ -19,11 +19,18 @@ import (
 //
 // A caller is named as in fsm.Caller.Address. Backends have the name "", and only the share of their address.
 type Throttle struct {
-	pressure  pressure
-	requests  debts[netip.Addr]  // by their least time
-	addresses debts[netip.Addr]  // by measured time
-	callers   debts[string]      // likewise
-	spent     prometheus.Counter // seconds
+	pressure       pressure
+	shares                            // of all work
+	light, skipped shares             // of the parts that light_users.go spares
+	users          debts[[2]string]   // by room and name; only while their address or caller is in debt
+	spent          prometheus.Counter // seconds
+}
+
+// shares has the debts of addresses and callers.
+type shares struct {
+	requests  debts[netip.Addr] // by their least time
+	addresses debts[netip.Addr] // by measured time
+	callers   debts[string]     // likewise
 }
 
 // A request counts at least so much of a processor's time, for the system's part in it.
@@ -46,15 +53,24 @@ const (
 
 // newThrottle gives each address and each caller so many percent of the processors.
 func newThrottle(clock func() time.Duration, share int, spent prometheus.Counter) *Throttle {
-	t := &Throttle{pressure: pressure{clock: clock}, spent: spent}
+	t := &Throttle{pressure: pressure{clock: clock, used: processTime}, spent: spent}
 	processors := 0.0
 	if share < 100 {
 		processors = float64(share*runtime.GOMAXPROCS(0)) / 100
 	}
-	t.requests.init(clock, processors, requestsBurst)
-	t.addresses.init(clock, processors, measuredBurst)
-	t.callers.init(clock, processors, measuredBurst)
+	t.setProcessors(processors)
 	return t
+}
+
+func (t *Throttle) setProcessors(each float64) {
+	clock := t.pressure.clock
+	for s, processors := range map[*shares]float64{&t.shares: each, &t.light: each / 2, &t.skipped: each} {
+		alone := s != &t.shares // the others only shorten a wait
+		s.requests.init(clock, processors, requestsBurst, alone)
+		s.addresses.init(clock, processors, measuredBurst, alone)
+		s.callers.init(clock, processors, measuredBurst, alone)
+	}
+	t.users.init(clock, lightProcessors, lightBurst, true)
 }
 
 // Saturated reports whether the node lacks CPU time.
@@ -75,27 +91,27 @@ func (t *Throttle) Arrived(addr netip.Addr, least time.Duration) time.Duration {
 // next request must wait.
 func (t *Throttle) Request(addr netip.Addr, caller string, took, least time.Duration) (wait time.Duration) {
 	took = t.pressure.ofProcessors(took)
-	if t.spent.Add(max(took, least).Seconds()); least > 0 {
-		wait = t.requests.add(addr, least, true)
+	t.spent.Add(max(took, least).Seconds())
+	return t.add(addr, caller, took, least, t.Saturated())
+}
+
+func (s *shares) add(addr netip.Addr, caller string, took, least time.Duration, saturated bool) (wait time.Duration) {
+	if least > 0 {
+		wait = s.requests.add(addr, least, true)
 	}
-	if !t.Saturated() {
+	if !saturated {
 		return wait
 	}
-	if wait = max(wait, t.addresses.add(addr, took, true)); caller == "" {
+	if wait = max(wait, s.addresses.add(addr, took, true)); caller == "" {
 		took = 0
 	}
-	return max(wait, t.callers.add(caller, took, true))
+	return max(wait, s.callers.add(caller, took, true))
 }
 
 // Caused charges a caller for work that was done for others, such as sending its writes to watchers. who is called only
 // while the node is saturated.
 func (t *Throttle) Caused(who func() string, took time.Duration) {
-	took = t.pressure.ofProcessors(took)
-	if t.spent.Add(took.Seconds()); t.Saturated() {
-		if caller := who(); caller != "" {
-			t.callers.add(caller, took, false)
-		}
-	}
+	t.CausedBy(func() User { return User{Caller: who()} }, took)
 }
 
 // Debt returns how long the next request of a caller must wait.
@@ -115,6 +131,7 @@ type debts[K comparable] struct {
 	clock      func() time.Duration
 	processors float64 // that each may use; 0: all
 	burst      time.Duration
+	alone      bool // debts also grow while nobody else sends requests
 
 	mu      sync.Mutex
 	until   map[K]time.Duration
@@ -123,8 +140,8 @@ type debts[K comparable] struct {
 	several time.Duration // when that was another one than before
 }
 
-func (d *debts[K]) init(clock func() time.Duration, processors float64, burst time.Duration) {
-	d.burst = burst
+func (d *debts[K]) init(clock func() time.Duration, processors float64, burst time.Duration, alone bool) {
+	d.burst, d.alone = burst, alone
 	d.clock, d.processors, d.until, d.several = clock, processors, map[K]time.Duration{}, -severalFor
 }
 
@@ -144,7 +161,7 @@ func (d *debts[K]) add(who K, took time.Duration, asks bool) time.Duration {
 		d.sweepAt = 2*len(d.until) + 1024
 	}
 	longest := longestPause
-	if now-d.several >= severalFor {
+	if now-d.several >= severalFor && !d.alone {
 		longest = 0
 	}
 	until := max(d.until[who], now) + time.Duration(float64(took)/d.processors)

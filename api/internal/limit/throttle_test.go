@@ -61,6 +61,7 @@ func TestG12_Regression_AnAddressIsSlowedDown(t *testing.T) {
 func testThrottle(clock func() time.Duration, share int) *Throttle {
 	p := newThrottle(clock, share, prometheus.NewCounter(prometheus.CounterOpts{Name: "spent"}))
 	p.pressure.probing.Store(true)
+	p.pressure.used = nil
 	return p
 }
 

@@ -101,7 +101,7 @@ func New(certificates map[string]func() time.Time) *Set {
 		costs: counter("conclave_command_work_bytes_total",
 			"Work of the commands applied, from all nodes, as work_per_s counts it.").WithLabelValues(),
 		Evicted: counter("conclave_connections_evicted_total",
-			"Connections closed because their caller held the most of a full pool: tallies, or behind (unread events).", "pool"),
+			"Connections closed because their caller held the most of a full pool: behind (unread events).", "pool"),
 	}
 	// These exist from the start, at 0. Otherwise Prometheus would miss the first event.
 	for code := range wire.Codes {
@@ -114,7 +114,6 @@ func New(certificates map[string]func() time.Time) *Set {
 		m.Resets.WithLabelValues(string(why))
 	}
 	m.verbs.WithLabelValues("hello")
-	m.Evicted.WithLabelValues("tallies")
 	m.Evicted.WithLabelValues("behind")
 	return m
 }

@@ -96,6 +96,14 @@ func (p *Principal) Share(from netip.Addr) string {
 	return CallerWith(p.id, from).Address
 }
 
+// PeerID returns the peer whose key the sender has shown, "" if there is none.
+func (p *Principal) PeerID() string {
+	if p.peer == nil {
+		return ""
+	}
+	return p.peer.ID
+}
+
 // OutsideRooms returns the sender as the caller of a request that is about no room. The sender must not be a peer.
 func (p *Principal) OutsideRooms(from netip.Addr) fsm.Caller {
 	return CallerWith(cmp.Or(p.id, Anybody), from)

@@ -2,6 +2,7 @@ package socket
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"hash/crc32"
@@ -37,6 +38,9 @@ type reader struct {
 	helloDone   bool
 	awaitsPong  bool // the answer to a join is on its way: see noteGreeted
 	lastID      uint64
+
+	fate      fate      // of the present frame
+	holdUntil time.Time // ephemeral messages wait until then
 }
 
 // run runs from the upgrade to the end of the socket.
@@ -85,10 +89,36 @@ func (rd *reader) run() {
 				runtime.Gosched()
 				busy = 0
 			}
-			throttle := k.handler.limits.Throttle
-			time.Sleep(throttle.Request(k.remote.Addr, k.caller.Address, took, limit.SocketRequestTime))
+			time.Sleep(rd.charge(took))
 		}
 	}
+}
+
+// shortWait is a wait that is not worth dropping ephemeral messages for.
+const shortWait = 5 * time.Millisecond
+
+// charge charges the work on a frame, and returns how long the reader must wait. After an ephemeral frame it reads on
+// instead, and holds back the next ones: otherwise they would pile up in the network, ahead of pings and renewals.
+func (rd *reader) charge(took time.Duration) time.Duration {
+	throttle, u, fate, least := rd.k.handler.limits.Throttle, rd.k.user(), rd.fate, limit.SocketRequestTime
+	if rd.fate = notEphemeral; fate == heldBack {
+		least = limit.SkippedFrameTime
+	}
+	wait := throttle.Request(u.Addr, u.Caller, took, least)
+	switch {
+	case fate == notEphemeral:
+		return throttle.Spare(u, wait, took, least)
+	case fate == overflowed, wait <= shortWait:
+		return wait
+	}
+	rd.holdUntil = time.Now().Add(wait)
+	return throttle.Skip(u, wait, took)
+}
+
+// user returns who is on the socket, as the throttle names it.
+func (k *Socket) user() limit.User {
+	name := cmp.Or(k.caller.Peer, k.connection)
+	return limit.User{Addr: k.remote.Addr, Caller: k.caller.Address, Room: k.room, Name: name}
 }
 
 // readMessage reads one message. An announced length costs no memory. Once more than FreeBytes have arrived, the

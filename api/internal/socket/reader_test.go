@@ -2,6 +2,8 @@ package socket
 
 import (
 	"fmt"
+	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -92,6 +94,50 @@ func TestSocket_ARequestThatIsSentTwiceLeavesNothingPending(t *testing.T) {
 		synctest.Wait()
 		if n := p.socket.ids.Pending(); n != 0 {
 			t.Errorf("%d requests are still pending", n)
+		}
+	})
+}
+
+func TestG12_CursorsOfAnAddressInDebtDelayNoOtherRequest(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		s := newServerWithShare(t, 25)
+		mover, ada, viewer := s.join("r"), s.join("r"), s.join("r")
+		viewer.must(`"do":"watch","watch":[{"types":["message"]}]`)
+		const moves = 90
+		began := time.Now()
+		for i := 1; i <= moves; i++ {
+			s.limits.Throttle.Arrived(netip.MustParseAddr("10.0.0.2"), 0)
+			s.limits.Throttle.Arrived(mover.socket.remote.Addr, time.Hour) // the rest of the school
+			if err := mover.send(1+i, fmt.Sprintf(`"do":"send","topic":"cursor","ephemeral":true,"data":%d`, i)); err != nil {
+				t.Fatal(err)
+			}
+			if time.Sleep(30 * time.Millisecond); i%10 == 0 {
+				ada.must(`"do":"put","key":"k","value":1`)
+			}
+		}
+		if err := mover.send(1000, `"do":"ping"`); err != nil {
+			t.Fatal(err)
+		}
+		for response := (struct{ ID int }{}); response.ID != 1000; {
+			if err := mover.ReadJSON(&response); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if waited := time.Since(began) - moves*30*time.Millisecond; waited > 100*time.Millisecond {
+			t.Errorf("the writes and the ping have waited for %v", waited)
+		}
+		var seen []int
+		for !slices.Contains(seen, moves) {
+			var frame struct{ Ephemeral []struct{ Data int } }
+			if err := viewer.ReadJSON(&frame); err != nil {
+				t.Fatalf("after the positions %v: %v", seen, err)
+			}
+			for _, e := range frame.Ephemeral {
+				seen = append(seen, e.Data)
+			}
+		}
+		if synctest.Wait(); len(seen) > 5 || !slices.IsSorted(seen) || mover.socket.ids.Pending() > 0 {
+			t.Errorf("got the positions %v, and %d requests have no response", seen, mover.socket.ids.Pending())
 		}
 	})
 }

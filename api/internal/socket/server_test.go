@@ -31,11 +31,13 @@ type server struct {
 
 const serverAddr = "127.0.0.1:7400"
 
-func newServer(t testing.TB) *server {
+func newServer(t testing.TB) *server { return newServerWithShare(t, 100) }
+
+func newServerWithShare(t testing.TB, share int) *server {
 	node, m := service.NodeOf(sim.Start(t, sim.Options{Nodes: 1}).Node(0)), metrics.New(nil)
 	pace, clock, exposed := protocol.PaceWithDefaults(protocol.Pace{}), limit.MonotonicClock(), func() string { return "" }
 	limits := limit.New(limit.Config{
-		MaxConnections: 100, AddressShare: 100, RequestBytes: 128 << 20, BytesOutPerS: limit.DefaultBytesOut, Pace: pace,
+		MaxConnections: 100, AddressShare: share, RequestBytes: 128 << 20, BytesOutPerS: limit.DefaultBytesOut, Pace: pace,
 		Clock: clock,
 	}, m)
 	profiles := protocol.Profiles(nil)

@@ -53,6 +53,8 @@ type Socket struct {
 	remote  limit.Remote
 	lane    service.Lane
 
+	connection string // the other end's address and port
+
 	identity
 	reader reader
 	writer writer
@@ -109,6 +111,7 @@ func (s *Handler) ServeSocket(c *gin.Context) {
 	}
 	k := &Socket{
 		handler: s, hub: s.hub, ws: ws, room: room, remote: s.limits.RemoteOf(c.Request), lane: s.node.NewLane(),
+		connection: c.Request.RemoteAddr,
 	}
 	k.changed.L = &k.mu
 	k.reader.k, k.reader.token, k.reader.local = k, service.Bearer(c.Request.Header), web.OnThisMachine(c)

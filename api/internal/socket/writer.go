@@ -193,7 +193,7 @@ func (w *writer) chargeRound(rnd *round) {
 	case w.stream == nil:
 		k.handler.limits.Throttle.Arrived(k.remote.Addr, took)
 	case len(rnd.items) > 0:
-		k.handler.limits.Throttle.Request(k.remote.Addr, k.caller.Address, took, 0)
+		k.handler.limits.Throttle.Responded(k.user(), took)
 	default:
 		w.stream.ChargeAuthor(took)
 	}

@@ -4,6 +4,10 @@ import "conclave/fsm"
 
 // Set has the counters of one room. It reads each change once, however many of them count it. The zero value is empty.
 type Set struct {
+	// Reserve is called before a change may make a counter grow to so many bytes, and after a counter was counted again.
+	// It may Remove any counters. It may be nil.
+	Reserve func(c *Counter, bytes int)
+
 	counters map[Scope]*Counter
 	lengths  map[int]int // how many counters have a prefix of each length
 
@@ -42,6 +46,7 @@ func (s *Set) Gate(c *Counter, minimum Minimum, recent Recent) (counted int) {
 
 // Remove ends the counting of a scope.
 func (s *Set) Remove(scope Scope) {
+	*s.counters[scope] = Counter{scope: scope, removed: true} // Apply may still refer to it
 	delete(s.counters, scope)
 	if s.lengths[len(scope.Prefix)]--; s.lengths[len(scope.Prefix)] == 0 {
 		delete(s.lengths, len(scope.Prefix))
@@ -57,7 +62,16 @@ func (s *Set) Recount(session *fsm.Session, recent Recent) {
 	for _, c := range s.counters {
 		c.recount(session)
 		c.replay(c.gates, recent)
+		s.reserve(c, 0)
 	}
+}
+
+// reserve reports whether a counter may grow by so many bytes.
+func (s *Set) reserve(c *Counter, more int) bool {
+	if bytes := c.Bytes() + more; !c.removed && bytes > c.Reserved && s.Reserve != nil {
+		s.Reserve(c, bytes)
+	}
+	return !c.removed
 }
 
 // Apply counts the changes of the session's next frame, and returns the counters that it has changed.
@@ -69,6 +83,9 @@ func (s *Set) Apply(f *fsm.Frame) (changed []*Counter) {
 		}
 		old, now := s.replace(e)
 		for _, c := range counting {
+			if !s.reserve(c, c.growth(now)) {
+				continue
+			}
 			if c.change(old, now); c.changes == 1 {
 				changed = append(changed, c)
 			}

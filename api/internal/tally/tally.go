@@ -46,7 +46,11 @@ type Result struct {
 
 // Counter is the tally of one scope in one session.
 type Counter struct {
-	scope Scope
+	// Reserved is the size up to which the counter may grow without a call of Set.Reserve.
+	Reserved int
+
+	scope   Scope
+	removed bool // from its set
 
 	names     histogram
 	authors   *histogram // by authorOf; nil unless the scope or a gate needs them
@@ -101,6 +105,21 @@ func (c *Counter) Bytes() int {
 		if bytes += g.userBytes; g.released != nil {
 			bytes += len(g.released.Fields)
 		}
+	}
+	return bytes
+}
+
+// growth returns by how many bytes a vote makes the counter grow at most, apart from its results.
+func (c *Counter) growth(v vote) int {
+	if v.entry == nil {
+		return 0
+	}
+	bytes := bytesPerName + len(v.value)
+	if c.scope.ByItem {
+		bytes = bytesPerName + len(v.entry.Key)
+	}
+	if by := &v.entry.By; c.authors != nil {
+		bytes += (1 + len(c.gates)) * (bytesPerName + 1 + max(len(by.User), len(by.Ref), len(by.Peer)))
 	}
 	return bytes
 }

@@ -15,11 +15,13 @@ import (
 type cause struct {
 	peer  string
 	bytes int
+
+	logged bool // some of the frames are from the log, and so not ephemeral
 }
 
 func (c *cause) note(peer string, bytes int) {
 	if bytes > c.bytes {
-		*c = cause{peer, bytes}
+		c.peer, c.bytes = peer, bytes
 	}
 }
 
@@ -30,6 +32,7 @@ func (c *cause) noteFrames(frames []*fsm.Frame) (memory int) {
 		size := f.Size()
 		if memory += 2*size + perEvent*len(f.Events); len(f.Events) > 0 {
 			c.note(f.Events[0].By.Peer, size)
+			c.logged = true
 		}
 	}
 	return memory
@@ -43,10 +46,19 @@ func authorOf(node service.Node, room, peer string) string {
 	return limit.WritersOf(room)
 }
 
+// author returns who is charged. Ephemeral messages do not make their sender a heavy user: they are thinned out instead.
+func (c *cause) author(node service.Node, room string) limit.User {
+	u := limit.User{Caller: authorOf(node, room, c.peer), Room: room}
+	if c.logged {
+		u.Name = c.peer
+	}
+	return u
+}
+
 // ChargeAuthor charges the time that sending events has taken since the last call. A watcher does not pay for the
 // writes of others.
 func (s *Stream) ChargeAuthor(took time.Duration) {
-	s.hub.limits.Throttle.Caused(func() string { return authorOf(s.node, s.room, s.cause.peer) }, took)
+	s.hub.limits.Throttle.CausedBy(func() limit.User { return s.cause.author(s.node, s.room) }, took)
 	s.cause = cause{}
 }
 

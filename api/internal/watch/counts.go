@@ -59,7 +59,6 @@ func (f *feed) count(scopes ...tally.Scope) (now *counts, ranked int) {
 	now.tallies = make(map[tally.Scope]tallyResults, len(scopes))
 	for _, scope := range scopes {
 		switch t := f.tallies[scope]; {
-		case t == nil: // it has had to make room
 		case t.Counter == nil:
 			now.tallies[scope] = tallyResults{suspended: true}
 		default:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"conclave/access"
+	"conclave/api/internal/limit"
 	"conclave/api/internal/service"
 	"conclave/api/internal/tally"
 	"conclave/fsm"
@@ -45,6 +46,7 @@ type feed struct {
 	index       index
 	cadences    map[time.Duration]*cadence // by interval
 	tallies     map[tally.Scope]*sharedTally
+	displaced   []*sharedTally            // see settle; guarded by the mu of the pool
 	unnamed     map[*sharedTally]struct{} // those whose prefix the policy does not name: see maxRoomTallies
 	counters    tally.Set
 	talliesOf   map[string]int // how many each caller uses
@@ -170,7 +172,7 @@ func (f *feed) poke(list []RoomChange, goroutines *sync.WaitGroup) {
 			f.mu.Lock()
 			began := time.Now()
 			f.advance()
-			f.hub.limits.Throttle.Caused(func() string { return authorOf(f.node, f.room, f.cause.peer) }, time.Since(began))
+			f.hub.limits.Throttle.CausedBy(func() limit.User { return f.cause.author(f.node, f.room) }, time.Since(began))
 			if f.queues.Swap(false) { // a follower that waits for a lock may have a new place in line
 				moved := []RoomChange{{Room: f.room, Queues: true}}
 				for w := range f.followers {

@@ -147,6 +147,58 @@ func TestG12_SuspendedTalliesOfOneCallerAreCountedInTurn(t *testing.T) {
 	})
 }
 
+// The feeds stay locked, as if their goroutines were waiting for a CPU.
+func TestG12_TalliesReserveMemoryBeforeTheyGrow(t *testing.T) {
+	p, prefix, frame := newTallyPool(t), strings.Repeat("v", 32), &fsm.Frame{Rev: 1}
+	for i := range 1000 {
+		frame.Events = append(frame.Events, putEvent(1, fmt.Sprint(prefix, i), fmt.Sprint(i)))
+	}
+	held := 0
+	for room := range 8 {
+		f := newFeed(p.hub, "r", nil)
+		for n := range len(prefix) {
+			p.joinPrefix(f, fmt.Sprint("guest", room), prefix[:n])
+		}
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.updateTallies([]*fsm.Frame{frame}, true, nil)
+		for _, shared := range f.tallies {
+			if shared.Counter != nil {
+				if held += inSteps(shared.Bytes()); shared.Keys() != len(frame.Events) {
+					t.Errorf("a tally has counted only %d keys", shared.Keys())
+				}
+			}
+		}
+	}
+	if most := 2 * p.hub.tallies.pool.Max; held == 0 || held > most {
+		t.Errorf("the tallies hold %d bytes, want at most %d", held, most)
+	}
+}
+
+func TestG12_OneTallyTooManyEndsNoConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newTallyPool(t)
+		f := newFeed(p.hub, "r", nil)
+		var first []poolUser
+		for i := range maxRoomTallies {
+			first = append(first, p.joinPrefix(f, fmt.Sprint("user", i/2), fmt.Sprint(i)))
+		}
+		last := p.joinPrefix(f, "ada", "more")
+		epoch := f.epoch
+		time.Sleep(10 * resumeEvery)
+		if synctest.Wait(); suspended(first...) != 1 || suspended(last) != 0 || f.epoch != epoch {
+			t.Errorf("%d tallies are withheld, after %d changes", suspended(first...), f.epoch-epoch)
+		}
+		last.leave()
+		time.Sleep(2 * resumeEvery)
+		for _, user := range first {
+			if killed(user.stream)+suspended(user) > 0 {
+				t.Errorf("%s has lost a connection or a tally", user.stream.caller)
+			}
+		}
+	})
+}
+
 func TestG12_WatchersThatKeepOldFramesAliveAreEnded(t *testing.T) {
 	b := behind{streams: map[*Stream]struct{}{}, most: 10 << 20}
 	stall := func(caller string, ring *fsm.Ring, rev uint64) *Stream {

@@ -26,12 +26,14 @@ type sharedTally struct {
 	feed           *feed
 	users          map[*watchedTally]struct{}
 	payer          *watchedTally
-	charged        int
+	charged        int         // written under the mu of both the feed and the pool
 	resume         *time.Timer // calls review; nil if the tally has never been suspended
+
+	crowdedOut bool // it is suspended because of maxRoomTallies
 
 	// The mu of the pool guards these.
 	memory    ledger.Entry[*sharedTally]
-	displaced bool // it has lost its place in the pool, and review has not run yet
+	displaced int // the bytes that it had in the pool, if it has lost its place and settle has not run yet
 }
 
 // watchedTally is a tally of a stream.
@@ -52,9 +54,6 @@ func (f *feed) updateTallies(frames []*fsm.Frame, complete bool, session *fsm.Se
 	f.outdated = true
 	if !complete {
 		f.counters.Recount(session, f.recentFrames)
-		for _, t := range f.tallies {
-			f.chargeTally(t)
-		}
 		return
 	}
 	for _, frame := range frames {
@@ -96,10 +95,11 @@ func (f *feed) addTally(user *watchedTally, named bool) (counted int, _ *wire.Er
 	defer f.mu.Unlock()
 	t := f.tallies[user.scope]
 	if t == nil {
-		if len(f.unnamed) >= maxRoomTallies && !named && !f.makeRoomFor(user.stream.caller) {
+		if len(f.unnamed) >= maxRoomTallies && !named && !f.makeRoomFor(1/float64(f.talliesOf[user.stream.caller]+1)) {
 			return 0, protocol.OverLimit("room_tallies", maxRoomTallies, int64(len(f.unnamed)+1))
 		}
 		f.advance()
+		f.counters.Reserve = f.reserveTally
 		t = &sharedTally{Counter: f.counters.Add(user.scope), feed: f, users: map[*watchedTally]struct{}{}, payer: user}
 		if counted = t.Keys(); !f.admit(t) {
 			f.counters.Remove(user.scope)
@@ -113,34 +113,52 @@ func (f *feed) addTally(user *watchedTally, named bool) (counted int, _ *wire.Er
 	}
 	t.users[user] = struct{}{}
 	f.talliesOf[user.stream.caller]++
+	if t.crowdedOut && (named || f.regainPlace(t)) {
+		t.crowdedOut = false
+		t.resume.Reset(0)
+	}
 	return counted, nil
 }
 
-// makeRoomFor ends the unnamed tally with the least weight, if a new one of caller would have more. It reports whether
-// there was one. Each caller spreads a weight of 1 over its tallies in this room, so whoever has the most gives way, and a
-// newcomer never displaces what an audience shares.
-func (f *feed) makeRoomFor(caller string) bool {
-	var victim *sharedTally
-	least := 1 / float64(f.talliesOf[caller]+1)
-	for t := range f.unnamed {
-		weight := 0.0
-		for user := range t.users {
-			if weight += 1 / float64(f.talliesOf[user.stream.caller]); weight >= least {
-				break
-			}
+// weigh returns the weight of a tally, but stops counting at enough. Each caller spreads a weight of 1 over its tallies
+// in this room, so whoever has the most gives way, and a newcomer never displaces what an audience shares.
+func (f *feed) weigh(t *sharedTally, enough float64) (weight float64) {
+	for user := range t.users {
+		if weight += 1 / float64(f.talliesOf[user.stream.caller]); weight >= enough {
+			break
 		}
-		if weight < least {
-			victim, least = t, weight
+	}
+	return weight
+}
+
+// makeRoomFor suspends the unnamed tally with the least weight, if that is below a weight. It reports whether there was
+// one. Its users stay connected, and are told that the counts are withheld.
+func (f *feed) makeRoomFor(weight float64) bool {
+	var victim *sharedTally
+	least := weight * 0.999 // rounding must not let equal tallies displace each other
+	for t := range f.unnamed {
+		if theirs := f.weigh(t, least); theirs < least {
+			victim, least = t, theirs
 		}
 	}
 	if victim == nil {
 		return false
 	}
-	for user := range victim.users {
-		user.stream.evict("tallies")
-		f.removeUser(user)
+	delete(f.unnamed, victim)
+	if victim.crowdedOut = true; victim.Counter != nil {
+		f.suspend(victim)
+		f.talliesChanged()
 	}
 	return true
+}
+
+// regainPlace reports whether a tally that was crowded out is among the room's tallies again.
+func (f *feed) regainPlace(t *sharedTally) bool {
+	const enough = 2 // bounds the work; it outweighs any single caller
+	if len(f.unnamed) < maxRoomTallies || f.makeRoomFor(f.weigh(t, enough)) {
+		f.unnamed[t], t.crowdedOut = struct{}{}, false
+	}
+	return !t.crowdedOut
 }
 
 // addGates makes a tally keep the results for these minimums. It returns how many keys had to be counted.
@@ -178,7 +196,7 @@ func (f *feed) dropTally(user *watchedTally) {
 	f.removeUser(user)
 }
 
-// removeUser removes a user from its tally, unless makeRoomFor has done that. Callers hold mu.
+// removeUser removes a user from its tally. Callers hold mu.
 func (f *feed) removeUser(user *watchedTally) {
 	t := f.tallies[user.scope]
 	if t == nil {

@@ -89,13 +89,19 @@ func (s *Front) Handle(h Handler) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		m, in := measure(c), s.NewInput(c)
 		defer in.release()
-		caller := s.SenderOf(c.Request).Share(in.Remote.Addr)
-		pause(c.Request.Context(), s.limits.Throttle.Debt(caller))
+		sender, throttle := s.SenderOf(c.Request), s.limits.Throttle
+		user := limit.User{Addr: in.Remote.Addr, Caller: sender.Share(in.Remote.Addr), Name: c.Request.RemoteAddr}
+		debtor := user
+		if peer := sender.PeerID(); peer != "" { // the work that its writes cause is charged under that name
+			debtor.Room, debtor.Name = roomOf(c), peer
+		}
+		pause(c.Request.Context(), throttle.Spare(debtor, throttle.Debt(user.Caller), 0, 0))
 		if err := in.serve(h); err != nil {
 			s.Fail(c, err)
 		}
 		in.Remote.Charge(c.Writer.Size())
-		s.limits.Throttle.Request(in.Remote.Addr, caller, m.work.Lap(), 0)
+		took := m.work.Lap()
+		throttle.Spare(user, throttle.Request(user.Addr, user.Caller, took, 0), took, 0)
 	}
 }
 

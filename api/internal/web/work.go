@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -10,9 +11,16 @@ import (
 	"conclave/api/internal/limit"
 )
 
-// AwaitTurn has a request over HTTP wait if its address has caused much work.
+// AwaitTurn has a request over HTTP wait if both its address and its connection have caused much work.
 func (s *Front) AwaitTurn(c *gin.Context) {
-	pause(c.Request.Context(), s.limits.Throttle.Arrived(s.limits.ClientAddress(c.Request), limit.HttpRequestTime))
+	t, u := s.limits.Throttle, limit.User{Addr: s.limits.ClientAddress(c.Request), Name: c.Request.RemoteAddr}
+	pause(c.Request.Context(), t.Spare(u, t.Arrived(u.Addr, limit.HttpRequestTime), 0, limit.HttpRequestTime))
+}
+
+// roomOf returns the room in the path of a request that a peer has sent, which is therefore valid.
+func roomOf(c *gin.Context) string {
+	room, _ := url.PathUnescape(c.Param("room"))
+	return room
 }
 
 // pause waits, which is no work.
