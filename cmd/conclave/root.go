@@ -27,7 +27,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 
 	// cobra prints no errors (SilenceErrors). report does, with the code first.
 	cmd, err := root.ExecuteContextC(ctx)
-	stderr = node.AsLog(cmd, stderr, slog.LevelError)
+	defer node.FlushLog(cmd)
+	stderr = node.AsLog(cmd, cmd.ErrOrStderr(), slog.LevelError)
 	if err != nil && !*started {
 		// An error before the command runs is one of the command line, such as an unknown flag.
 		err = &cli.UsageError{Err: err}

@@ -27,6 +27,7 @@ var wrongSettings = map[string][]string{
 	"peer-advertise":   {"${HOST}:7500", ":7500"},
 	"bootstrap-expect": {"-1", "3", "3 --peer 127.0.0.1:1 --join 127.0.0.1:1"},
 	"join":             {"http://n1:7500", "n1:1;n2:1", `["n1"]`, "n1=n1:7500", "127.0.0.1:1 --http 127.0.0.1:1"},
+	"keep-voters":      {"-1", "2"},
 	"replica": {
 		"true --bootstrap-expect 1", "true --restore file",
 		"true --bootstrap-expect 2 --peer 127.0.0.1:1 --join 127.0.0.1:1,127.0.0.1:2",

@@ -100,13 +100,13 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	node, err := cluster.Open(cluster.Config{
 		ID: o.id, PeerAddr: ports.peerAddr, HTTPAddr: ports.httpAddr, Version: cli.Version, Memory: usableMemory(),
 		Log: dir.Log, Stable: dir.Stable, Snapshots: dir.Snapshots, Incoming: dir.Incoming, Network: network,
-		BootstrapExpect: o.bootstrapExpect, Join: o.join, Replica: o.replica, Lookup: lookupAll,
+		BootstrapExpect: o.bootstrapExpect, Join: o.join, Replica: o.replica, Lookup: lookupAll, KeepVoters: o.keepVoters,
 		Timeout: o.timeout, Deadline: o.deadline, DiskLimit: o.diskLimit, CompareInterval: o.comparing(),
 		SnapshotThreshold: o.snapshotThreshold, SnapshotInterval: o.snapshotInterval(), TrailingLogs: o.trailingLog,
 		Settings:  o.sharedSettings(verifier),
 		Traced:    traced,
 		DiskWrote: func(kind string, took time.Duration) { writes.WithLabelValues(kind).Observe(took.Seconds()) },
-		Fatal:     func(err error) { exitNow(o.lastWords, o.id, err) }, Logger: logger,
+		Fatal:     o.exitNow, Logger: logger,
 	})
 	if err != nil {
 		return fmt.Errorf("open node: %w", err)
@@ -121,7 +121,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		DebugFiles: func() map[string][]byte {
 			return map[string][]byte{"settings.txt": o.settings, "log.txt": o.recent.text()}
 		},
-		Metrics: append(folderMetrics(o.data, &o.backups), writes),
+		Metrics: append(folderMetrics(o.data, &o.backups), writes, droppedLines(o.stderr)),
 	}
 	if !o.noDocs {
 		config.Manual = site.Handler(conclave.Manual(), conclave.Version())
@@ -193,6 +193,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	case err = <-served:
 		err = fmt.Errorf("serve HTTP: %w", err)
 	}
+	o.stderr.Release()
 	return errors.Join(err, stop(o.stopTimeout, forClients, front, server, node))
 }
 
@@ -278,9 +279,10 @@ func (o *serveOptions) announce(ctx context.Context, node *cluster.Node, stdout 
 
 // exitNow ends the process at once, because the disk, the log or the state of the node cannot be trusted. It closes
 // nothing: that could hang on the same disk.
-func exitNow(stderr io.Writer, id string, err error) {
-	fmt.Fprintf(stderr, "conclave %s has stopped itself: %v\n"+
-		"Before you start it again, see \"When a node stops itself\" in docs/troubleshooting.md.\n", id, err)
+func (o *serveOptions) exitNow(err error) {
+	fmt.Fprintf(o.lastWords, "conclave %s has stopped itself: %v\n"+
+		"Before you start it again, see \"When a node stops itself\" in docs/troubleshooting.md.\n", o.id, err)
+	o.stderr.Flush(logPatience)
 	if errors.Is(err, fsm.ErrFormat) { // another start of this program cannot help
 		os.Exit(cli.ExitFolder)
 	}

@@ -34,7 +34,8 @@ disaster recovery, when the majority is permanently lost. If the majority can co
 wait for it instead, and nothing is lost.
 
 Without --yes, the command only reports what the node has and what may be lost. Run it
-on every surviving node, and recover the one with the newest last log entry.
+on every surviving node, and recover the one whose last log entry has the highest term.
+Among equal terms, choose the highest index.
 
 Afterwards, start the node as usual. Then start the others with empty data directories,
 and they join it. A node that still has its old directory exits with code 2 when it
@@ -113,6 +114,9 @@ func describeStopped(ctx context.Context, out io.Writer, node *cluster.Stopped) 
 		}
 	}
 	fmt.Fprintf(out, "Its last log entry was made at %s.\n", Since(node.View.Wall()))
+	term, index := node.LastEntry()
+	fmt.Fprintf(out, "Its log ends at term %d, index %d. Recover the survivor with the highest term, then index.\n",
+		term, index)
 	if node.Diverged != "" {
 		fmt.Fprintf(out, "Its state may be wrong. Recover another node if you can: %s.\n", node.Diverged)
 	}

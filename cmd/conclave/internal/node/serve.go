@@ -15,6 +15,7 @@ import (
 	"conclave/access/token"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/exitcode"
+	"conclave/cmd/conclave/internal/logqueue"
 )
 
 // serveOptions are the flags of serve. check refuses what cannot work, and completes the addresses.
@@ -24,6 +25,7 @@ type serveOptions struct {
 	httpAdvertise, peerAdvertise   string
 	bootstrapExpect                int
 	join                           []string
+	keepVoters                     int
 	replica, acceptCopy            bool
 	monitorFile                    string
 	monitorSecrets                 []string // of monitorFile
@@ -45,7 +47,8 @@ type serveOptions struct {
 	limits                         cli.LimitOptions
 	older                          olderFlags
 	logLevel, logFormat            string
-	level                          slog.LevelVar // of logLevel; operators can change it
+	level                          slog.LevelVar   // of logLevel; operators can change it
+	stderr                         *logqueue.Queue // set by logger
 	recent                         recentLog
 	next                           nextStart
 	settings                       []byte    // for debug reports
@@ -91,12 +94,13 @@ Restart the node after exit code 3. Codes 2 and 4 need an operator's attention f
 			if err != nil {
 				return err
 			}
+			cmd.SetErr(o.stderr) // for the error with which the command may end
 			if err := o.checkEffects(cmd.Context(), cmd.Flags(), logger); err != nil {
 				return err
 			}
 			o.next.membership = o.membership()
 			cli.WarnOfVariables(cmd, os.Environ(), logger)
-			o.lastWords = AsLog(cmd, os.Stderr, slog.LevelError)
+			o.lastWords = AsLog(cmd, o.stderr, slog.LevelError)
 			o.settings = describeSettings(cmd, os.Environ())
 			// stop restores the default action of signals after the first one, so that the second one ends the process
 			// at once.
@@ -109,7 +113,8 @@ Restart the node after exit code 3. Codes 2 and 4 need an operator's attention f
 					stop()
 				}()
 			}
-			err = serve(ctx, o, logger, AsLog(cmd, cmd.OutOrStdout(), slog.LevelInfo))
+			stdout := announcer{logqueue.New(cmd.OutOrStdout()), o.stderr}
+			err = serve(ctx, o, logger, AsLog(cmd, stdout, slog.LevelInfo))
 			if err != nil && exitcode.Of(err) != cli.ExitUsage { // an error of usage names the flag
 				err = fmt.Errorf("node %s: %w", o.id, err)
 			}
@@ -129,6 +134,8 @@ Restart the node after exit code 3. Codes 2 and 4 need an operator's attention f
 		"bootstrap a cluster when this `number` of empty nodes respond; 0: never")
 	f.StringSliceVar(&o.join, "join", nil,
 		"peer `addresses` of the other nodes; may include this node's own, and a DNS name may resolve to several")
+	f.IntVar(&o.keepVoters, "keep-voters", 0,
+		"while there are more voters than this, remove those that have been down for a minute; 0: never")
 	f.BoolVar(&o.replica, "replica", false,
 		"stay a non-voter, which serves clients but does not count towards a majority")
 	f.BoolVar(&o.acceptCopy, "accept-copy", false,
@@ -206,6 +213,9 @@ func (o *serveOptions) check() (err error) {
 	}
 	if o.drainDelay < 0 {
 		return cli.Usagef("--drain-delay: want 0 or more, got %v", o.drainDelay)
+	}
+	if o.keepVoters != 0 && o.keepVoters < 3 {
+		return cli.Usagef("--keep-voters: want 0, or the cluster's size of at least 3, got %d", o.keepVoters)
 	}
 	for flag, d := range map[string]time.Duration{
 		"timeout": o.timeout, "deadline": o.deadline, "disk-limit": o.diskLimit, "stop-timeout": o.stopTimeout,
@@ -341,15 +351,19 @@ func (o *serveOptions) logger(w io.Writer) (*slog.Logger, error) {
 	if err := cli.SetLevel(&o.level, o.logLevel); err != nil {
 		return nil, err
 	}
-	w = io.MultiWriter(&o.recent, w)
-	options := &slog.HandlerOptions{Level: &o.level}
-	switch o.logFormat {
-	case "text":
-		return slog.New(slog.NewTextHandler(w, options)).With("node", o.id), nil
-	case "json":
-		return slog.New(slog.NewJSONHandler(w, options)).With("node", o.id), nil
+	if o.logFormat != "text" && o.logFormat != "json" {
+		return nil, cli.Usagef("--log-format: want text or json, got %q", o.logFormat)
 	}
-	return nil, cli.Usagef("--log-format: want text or json, got %q", o.logFormat)
+	options := &slog.HandlerOptions{Level: &o.level}
+	o.stderr = logqueue.New(w)
+	logger := slog.New(o.stderr.Handler(func(w io.Writer) slog.Handler {
+		if w = io.MultiWriter(&o.recent, w); o.logFormat == "json" {
+			return slog.NewJSONHandler(w, options)
+		}
+		return slog.NewTextHandler(w, options)
+	})).With("node", o.id)
+	o.stderr.Resumed = func(n uint64) { logger.Warn("the log could not be written: lines were dropped", "lines", n) }
+	return logger, nil
 }
 
 // joinHint says how to add a node that neither founds a cluster nor asks to join one.
