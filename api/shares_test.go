@@ -40,7 +40,10 @@ func testG12_WhoeverHasTheMostTalliesGivesWay(t *testing.T) {
 			t.Errorf("got %s, want one vote", f.raw)
 		}
 	}
-	waitFor(t, "one of Mallory's connections to end", func() bool { return len(s.hub.Watchers()) == 4 })
+	time.Sleep(time.Second)
+	for _, c := range hogs { // one of their tallies is withheld, but both stay connected
+		c.must(nil, "ping", "")
+	}
 }
 
 func TestTally_sendsItsLastUpdateBeforeTheSessionEnds(t *testing.T) {

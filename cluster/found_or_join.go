@@ -49,7 +49,8 @@ func (n *Node) joinCluster() {
 			ctx, cancel := context.WithTimeout(n.ctx, n.deadline)
 			err := n.findCluster(ctx)
 			cancel()
-			if err != nil && err.Error() != told && !n.removed.Load() {
+			known := told != "" && n.isCutOff() // the reason for that has figures, which keep changing
+			if err != nil && err.Error() != told && !known && !n.removed.Load() {
 				told = err.Error()
 				why, state, level := told, "not in a cluster yet", slog.LevelInfo
 				if len(n.configuration().Servers) == 0 {

@@ -51,7 +51,7 @@ func (v *vitals) report() health.Report {
 		Addr: n.cfg.PeerAddr, Applied: n.machine.View().Index(), Stopping: n.stopping.Load(),
 		Disk: n.raft.DiskLatency(), Late: late, LateAsLeader: &asLeader,
 	}
-	r.Typical, r.Pending = n.raft.DiskTimes()
+	r.Typical, r.Pending, r.Idle = n.raft.DiskTimes()
 	return n.link.Complete(v.contact(), r)
 }
 
@@ -59,10 +59,12 @@ func (v *vitals) contact() health.Contact {
 	n := v.n
 	id := n.leaderID()
 	leads := id == n.self.ServerID()
-	c := health.Contact{Now: time.Now(), Leads: leads, Follows: id != "" && !leads, Heard: n.raft.Heard()}
+	c := health.Contact{Now: time.Now(), Follows: id != "" && !leads, Heard: n.raft.Heard()}
 	if since := n.leaderSince.Load(); since != nil {
 		c.Since = *since
 	}
+	// While raft waits for the disk, it does not notice the requests of a successor.
+	c.Leads = leads && (!c.Heard.After(c.Since) || c.Now.Sub(c.Heard) > n.timeout/2)
 	return c
 }
 

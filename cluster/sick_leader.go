@@ -22,7 +22,7 @@ func (n *Node) relieveSickLeader() {
 	self, step := string(n.self.ServerID()), n.timeout/4
 	for n.sleep(step) {
 		h, ok := n.vitals.leading()
-		if !ok {
+		if !ok || !n.vitals.contact().Leads {
 			continue
 		}
 		all := h.all()

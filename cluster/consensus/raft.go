@@ -142,8 +142,9 @@ func (r *Raft) DropLogUpTo(index uint64) { r.log.dropUpTo(index) }
 // DiskLatency returns how long a write takes.
 func (r *Raft) DiskLatency() time.Duration { return r.watchdog.writeTime() }
 
-// DiskTimes returns the median time of the last five writes, and the age of the oldest one in progress.
-func (r *Raft) DiskTimes() (typical, pending time.Duration) { return r.watchdog.times() }
+// DiskTimes returns the median time of the last five writes, the age of the oldest one in progress, and for how long
+// there has been none.
+func (r *Raft) DiskTimes() (typical, pending, idle time.Duration) { return r.watchdog.times() }
 
 // DurableIndex returns the index up to which the log is on this node's disk.
 func (r *Raft) DurableIndex() uint64 { return min(r.LastIndex(), r.log.durableIndex()) }

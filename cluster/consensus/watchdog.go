@@ -26,6 +26,7 @@ type watchdog struct {
 	mu      sync.Mutex
 	failed  error
 	latency time.Duration
+	ended   time.Time            // of the last of those in recent
 	recent  [5]time.Duration     // of the last writes, the newest first
 	writing map[uint64]diskWrite // those under way
 	next    uint64
@@ -50,13 +51,17 @@ func (w *watchdog) writeTime() time.Duration {
 	return max(w.latency, w.longest())
 }
 
-// times returns the median of the recent writes, and the age of the oldest one under way.
-func (w *watchdog) times() (typical, pending time.Duration) {
+// times returns the median of the recent writes, the age of the oldest one under way, and for how long there has been
+// none.
+func (w *watchdog) times() (typical, pending, idle time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	sorted := w.recent
 	slices.Sort(sorted[:])
-	return sorted[len(sorted)/2], w.longest()
+	if pending = w.longest(); pending == 0 {
+		idle = time.Since(w.ended)
+	}
+	return sorted[len(sorted)/2], pending, idle
 }
 
 // longest returns the age of the oldest write under way for which raft waits, 0 if there is none. The caller holds mu.
@@ -110,7 +115,7 @@ func (w *watchdog) run(what string, background bool, f func() error) error {
 		}
 		w.latency += (took - w.latency) / 8
 		copy(w.recent[1:], w.recent[:])
-		w.recent[0] = took
+		w.recent[0], w.ended = took, time.Now()
 	}
 	if err == nil {
 		err = w.failed // the write took too long: it must not count as done

@@ -77,6 +77,11 @@ func TestTracker_Judge(t *testing.T) {
 			[]Condition{OK, OK, OK},
 			"", "",
 		},
+		"a disk was slow before the stall": {
+			func(w *world) { w.stall(); w.reports[1].Disk, w.reports[1].Idle = slow, time.Minute },
+			[]Condition{Stalled, OK, OK},
+			"", "c",
+		},
 		"a single voter is always one entry ahead of its commits": {
 			func(w *world) { w.members = w.members[:1]; w.last++ }, []Condition{OK}, "", "",
 		},

@@ -85,7 +85,8 @@ func (k *Link) Reason(c Contact, r Report) string {
 	if k.reaches(c) {
 		return cmp.Or(reason, k.verdict)
 	}
-	if reason == "" && !c.Follows && r.diskTime() > k.timeout/2 { // it learns of a leader only after it writes the term
+	// It learns of a new leader only after it has written the term.
+	if reason == "" && !c.Follows && r.diskTime() > k.timeout/2 && r.Idle < k.timeout {
 		return slowDiskReason(r)
 	}
 	return reason

@@ -22,7 +22,8 @@ func (all Verdicts) Successor(leader string) (Verdict, bool) {
 // Relief returns the voter to which a sick leader should hand over. lasted is how long the leader has had its
 // condition. The result is false if the leader is well, or if no other voter would do better.
 func (all Verdicts) Relief(leader string, lasted, timeout time.Duration) (Verdict, bool) {
-	own, able := all.Of(leader), all.couldWrite(leader, timeout)
+	own := all.Of(leader)
+	able := all.couldWrite(leader, own.Condition, timeout)
 	switch own.Condition {
 	case SlowMachine:
 		return all.punctual(leader, own.Report.Late/fasterBy)
@@ -56,11 +57,13 @@ func patience(yields int, timeout time.Duration) time.Duration {
 	return timeout / 2 << (4 * min(max(yields, 0), 3))
 }
 
-// couldWrite returns the other voters that would write an entry quickly if it reached them.
-func (all Verdicts) couldWrite(leader string, timeout time.Duration) Verdicts {
+// couldWrite returns the other voters that would write an entry quickly if it reached them. Under a stalled
+// leader, their disk times may be out of date. Then it is enough that their disks are idle.
+func (all Verdicts) couldWrite(leader string, has Condition, timeout time.Duration) Verdicts {
 	return all.Without(leader).Voters().where(func(v Verdict) bool {
 		reported := v.Report.Addr != "" && v.Condition != Ended
-		return reported && v.Reachable && !v.Restoring && v.Report.diskTime() <= timeout/2
+		fast := v.Report.diskTime() <= timeout/2 || has == Stalled && v.Report.Idle > timeout
+		return reported && v.Reachable && !v.Restoring && fast
 	})
 }
 

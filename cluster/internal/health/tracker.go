@@ -114,11 +114,11 @@ func (t *Tracker) Judge(now time.Time, o Observation) Verdicts {
 	for i := range all {
 		switch v := &all[i]; {
 		case v.Condition > StaysBehind:
-		case t.hasSlowDisk(*v, all):
-			v.Condition, v.Reason = SlowDisk, slowDiskReason(v.Report)
-		case v.ID == t.self && stalled && all.isMajority(1+len(all.couldWrite(t.self, t.timeout))):
+		case v.ID == t.self && stalled && all.isMajority(1+len(all.couldWrite(t.self, Stalled, t.timeout))):
 			v.Condition = Stalled
 			v.Reason = "nothing commits: its log entries do not reach the other voters, whose disks are fast. " + checkMTU
+		case t.hasSlowDisk(*v, all):
+			v.Condition, v.Reason = SlowDisk, slowDiskReason(v.Report)
 		}
 	}
 	for i, v := range all {

@@ -53,6 +53,7 @@ type Report struct {
 	Disk    time.Duration // the moving average of its writes, or Pending if that is longer
 	Typical time.Duration // the median of its last writes, which ignores a single slow one
 	Pending time.Duration // the age of its oldest write in progress
+	Idle    time.Duration // for how long it has had nothing to write
 
 	Late         time.Duration  // see Lateness
 	LateAsLeader *time.Duration // nil if it does not tell
