@@ -146,6 +146,8 @@ func (c *change) withinLasting(more, callers Totals, hasToken bool) *Refusal {
 		case t.more <= 0 || t.most == 0:
 		case t.all > t.most:
 			return overTotal(t.limit, t.most, t.all, "cluster")
+		case t.all > c.unreserved(t.most):
+			return reserved(overTotal(t.limit, c.unreserved(t.most), t.all, "cluster"))
 		case t.limit == "lasting_rooms" && !hasToken: // it may be the backend: see within
 		case c.caller.Address != "" && t.theirs > share:
 			return overTotal(t.limit, share, t.theirs, "caller")

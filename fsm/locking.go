@@ -89,14 +89,14 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 		if no := c.withinShare("locks", c.ses.Limits.Locks, c.ses.locks.len()+1); old == nil && no != nil {
 			return a, no
 		}
-		if n := l.Waiting(); a.Outcome == lock.Queued && n > c.ses.Limits.LockWaiters {
-			return a, overLimit("lock_waiters", c.ses.Limits.LockWaiters, n)
+		if no := c.withinLock("lock_waiters", l.Waiting()); a.Outcome == lock.Queued && no != nil {
+			return a, no
 		}
 		// As many may share a lock as may wait for it. If it has more holders, because waiters have got it, nobody
 		// can queue. So it never has more than twice that many.
 		counts := a.Outcome == lock.Granted || c.has(crowdedLockHasNoQueue)
-		if n := l.Holding(); counts && n > 1 && n > c.ses.Limits.LockWaiters {
-			return a, overLimit("lock_holders", c.ses.Limits.LockWaiters, n)
+		if no := c.withinLock("lock_holders", l.Holding()); counts && l.Holding() > 1 && no != nil {
+			return a, no
 		}
 		if no := c.hasLockPlace(w.Owner); no != nil {
 			return a, no

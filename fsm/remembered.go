@@ -234,7 +234,7 @@ func (c *change) roomForIdem(payer string) *Refusal {
 	// something for others.
 	mem := &c.ses.remembered
 	address, _ := splitPlace(payer)
-	most := min(rememberedKeys-mem.idemBytes, c.s.spare(address)) / 2
+	most := min(rememberedKeys-mem.idemBytes, c.spare(address)) / 2
 	for _, name := range [...]string{address, payer} {
 		used, _ := mem.shares.get(name)
 		if used >= most {
@@ -351,7 +351,7 @@ func (m *client) charge() charge {
 func (c *change) addAnswer(m *client, a answer, most int) {
 	mem, bytes, before := &c.ses.remembered, m.bytes, m.charge()
 	m.add(c.s.gen, a)
-	m.trim(most, max(clientShare, min(rememberedBytes-mem.bytes, c.s.spare(m.address))))
+	m.trim(most, max(clientShare, min(rememberedBytes-mem.bytes, c.spare(m.address))))
 	mem.bytes += m.bytes - bytes
 	c.replaceCharge(before, m.charge())
 }

@@ -11,10 +11,33 @@ func (c *change) withinShare(limit string, most, actual int) *Refusal {
 	case share == most:
 		return overLimit(limit, most, actual)
 	default:
-		no := overLimit(limit, share, actual)
-		no.Message, no.Details.Reason = no.Message+"; the policy reserves the rest for hosts", "reserve"
-		return no
+		return reserved(overLimit(limit, share, actual))
 	}
+}
+
+func reserved(no *Refusal) *Refusal {
+	no.Message, no.Details.Reason = no.Message+"; the policy reserves the rest for hosts", "reserve"
+	return no
+}
+
+// unreserved is shareOf for the limits that a reserve has covered only since reserveCoversAll.
+func (c *change) unreserved(most int) int {
+	if !c.has(reserveCoversAll) {
+		return most
+	}
+	return int(c.shareOf(int64(most)))
+}
+
+// withinLock checks the number of a lock's waiters or holders.
+func (c *change) withinLock(limit string, actual int) *Refusal {
+	most := c.ses.Limits.LockWaiters
+	if c.has(reserveCoversAll) {
+		return c.withinShare(limit, most, actual)
+	}
+	if actual > most {
+		return overLimit(limit, most, actual)
+	}
+	return nil
 }
 
 // shareOf returns how much of a limit the caller may use.

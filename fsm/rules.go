@@ -75,6 +75,8 @@ const (
 	appsHaveRules = 5 // in policies: see access.Policy.AppRule
 	keysCanEnd    = 5 // NoticeKeyEnded
 
+	reserveCoversAll = 6 // also the totals of the cluster, and the places in one lock
+
 	ownersHaveInstances = 6 // see Acquire.Instance
 	requestsHaveAFloor  = 6 // see request_floor.go
 	leasesOutlastLinger = 6 // see linger.go

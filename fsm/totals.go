@@ -172,6 +172,8 @@ func (c *change) within(more Totals) *Refusal {
 		case t.more <= 0 || t.most == 0:
 		case t.all > t.most:
 			return overTotal(t.limit, t.most, t.all, "cluster")
+		case t.all > c.unreserved(t.most):
+			return reserved(overTotal(t.limit, c.unreserved(t.most), t.all, "cluster"))
 		case t.limit == "rooms" && c.caller.Token == nil && c.has(backendOpensAllRooms):
 			// Without tokens nothing tells the backend, which opens all rooms, from a user.
 		case address != "" && t.theirs > share:
@@ -269,11 +271,12 @@ func (v *View) FullestShares() (rooms, bytes, peers float64) {
 }
 
 // spare returns how many more bytes may count for an address.
-func (s *State) spare(address string) int {
+func (c *change) spare(address string) int {
+	s := c.s
 	if s.most.Bytes == 0 {
 		return math.MaxInt
 	}
-	left := s.most.Bytes - s.held.Bytes + s.givesWay()
+	left := c.unreserved(s.most.Bytes) - s.held.Bytes + s.givesWay()
 	if address != "" {
 		theirs, _ := s.callers.get(address)
 		left = min(left, s.most.Bytes/callerShare-theirs.Bytes)
