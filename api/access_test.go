@@ -258,6 +258,7 @@ var verbRules = map[string]struct {
 	"merge":       {`"set":{"k":1}`, participants},
 	"replace":     {`"data":{"new":1}`, participants},
 	"txn":         {`"then":[{"do":"put","key":"k","value":1}]`, participants},
+	"writes":      {`"writes":[{"do":"put","key":"k","value":1}]`, participants},
 	"watch":       {`"watch":[{}]`, everybody},
 	"unwatch":     {`"watch":99`, everybody},
 	"tally":       {`"prefix":"k"`, everybody},
@@ -321,6 +322,7 @@ func testG13_EachVerb(t *testing.T) {
 			}
 			f := c.do(do, strings.ReplaceAll(rule.members, "PEER", peer))
 			refused := f.Error != nil && (f.Error.Code == wire.Forbidden || strings.Contains(f.Error.Message, "only peers may use"))
+			refused = refused || do == "writes" && strings.Contains(f.raw, `"forbidden"`)
 			if refused == slices.Contains(rule.who, role) {
 				t.Errorf("%s as %s: %s", do, role, f.raw)
 			}

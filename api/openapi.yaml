@@ -2039,6 +2039,7 @@ components:
           description: >-
             The features that the cluster supports beyond version 1. Policies: `claims_and_values`, `tally`, `app_rules`.
             Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
+            `conflict_skips` (`stop_on_conflict` costs no extra log entry),
             `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
             (LiveKit's `DeleteRoom` and shutdown). Backends: `lock_instances`, `request_floors`.
@@ -2951,6 +2952,7 @@ components:
         - {$ref: "#/components/schemas/MergeRequest"}
         - {$ref: "#/components/schemas/ReplaceRequest"}
         - {$ref: "#/components/schemas/TxnRequest"}
+        - {$ref: "#/components/schemas/WritesRequest"}
         - {$ref: "#/components/schemas/WatchRequest"}
         - {$ref: "#/components/schemas/UnwatchRequest"}
         - {$ref: "#/components/schemas/TallyRequest"}
@@ -3026,6 +3028,7 @@ components:
         merge: {$ref: "#/components/schemas/Done"}
         replace: {$ref: "#/components/schemas/Done"}
         txn: {$ref: "#/components/schemas/TxnResult"}
+        writes: {$ref: "#/components/schemas/WritesResult"}
         watch: {$ref: "#/components/schemas/Done"}
         unwatch: {$ref: "#/components/schemas/Empty"}
         tally: {$ref: "#/components/schemas/Empty"}
@@ -3230,6 +3233,42 @@ components:
         do: {const: txn}
       required: [id, do, then]
       additionalProperties: false
+    WritesRequest:
+      description: >-
+        Applies several independent writes in order, each with its own revision and outcome. They use one id each, from
+        `id` on. The request counts as one write for rate limits, and is charged for all of its work.
+      type: object
+      properties:
+        id: {$ref: "#/components/schemas/RequestID"}
+        do: {const: writes}
+        writes:
+          type: array
+          minItems: 1
+          maxItems: 128
+          items:
+            description: A request without its `id`. It is a `txn`, or any operation of one except `get`, `acquire` and `release`.
+            type: object
+            properties:
+              do: {type: string}
+              stop_on_conflict: {type: boolean, description: "After a `conflict`, or a `txn` that is not `applied`, the later writes are not attempted."}
+            additionalProperties: true
+      required: [id, do, writes]
+      additionalProperties: false
+    WritesResult:
+      type: object
+      properties:
+        outcomes:
+          description: >-
+            The outcomes of the first writes, at least one. The others were not attempted, because of `stop_on_conflict`,
+            a limit of work, or 1 MiB of returned values. A repeat gets the same outcomes, but without values that have
+            changed since, and without the details of a `forbidden` that no longer applies.
+          type: array
+          items:
+            type: object
+            properties:
+              ok: {type: object, additionalProperties: true, description: The result that the write has as a request of its own.}
+              error: {$ref: "#/components/schemas/SocketError"}
+      required: [outcomes]
     WatchRequest:
       description: Adds filters to the stream. A snapshot of what they match follows the response.
       type: object
@@ -3443,6 +3482,7 @@ components:
         grace_ms: {$ref: "#/components/schemas/Millis"}
         ping_ms: {$ref: "#/components/schemas/Millis"}
         window: {type: integer, format: int64, description: How many requests may be in flight.}
+        max_writes: {type: integer, format: int64, description: "How many items the request `writes` may have. A node without this field lacks that request."}
         ignored: {type: array, items: {type: string}, description: The unknown fields of the request.}
         options: {type: array, items: {type: string, enum: [deltas, interval_ms, own_locks, peer_count]}, description: The options of the request that are in effect.}
       required: [v, features, session, rev, now, node, peer_resumed, stream_resumed, ping_ms, window]

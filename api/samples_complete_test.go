@@ -108,6 +108,7 @@ var verbShapes = map[string]verbShape{
 	"merge":       shapeOf[wire.Op, wire.Done](),
 	"replace":     shapeOf[wire.Op, wire.Done](),
 	"txn":         shapeOf[wire.Txn, wire.TxnResult](),
+	"writes":      shapeOf[severalWrites, severalOutcomes](),
 	"watch":       shapeOf[watched, wire.Done](),
 	"unwatch":     shapeOf[unwatched, alone](),
 	"tally":       shapeOf[tallied, alone](),

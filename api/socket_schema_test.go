@@ -168,6 +168,7 @@ var smallestRequests = map[string][]string{
 	"renew": {`"key":"k","fence":1`}, "release": {`"key":"k","fence":1`}, "validate": {`"key":"k","fence":1`},
 	"locks": {``, `"key":"k"`}, "set_self": {`"name":"n"`}, "remove_peer": {`"peer":"p9","bar":true`},
 	"auth": {`"token":"t"`}, "list": {``}, "peers": {``}, "leave": {``}, "ping": {``},
+	"writes":   {`"writes":[{"do":"delete","key":"k"}]`},
 	"set_role": {`"peer":"p9","role":"host"`}, "end": {``}, "delete_message": {`"topic":"t","message":"m1"`},
 }
 

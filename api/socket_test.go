@@ -36,7 +36,7 @@ func testSocket_Hello(t *testing.T) {
 			V: 1, Features: s.store.View().Features(),
 			Peer: h.Peer, ResumeKey: h.ResumeKey, Rev: s.store.View().Rev(), Node: testNode,
 			Now: h.Now, PingMs: 20_000, Window: 256, Limits: h.Limits, GraceMs: h.GraceMs,
-			Ignored: []string{"unknown"},
+			Ignored: []string{"unknown"}, MaxWrites: 128,
 		}
 		if d := cmp.Diff(want, h.Welcome); d != "" {
 			t.Error(d)

@@ -187,16 +187,17 @@ func (b *batcher) take(out *sentBatch, lanes *[]*Lane, bytes int) {
 	for len(*lanes) > 0 && len(out.commands) < maxBatchCommands {
 		lane := (*lanes)[0]
 		p := lane.queue[0]
-		if out.bytes > 0 && out.bytes+p.size > bytes {
+		group := lane.queue[:1+p.more]
+		if out.bytes > 0 && out.bytes+p.size > bytes || len(out.commands)+len(group) > maxBatchCommands {
 			return
 		}
 		out.bytes += p.size
-		out.commands = append(out.commands, p)
+		out.commands = append(out.commands, group...)
 		b.queuedBytes -= p.size
-		b.queuedCommands--
+		b.queuedCommands -= len(group)
 		*lanes = (*lanes)[1:]
-		lane.queue[0] = nil
-		if lane.queue = lane.queue[1:]; len(lane.queue) > 0 {
+		clear(group)
+		if lane.queue = lane.queue[len(group):]; len(lane.queue) > 0 {
 			b.enqueue(lane)
 		} else {
 			lane.queue = nil

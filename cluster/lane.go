@@ -21,8 +21,9 @@ type pendingCommand struct {
 	command  *fsm.Command
 	encoded  []byte
 	span     string // of the client's request, "" if it is not traced
-	size     int
-	returns  bool // its client may send the next one soon after the outcome: see batchDelay
+	size     int    // the first command of a group has that of all, and the others 0
+	more     int    // so many commands after it must be in the same batch
+	returns  bool   // its client may send the next one soon after the outcome: see batchDelay
 	deadline time.Time
 	reply    func(*fsm.Result, error)
 }
@@ -37,41 +38,65 @@ func (l *Lane) Submit(c *fsm.Command, done func(*fsm.Result, error)) { l.SubmitT
 
 // SubmitTraced is like Submit, for a client's request that has a span; see Step.
 func (l *Lane) SubmitTraced(span string, c *fsm.Command, done func(*fsm.Result, error)) {
-	b := l.b
-	now := time.Now()
-	p := &pendingCommand{lane: l, command: c, span: span, size: c.Size(), deadline: now.Add(b.n.deadline), reply: done}
-	caughtUp := b.n.caughtUp.Load() // before the view is taken
-	if no := checkCommand(b.n.machine.View(), c, p.size); no != nil {
-		if no.Details.Feature != "" && !caughtUp {
-			done(nil, &UnavailableError{"this node has not yet caught up with a leader"})
-			return
+	if res, err := l.submit(&pendingCommand{command: c, span: span, reply: done}); res != nil || err != nil {
+		done(res, err)
+	}
+}
+
+// SubmitGroup is like SubmitTraced for up to a few hundred commands that reach the log together or not at all. Each is
+// still applied or refused by itself, and done is called with its index. If one is malformed, all get its refusal.
+func (l *Lane) SubmitGroup(span string, commands []*fsm.Command, done func(int, *fsm.Result, error)) {
+	if len(commands) == 0 {
+		return
+	}
+	group := make([]*pendingCommand, len(commands))
+	for i, c := range commands {
+		group[i] = &pendingCommand{command: c, reply: func(res *fsm.Result, err error) { done(i, res, err) }}
+	}
+	group[0].span = span
+	if res, err := l.submit(group...); res != nil || err != nil {
+		for i := range commands {
+			done(i, res, err)
 		}
-		done(&fsm.Result{Rev: b.n.machine.View().Rev(), Refusal: no}, nil)
-		return
 	}
-	if b.n.longWithoutLeader() {
-		done(nil, &UnavailableError{"there has been no leader for some time"})
-		return
-	}
-	var err error
-	if p.encoded, err = fsm.EncodeCommand(c); err != nil {
-		done(nil, &UnavailableError{err.Error()})
-		return
+}
+
+// submit queues all of the commands, or returns why it queues none. They have one deadline, so they also expire
+// together.
+func (l *Lane) submit(group ...*pendingCommand) (*fsm.Result, error) {
+	b, first := l.b, group[0]
+	now := time.Now()
+	caughtUp := b.n.caughtUp.Load() // before the view is taken
+	for _, p := range group {
+		p.lane, p.deadline = l, now.Add(b.n.deadline)
+		first.size += p.command.Size()
+		if no := checkCommand(b.n.machine.View(), p.command, first.size); no != nil {
+			if no.Details.Feature != "" && !caughtUp {
+				return nil, &UnavailableError{"this node has not yet caught up with a leader"}
+			}
+			return &fsm.Result{Rev: b.n.machine.View().Rev(), Refusal: no}, nil
+		}
+		if b.n.longWithoutLeader() {
+			return nil, &UnavailableError{"there has been no leader for some time"}
+		}
+		var err error
+		if p.encoded, err = fsm.EncodeCommand(p.command); err != nil {
+			return nil, &UnavailableError{err.Error()}
+		}
 	}
 	b.mu.Lock()
-	if b.closed || b.queuedBytes+p.size > maxQueuedBytes {
+	if b.closed || b.queuedBytes+first.size > maxQueuedBytes || len(group) > maxBatchCommands {
 		reason := "the node is overloaded"
 		if b.closed {
 			reason = "the node is closing"
 		}
 		b.mu.Unlock()
-		done(nil, &UnavailableError{reason})
-		return
+		return nil, &UnavailableError{reason}
 	}
-	p.returns = l.answered.IsZero() || now.Sub(l.answered) < maxDelay
-	b.queuedBytes += p.size
-	b.queuedCommands++
-	if l.queue = append(l.queue, p); len(l.queue) == 1 {
+	first.more, first.returns = len(group)-1, l.answered.IsZero() || now.Sub(l.answered) < maxDelay
+	b.queuedBytes += first.size
+	b.queuedCommands += len(group)
+	if l.queue = append(l.queue, group...); len(l.queue) == len(group) {
 		b.enqueue(l)
 	}
 	due := b.due(now)
@@ -79,6 +104,7 @@ func (l *Lane) SubmitTraced(span string, c *fsm.Command, done func(*fsm.Result, 
 	if due {
 		b.wake.send()
 	}
+	return nil, nil
 }
 
 // enqueue puts a lane that has commands behind the other lanes. The caller holds mu.

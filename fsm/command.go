@@ -300,6 +300,7 @@ type Txn struct {
 	Then   []Operation `cbor:"2,keyasint,omitempty"`
 	Else   []Operation `cbor:"3,keyasint,omitempty"`
 	Single bool        `cbor:"4,keyasint,omitempty"`
+	Skips  uint64      `cbor:"5,keyasint,omitempty"` // after a conflict, so many next commands of the batch do not run
 }
 
 // Condition is a condition on a key (If, Fence) or, if Session is set, on the session. With Prefix it is one on all keys

@@ -231,6 +231,8 @@ func (d *decoder) txn() *Txn {
 			t.Else = d.operations()
 		case 4:
 			t.Single = d.bool()
+		case 5:
+			t.Skips = d.uint()
 		default:
 			d.bad = true
 		}

@@ -55,6 +55,7 @@ func (e *writeEncoder) txn(t *Txn) {
 	e.operations(2, t.Then)
 	e.operations(3, t.Else)
 	e.bool(4, t.Single)
+	e.uint(5, t.Skips)
 }
 
 func (e *writeEncoder) operations(key byte, ops []Operation) {

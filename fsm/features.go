@@ -40,6 +40,7 @@ var features = []feature{
 	{"key_ended", keysCanEnd, watchIn},
 	{"lock_instances", ownersHaveInstances, instanceIn},
 	{"request_floors", requestsHaveAFloor, floorIn},
+	{"conflict_skips", conflictsSkip, skipsIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

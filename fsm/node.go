@@ -39,7 +39,12 @@ func (c *change) batch(b *Batch, careful bool) BatchOutcome {
 		return out
 	}
 	out.Results = make([]Result, len(b.Commands))
+	var skips uint64
 	for i := range b.Commands {
+		if skips > 0 {
+			out.Results[i], skips = c.skipped(), skips-1
+			continue
+		}
 		if !c.contain(careful, func() {
 			out.Results[i] = c.command(&b.Commands[i])
 			c.countPolicy()
@@ -47,6 +52,7 @@ func (c *change) batch(b *Batch, careful bool) BatchOutcome {
 		}) {
 			out.Results[i] = Result{Rev: c.s.rev, Refusal: refuse(CodeInternal, "the command could not be applied")}
 		}
+		skips = c.skips(&b.Commands[i], &out.Results[i])
 	}
 	c.s.nodes.write(c.s.gen).Set(b.Node, n.next(out.Results))
 	return out

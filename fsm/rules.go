@@ -82,6 +82,8 @@ const (
 	leasesOutlastLinger = 6 // see linger.go
 	grantsShowTheirData = 6 // in their events
 	otherModesAreNamed  = 6 // in the refusal of an acquire
+
+	conflictsSkip = 6 // see Txn.Skips
 )
 
 // has reports whether a rule is in force.

@@ -63,6 +63,8 @@ type Welcome struct {
 	Window        int      `json:"window"`
 	Ignored       []string `json:"ignored,omitempty"` // members of the hello that the server does not know
 	Options       []string `json:"options,omitempty"` // the options of the hello that are in force
+
+	MaxWrites int `json:"max_writes,omitempty"` // of the request `writes`; 0 if the node does not have it
 }
 
 // Frame is any frame that a server sends. The members that are set tell its kind. An answer has ID and one of

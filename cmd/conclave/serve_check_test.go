@@ -52,6 +52,7 @@ var wrongSettings = map[string][]string{
 	"cors-origin":        {"app.example", "localhost:3000", "https://*.example", "https://app.example/rooms"},
 	"trusted-proxies":    {"nginx"},
 	"proxy-protocol":     {"true", "10.0.0.1"},
+	"ping-interval":      {"0", "10ms", "2m"},
 	"idle-timeout":       {"0", "620"},
 	"policy":             {"file", "absent"},
 	"webhooks":           {"file", "absent"},

@@ -82,7 +82,7 @@ groups:
         expr: >-
           histogram_quantile(0.99, sum by (cluster, le) (
           rate(conclave_socket_request_seconds_bucket{job="conclave",
-          do=~"put|delete|update|append|remove|add|patch|merge|replace|txn"}[5m])
+          do=~"put|delete|update|append|remove|add|patch|merge|replace|txn|writes"}[5m])
           or rate(conclave_http_request_seconds_bucket{job="conclave",
           method=~"PUT|PATCH|POST|DELETE",route=~"/v1/rooms/:room/(stores/.*|txn)"}[5m]))) > 0.25
         for: 10m

@@ -58,7 +58,8 @@ var allowed = map[string][]string{
 	// The parts of api. Only service may verify a token, so that no handler can trust one that was refused.
 	"conclave/api":                   partsOfAPI("rooms", "admin", "socket", "web", "watch", "service", "limit", "metrics", "protocol"),
 	"conclave/api/internal/rooms":    append(partsOfAPI("web", "watch", "service", "recent", "limit", "metrics", "protocol"), "conclave/sdk/built"),
-	"conclave/api/internal/socket":   partsOfAPI("web", "watch", "tally", "service", "inflight", "limit", "metrics", "protocol"),
+	"conclave/api/internal/socket":   partsOfAPI("web", "watch", "tally", "series", "service", "inflight", "limit", "metrics", "protocol"),
+	"conclave/api/internal/series":   partsOfAPI("service", "limit", "metrics", "protocol"),
 	"conclave/api/internal/inflight": partsOfAPI("limit", "protocol"),
 	"conclave/api/internal/web":      partsOfAPI("service", "limit", "metrics", "protocol"),
 	"conclave/api/internal/delta":    {"conclave/fsm/jsontext"},

@@ -32,7 +32,7 @@ func kindOf(request object) string {
 	switch {
 	case string(request["ephemeral"]) == "true":
 		return "ephemeral"
-	case slices.Contains(writeVerbs, do):
+	case do == "writes" || slices.Contains(writeVerbs, do):
 		return "write"
 	}
 	return do

@@ -30,6 +30,7 @@ type proxy struct {
 	servers []*http.Server
 	work    sync.WaitGroup
 	ended   chan struct{} // closed by stop
+	uplink  thinLink
 
 	mu      sync.Mutex         // guards everything below, and the state of the sockets
 	sockets []*socket          // in the order in which they were opened
@@ -38,6 +39,7 @@ type proxy struct {
 	silent  int                // the node whose new connections get no response, or nobody, or whoeverIsNext
 	hanging int                // how many such connections the client has open
 	pingMs  int                // replaces ping_ms in the responses to hellos, unless it is 0
+	older   bool               // new sockets act like those of a node without the request `writes`
 	stopped bool
 	peer    string // from the last response to a hello
 	audit   audit
@@ -54,7 +56,7 @@ func startProxy(nodes []string, roomID string, j *journal, roundTrip time.Durati
 			return nil, err
 		}
 		if roundTrip > 0 {
-			l = &distantListener{Listener: l, oneWay: roundTrip / 2, stopped: p.ended, work: &p.work}
+			l = &distantListener{Listener: l, oneWay: roundTrip / 2, stopped: p.ended, work: &p.work, thin: &p.uplink}
 		}
 		server := &http.Server{Handler: p.handler(i, node)}
 		p.urls, p.servers = append(p.urls, "http://"+l.Addr().String()), append(p.servers, server)
@@ -159,6 +161,7 @@ type command struct {
 	Close  int     // closes the client's socket with this code
 	Inject *string // sends this text frame to the client
 	PingMs int     `json:"ping_ms"`
+	Uplink int     `json:"uplink_kbps"`
 }
 
 // socketActions apply to all sockets that are open.
@@ -173,6 +176,7 @@ var socketActions = map[string]func(*socket){
 	"skip_to_reset":     func(s *socket) { s.skipping, s.heldStream, s.holdsStream = true, nil, false },
 	"release":           (*socket).release,
 	"release_responses": (*socket).releaseResponses,
+	"older_nodes":       func(*socket) {},
 	"refuse_new":        func(*socket) {},
 }
 
@@ -183,6 +187,9 @@ func (p *proxy) apply(c command) error {
 		if !slices.Contains(frameKinds, c.On) || len(c.Faults) == 0 {
 			return fmt.Errorf("\"on\" takes one of %q, and needs \"faults\"", frameKinds)
 		}
+		action = func(*socket) {}
+	case c.Uplink != 0:
+		p.uplink.limit(c.Uplink)
 		action = func(*socket) {}
 	case c.PingMs != 0:
 		action = func(*socket) {}
@@ -201,6 +208,7 @@ func (p *proxy) apply(c command) error {
 	defer p.mu.Unlock()
 	p.faults[c.On] = append(p.faults[c.On], c.Faults...)
 	p.pingMs = cmp.Or(c.PingMs, p.pingMs)
+	p.older = p.older || c.Do == "older_nodes"
 	p.down = c.Do == "down" || c.Do == "refuse_new" || p.down && c.Do != "up"
 	if c.Do == "silence_node" {
 		if p.silent = whoeverIsNext; len(p.sockets) > 0 {
@@ -211,6 +219,12 @@ func (p *proxy) apply(c command) error {
 		action(s)
 	}
 	return nil
+}
+
+func (p *proxy) setFaults(kind string, faults []fault) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.faults[kind] = faults
 }
 
 // nextFault returns the fault for a frame of this kind. The caller holds mu.

@@ -20,6 +20,7 @@ type socket struct {
 	refusedAt    time.Time              // when the proxy last refused a request
 	withheld     int                    // the id of the tally whose counts are withheld
 
+	older    bool // see proxy.older
 	silent   bool // nothing passes in either direction, not even the end of the connection
 	mute     bool // nothing reaches the client any more
 	stalled  bool // what is for the client waits for a release
@@ -42,7 +43,7 @@ type pendingRequest struct {
 
 func openSocket(p *proxy, nodeIndex int, client, node *websocket.Conn) *socket {
 	s := &socket{
-		p: p, client: newEnd(client), node: newEnd(node), nodeIndex: nodeIndex,
+		p: p, client: newEnd(client), node: newEnd(node), nodeIndex: nodeIndex, older: p.older,
 		audit: socketAudit{answered: map[int]bool{}}, pending: map[int]pendingRequest{},
 	}
 	p.work.Go(s.client.write)
@@ -115,6 +116,9 @@ func (s *socket) request(data []byte) {
 		return
 	}
 	f := s.p.nextFault(kind)
+	if s.older && frame.text("do") == "writes" {
+		f = fault{Refuse: "bad_request", Details: object{"field": encode("do")}}
+	}
 	s.pending[id] = pendingRequest{kind, f}
 	if f.name == "withhold" {
 		s.withheld = id
@@ -159,6 +163,11 @@ func (s *socket) response(frame object, data []byte) {
 	delete(s.pending, id)
 	if request.kind == "hello" && ok.has("peer") {
 		s.p.peer = ok.text("peer")
+	}
+	if s.older && ok.has("max_writes") {
+		delete(ok, "max_writes")
+		frame["ok"] = encode(ok)
+		data = encode(frame)
 	}
 	switch f := request.fault; {
 	case f.name == "lose_response_and_cut":

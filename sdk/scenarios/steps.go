@@ -40,6 +40,8 @@ func (r *run) step(ctx context.Context, s *step, language string) error {
 		return r.result(ctx, s)
 	case "count":
 		return r.count(s)
+	case "compare":
+		return r.compare(ctx, s)
 	case "server":
 		for i := 0; i < max(s.Times, 1); i++ {
 			if err := r.server(ctx, s.numbered(i)); err != nil {

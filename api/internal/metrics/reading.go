@@ -16,7 +16,7 @@ import (
 // writeVerbs are the requests of a socket whose time counts as that of a write, as in the alert ConclaveSlowWrites.
 // Locks do not count, because an acquire takes as long as it waits.
 var writeVerbs = func() []string {
-	names := []string{"put", "delete", "merge", "replace", "txn"}
+	names := []string{"put", "delete", "merge", "replace", "txn", "writes"}
 	for verb := range fsm.ComputingVerbs() {
 		names = append(names, verb.Name)
 	}

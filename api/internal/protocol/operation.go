@@ -255,3 +255,49 @@ func OverLimit(limit string, max, actual int64) *wire.Error {
 	return wire.Errorf(wire.LimitExceeded, "%s: %d is over the limit of %d", limit, actual, max).
 		With("limit", limit).With("max", max).With("actual", actual)
 }
+
+// MaxWrites is the most writes of one request. The log remembers twice as many answers for each client.
+const MaxWrites = 128
+
+// Write is one of several independent writes of a request. It has either Txn or Fault.
+type Write struct {
+	Txn            *fsm.Txn
+	Fault          *wire.Error // what is wrong with its form
+	StopOnConflict bool
+}
+
+// Writes takes the list of the request `writes`. A malformed item does not make the request malformed.
+func (o *Object) Writes(by fsm.Caller) []Write {
+	items := o.objects("writes", MaxWrites)
+	if len(items) == 0 {
+		o.Refuse("writes", "must have at least one item")
+	}
+	writes := make([]Write, len(items))
+	for i, item := range items {
+		item.Path, item.Fault = "", new(Fault) // its error reads as if it had been sent alone
+		w := &writes[i]
+		w.StopOnConflict = item.Flag("stop_on_conflict")
+		switch do, _ := item.Str("do"); do {
+		case "":
+			item.Refuse("do", "is missing")
+		case "get", "acquire", "release":
+			item.Refuse("do", "%s needs a request of its own", do)
+		case "txn":
+			w.Txn = item.Transaction(by)
+		default:
+			w.Txn = SingleOp(item.Operation(do, by))
+		}
+		if w.Fault = item.Done(); w.Fault != nil {
+			w.Txn = nil
+		}
+	}
+	return writes
+}
+
+// AppendResult appends what the write would have got as "ok" if it had been sent alone.
+func (w *Write) AppendResult(b []byte, r *fsm.Result) []byte {
+	if w.Txn.Single {
+		return AppendVerb(b, w.Txn.Then[0].Kind, r)
+	}
+	return AppendTxnResult(b, w.Txn, r)
+}

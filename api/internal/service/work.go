@@ -33,7 +33,7 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 		return nil // a peer can leave only once
 	}
 	slack := 0
-	if a.Repeat || releasesLock(c) {
+	if a.Repeat || a.Place > 1 || releasesLock(c) {
 		slack = protocol.Window
 	}
 	v := s.node.View()
@@ -41,8 +41,11 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 		return s.limits.Meter.Pending(c.Room, store, key)
 	}) + v.PolicyCost(c) + t.logWork
 	var draws [limit.MaxDraws]limit.Draw
-	list := limit.AppendWrites(draws[:0], by, c.Room, a.Session, a.Quota, s.TokenQuota, false)
-	list = s.AppendWork(list, by, c.Room, a.Session, 0, t.work)
+	list := draws[:0]
+	if a.Place <= 1 {
+		list = limit.AppendWrites(list, by, c.Room, a.Session, a.Quota, s.TokenQuota, false)
+	}
+	list = s.AppendWork(list, by, c.Room, a.Session, t.used, t.used+t.work)
 	if bad := s.limits.Meter.Take(slack, list...); bad != nil {
 		return bad
 	}
@@ -66,13 +69,18 @@ func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
 	if charged == 0 || r == nil || r.Cost == 0 {
 		return
 	}
-	if r.Refusal != nil && r.Refusal.Code == fsm.CodeForbidden {
+	if r.Refusal != nil && r.Refusal.Code == fsm.CodeForbidden && t.used == 0 {
 		s.refund(c, session)
 	}
 	if work := r.Cost + t.logWork; work != charged {
 		var draws [limit.MaxDraws]limit.Draw
-		s.limits.Meter.Correct(s.AppendWork(draws[:0], &c.Caller, c.Room, session, charged, work)...)
+		s.limits.Meter.Correct(s.AppendWork(draws[:0], &c.Caller, c.Room, session, t.used+charged, t.used+work)...)
 	}
+}
+
+// ChargeWork charges the caller of a command for work that the node cannot refuse.
+func (s *Service) ChargeWork(c *fsm.Command, work int) {
+	s.limits.Meter.Correct(s.AppendWork(nil, &c.Caller, c.Room, c.Session, PlainWork, PlainWork+work)...)
 }
 
 // refund gives back the write that a command was charged, because it was forbidden. It is in the log all the same,

@@ -323,6 +323,7 @@ func (h *handshake) sendWelcome(v *fsm.View, session *fsm.Session, resumed bool)
 		V: wire.Version, Features: k.handler.node.View().Features(), Node: k.handler.node.ID(),
 		Rev: v.Rev(), Now: protocol.FormatTime(protocol.WallNow()), StreamResumed: resumed,
 		PingMs: k.hub.Pace.Ping.Milliseconds(), Window: protocol.Window, Ignored: h.ignored, Options: h.options.Names(),
+		MaxWrites: protocol.MaxWrites,
 	}
 	if session != nil {
 		ok.Session = &session.ID

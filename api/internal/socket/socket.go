@@ -59,6 +59,8 @@ type Socket struct {
 	reader reader
 	writer writer
 
+	seriesEnded <-chan struct{} // of the last request `writes`, if any; owned by the reader
+
 	// Each of these guards itself.
 	window       inflight.Window
 	order        inflight.Order[read]

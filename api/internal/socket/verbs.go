@@ -10,6 +10,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"conclave/api/internal/protocol"
+	"conclave/api/internal/series"
 	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/fsm"
@@ -50,6 +51,7 @@ var verbs = withComputingVerbs(map[string]func(*Socket, *request){
 	"merge":       (*Socket).writeOne,
 	"replace":     (*Socket).writeOne,
 	"txn":         (*Socket).txn,
+	"writes":      (*Socket).writes,
 	"watch":       (*Socket).watch,
 	"unwatch":     (*Socket).unwatch,
 	"tally":       (*Socket).tally,
@@ -124,6 +126,7 @@ func (k *Socket) admit(r *request, c *fsm.Command) bool {
 		k.refuse(r, bad)
 		return false
 	}
+	k.awaitSeries()
 	// Writes without a result may still change what the caller may do. Then only the log can decide about this one.
 	submitted, completed := k.order.Writes()
 	var err error
@@ -168,6 +171,71 @@ func (k *Socket) txn(r *request) {
 	k.submit(r, c, func(res *fsm.Result) {
 		k.answer(r, func(b []byte) []byte { return protocol.AppendTxnResult(b, c.Txn, res) })
 	})
+}
+
+// writes handles a request with several independent writes. They take the ids from the request's own on. A goroutine
+// works through them, so that the reader can still answer pings.
+func (k *Socket) writes(r *request) {
+	list := r.O.Writes(k.caller)
+	last := r.ID + uint64(len(list)) - 1
+	if last >= protocol.MaxNumber || r.ID < k.helloID && k.helloID <= last {
+		r.O.Refuse("id", "must be the first of %d unused ids, one for each write", len(list))
+	}
+	if bad := r.O.Done(); bad != nil {
+		k.refuse(r, bad)
+		return
+	}
+	k.reader.lastID, r.writes = max(k.reader.lastID, last), true
+	s := &series.Series{
+		Node: k.handler.node, Service: k.handler.svc, Limits: k.handler.limits, Lane: k.lane, Room: k.room,
+		Arrival:   service.Arrival{From: k.remote, Session: k.session, Quota: k.quota, Repeat: r.repeat},
+		Translate: func(err error) *wire.Error { return k.clientError(r, err) },
+	}
+	held := 0
+	for i, w := range list {
+		held += s.Add(w, k.command(&request{ID: r.ID + uint64(i), sum: r.sum, repeat: r.repeat}, fsm.CommandTxn))
+	}
+	k.reader.expectAnswer(r, min(held, 2*protocol.MaxBodyBytes))
+	k.awaitSeries()
+	ended, number := make(chan struct{}), k.order.Submit()
+	k.seriesEnded = ended
+	k.start(func() {
+		defer close(ended)
+		k.runSeries(r, s)
+		if k.order.Complete(number) {
+			k.start(k.runReads)
+		}
+	})
+}
+
+// awaitSeries keeps the reader from submitting a command that would overtake the rest of a request `writes`.
+func (k *Socket) awaitSeries() {
+	if k.seriesEnded != nil {
+		defer k.reader.Waited(time.Now())
+		<-k.seriesEnded
+		k.seriesEnded = nil
+	}
+}
+
+func (k *Socket) runSeries(r *request, s *series.Series) {
+	status := http.StatusOK
+	if tracer := k.handler.cfg.Tracer; tracer != nil {
+		var end func(int)
+		s.Span, end = tracer.Start(nil, "socket "+r.do, k.room)
+		defer func() { end(status) }()
+	}
+	var w work
+	w.Start()
+	bad := s.Run(w.In(k.hub.Ctx))
+	k.handler.limits.Throttle.Request(k.remote.Addr, k.caller.Address, w.Lap(), 0)
+	if bad != nil {
+		status = wire.Codes[bad.Code].Status
+		k.refuse(r, bad)
+		return
+	}
+	r.answerBytes = min(r.answerBytes, s.Size())
+	r.valueBytes = s.Size() - r.answerBytes
+	k.answer(r, func(b []byte) []byte { return s.AppendOutcomes(b, k.handler.metrics) })
 }
 
 func (k *Socket) setSelf(r *request) {

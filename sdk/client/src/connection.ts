@@ -65,7 +65,7 @@ export class Connection {
   resume?: { session: string; peer?: string; key?: string }
   private readonly client = randomId()
   readonly tokens: Tokens
-  private readonly requests: Requests
+  readonly requests: Requests
   /** When the last `hello` was sent. */
   helloSentAt = 0
   /** How far the servers' clock is ahead of `now`. */
@@ -110,6 +110,7 @@ export class Connection {
     this.liveness = new Liveness({
       roundTrip: () => this.roundTrip,
       dueSince: () => this.requests.dueSince(),
+      backlog: () => this.requests.backlog(),
       sendPing: () => this.askTime(0),
       startSearch: () => this.race(this.server + 1, socket => this.move(socket)),
       giveUp: () => this.lost(),

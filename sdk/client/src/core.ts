@@ -72,6 +72,7 @@ export class Core extends Emitter implements Base, Handler {
   ) {
     super()
     this.writer = new Writer(this, {
+      frameLength: () => this.connection.requests.frameLength(),
       send: async body => {
         try {
           const sentAt = now()

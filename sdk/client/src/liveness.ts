@@ -10,6 +10,8 @@ export interface Watched {
   roundTrip(): number
   /** When the oldest request that should have a response was sent. */
   dueSince(): number
+  /** For how long a ping may have to wait behind the requests. */
+  backlog(): number
   sendPing(): void
   /** Starts to look for another server, and returns a function that ends this. */
   startSearch(): () => void
@@ -73,11 +75,12 @@ export class Liveness {
 
   /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
   probe(timeout: number) {
+    const leavesAt = now() + this.watched.backlog()
     if (this.giveUpAt === Infinity) {
-      this.searchAt = now() + this.patience
+      this.searchAt = leavesAt + this.patience
       this.watched.sendPing()
     }
-    this.giveUpAt = Math.min(this.giveUpAt, now() + timeout)
+    this.giveUpAt = Math.min(this.giveUpAt, leavesAt + timeout)
     this.checkBy(Math.min(this.searchAt, this.giveUpAt))
   }
 

@@ -11,7 +11,7 @@ type WithoutId<R> = R extends unknown ? Omit<R, "id"> : never;
 export interface components {
     schemas: {
         /** @description A frame that a client sends. */
-        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["TallyRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["MessagesRequest"] | components["schemas"]["DeleteMessageRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["SetRoleRequest"] | components["schemas"]["EndRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
+        SocketRequest: components["schemas"]["HelloRequest"] | components["schemas"]["GetRequest"] | components["schemas"]["ListRequest"] | components["schemas"]["PutRequest"] | components["schemas"]["UpdateRequest"] | components["schemas"]["AppendRequest"] | components["schemas"]["RemoveRequest"] | components["schemas"]["AddRequest"] | components["schemas"]["PatchRequest"] | components["schemas"]["DeleteRequest"] | components["schemas"]["DeletePrefixRequest"] | components["schemas"]["MergeRequest"] | components["schemas"]["ReplaceRequest"] | components["schemas"]["TxnRequest"] | components["schemas"]["WritesRequest"] | components["schemas"]["WatchRequest"] | components["schemas"]["UnwatchRequest"] | components["schemas"]["TallyRequest"] | components["schemas"]["AcquireRequest"] | components["schemas"]["RenewRequest"] | components["schemas"]["ReleaseRequest"] | components["schemas"]["CancelRequest"] | components["schemas"]["LocksRequest"] | components["schemas"]["ValidateRequest"] | components["schemas"]["PeersRequest"] | components["schemas"]["SendRequest"] | components["schemas"]["MessagesRequest"] | components["schemas"]["DeleteMessageRequest"] | components["schemas"]["SetSelfRequest"] | components["schemas"]["RemovePeerRequest"] | components["schemas"]["SetRoleRequest"] | components["schemas"]["EndRequest"] | components["schemas"]["LeaveRequest"] | components["schemas"]["PingRequest"] | components["schemas"]["AuthRequest"];
         /** @description The first request on a socket. The server ignores unknown fields and lists them in `ignored`. */
         HelloRequest: {
             id: components["schemas"]["RequestID"];
@@ -489,6 +489,19 @@ export interface components {
          * @default 0
          */
         Delay: number;
+        /** @description Applies several independent writes in order, each with its own revision and outcome. They use one id each, from `id` on. The request counts as one write for rate limits, and is charged for all of its work. */
+        WritesRequest: {
+            id: components["schemas"]["RequestID"];
+            /** @constant */
+            do: "writes";
+            writes: ({
+                do?: string;
+                /** @description After a `conflict`, or a `txn` that is not `applied`, the later writes are not attempted. */
+                stop_on_conflict?: boolean;
+            } & {
+                [key: string]: unknown;
+            })[];
+        };
         /** @description Adds filters to the stream. A snapshot of what they match follows the response. */
         WatchRequest: {
             id: components["schemas"]["RequestID"];
@@ -1074,6 +1087,7 @@ export interface components {
             merge?: components["schemas"]["Done"];
             replace?: components["schemas"]["Done"];
             txn?: components["schemas"]["TxnResult"];
+            writes?: components["schemas"]["WritesResult"];
             watch?: components["schemas"]["Done"];
             unwatch?: components["schemas"]["Empty"];
             tally?: components["schemas"]["Empty"];
@@ -1118,6 +1132,11 @@ export interface components {
              * @description How many requests may be in flight.
              */
             window: number;
+            /**
+             * Format: int64
+             * @description How many items the request `writes` may have. A node without this field lacks that request.
+             */
+            max_writes?: number;
             /** @description The unknown fields of the request. */
             ignored?: string[];
             /** @description The options of the request that are in effect. */
@@ -1185,6 +1204,16 @@ export interface components {
                 entry?: components["schemas"]["Entry"] | null;
                 /** @description The revision of a `get` that has no `entry`. */
                 rev?: components["schemas"]["Rev"];
+            }[];
+        };
+        WritesResult: {
+            /** @description The outcomes of the first writes, at least one. The others were not attempted, because of `stop_on_conflict`, a limit of work, or 1 MiB of returned values. A repeat gets the same outcomes, but without values that have changed since, and without the details of a `forbidden` that no longer applies. */
+            outcomes: {
+                /** @description The result that the write has as a request of its own. */
+                ok?: {
+                    [key: string]: unknown;
+                };
+                error?: components["schemas"]["SocketError"];
             }[];
         };
         Empty: Record<string, never>;

@@ -38,9 +38,15 @@ export interface Line {
   report(e: ConclaveError): void
 }
 
+/** The bounds of what is assumed about the uplink, in characters a millisecond. */
+const slowest = 8
+const fastest = 512
+
 /** The requests that have no response yet. Each takes effect at most once, over any number of sockets. */
 export class Requests {
   private lastId = 0
+  /** How fast the last transaction has reached the server. */
+  private uplink = slowest
   private readonly open = new Set<Request>()
   /** The last id that was sent before the server was unavailable. */
   private unavailableUpTo?: number
@@ -77,6 +83,7 @@ export class Requests {
   /** Sends all open requests over a new socket. */
   resend() {
     this.unavailableUpTo = undefined
+    this.uplink = slowest
     for (const r of [...this.open]) this.transmit(r)
   }
 
@@ -115,6 +122,8 @@ export class Requests {
       if (frame.id! > this.unavailableUpTo) this.line.redial(e, 0)
     } else {
       if (!r.once) this.unavailableUpTo = undefined
+      if (r.body.do === 'txn')
+        this.uplink = Math.min(fastest, Math.max(slowest, r.sent!.text.length / (now() - r.sentAt + 1)))
       this.open.delete(r)
       r.resolve(frame.ok)
     }
@@ -143,6 +152,17 @@ export class Requests {
   /** Returns when the oldest request that should have a response was sent. */
   dueSince() {
     return [...this.open].reduce((oldest, r) => Math.min(oldest, r.sentAt), Infinity)
+  }
+
+  /** Returns how long a transaction of several writes may be: what the link carries in two seconds. */
+  frameLength() {
+    return 2_000 * this.uplink
+  }
+
+  /** Returns for how long a ping may have to wait behind the requests, even if the link has become half as fast. */
+  backlog() {
+    const length = [...this.open].reduce((sum, r) => sum + (r.sent && r.sentAt < Infinity ? r.sent.text.length : 0), 0)
+    return Math.min(30_000, Math.floor(length / Math.max(slowest, this.uplink / 2)))
   }
 
   drop(which: (r: RequestOptions) => unknown, e: ConclaveError) {

@@ -52,6 +52,8 @@ export interface Link {
   /** Sends a transaction. It is sent again after a reconnect, under the same id. */
   send(body: Obj): Promise<Obj>
   isReady(): boolean
+  /** How long a transaction of several writes should be at most. */
+  frameLength?(): number
   report(e: ConclaveError): void
   /** The local copy shows other values for these places. */
   changed(places: Iterable<string>): void
@@ -240,8 +242,11 @@ export class Writer {
       flight = { calls, ...this.runAll(calls, maxOperations, base) }
       body = flight.tx.encode()
       const size = flight.tx.size + (guards?.length ?? 0)
-      if (calls.length < 2 || (size <= maxConditions && JSON.stringify(body).length <= maxBytes)) break
-      calls = calls.slice(0, calls.length >> 1)
+      // Calls that overwrite each other would take more bytes in several frames.
+      const isDivisible = !this.hurried && 2 * body.then.length > calls.length
+      const fits = ((isDivisible && this.link.frameLength?.()) || maxBytes) / JSON.stringify(body).length
+      if (calls.length < 2 || (size <= maxConditions && fits >= 1)) break
+      calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > maxConditions ? 0.5 : 0.9)))
     }
     this.busy = true
     flight.operations = body.then

@@ -1,6 +1,7 @@
 """`change` and `transact`, in all three clients."""
 
 import asyncio
+import functools
 import inspect
 
 import pytest
@@ -138,7 +139,7 @@ async def test_calls_that_wait_together_see_each_other_and_get_their_own_results
     )
     assert results == [1, 2, 4, 14, 24, 25, True, False]
     await room.set("end", 0)
-    assert room.entry("end").rev - rev == 3, "only the change after add has to wait for a response"
+    assert room.entry("end").rev - rev == 8, "each write that changes something has its own revision"
 
 
 async def test_a_function_does_not_fail_on_a_write_that_is_refused(room):
@@ -146,3 +147,53 @@ async def test_a_function_does_not_fail_on_a_write_that_is_refused(room):
         room.set("k", "x" * 70_000), room.change("k", lambda n: n + 1, 0), room.add("k"), return_exceptions=True
     )
     assert (results[0].code, results[1:]) == ("limit_exceeded", [1, 2])
+
+
+def enter(queue, me="ada"):
+    if me not in queue:
+        queue.append(me)
+
+
+class Entering:
+    def __call__(self, queue):
+        for name in queue:
+            if name == "ada":
+                return
+        queue.append("ada")
+
+
+async def test_a_double_click_leaves_the_list(call, backend):
+    for function in (enter, enter, functools.partial(enter, me="ada"), Entering(), Entering().__call__):
+        assert await call("change", "k", function, []) == ["ada"]
+    assert await call("mutate", "k", lambda q: None if "ada" in q else q.append("ada")) == ["ada"]
+    assert backend.entry("k").version == 1
+
+
+async def test_a_function_that_can_return_a_value_still_stores_null(room):
+    def rest(queue):
+        return queue[1:] or None
+
+    def longer(queue):
+        if len(queue) > 1:
+            return "None"
+        return None
+
+    for function in (rest, longer, lambda _: None):
+        await room.set("k", [1])
+        assert (await room.change("k", function), room["k"]) == (None, None)
+
+
+async def test_mutate_ignores_the_result_and_refuses_what_it_cannot_edit(call, backend):
+    assert await call("mutate", "k", lambda q: q.pop(), [1, 2]) == [1]
+    with pytest.raises(ConclaveError, match="pass a default"):
+        await call("mutate", "absent", enter)
+    with pytest.raises(ConclaveError, match="must not be async"):
+        await call("mutate", "k", asyncio.sleep)
+    assert backend.to_dict() == {"k": [1]}
+
+
+async def test_a_change_is_not_refused_for_the_size_of_a_write_before_it(room):
+    results = await asyncio.gather(
+        room.set("k", "x" * 70_000), room.change("k", lambda text: text + "y", ""), return_exceptions=True
+    )
+    assert (results[0].code, results[1]) == ("limit_exceeded", "y")

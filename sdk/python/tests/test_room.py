@@ -44,9 +44,9 @@ async def test_an_exception_in_change_reaches_its_caller_only(room):
     assert [type(r) for r in results] == [ZeroDivisionError, type(None)]
 
 
-async def test_neighbouring_sets_collapse_unless_the_last_is_refused(room):
+async def test_neighbouring_sets_are_all_applied_and_fail_alone(room):
     await asyncio.gather(*(room.set("k", n) for n in range(50)))
-    assert (room["k"], room.entry("k").version) == (49, 1)
+    assert (room["k"], room.entry("k").version) == (49, 50)
     small, large = await asyncio.gather(room.set("k", "small"), room.set("k", "x" * 70_000), return_exceptions=True)
     assert (small, large.code, room["k"]) == (None, "limit_exceeded", "small")
 

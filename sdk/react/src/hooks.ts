@@ -21,7 +21,7 @@ import type {
   UntypedTopicOf,
 } from '@conclave/client'
 import type { ChangeEvent, JSX } from 'react'
-import type { LockState, UseLockOptions } from './lock-hooks.js'
+import type { LockAccess, LockState, UseLockOptions } from './lock-hooks.js'
 import type { RoomProviderProps } from './provider.js'
 import type { SetValue } from './state-hooks.js'
 
@@ -75,7 +75,7 @@ export interface RoomHooks<S extends object> {
   useClaim: (key: ClaimOf<S>, options?: StoreOption) => Pick<Claim<S>, 'mine' | 'holder' | 'take' | 'release'>
 
   /** Returns the lock of a key. It is released when the component unmounts. */
-  useLock: (key: LockOf<S>, options?: UseLockOptions) => LockState<S>
+  useLock: (key: LockOf<S>, options?: UseLockOptions) => LockState<S> & LockAccess<S>
 
   /**
    * Returns a text field that one person edits at a time. The field acquires the key's lock when it gets the focus. It

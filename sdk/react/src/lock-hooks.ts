@@ -1,4 +1,5 @@
 import type { Claim, ClaimOf, HeldLock, KeyOf, LockOf, PeerOf, Room, Store } from '@conclave/client'
+import { ConclaveError } from '@conclave/client'
 import { type ChangeEvent, useCallback, useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react'
 import { asText, Editor } from './editor.js'
 import type { StoreOption } from './hooks.js'
@@ -12,7 +13,7 @@ export interface LockState<S = object> {
   waiting: boolean
   /** Who holds it, if that is a peer. */
   holder: PeerOf<S> | undefined
-  /** With `fenced`, while the lock is held: a store whose writes to any key are applied only under the lock. */
+  /** Like `held()`, but `undefined` without the lock. A variable with this value is out of date after `await take()`. */
   handle?: Store<S & object>
   /** Waits for the lock. Resolves to whether it was granted. */
   take(options?: { wait?: number }): Promise<boolean>
@@ -20,9 +21,28 @@ export interface LockState<S = object> {
   release(): void
 }
 
+/** What `useLock` returns for writing under the lock. */
+export interface LockAccess<S = object> {
+  /**
+   * With `fenced`: returns a store whose writes to any key are applied only under the lock. It works at once after
+   * `await take()`, and throws `stale_fence` if the lock is not held.
+   */
+  held(): Store<S & object>
+}
+
+/** One call of `take`, until the lock is released or lost. */
+interface Turn<S extends object> {
+  room: Store<S>
+  key: string
+  controller: AbortController
+  granted: Promise<boolean>
+  handle?: Store<S>
+  release(): void
+}
+
 /** The options of `useLock`. */
 export interface UseLockOptions extends StoreOption {
-  /** Take the lock as `room.fenced` does: only `handle` can write the locked key. */
+  /** Take the lock as `room.fenced` does: only `held()` can write the locked key. */
   fenced?: boolean
 }
 
@@ -38,13 +58,14 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
   }
 
   /** The lock of a key. It is released when the component is unmounted. */
-  function useLock(key: LockOf<S>, options?: UseLockOptions): LockState<S> {
+  function useLock(key: LockOf<S>, options?: UseLockOptions): LockState<S> & LockAccess<S> {
     const room = storeOf(useRoom(), options)
     const method = options?.fenced ? 'fenced' : 'lock'
     const [taken, setTaken] = useState<{ room: Store<S>; key: string; state: 'waiting' | 'mine'; handle?: Store<S> }>()
     // The effect that releases the lock of an earlier room or key runs only after this render.
     const state = taken?.room === room && taken.key === key ? taken.state : 'free'
-    const current = useRef<{ controller: AbortController; granted: Promise<boolean>; release(): void }>(undefined)
+    const current = useRef<Turn<S>>(undefined)
+    const emptyHandle = useRef<'read' | 'reported'>(undefined)
     const holder = useHolder(useRoom(), room, key)
 
     const release = useCallback(() => {
@@ -57,6 +78,10 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
     const take = useCallback(
       ({ wait }: { wait?: number } = {}): Promise<boolean> => {
         if (current.current) return current.current.granted
+        if (method === 'fenced' && emptyHandle.current === 'read') {
+          emptyHandle.current = 'reported'
+          console.warn(`useLock('${key}'): a handle that was read before take() stays undefined; write with held()`)
+        }
         const controller = new AbortController()
         let free!: () => void
         const released = new Promise<void>(done => (free = done))
@@ -68,6 +93,7 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
         setTaken({ room, key, state: 'waiting' })
         const granted = new Promise<boolean>((resolve, reject) => {
           const hold = async (held: HeldLock & { store?: Store<S> }) => {
+            mine.handle = held.store
             resolve(true)
             if (current.current === mine) setTaken({ room, key, state: 'mine', handle: held.store })
             const lost = new Promise(done => held.signal.addEventListener('abort', done, { once: true }))
@@ -82,11 +108,22 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
             .finally(forget)
         })
         granted.catch(() => undefined) // many callers only look at the state
-        const mine = (current.current = { controller, release: free, granted })
+        const mine: Turn<S> = (current.current = { room, key, controller, release: free, granted })
         return granted
       },
       [room, key, method],
     )
+
+    const latest = useCallback(
+      () => (current.current?.room === room && current.current.key === key ? current.current.handle : undefined),
+      [room, key],
+    )
+    const held = useCallback(() => {
+      if (method !== 'fenced') throw new ConclaveError('bad_request', 'held() needs useLock(key, { fenced: true })')
+      const handle = latest()
+      if (!handle) throw new ConclaveError('stale_fence', `the lock of ${key} is not held`)
+      return handle as Store<S & object>
+    }, [latest, key, method])
 
     // biome-ignore lint/correctness/useExhaustiveDependencies: another room or key releases the lock
     useEffect(() => release, [release, room, key])
@@ -94,7 +131,12 @@ export function createLockHooks<S extends object>(useRoom: () => Room<S>) {
       mine: state === 'mine',
       waiting: state === 'waiting',
       holder,
-      handle: state === 'mine' ? (taken?.handle as Store<S & object>) : undefined,
+      get handle() {
+        const handle = state === 'mine' ? taken?.handle : latest()
+        if (!handle) emptyHandle.current ??= 'read'
+        return handle as Store<S & object> | undefined
+      },
+      held,
       take,
       release,
     }

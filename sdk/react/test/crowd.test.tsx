@@ -130,3 +130,21 @@ test('a fenced useLock has a handle, which alone can write the key, and only whi
   expect(result.current.handle).toBeUndefined()
   await expect(handle!.set('other', 1)).rejects.toMatchObject({ code: 'stale_fence' })
 })
+
+test('a handler writes under the lock that it has just taken, before the next render', async () => {
+  const { result } = await enter({ room: 'taken' }, () => ({ lock: useLock('pen', { fenced: true }), room: useRoom() }))
+  const { lock, room } = result.current
+  const { take, held, handle } = lock
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
+  expect(held).toThrow('not held')
+  await act(async () => {
+    await take()
+    await held().set('pen', 1)
+    await lock.handle?.set('other', 2)
+  })
+  expect([room.get('pen'), room.get('other'), handle]).toEqual([1, 2, undefined])
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('write with held()'))
+  warn.mockRestore()
+  act(() => lock.release())
+  expect(held).toThrow('not held')
+})

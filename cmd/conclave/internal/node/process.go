@@ -114,6 +114,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 
 	// Until the node is ready, the HTTP server refuses clients with an error that says to try again.
 	config := api.Config{
+		Pace:    api.Pace{Ping: o.proxies.pingInterval},
 		Version: cli.Version, Origins: o.origins, Dev: o.dev, Hosts: []string{ports.httpAddr},
 		TrustedProxies: o.proxies.trusted, NotReady: o.files.whyNotReady, NeedsPolicy: o.files.policy != "",
 		Admin: o.admin != "", Logger: logger, LogLevel: &o.level, NoClientJS: o.noSDK,

@@ -16,7 +16,7 @@ import (
 type proxyOptions struct {
 	trustedText, balancersText []string
 	trusted, balancers         []netip.Prefix // set by check
-	idleTimeout                time.Duration
+	idleTimeout, pingInterval  time.Duration
 }
 
 func (o *proxyOptions) flags(cmd *cobra.Command) {
@@ -27,11 +27,17 @@ func (o *proxyOptions) flags(cmd *cobra.Command) {
 		"networks (`CIDR`) of TCP load balancers, whose connections to --http must begin with a PROXY protocol header")
 	f.DurationVar(&o.idleTimeout, "idle-timeout", 2*time.Minute,
 		"close an HTTP connection after this long without a request; must exceed the keep-alive time of a proxy")
+	f.DurationVar(&o.pingInterval, "ping-interval", 20*time.Second,
+		"the longest silence on a WebSocket or event stream (ping_ms); with less, idle clients leave a frozen node "+
+			"sooner, but use more battery, and are disconnected after a stall of three intervals")
 }
 
 func (o *proxyOptions) check() (err error) {
 	if o.idleTimeout <= 0 {
 		return cli.Usagef("--idle-timeout: want more than 0, got %v", o.idleTimeout)
+	}
+	if o.pingInterval < time.Second || o.pingInterval > time.Minute {
+		return cli.Usagef("--ping-interval: want 1s to 1m, got %v", o.pingInterval)
 	}
 	if o.trusted, err = parseNetworks("trusted-proxies", o.trustedText); err != nil {
 		return err

@@ -150,7 +150,7 @@ async function ask(core, body) {
   const timer = setTimeout(() => stop.abort(), 1e4);
   const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
   try {
-    return await core.d.request(body, { stop: { signal: stop.signal, error } });
+    return await core.c.request(body, { stop: { signal: stop.signal, error } });
   } finally {
     clearTimeout(timer);
   }
@@ -187,81 +187,82 @@ var pingTimeout = 5e3;
 var movesForgotten = 6e4;
 var Liveness = class {
   constructor(watched) {
-    this.kb = watched;
+    this.Ca = watched;
     /** The servers send a frame at least so often. */
-    this.fb = 0;
     this.gb = 0;
+    this.hb = 0;
     /** Finite from a ping until the next frame. */
-    this.E = Infinity;
+    this.G = Infinity;
     this.T = Infinity;
     /** Without a connection, no time is early enough to set the timer. */
     this.ga = -Infinity;
-    this.Ub = 0;
-    this.Vb = -Infinity;
+    this.Wb = 0;
+    this.Xb = -Infinity;
   }
   /** Reports whether frames have kept arriving. */
-  get ib() {
-    return now() - this.gb < 1.25 * this.fb;
+  get jb() {
+    return now() - this.hb < 1.25 * this.gb;
   }
-  get Wb() {
-    return now() < this.Vb + movesForgotten ? this.Ub : 0;
+  get Yb() {
+    return now() < this.Xb + movesForgotten ? this.Wb : 0;
   }
   /** It doubles with each move, because a large frame on a slow link looks like silence on every socket. */
-  get jb() {
-    return Math.min(maxPatience, Math.max(minPatience, 4 * this.kb.U()) * 2 ** this.Wb);
+  get kb() {
+    return Math.min(maxPatience, Math.max(minPatience, 4 * this.Ca.U()) * 2 ** this.Yb);
   }
   lb(pingEvery) {
-    this.fb = pingEvery;
+    this.gb = pingEvery;
     this.ga = Infinity;
-    this.Xb();
+    this.Zb();
   }
   mb() {
-    this.Yb();
+    this._b();
     this.ga = -Infinity;
     clearTimeout(this.p);
   }
-  Yb() {
-    this.gb = now();
-    this.E = this.T = Infinity;
-    this.hb?.();
-    this.hb = void 0;
+  _b() {
+    this.hb = now();
+    this.G = this.T = Infinity;
+    this.ib?.();
+    this.ib = void 0;
   }
   /** A request has been sent. */
-  Xb() {
-    this.Ca(now() + this.jb);
+  Zb() {
+    this.Da(now() + this.kb);
   }
   /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
   ha(timeout2) {
-    if (this.E === Infinity) {
-      this.T = now() + this.jb;
-      this.kb.Tc();
+    const leavesAt = now() + this.Ca.nb();
+    if (this.G === Infinity) {
+      this.T = leavesAt + this.kb;
+      this.Ca.Vc();
     }
-    this.E = Math.min(this.E, now() + timeout2);
-    this.Ca(Math.min(this.T, this.E));
+    this.G = Math.min(this.G, leavesAt + timeout2);
+    this.Da(Math.min(this.T, this.G));
   }
-  Uc() {
-    this.Ub = this.Wb + 1;
-    this.Vb = now();
+  Wc() {
+    this.Wb = this.Yb + 1;
+    this.Xb = now();
   }
-  Ca(time) {
+  Da(time) {
     if (time >= this.ga) return;
     clearTimeout(this.p);
     this.ga = time;
-    this.p = setTimeout(() => this.r(), Math.ceil(time - now()));
+    this.p = setTimeout(() => this.s(), Math.ceil(time - now()));
   }
-  r() {
-    const { gb: heardAt, kb: watched } = this;
+  s() {
+    const { hb: heardAt, Ca: watched } = this;
     const time = now();
     this.ga = Infinity;
-    if (time >= this.E) return watched.giveUp();
+    if (time >= this.G) return watched.giveUp();
     if (time >= this.T) {
       this.T = Infinity;
-      this.hb = watched.Vc();
+      this.ib = watched.Xc();
     }
-    if (this.E < Infinity) return this.Ca(Math.min(this.T, this.E));
-    const pingAt = Math.min(Math.max(heardAt, watched.nb()) + this.jb, heardAt + this.fb + 1e3);
+    if (this.G < Infinity) return this.Da(Math.min(this.T, this.G));
+    const pingAt = Math.min(Math.max(heardAt, watched.ob()) + this.kb, heardAt + this.gb + 1e3);
     if (time >= pingAt) this.ha(pingTimeout);
-    else this.Ca(pingAt);
+    else this.Da(pingAt);
   }
 };
 
@@ -355,49 +356,54 @@ async function probe(url, servers, signal) {
 }
 
 // src/requests.ts
+var slowest = 8;
+var fastest = 512;
 var Requests = class {
   constructor(line) {
     this.z = line;
-    this.Zb = 0;
-    this.u = /* @__PURE__ */ new Set();
+    this.$b = 0;
+    /** How fast the last transaction has reached the server. */
+    this.Ea = slowest;
+    this.t = /* @__PURE__ */ new Set();
   }
-  ob() {
-    return ++this.Zb;
+  pb() {
+    return ++this.$b;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
-      const r = { ...options, body, M: 0, resolve, reject };
+      const r = { ...options, body, D: 0, resolve, reject };
       const { stop } = options;
-      this.u.add(r);
-      if (this.z.Ea()) this.ia(r);
+      this.t.add(r);
+      if (this.z.Ga()) this.ia(r);
       const abandon = () => {
-        if (!this.u.delete(r)) return;
+        if (!this.t.delete(r)) return;
         reject(stop.error);
-        if (r.n && body.do === "acquire")
-          this.add({ do: "cancel", request: r.n.id }, { ofPeer: true }).catch(() => void 0);
+        if (r.l && body.do === "acquire")
+          this.add({ do: "cancel", request: r.l.id }, { ofPeer: true }).catch(() => void 0);
       };
       stop?.signal.addEventListener("abort", abandon, { once: true });
     });
   }
   /** Sends something that is lost if there is no connection. */
-  pb(body) {
-    if (this.z.Ea()) this.A(JSON.stringify({ id: this.ob(), ...body }), (e) => this.z.l(e));
+  qb(body) {
+    if (this.z.Ga()) this.A(JSON.stringify({ id: this.pb(), ...body }), (e) => this.z.m(e));
   }
   /** Sends all open requests over a new socket. */
-  Wc() {
-    this.Da = void 0;
-    for (const r of [...this.u]) this.ia(r);
+  Yc() {
+    this.Fa = void 0;
+    this.Ea = slowest;
+    for (const r of [...this.t]) this.ia(r);
   }
   ia(r) {
-    if (r.n) r.n.repeats++;
+    if (r.l) r.l.repeats++;
     else {
-      const id = this.ob();
-      r.n = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
+      const id = this.pb();
+      r.l = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
       r.numbered?.(id);
     }
-    r.M = now();
-    this.A(r.n.text, (e) => this.u.delete(r) && r.reject(e));
+    r.D = now();
+    this.A(r.l.text, (e) => this.t.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
   A(text, refuse) {
@@ -405,48 +411,59 @@ var Requests = class {
     else this.z.send(text);
   }
   /** Takes a frame that has an id. */
-  Xc(frame) {
+  Zc(frame) {
     var _a;
-    const r = [...this.u].find((r2) => r2.n?.id === frame.id);
+    const r = [...this.t].find((r2) => r2.l?.id === frame.id);
     if (!r) {
-      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.z.l(fromWire(frame.error));
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.z.m(fromWire(frame.error));
     } else if (frame.waiting) {
-      r.M = Infinity;
+      r.D = Infinity;
       r.waiting?.();
     } else if (frame.error) {
       const e = fromWire(frame.error);
       this.ja(r, e);
-      if (e.code !== "unavailable" || r.once || !this.z.Ea()) return;
-      this[_a = "Da"] ?? (this[_a] = this.Zb);
-      if (frame.id > this.Da) this.z._b(e, 0);
+      if (e.code !== "unavailable" || r.once || !this.z.Ga()) return;
+      this[_a = "Fa"] ?? (this[_a] = this.$b);
+      if (frame.id > this.Fa) this.z.ac(e, 0);
     } else {
-      if (!r.once) this.Da = void 0;
-      this.u.delete(r);
+      if (!r.once) this.Fa = void 0;
+      if (r.body.do === "txn")
+        this.Ea = Math.min(fastest, Math.max(slowest, r.l.text.length / (now() - r.D + 1)));
+      this.t.delete(r);
       r.resolve(frame.ok);
     }
   }
   ja(r, e) {
-    const { repeats } = r.n;
+    const { repeats } = r.l;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.z._b(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.z.ac(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
-      r.n = void 0;
-      r.M = Infinity;
-      const again = () => this.z.Ea() && this.u.has(r) && !r.n && this.ia(r);
+      r.l = void 0;
+      r.D = Infinity;
+      const again = () => this.z.Ga() && this.t.has(r) && !r.l && this.ia(r);
       return this.z.ka(again, (50 + wait) * (1 + Math.random()));
     }
-    this.u.delete(r);
+    this.t.delete(r);
     const isShutOut = e.code === "forbidden" && (e.details.action === "join" || e.details.reason === "barred");
     r.reject(repeats && r.body.do === "txn" && isShutOut ? mayBeApplied(e) : e);
   }
   /** Returns when the oldest request that should have a response was sent. */
+  ob() {
+    return [...this.t].reduce((oldest, r) => Math.min(oldest, r.D), Infinity);
+  }
+  /** Returns how long a transaction of several writes may be: what the link carries in two seconds. */
+  rb() {
+    return 2e3 * this.Ea;
+  }
+  /** Returns for how long a ping may have to wait behind the requests, even if the link has become half as fast. */
   nb() {
-    return [...this.u].reduce((oldest, r) => Math.min(oldest, r.M), Infinity);
+    const length = [...this.t].reduce((sum, r) => sum + (r.l && r.D < Infinity ? r.l.text.length : 0), 0);
+    return Math.min(3e4, Math.floor(length / Math.max(slowest, this.Ea / 2)));
   }
   o(which, e) {
-    for (const r of this.u) {
-      if (which(r) && this.u.delete(r)) r.reject(e);
+    for (const r of this.t) {
+      if (which(r) && this.t.delete(r)) r.reject(e);
     }
   }
 };
@@ -457,18 +474,18 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.Fa = source;
+    this.Ha = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
     this.la = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.qb = false;
+    this.sb = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.$b = false;
+    this.bc = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { Fa: source } = this;
+    const { Ha: source } = this;
     let token = source;
     if (typeof source === "function") {
       if (resumes && !this.la) return void 0;
@@ -479,23 +496,23 @@ var Tokens = class {
       } finally {
         this.N = void 0;
       }
-      this[_a = "$b"] || (this[_a] = token != null);
+      this[_a = "bc"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  Yc() {
-    this.la = this.qb = false;
+  _c() {
+    this.la = this.sb = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
   ja(e) {
-    if (typeof this.Fa !== "function") return e;
-    if (this.la && this.$b && /^(missing|malformed)$/.test(String(e.details.reason))) {
+    if (typeof this.Ha !== "function") return e;
+    if (this.la && this.bc && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.qb) return e;
-    this.qb = this.la;
+    if (this.sb) return e;
+    this.sb = this.la;
     this.la = true;
   }
 };
@@ -519,92 +536,93 @@ var firstHelloTimeout = 5e3;
 var Connection = class {
   constructor(options, handler) {
     this.options = options;
-    this.G = handler;
+    this.I = handler;
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.rb = 0;
+    this.tb = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.Ga = Date.now() - now();
+    this.Ia = Date.now() - now();
     /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
     this.U = Infinity;
     this.na = 0;
     /** The attempts since a socket has last opened. */
-    this.Ia = 0;
+    this.Ka = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.ac = true;
-    this.bc = now();
-    this.sb = /* @__PURE__ */ new Set();
-    this.Ka = false;
+    this.cc = true;
+    this.dc = now();
+    this.ub = /* @__PURE__ */ new Set();
+    this.Ma = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.dd = () => {
+    this.fd = () => {
       if (this.status === "connected") this.oa(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       const { status } = this;
-      if (status === "connected") this.F.ha(pingTimeout2);
-      else if (status === "reconnecting" ? !this.O && !this.Ha : status === "connecting" && this.ed)
-        this.ub();
+      if (status === "connected") this.H.ha(pingTimeout2);
+      else if (status === "reconnecting" ? !this.O && !this.Ja : status === "connecting" && this.gd)
+        this.wb();
     };
     this.ma = new Tokens(options.token);
-    this.w = new Requests({
-      Ea: () => this.status === "connected",
+    this.q = new Requests({
+      Ga: () => this.status === "connected",
       send: (text) => this.send(text),
-      _b: (e, pause) => this.Ka || this.retry(e, pause),
+      ac: (e, pause) => this.Ma || this.retry(e, pause),
       ka: (f, ms) => this.ka(f, ms),
-      l: (e) => handler.l(e)
+      m: (e) => handler.m(e)
     });
-    this.F = new Liveness({
+    this.H = new Liveness({
       U: () => this.U,
-      nb: () => this.w.nb(),
-      Tc: () => this.dc(0),
-      Vc: () => this.race(this.V + 1, (socket) => this.Zc(socket)),
+      ob: () => this.q.ob(),
+      nb: () => this.q.nb(),
+      Vc: () => this.fc(0),
+      Xc: () => this.race(this.V + 1, (socket) => this.$c(socket)),
       giveUp: () => this.oa()
     });
     this.V = Math.floor(Math.random() * options.servers.length);
-    this.cc = setInterval(() => this.r(), 1e3);
-    queueMicrotask(() => void this.La());
+    this.ec = setInterval(() => this.s(), 1e3);
+    queueMicrotask(() => void this.Na());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
       return Promise.reject(this.P ?? roomLeft);
-    return this.w.add(body, options);
+    return this.q.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  pb(body) {
-    this.w.pb(body);
+  qb(body) {
+    this.q.qb(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get ib() {
-    return this.status === "connected" && this.F.ib;
+  get jb() {
+    return this.status === "connected" && this.H.jb;
   }
   send(text) {
     const { O: socket } = this;
-    this.F.Xb();
+    this.H.Zb();
     try {
       socket?.send(text);
     } catch {
       queueMicrotask(() => this.O === socket && this.oa());
     }
   }
-  ec(server) {
+  gc(server) {
     const { room, servers } = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   /** Makes an attempt with the next server, or with a socket that is already open. */
-  async La(opened) {
+  async Na(opened) {
     if (this.status === "closed") return;
     const { options } = this;
     const { servers } = options;
-    if (opened) this.fc(opened);
+    if (opened) this.hc(opened);
     else this.V++;
-    const url = this.ec(this.V);
+    const url = this.gc(this.V);
     this.h = new AbortController();
     const { signal } = this.h;
     let found = { answers: true, error: unreachable(servers) };
-    if (this.Ia >= 3) {
+    if (this.Ka >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -612,11 +630,11 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.Ia;
-    if (!found.answers && this.ac && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.Ka;
+    if (!found.answers && this.cc && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.Ia--;
+      this.Ka--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not returned")));
@@ -628,23 +646,23 @@ var Connection = class {
     if (signal.aborted) return;
     this.resume ?? (this.resume = options.recall?.(token));
     options.recall = void 0;
-    if (opened) return this.gc(token);
+    if (opened) return this.ic(token);
     this.after(helloTimeout, () => this.retry(found.error));
     const endRace = this.race(
       this.V,
       (socket) => {
-        this.fc(socket);
-        this.gc(token);
+        this.hc(socket);
+        this.ic(token);
       },
       (e) => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error)
     );
-    if (!signal.aborted) this.Ha = endRace;
+    if (!signal.aborted) this.Ja = endRace;
   }
   /** Opens a socket to this server or a later one, which becomes the present server. */
   race(first, won, failed2 = (_) => {
   }) {
     const { servers, WebSocket } = this.options;
-    const open = (index) => new WebSocket(this.ec(first + index).replace(/^http/, "ws"));
+    const open = (index) => new WebSocket(this.gc(first + index).replace(/^http/, "ws"));
     const opened = (socket, index) => {
       this.V = first + index;
       won(socket);
@@ -652,33 +670,33 @@ var Connection = class {
     return race(servers.length, open, opened, failed2);
   }
   /** Goes on with a socket that has opened while the present one was silent. */
-  Zc(socket) {
-    if (this.Ka) return socket.close(givenUp);
-    this.F.Uc();
+  $c(socket) {
+    if (this.Ma) return socket.close(givenUp);
+    this.H.Wc();
     this.o();
-    void this.La(socket);
-    this.hc(unavailable("the server has stopped responding"));
+    void this.Na(socket);
+    this.jc(unavailable("the server has stopped responding"));
   }
-  gc(token) {
+  ic(token) {
     const { options, client, resume } = this;
     this.after(this.na ? helloTimeout : firstHelloTimeout, () => this.oa());
-    this.Ia = 0;
-    this.hello ?? (this.hello = { id: this.w.ob(), ...resume && { resume: { ...resume, rev: this.G.rev() } } });
-    this.rb = now();
+    this.Ka = 0;
+    this.hello ?? (this.hello = { id: this.q.pb(), ...resume && { resume: { ...resume, rev: this.I.rev() } } });
+    this.tb = now();
     this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
   }
-  fc(socket) {
+  hc(socket) {
     this.O = socket;
     const isCurrent = () => this.O === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.G.tb();
-      this.F.Yb();
+      this.I.vb();
+      this.H._b();
       try {
         const frame = parse(String(e.data));
-        if (frame.id === void 0) this.G._c(frame);
-        else if (frame.id === this.hello?.id) this.$c(frame);
-        else this.w.Xc(frame);
+        if (frame.id === void 0) this.I.ad(frame);
+        else if (frame.id === this.hello?.id) this.bd(frame);
+        else this.q.Zc(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
@@ -687,65 +705,65 @@ var Connection = class {
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.Ja);
-    this.Ja = setTimeout(f, ms);
+    clearTimeout(this.La);
+    this.La = setTimeout(f, ms);
   }
-  $c(frame) {
-    clearTimeout(this.Ja);
-    if (frame.error) return this.ad(fromWire(frame.error));
+  bd(frame) {
+    clearTimeout(this.La);
+    if (frame.error) return this.cd(fromWire(frame.error));
     this.hello = void 0;
-    this.ma.Yc();
+    this.ma._c();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
-      this.w.o((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
+      this.q.o((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.F.lb(ok.ping_ms ?? 2e4);
+    this.H.lb(ok.ping_ms ?? 2e4);
     this.na = 0;
     this.P = void 0;
     this.status = "connected";
-    this.w.Wc();
-    this.ic(ok.now, this.rb, 5);
-    this.G.bd(ok, anew);
-    this.G.status("connected");
+    this.q.Yc();
+    this.kc(ok.now, this.tb, 5);
+    this.I.dd(ok, anew);
+    this.I.status("connected");
   }
   /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
-  ic(time, sentAt, more) {
+  kc(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    if (most - took > this.Ga || most < this.Ga || took < this.U) {
+    if (most - took > this.Ia || most < this.Ia || took < this.U) {
       this.U = took;
-      this.Ga = most - took / 2;
+      this.Ia = most - took / 2;
     }
-    if (more && this.U > 250) this.dc(more - 1);
+    if (more && this.U > 250) this.fc(more - 1);
   }
-  dc(more) {
+  fc(more) {
     const sentAt = now();
     this.request({ do: "ping" }, { once: true }).then(
-      (ok) => this.ic(ok.now, sentAt, more),
+      (ok) => this.kc(ok.now, sentAt, more),
       () => void 0
     );
   }
-  ad(e) {
+  cd(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
-      this.w.o(() => true, sessionEnded);
-      this.G.cd(sessionEnded);
-      return this.ub();
+      this.q.o(() => true, sessionEnded);
+      this.I.ed(sessionEnded);
+      return this.wb();
     }
     const error = e.code === "unauthenticated" ? this.ma.ja(e) : e;
-    if (!error) return this.ub();
+    if (!error) return this.wb();
     const mayBeBack = e.details.action === "call" && !resume && this.na < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
   oa(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Ka) return;
+    if (this.status === "closed" || this.Ma) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -761,52 +779,52 @@ var Connection = class {
     this.o();
     if (this.status === "closed") return;
     const pause = this.na++ ? Math.min(3300, 50 * 2 ** this.na) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.La());
-    this.hc(e);
+    this.after(Math.max(pause, atLeast), () => void this.Na());
+    this.jc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  hc(e) {
+  jc(e) {
     const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.P?.message;
     this.P = e;
     if (this.status === "connected") this.status = "reconnecting";
-    this.w.o((r) => r.once, unavailable(e.message));
-    if (isNew) this.G.status(this.status, e);
+    this.q.o((r) => r.once, unavailable(e.message));
+    if (isNew) this.I.status(this.status, e);
   }
   o(code = givenUp) {
     const { O: socket } = this;
     this.O = void 0;
-    this.F.mb();
-    this.Ha?.();
-    this.Ha = void 0;
+    this.H.mb();
+    this.Ja?.();
+    this.Ja = void 0;
     this.h?.abort();
-    clearTimeout(this.Ja);
+    clearTimeout(this.La);
     socket?.close(code);
   }
-  ub() {
+  wb() {
     this.o();
-    void this.La();
+    void this.Na();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get ed() {
+  get gd() {
     return !!this.h?.signal.aborted;
   }
-  r() {
+  s() {
     const time = now();
-    const slept2 = time > this.bc + sleepGap;
-    this.bc = time;
+    const slept2 = time > this.dc + sleepGap;
+    this.dc = time;
     if (slept2 && this.status === "connected") this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
   ka(f, ms) {
     const timer = setTimeout(() => {
-      this.sb.delete(timer);
+      this.ub.delete(timer);
       f();
     }, ms);
-    this.sb.add(timer);
+    this.ub.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Ka = true;
+    this.Ma = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
       await Promise.race([left, new Promise((done) => this.ka(done, 1e3))]);
@@ -817,12 +835,12 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.cc);
-    this.sb.forEach(clearTimeout);
+    clearInterval(this.ec);
+    this.ub.forEach(clearTimeout);
     this.o(1e3);
     this.P = error;
-    this.w.o(() => true, error ?? roomLeft);
-    this.G.status("closed", error);
+    this.q.o(() => true, error ?? roomLeft);
+    this.I.status("closed", error);
   }
 };
 var closeCodes = {
@@ -839,7 +857,7 @@ var Emitter = class {
   constructor() {
     this.pa = /* @__PURE__ */ new Map();
   }
-  c(topic, f) {
+  d(topic, f) {
     const set = getOrMake(this.pa, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
@@ -863,97 +881,97 @@ var Emitter = class {
 // src/lease.ts
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.d = connection;
+    this.c = connection;
     this.x = changed;
-    this.hd = isDetached;
+    this.kd = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
     this.W = false;
     this.grace = 15e3;
-    this.s = 0;
-    this.Ma = -Infinity;
-    this.vb = -Infinity;
+    this.u = 0;
+    this.Oa = -Infinity;
+    this.xb = -Infinity;
     this.qa = Infinity;
     this.X = /* @__PURE__ */ new Map();
     this.B = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
-  get Na() {
+  get Pa() {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
   get Y() {
-    return this.W || now() >= this.s && !this.fd;
+    return this.W || now() >= this.u && !this.hd;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get fd() {
-    return this.vb <= this.Ma && this.d.ib;
+  get hd() {
+    return this.xb <= this.Oa && this.c.jb;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  gd(sentAt) {
-    return now() - sentAt < this.Na / 2;
+  jd(sentAt) {
+    return now() - sentAt < this.Pa / 2;
   }
-  Oa(name, probe2) {
+  Qa(name, probe2) {
     this.X.set(name, probe2);
-    this.r();
+    this.s();
   }
   o(name) {
-    if (this.X.delete(name)) this.r();
+    if (this.X.delete(name)) this.s();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  Pa(sentAt) {
-    if (this.B || sentAt <= this.Ma || this.hd()) return;
-    this.Ma = sentAt;
-    this.s = Math.max(this.s, sentAt + this.Na);
-    this.wb(this.W && now() >= this.s);
-    this.r();
+  Ra(sentAt) {
+    if (this.B || sentAt <= this.Oa || this.kd()) return;
+    this.Oa = sentAt;
+    this.u = Math.max(this.u, sentAt + this.Pa);
+    this.yb(this.W && now() >= this.u);
+    this.s();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
   lb(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.W || !this.X.size) this.Pa(helloSentAt);
-    this.jc();
-    this.r();
+    if (!this.W || !this.X.size) this.Ra(helloSentAt);
+    this.lc();
+    this.s();
   }
   mb() {
-    this.s = Math.min(this.s, now() + this.grace);
-    this.r();
+    this.u = Math.min(this.u, now() + this.grace);
+    this.s();
   }
   /** Ends the lease now, because this client is no longer the peer that had it. With `forGood` it is never renewed. */
   end(forGood = false) {
     var _a;
     this[_a = "B"] || (this[_a] = forGood);
-    this.s = 0;
-    this.wb(true);
-    this.r();
+    this.u = 0;
+    this.yb(true);
+    this.s();
   }
   /** Frames arrive on time even where timers do not. */
-  tb() {
-    if (now() >= this.qa) this.r();
+  vb() {
+    if (now() >= this.qa) this.s();
   }
-  r() {
+  s() {
     clearTimeout(this.p);
     this.qa = Infinity;
     if (this.B || !this.X.size) return;
     const time = now();
-    if (this.Y) this.wb(true);
-    else if (time >= this.s) this.s = time + Math.min(2e3, this.Na);
-    const askAt = () => Math.max(this.vb, this.Ma) + this.Na / 3;
-    if (time >= askAt()) this.jc();
-    this.qa = Math.min(this.W ? Infinity : this.s, askAt() > time ? askAt() : Infinity);
+    if (this.Y) this.yb(true);
+    else if (time >= this.u) this.u = time + Math.min(2e3, this.Pa);
+    const askAt = () => Math.max(this.xb, this.Oa) + this.Pa / 3;
+    if (time >= askAt()) this.lc();
+    this.qa = Math.min(this.W ? Infinity : this.u, askAt() > time ? askAt() : Infinity);
     clearTimeout(this.p);
-    if (this.qa < Infinity && !this.B) this.p = setTimeout(() => this.r(), this.qa - time);
+    if (this.qa < Infinity && !this.B) this.p = setTimeout(() => this.s(), this.qa - time);
   }
-  jc() {
-    if (this.d.status !== "connected" || !this.X.size) return;
-    const sentAt = this.vb = now();
+  lc() {
+    if (this.c.status !== "connected" || !this.X.size) return;
+    const sentAt = this.xb = now();
     for (const probe2 of this.X.values()) {
       this.ha(probe2.body, { once: true }).then(
         (valid) => {
           if (!valid) probe2.invalid?.();
-          this.Pa(sentAt);
+          this.Ra(sentAt);
         },
         () => void 0
         // only a response confirms the lease
@@ -966,20 +984,20 @@ var Lease = class {
    */
   async ha(body, options, unreadable) {
     try {
-      const ok = await this.d.request(body, options);
+      const ok = await this.c.request(body, options);
       return !("valid" in ok) || ok.valid;
     } catch (e) {
       if (e.code !== "forbidden" || body.do !== "validate") throw e;
     }
     unreadable?.();
     try {
-      return !!await this.d.request({ ...body, do: "renew" }, options);
+      return !!await this.c.request({ ...body, do: "renew" }, options);
     } catch (e) {
       if (e.code !== "not_holder") throw e;
       return false;
     }
   }
-  wb(lapsed) {
+  yb(lapsed) {
     if (lapsed === this.W) return;
     this.W = lapsed;
     this.x();
@@ -1012,14 +1030,14 @@ var Replica = class {
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
-    this.H = /* @__PURE__ */ new Map();
+    this.J = /* @__PURE__ */ new Map();
     /** The topics whose lists may lack older messages. */
     this.Q = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.kc = (a, b) => {
+    this.mc = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1031,7 +1049,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.H, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.J, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -1041,25 +1059,25 @@ var Replica = class {
     }
   }
   /** Notes which topics of a complete snapshot the servers may have cut to their last messages. */
-  jd(last2) {
-    for (const [topic, list] of this.H) if (list.length === last2) this.Q.set(topic, { before: list[0].id });
+  ld(last2) {
+    for (const [topic, list] of this.J) if (list.length === last2) this.Q.set(topic, { before: list[0].id });
   }
-  xb(e) {
+  zb(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.kd(at, e);
+        return this.md(at, e);
       case "message":
-        return void (e.id && this.H.set(e.topic, [...this.Qa(e.topic), keptMessage(e)]));
+        return void (e.id && this.J.set(e.topic, [...this.Sa(e.topic), keptMessage(e)]));
       case "message_deleted":
         this.Q.get(e.topic)?.deleted?.add(e.id);
-        return void this.H.set(e.topic, this.Qa(e.topic).filter((m) => m.id !== e.id));
+        return void this.J.set(e.topic, this.Sa(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.ld(at, e);
+        return this.nd(at, e);
       case "session":
-        this.H.clear();
+        this.J.clear();
         this.Q.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
@@ -1068,17 +1086,17 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  kd(at, e) {
+  md(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
     }
     this.entries.set(at, e);
   }
-  Qa(topic) {
-    return this.H.get(topic) ?? none;
+  Sa(topic) {
+    return this.J.get(topic) ?? none;
   }
-  ld(at, e) {
+  nd(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -1097,7 +1115,7 @@ var Assigned = class {
     this.before = copy(own, name);
   }
   /** The function is over: what it has changed counts, and what it still holds is cut off. */
-  D() {
+  E() {
     const own = copy(this.C, this.name);
     const changed = !equal(own, this.before);
     if (changed && !equal(this.value, this.before)) {
@@ -1119,10 +1137,10 @@ var Draft = class _Draft {
     this.f = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
     this.ra = /* @__PURE__ */ new Map();
-    this.zb = /* @__PURE__ */ new Map();
+    this.Bb = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
     this.sa = false;
-    this.yb = new Proxy(
+    this.Ab = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -1146,11 +1164,11 @@ var Draft = class _Draft {
       return void 0;
     }
     const v = this.i[k];
-    if (isObject(v)) return getOrMake(this.ra, k, () => new _Draft(v)).yb;
+    if (isObject(v)) return getOrMake(this.ra, k, () => new _Draft(v)).Ab;
     refuseInexact(this.i, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.zb, k, () => {
+    return getOrMake(this.Bb, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -1177,36 +1195,36 @@ var Draft = class _Draft {
     return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  Ab() {
+  Cb() {
     const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.zb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
+    for (const [k, { value }] of this.Bb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
-  D() {
-    for (const part of [this.ra, this.zb, this.f]) part.forEach((v) => v?.D());
+  E() {
+    for (const part of [this.ra, this.Bb, this.f]) part.forEach((v) => v?.E());
   }
   get x() {
-    return this.Ab().size > 0 || [...this.ra].some(([k, d]) => !this.f.has(k) && d.x);
+    return this.Cb().size > 0 || [...this.ra].some(([k, d]) => !this.f.has(k) && d.x);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
     if (!this.x) return this.i;
     const result = { ...this.i };
     for (const [k, d] of this.ra) put(result, k, d.value());
-    for (const [k, v] of this.Ab()) {
+    for (const [k, v] of this.Cb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  lc(patch, path, tested = false) {
+  nc(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
-        patch.Ra = true;
-      else patch.Sa.push({ op: "test", path: path2, value });
+        patch.Ta = true;
+      else patch.Ua.push({ op: "test", path: path2, value });
     };
     if (this.sa) {
       test(path, this.i);
@@ -1214,16 +1232,16 @@ var Draft = class _Draft {
     }
     for (const k of this.read) test(pointer(path, k), this.i[k]);
     for (const [k, d] of this.ra) {
-      const { length } = patch.ta;
-      const size = () => patch.Sa.length + patch.ta.length + Number(patch.Ra);
+      const { length } = patch.writes;
+      const size = () => patch.Ua.length + patch.writes.length + Number(patch.Ta);
       const before2 = size();
-      d.lc(patch, pointer(path, k), tested);
+      d.nc(patch, pointer(path, k), tested);
       if (size() === before2) test(pointer(path, k), this.i[k]);
-      if (this.f.has(k)) patch.ta.length = length;
+      if (this.f.has(k)) patch.writes.length = length;
     }
-    for (const [k, v] of this.Ab()) {
+    for (const [k, v] of this.Cb()) {
       const at = pointer(path, k);
-      patch.ta.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
+      patch.writes.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
   }
 };
@@ -1241,51 +1259,51 @@ function warnOfShortTtl(ttl) {
 var keyExists = (key) => new ConclaveError("conflict", `the key ${key} exists`, "never", { key, exists: true });
 var KeyDraft = class {
   constructor(place, entry, absent) {
-    this.m = place;
+    this.n = place;
     this.entry = entry;
     this.absent = absent;
     this.options = {};
     this.read = false;
     /** A function has read the key through the room, not through its draft. */
-    this.ua = false;
+    this.ta = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.Ta = false;
+    this.Va = false;
   }
   /** The value before the transaction. */
-  get mc() {
+  get oc() {
     return this.entry ? this.entry.value : this.absent;
   }
   get() {
     var _a;
-    const { entry, mc: old } = this;
+    const { entry, oc: old } = this;
     if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "R"] ?? (this[_a] = new Draft(old))).yb;
+      if (entry && isObject(old)) return (this[_a = "R"] ?? (this[_a] = new Draft(old))).Ab;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
-      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.m.key));
+      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.n.key));
     }
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  md() {
-    if (this.entry && !this.f) this.Ta = true;
+  od() {
+    if (this.entry && !this.f) this.Va = true;
     return this.exists;
   }
   set(value, options) {
     if (options.absent) {
-      if (this.exists) throw keyExists(this.m.key);
+      if (this.exists) throw keyExists(this.n.key);
       this.read = true;
     }
     this.f = "set";
-    this.value = new Assigned(value, this.m.key);
+    this.value = new Assigned(value, this.n.key);
     this.options = options;
   }
   /** Writes another value. An entry that exists keeps its time to live and its binding. */
   assign(value, dependOnAll = false) {
     this.read || (this.read = dependOnAll);
     if (this.f !== "set") this.f = this.entry && this.f !== "deleted" ? "changed" : "set";
-    this.value = new Assigned(value, this.m.key);
+    this.value = new Assigned(value, this.n.key);
   }
   delete(dependOnAll = false) {
     this.read || (this.read = dependOnAll);
@@ -1293,49 +1311,49 @@ var KeyDraft = class {
     this.value = void 0;
   }
   /** The function is over: see `Assigned`. */
-  D() {
-    this.R?.D();
-    this.value?.D();
+  E() {
+    this.R?.E();
+    this.value?.E();
   }
   get exists() {
-    return this.I() !== void 0;
+    return this.K() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  Bb(peer, self = peer) {
+  Db(peer, self = peer) {
     this.read = true;
     const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get nc() {
+  get pc() {
     if (this.f) return false;
-    return this.R ? this.R.x : !!this.value && !equal(this.value.value, this.mc);
+    return this.R ? this.R.x : !!this.value && !equal(this.value.value, this.oc);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
-  I() {
+  K() {
     if (this.R && !this.f) return this.R.value();
-    const value = this.f || this.nc ? this.value?.value : this.entry?.value;
+    const value = this.f || this.pc ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  Cb(ifs, then, peeks) {
-    const { entry, R: draft, options, fence, f: written, nc: changedInPlace } = this;
+  Eb(ifs, then, peeks) {
+    const { entry, R: draft, options, fence, f: written, pc: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { Sa: [], ta: [], Ra: this.read || this.ua || !!draft?.sa };
-    draft?.lc(patch, "", patch.Ra);
+    const patch = { Ua: [], writes: [], Ta: this.read || this.ta || !!draft?.sa };
+    draft?.nc(patch, "", patch.Ta);
     if (!written && !changedInPlace) {
-      if (this.read || draft) ifs.push({ ...this.m, ...unchanged });
-      else if (this.Ta && !this.ua) ifs.push({ ...this.m, exists: true });
-      else if (this.ua) (this.Ta ? ifs : peeks).push({ ...this.m, ...unchanged });
+      if (this.read || draft) ifs.push({ ...this.n, ...unchanged });
+      else if (this.Va && !this.ta) ifs.push({ ...this.n, exists: true });
+      else if (this.ta) (this.Va ? ifs : peeks).push({ ...this.n, ...unchanged });
       return;
     }
-    if (this.Ta) ifs.push({ ...this.m, exists: true });
+    if (this.Va) ifs.push({ ...this.n, exists: true });
     const patches = !written && draft;
-    const depends = patch.Ra || !patches && patch.Sa.length;
-    const rest = { ...this.m, if: depends ? unchanged : void 0, fence };
+    const depends = patch.Ta || !patches && patch.Ua.length;
+    const rest = { ...this.n, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.Sa, ...patch.ta], ...rest });
+      then.push({ do: "patch", ops: [...patch.Ua, ...patch.writes], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1361,90 +1379,90 @@ var _Transaction = class _Transaction {
     this.i = base;
     this.keys = /* @__PURE__ */ new Map();
     /** The keys that were used by the last function. */
-    this.J = /* @__PURE__ */ new Set();
+    this.L = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.Ua = /* @__PURE__ */ new Map();
+    this.Wa = /* @__PURE__ */ new Map();
     /** The prefixes that the functions have deleted, each with its operation. */
-    this.Va = /* @__PURE__ */ new Map();
+    this.Xa = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
     this.before = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.nd = /* @__PURE__ */ new Map();
+    this.pd = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.Db = false;
+    this.Fb = false;
     /** How many keys were read through the room, for which `encode` had no condition left. */
-    this.oc = 0;
+    this.qc = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.J.has(id)) this.before.set(id, this.Wa(at));
-    this.J.add(id);
+    if (!this.L.has(id)) this.before.set(id, this.Ya(at));
+    this.L.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.i.entry(at), this.i.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  Wa(at) {
+  Ya(at) {
     const id = placeId(at);
-    return this.J.has(id) ? this.before.get(id) : this.pc(at);
+    return this.L.has(id) ? this.before.get(id) : this.rc(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  pc(at) {
+  rc(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.I() : this.i.entry(at)?.value;
+    return key ? key.K() : this.i.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  qc(at) {
-    this.key(at).ua = true;
-    return freeze(this.Wa(at));
+  sc(at) {
+    this.key(at).ta = true;
+    return freeze(this.Ya(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  od(at) {
+  qd(at) {
     const entries = this.i.entriesUnder(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.Ua.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.Wa.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
     const { store: store2, key: prefix } = at;
     const start = placeId(at);
     for (const { key } of this.i.entriesUnder(at)) this.key({ store: store2, key });
-    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.m).delete();
+    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.n).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.Va.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.Xa.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
   Z(call) {
-    this.J.clear();
+    this.L.clear();
     this.before.clear();
-    _Transaction.t = true;
+    _Transaction.w = true;
     try {
       const result = call(this);
-      for (const id of this.J) this.keys.get(id).D();
-      this.pd();
+      for (const id of this.L) this.keys.get(id).E();
+      this.rd();
       return result;
     } finally {
-      _Transaction.t = false;
+      _Transaction.w = false;
     }
   }
-  pd() {
+  rd() {
     var _a;
-    const { nd: created } = this;
-    const made = [...this.J].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
+    const { pd: created } = this;
+    const made = [...this.L].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "Db"] || (this[_a] = keys.some((k) => k.entry || k.m.key < (created.get(k.m.store) ?? "")));
-    for (const { m: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
+    this[_a = "Fb"] || (this[_a] = keys.some((k) => k.entry || k.n.key < (created.get(k.n.store) ?? "")));
+    for (const { n: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that is not about an entry: a message, or the release of a lock. */
   add(op) {
     this.others.push(op);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  qd() {
+  sd() {
     const { i: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
@@ -1453,26 +1471,26 @@ var _Transaction = class _Transaction {
       entry: (at) => {
         const key = keys.get(placeId(at));
         if (!key) return base.entry(at);
-        const value = key.I();
+        const value = key.K();
         return value === void 0 ? void 0 : { value };
       }
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.Ua.size + this.Va.size;
+    return this.keys.size + this.others.length + this.Wa.size + this.Xa.size;
   }
-  Cb() {
-    const ifs = [...this.Ua.values()];
-    const then = [...this.Va.values()];
+  Eb() {
+    const ifs = [...this.Wa.values()];
+    const then = [...this.Xa.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.Ua) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.Wa) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.Cb(ownIfs, ops, ownPeeks);
+      k.Eb(ownIfs, ops, ownPeeks);
       for (const op of ops) {
-        if (isUnder(this.Va)) {
-          if (op.if) ownIfs.push({ ...k.m, ...op.if });
+        if (isUnder(this.Xa)) {
+          if (op.if) ownIfs.push({ ...k.n, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
         }
@@ -1480,34 +1498,34 @@ var _Transaction = class _Transaction {
       }
     }
     ifs.push(...peeks.splice(0, maxConditions - ifs.length));
-    this.oc = peeks.length;
+    this.qc = peeks.length;
     then.push(...this.others);
     return ifs.length ? { if: ifs, then } : { then };
   }
 };
 /** A function of the app runs. It may run again, so it must not write in any other way. */
-_Transaction.t = false;
+_Transaction.w = false;
 var Transaction = _Transaction;
 
 // src/answer.ts
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.rc = false;
+    this.tc = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.rc = true;
+    this.tc = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.rc || report(e));
+      setTimeout(() => answer.tc || report(e));
     });
     return answer;
   }
@@ -1521,131 +1539,131 @@ var waryCompany = 32;
 var Writer = class {
   constructor(base, link) {
     this.i = base;
-    this.K = link;
+    this.F = link;
     this.waiting = [];
     /** They end together, when the last answer is there. */
-    this.Xa = [];
-    this.Ya = false;
+    this.Za = [];
+    this.ua = false;
     this.S = false;
     /** So many calls are sent one by one, because one of them was refused. */
     this._ = 0;
     this.va = 0;
-    this.Za = 0;
-    this.sc = [];
+    this._a = 0;
+    this.uc = [];
     this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get tc() {
+  get vc() {
     return this.S;
   }
   /** Reports whether any write has no answer yet. */
   get N() {
     return this.S || this.waiting.length > 0;
   }
-  get n() {
-    return this.Xa.flatMap((f) => f.wa);
+  get l() {
+    return this.Za.flatMap((f) => f.wa);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  uc(place) {
+  wc(place) {
     return this.j.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}, traits) {
     return Answer.of(
       (resolve, reject) => {
-        const refused = Transaction.t ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.B;
+        const refused = Transaction.w ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.B;
         if (refused) return reject(refused);
         const call = {
           ...traits,
           Z: run,
-          vc: 0,
+          xc: 0,
           optimistic,
           aa: false,
-          s: performance.now() + deadline,
+          u: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.p = setTimeout(() => this.rd(), deadline);
-        if (!this.N) this.Za = 0;
+        if (deadline < 2 ** 31) call.p = setTimeout(() => this.td(), deadline);
+        if (!this.N) this._a = 0;
         this.waiting.push(call);
-        if (optimistic) this.Fb(call);
+        if (optimistic) this.Hb(call);
         if (!call.aa) this.ba();
       },
-      (e) => this.K.l(e)
+      (e) => this.F.m(e)
     );
   }
   Z(tx, call) {
     for (const { ca: loss } of call.guards ?? []) if (loss) throw loss;
-    this.t = tx;
+    this.w = tx;
     try {
       return tx.Z(call.Z);
     } finally {
-      this.t = void 0;
+      this.w = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  Fb(call) {
+  Hb(call) {
     try {
       this.Z(this.j, call);
     } catch (e) {
       this.y([call], e);
       return this.da();
     }
-    this.K.x(this.j.J);
+    this.F.x(this.j.L);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
   da() {
     const before2 = this.j;
-    this.j = this.wc([...this.n, ...this.waiting].filter((c) => c.optimistic)).xa;
-    this.K.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
+    this.j = this.yc([...this.l, ...this.waiting].filter((c) => c.optimistic)).xa;
+    this.F.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  wc(calls, enough = Infinity, base = this.i) {
+  yc(calls, enough = Infinity, base = this.i) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       const uses = [];
       try {
-        const splits = enough < Infinity && this.Za < maxSplits;
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.Db)) {
+        const splits = enough < Infinity && this._a < maxSplits;
+        while (results.length < calls.length && tx.size < enough && !(splits && tx.Fb)) {
           const before2 = tx.others.length;
           results.push(this.Z(tx, calls[results.length]));
-          uses.push([...tx.J, ...tx.others.slice(before2)]);
+          uses.push([...tx.L, ...tx.others.slice(before2)]);
         }
         calls.length = results.length;
-        if (!splits || !tx.Db || calls.length < 2) return { xa: tx, results, sd: uses };
-        this.Za++;
+        if (!splits || !tx.Fb || calls.length < 2) return { xa: tx, results, ud: uses };
+        this._a++;
         calls.pop();
       } catch (e) {
         const [bad] = calls.splice(results.length, 1);
-        if (!this.n.includes(bad)) this.y([bad], e);
+        if (!this.l.includes(bad)) this.y([bad], e);
       }
     }
   }
   /** Sends what waits, if nothing is under way. */
   ba() {
-    if (!this.K.xc() || !this.waiting.length) return;
-    if (this.Ya) return queueMicrotask(() => this.Gb(this.Ya));
+    if (!this.F.zc() || !this.waiting.length) return;
+    if (this.ua) return queueMicrotask(() => this.Ib(this.ua));
     if (this.S || this.$) return;
     this.S = true;
-    queueMicrotask(() => this.Xa.length || this.yc());
+    queueMicrotask(() => this.Za.length || this.Ac());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  Gb(on) {
-    this.Ya = on;
-    while (on && this.K.xc() && this.waiting.length) void this.yc();
-    this._a();
+  Ib(on) {
+    this.ua = on;
+    while (on && this.F.zc() && this.waiting.length) void this.Ac();
+    this.$a();
     this.ba();
   }
-  async yc() {
-    const { Xa: flights } = this;
-    const base = flights[flights.length - 1]?.xa.qd();
-    let calls = this.waiting.slice(0, this._ > flights.length ? 1 : this.Eb);
+  async Ac() {
+    const { Za: flights } = this;
+    const base = flights[flights.length - 1]?.xa.sd();
+    let calls = this.waiting.slice(0, this._ > flights.length ? 1 : this.Gb);
     const guards = calls[0]?.guards;
     const otherAt = calls.findIndex((c) => c.guards !== guards);
     if (otherAt > 0) calls.length = otherAt;
@@ -1654,14 +1672,16 @@ var Writer = class {
     let body;
     let flight;
     for (; ; ) {
-      flight = { wa: calls, ...this.wc(calls, maxOperations, base) };
-      body = flight.xa.Cb();
+      flight = { wa: calls, ...this.yc(calls, maxOperations, base) };
+      body = flight.xa.Eb();
       const size = flight.xa.size + (guards?.length ?? 0);
-      if (calls.length < 2 || size <= maxConditions && JSON.stringify(body).length <= maxBytes) break;
-      calls = calls.slice(0, calls.length >> 1);
+      const isDivisible = !this.ua && 2 * body.then.length > calls.length;
+      const fits = (isDivisible && this.F.rb?.() || maxBytes) / JSON.stringify(body).length;
+      if (calls.length < 2 || size <= maxConditions && fits >= 1) break;
+      calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > maxConditions ? 0.5 : 0.9)));
     }
     this.S = true;
-    flight.td = body.then;
+    flight.vd = body.then;
     flights.push(flight);
     const sent = new Set(calls);
     this.waiting = this.waiting.filter((c) => !sent.has(c));
@@ -1673,27 +1693,27 @@ var Writer = class {
         const writesTooMuch = body.then.length > maxConditions;
         if (writesTooMuch || (body.if ?? []).length > maxConditions)
           throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most ${maxConditions} keys`);
-        const answer = await this.K.send({ do: "txn", ...body });
+        const answer = await this.F.send({ do: "txn", ...body });
         if (answer.applied === false) {
           throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         }
-        if (flight.xa.oc)
-          this.K.l(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+        if (flight.xa.qc)
+          this.F.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.Hb = true;
-    if (flights.every((f) => f.Hb)) this.ud();
+    flight.Jb = true;
+    if (flights.every((f) => f.Jb)) this.wd();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  ud() {
-    const flights = this.Xa.splice(0);
-    if (flights.some((f) => !f.error)) this.Eb = void 0;
+  wd() {
+    const flights = this.Za.splice(0);
+    if (flights.some((f) => !f.error)) this.Gb = void 0;
     for (const { wa: calls, results } of flights.filter((f) => !f.error)) {
       this.va = 0;
       this._ = Math.max(0, this._ - 1);
-      for (const [i, c] of calls.entries()) this.D(c, () => c.resolve(results[i]));
+      for (const [i, c] of calls.entries()) this.E(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
     for (const flight of flights.reverse()) {
@@ -1703,9 +1723,9 @@ var Writer = class {
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
     this.S = false;
-    this.K.Hb();
+    this.F.Jb();
     this.ba();
-    this._a();
+    this.$a();
   }
   ja(flight, e) {
     const open = flight.wa.filter((c) => !c.aa);
@@ -1714,7 +1734,7 @@ var Writer = class {
       this.waiting.unshift(...open);
       this.va++;
       if (e.code === "conflict") {
-        for (const c of open) if (!c.overwrites) c.vc++;
+        for (const c of open) if (!c.overwrites) c.xc++;
       }
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
       const more = this.va > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.va) : 0;
@@ -1727,37 +1747,37 @@ var Writer = class {
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
       const bad = condemned(flight, e).filter((c) => !c.aa);
-      if (bad.length) this.Eb = Math.min(open.length - bad.length, waryCompany) || void 0;
+      if (bad.length) this.Gb = Math.min(open.length - bad.length, waryCompany) || void 0;
       else this._ = open.length;
-      this.Za = maxSplits;
+      this._a = maxSplits;
       this.y(bad, e);
     } else {
       this._ = Math.max(0, this._ - 1);
       this.y(open, e);
     }
   }
-  D(call, how) {
+  E(call, how) {
     if (call.aa) return;
     call.aa = true;
     clearTimeout(call.p);
     how();
   }
   y(calls, e) {
-    for (const c of calls) this.D(c, () => c.reject(e));
+    for (const c of calls) this.E(c, () => c.reject(e));
     this.waiting = this.waiting.filter((c) => !c.aa);
-    this._a();
+    this.$a();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  rd() {
-    const due = (c) => performance.now() + 5 >= c.s;
+  td() {
+    const due = (c) => performance.now() + 5 >= c.u;
     this.y(
-      this.n.filter(due),
+      this.l.filter(due),
       new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")
     );
     const waiting = this.waiting.filter(due);
     if (!waiting.length) return;
     this.y(
-      waiting.filter((c) => c.vc > 3),
+      waiting.filter((c) => c.xc > 3),
       new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe")
     );
     this.y(waiting, new ConclaveError("unavailable", "no server has applied the write in time", "safe"));
@@ -1773,22 +1793,22 @@ var Writer = class {
     this.B = e;
     clearTimeout(this.$);
     this.$ = void 0;
-    this.y(this.n, e.code === "session_ended" ? e : mayBeApplied(e));
+    this.y(this.l, e.code === "session_ended" ? e : mayBeApplied(e));
     this.y(this.waiting, e);
     this.da();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  vd() {
+  xd() {
     return new Promise((done) => {
-      this.sc.push(done);
-      this._a();
+      this.uc.push(done);
+      this.$a();
     });
   }
-  _a() {
-    if ((this.Ya || !this.S) && !this.waiting.length) this.sc.splice(0).forEach((done) => done());
+  $a() {
+    if ((this.ua || !this.S) && !this.waiting.length) this.uc.splice(0).forEach((done) => done());
   }
 };
-function condemned({ wa: calls, sd: uses, td: operations }, { code, details }) {
+function condemned({ wa: calls, ud: uses, vd: operations }, { code, details }) {
   const op = operations?.[details.index];
   const isOfOneWrite = code === "limit_exceeded" ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : (
     // The servers may judge a policy's `while` and `exists` without the writes before it.
@@ -1810,55 +1830,56 @@ var Core = class extends Emitter {
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this.$a = /* @__PURE__ */ new Map();
+    this.ab = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.ab = 0;
+    this.bb = 0;
     /** What the unanswered writes show. */
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
     this.ya = /* @__PURE__ */ new Map();
-    this.Ac = 0;
+    this.Cc = 0;
     /** Frames that wait for the answer of the transaction under way. */
     this.za = [];
-    this.bb = false;
+    this.cb = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    this.L = false;
+    this.M = false;
     this.detail = {};
     this.e = new Writer(this, {
+      rb: () => this.c.q.rb(),
       send: async (body) => {
         try {
           const sentAt = now();
-          const ok = await this.d.request(body);
-          this.k.Pa(sentAt);
+          const ok = await this.c.request(body);
+          this.k.Ra(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
-          throw lists ? this.Jb(e, "prefix_conditions") : e;
+          throw lists ? this.Lb(e, "prefix_conditions") : e;
         } finally {
-          if (!this.L) {
+          if (!this.M) {
             await new Promise((done) => {
-              const stop = this.c("complete", () => done(stop()));
+              const stop = this.d("complete", () => done(stop()));
             });
           }
         }
       },
-      xc: () => this.d?.status === "connected" && this.L,
-      l: (e) => this.l(e),
+      zc: () => this.c?.status === "connected" && this.M,
+      m: (e) => this.m(e),
       x: (places) => this.update(() => {
-        for (const p of places) this.Fb(p);
+        for (const p of places) this.Hb(p);
       }),
-      Hb: () => this.update(() => {
-        this.bb = false;
-        this.Bc();
+      Jb: () => this.update(() => {
+        this.cb = false;
+        this.Dc();
         this.e.da();
       })
     });
-    this.d = new Connection(options, this);
+    this.c = new Connection(options, this);
     this.k = new Lease(
-      this.d,
+      this.c,
       () => this.g("lease"),
       () => this.b.peers.get(this.self)?.state === "detached"
     );
@@ -1875,35 +1896,35 @@ var Core = class extends Emitter {
     return this.j.has(place) ? this.j.get(place) : this.b.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  Cc(peer) {
+  Ec(peer) {
     const self = this.b.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  Fb(place) {
-    this.Kb(place);
-    const written = this.e.uc(place);
-    if (written) this.j.set(place, written.I());
+  Hb(place) {
+    this.Mb(place);
+    const written = this.e.wc(place);
+    if (written) this.j.set(place, written.K());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  Kb(place) {
+  Mb(place) {
     if (!this.ya.has(place)) this.ya.set(place, [this.value(place), this.b.entries.get(place)]);
-    this.Dc(place);
+    this.Fc(place);
   }
-  Dc(place) {
+  Fc(place) {
     const store2 = storeOf(place);
-    this.$a.set(store2, (this.$a.get(store2) ?? 0) + 1);
+    this.ab.set(store2, (this.ab.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.Ac++;
+    this.Cc++;
     try {
       change();
     } finally {
-      if (!--this.Ac) this.wd();
+      if (!--this.Cc) this.yd();
     }
   }
-  wd() {
+  yd() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
     for (const [place, [old, entry]] of this.ya) {
@@ -1916,7 +1937,7 @@ var Core = class extends Emitter {
       freeze(value);
       if (value !== old) changed.push(place);
       else if (entry?.rev !== this.b.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Dc(place);
+      this.Fc(place);
     }
     const touched = [...this.ya.keys()];
     this.ya.clear();
@@ -1927,63 +1948,63 @@ var Core = class extends Emitter {
     for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Ec(what) {
-    if (this.d.status !== "connected") return Promise.resolve();
+  Gc(what) {
+    if (this.c.status !== "connected") return Promise.resolve();
     let stop;
-    const disconnected = new Promise((done) => stop = this.c("status", done));
+    const disconnected = new Promise((done) => stop = this.d("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  Jb(e, feature) {
-    return e.code === "bad_request" && !this.features.includes(feature) ? this.cb(feature) : e;
+  Lb(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this.db(feature) : e;
   }
   /** The error for a feature that the node lacks. */
-  cb(feature) {
+  db(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
-  l(e) {
+  m(e) {
     if (this.pa.has("error")) this.g("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.L ? this.Ib : void 0;
+    return this.M ? this.Kb : void 0;
   }
-  bd(ok, anew) {
+  dd(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.zc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ea.messages;
-    this.ab++;
+    this.Bc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ea.messages;
+    this.bb++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.l(this.cb("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.m(this.db("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.l(this.cb("lasting, grace and linger"));
+      this.m(this.db("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.g("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.L = false;
+      this.M = false;
       this.za.push({ reset: "reconnected" });
     }
-    this.bb = this.e.tc;
-    this.k.lb(this.d.rb, ok.grace_ms);
+    this.cb = this.e.vc;
+    this.k.lb(this.c.tb, ok.grace_ms);
   }
-  tb() {
-    this.k.tb();
+  vb() {
+    this.k.vb();
   }
-  cd(e) {
+  ed(e) {
     this.detail.newSession = true;
     this.k.end();
     this.e.o(e);
-    this.L = false;
+    this.M = false;
     this.za = [];
-    this.bb = false;
+    this.cb = false;
   }
   status(status, error) {
-    if (status === "closed" || !this.d.resume?.peer) this.k.end(status === "closed");
+    if (status === "closed" || !this.c.resume?.peer) this.k.end(status === "closed");
     else if (status === "reconnecting") this.k.mb();
     if (status === "closed") this.e.end(error ?? roomLeft);
     const { detail } = this;
@@ -1991,44 +2012,44 @@ var Core = class extends Emitter {
     this.g("status", status, { ...detail, ...error && { error } });
     this.e.ba();
   }
-  _c(frame) {
+  ad(frame) {
     if (frame.tally) return this.g("tally", frame);
     if (frame.peer_count !== void 0) {
       if (frame.peer_count === null && this.peerCount !== null)
-        this.l(new ConclaveError("forbidden", "peerCount needs the right peers"));
+        this.m(new ConclaveError("forbidden", "peerCount needs the right peers"));
       this.peerCount = frame.peer_count;
       return this.g("peers");
     }
     for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
     this.za.push(frame);
-    if (frame.reset) this.L = false;
+    if (frame.reset) this.M = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.Ib = frame.rev;
-      if (frame.snapshot) this.L = true;
+      this.Kb = frame.rev;
+      if (frame.snapshot) this.M = true;
     }
-    this.update(() => this.Bc());
-    if (frame.snapshot && this.L) {
+    this.update(() => this.Dc());
+    if (frame.snapshot && this.M) {
       this.g("complete");
       this.e.ba();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  xd(frame) {
-    if (!this.e.tc) return false;
-    return this.bb || this.watch.Fc || // somebody else's later write may stand for this client's
+  zd(frame) {
+    if (!this.e.vc) return false;
+    return this.cb || this.watch.Hc || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  Bc() {
+  Dc() {
     let frame;
     let below = false;
-    while ((frame = this.za[0]) && !this.xd(frame)) {
+    while ((frame = this.za[0]) && !this.zd(frame)) {
       this.za.shift();
-      below = this.xb(frame) || below;
+      below = this.zb(frame) || below;
     }
     if (below) this.e.da();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  xb(frame) {
+  zb(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -2036,10 +2057,10 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Kb(at);
+      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Mb(at);
       this.b = next;
-      next.jd(this.zc);
-      this.ab++;
+      next.ld(this.Bc);
+      this.bb++;
       this.g("replaced", frame.rev);
       this.g("peers");
       this.g("locks");
@@ -2055,11 +2076,11 @@ var Core = class extends Emitter {
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
         before2 = this.b.entries.get(at);
-        this.Kb(at);
-        below || (below = !!this.e.uc(at));
+        this.Mb(at);
+        below || (below = !!this.e.wc(at));
       }
-      if (e.type === "peer") this.ab++;
-      this.b.xb(e);
+      if (e.type === "peer") this.bb++;
+      this.b.zb(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
@@ -2093,36 +2114,36 @@ var Locks = class {
     this.a = core;
     this.Aa = /* @__PURE__ */ new Map();
     this.fa = /* @__PURE__ */ new Map();
-    core.c("locks lost", () => this.Gc(notInRoom));
-    core.c("lease", () => {
-      const { status } = core.d;
-      if (core.k.Y) this.Gc(status === "closed" || core.e.B ? notInRoom : unconfirmed);
+    core.d("locks lost", () => this.Ic(notInRoom));
+    core.d("lease", () => {
+      const { status } = core.c;
+      if (core.k.Y) this.Ic(status === "closed" || core.e.B ? notInRoom : unconfirmed);
     });
-    core.c("lock received", (e) => {
+    core.d("lock received", (e) => {
       const held = this.fa.get(placeId(e));
       if (e.state !== "acquired" && e.state !== "queue" && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
-    core.c("replaced", (rev) => {
+    core.d("replaced", (rev) => {
       for (const [place, held] of this.fa) {
-        if (held.visible && held.fence <= rev && !this.Hc(place, held.fence)) held.lose(gone);
+        if (held.visible && held.fence <= rev && !this.Jc(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.b.locks.keys()) this.Lb(place);
+      for (const place of core.b.locks.keys()) this.Nb(place);
     });
-    core.c("locks", (e) => e && this.Lb(placeId(e)));
+    core.d("locks", (e) => e && this.Nb(placeId(e)));
   }
-  Hc(place, fence) {
+  Jc(place, fence) {
     return !!this.a.b.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  Gc(why) {
+  Ic(why) {
     for (const h of this.fa.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  Lb(place) {
+  Nb(place) {
     const { b: replica, self } = this.a;
     const stray = !this.Aa.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.Ic(place, this.release(place, stray.fence));
+    if (stray) void this.Kc(place, this.release(place, stray.fence));
   }
-  async Ic(place, turn) {
+  async Kc(place, turn) {
     this.Aa.set(place, turn);
     await turn;
     if (this.Aa.get(place) === turn) this.Aa.delete(place);
@@ -2132,13 +2153,13 @@ var Locks = class {
     return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch((e) => void (e.code === "not_holder" && wasLost?.()));
   }
   /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
-  async Jc(at, work, { wait = Infinity, signal }, lends) {
+  async Lc(at, work, { wait = Infinity, signal }, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.Aa.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.Ic(
+    const turnOver = this.Kc(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -2148,12 +2169,12 @@ var Locks = class {
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise((done) => stop.signal.addEventListener("abort", () => done()));
-    const { d: connection, e: writer } = this.a;
+    const { c: connection, e: writer } = this.a;
     let grant;
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= longest2 && !signal && connection.status !== "closed";
-        if (queued) connection.ka(() => queued && this.yd(at), suspiciousWait);
+        if (queued) connection.ka(() => queued && this.Ad(at), suspiciousWait);
         await Promise.race([before2, aborted]);
         queued = false;
       }
@@ -2174,40 +2195,40 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.Lb(place));
+      void turnOver.then(() => this.Nb(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.Oa(at, grant, stop, work, release, lends);
+    return this.Qa(at, grant, stop, work, release, lends);
   }
   /** JavaScript cannot tell whether the function that holds a lock awaits another call for it, or only came first. */
-  yd(at) {
+  Ad(at) {
     if (!this.fa.has(placeId(at))) return;
     console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
-    const { d: connection, k: lease } = this.a;
+    const { c: connection, k: lease } = this.a;
     const options = { ofPeer: true, stop: { signal, error: timeout } };
     let sentAt = now();
     let visible = true;
     let unsure = false;
     const waiting = () => unsure = true;
     const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
-    unsure || (unsure = !this.Hc(placeId(at), fence));
-    while (unsure || !lease.gd(sentAt)) {
+    unsure || (unsure = !this.Jc(placeId(at), fence));
+    while (unsure || !lease.jd(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
       if (!await lease.ha({ do: "validate", ...at, fence }, options, () => visible = false)) return void 0;
       unsure = false;
     }
-    lease.Pa(sentAt);
+    lease.Ra(sentAt);
     return { fence, visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async Oa(at, grant, stop, work, endTurn, lends) {
+  async Qa(at, grant, stop, work, endTurn, lends) {
     const { a: core } = this;
     const { fence } = grant;
     const place = placeId(at);
@@ -2231,7 +2252,7 @@ var Locks = class {
     };
     this.fa.set(place, { ...grant, lose });
     if (lends) core.fences.set(place, fence);
-    core.k.Oa(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
+    core.k.Qa(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
     if (core.k.Y) lose(unconfirmed);
     let result;
     try {
@@ -2241,9 +2262,9 @@ var Locks = class {
     } catch (e) {
       throw !lends && guard.ca || e;
     } finally {
-      guard.zd = true;
+      guard.Bd = true;
       core.fences.delete(place);
-      await core.Ec(release().then(endTurn));
+      await core.Gc(release().then(endTurn));
     }
     if (!lends && guard.ca) throw guard.ca;
     return result;
@@ -2267,7 +2288,7 @@ async function loadPage(core, topic, older, limit = 50) {
   const { b: replica } = core;
   if (replica.Q.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter((m) => !deleted.has(m.id));
-  replica.H.set(topic, [...page, ...replica.Qa(topic)]);
+  replica.J.set(topic, [...page, ...replica.Sa(topic)]);
   if (next) older.before = next;
   else replica.Q.delete(topic);
   core.g(`kept ${topic}`);
@@ -2331,7 +2352,7 @@ function recall(room, self) {
 
 // src/page.ts
 function watchPage(room, core, self) {
-  const { d: connection, e: writer } = core;
+  const { c: connection, e: writer } = core;
   if (typeof globalThis.document === "undefined" || !globalThis.addEventListener) return () => void 0;
   const joinedAs = { ...self };
   const save = () => {
@@ -2340,24 +2361,24 @@ function watchPage(room, core, self) {
     if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.B);
   };
   const hide = () => {
-    writer.Gb(true);
+    writer.Ib(true);
     save();
   };
   const back = () => {
-    writer.Gb(false);
+    writer.Ib(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.ac = false;
+    if (e.effectiveDirective === "connect-src") connection.cc = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.dd, { signal });
+  addEventListener("offline", connection.fd, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2373,25 +2394,25 @@ var Presence = class {
   constructor(core) {
     this.a = core;
     this.values = /* @__PURE__ */ new Map();
-    this.M = -Infinity;
+    this.D = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
     this.Ba = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.db = false;
-    core.c(`message ${presenceTopic}`, (data, { peer }) => {
+    this.eb = false;
+    core.d(`message ${presenceTopic}`, (data, { peer }) => {
       if (!peer || !core.b.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
       this.x();
     });
-    core.c("peers", () => {
+    core.d("peers", () => {
       for (const peer of this.values.keys()) if (!core.b.peers.has(peer)) this.values.delete(peer);
       const { list } = this;
       const shown = this.j();
       if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.x();
     });
-    core.c("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
-    core.c("snapshot", () => this.retry());
-    core.c("event", (e) => {
+    core.d("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
+    core.d("snapshot", () => this.retry());
+    core.d("event", (e) => {
       if (e.type !== "peer") return;
       if (e.peer.peer === core.self) this.retry();
       else if (/^(joined|attached)$/.test(e.state) && !core.features.includes("presence")) {
@@ -2404,7 +2425,7 @@ var Presence = class {
     return this.list ?? (this.list = this.j());
   }
   j() {
-    return new Map([...this.values].filter(([peer]) => this.a.Cc(this.a.b.peers.get(peer))));
+    return new Map([...this.values].filter(([peer]) => this.a.Ec(this.a.b.peers.get(peer))));
   }
   x() {
     this.list = void 0;
@@ -2417,28 +2438,28 @@ var Presence = class {
     this.send("all");
   }
   retry() {
-    if (this.db) this.send("all");
+    if (this.eb) this.send("all");
   }
-  send(to, pause = this.M + interval - now()) {
+  send(to, pause = this.D + interval - now()) {
     var _a;
-    if (this.C === void 0 || this.a.d.status !== "connected") return;
+    if (this.C === void 0 || this.a.c.status !== "connected") return;
     this.Ba = to === "all" || this.Ba === "all" ? "all" : [...this.Ba, ...to];
     this[_a = "p"] ?? (this[_a] = setTimeout(() => this.ia(), Math.max(0, pause)));
   }
   ia() {
     const { Ba: audience, a: core } = this;
     this.stop();
-    this.M = now();
+    this.D = now();
     const to = audience === "all" ? void 0 : { peers: audience };
     const body = { do: "send", topic: presenceTopic, data: this.C, to, ephemeral: true };
-    core.d.request(body, { once: true }).then(
-      () => this.db = false,
+    core.c.request(body, { once: true }).then(
+      () => this.eb = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
-        if (core.d.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.db) core.l(e);
-        this[_a = "db"] || (this[_a] = e.code === "forbidden");
+        if (core.c.status !== "connected") return;
+        if (e.code !== "forbidden" || !this.eb) core.m(e);
+        this[_a = "eb"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
@@ -2458,15 +2479,15 @@ var Claim = class {
     this.a = core;
     this.at = at;
     this.h = attempt;
-    this.Mb = free;
-    this.Kc = false;
+    this.Ob = free;
+    this.Mc = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.Lc(this.a.entry(this.at));
+      const holder = this.Nc(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
       const now2 = mine && this.a.k.Y ? free : { mine, holder };
-      if (!equal(now2, this.Mb)) this.Mb = now2;
-      return this.Mb;
+      if (!equal(now2, this.Ob)) this.Ob = now2;
+      return this.Ob;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
@@ -2478,11 +2499,11 @@ var Claim = class {
       const taken = await this.A((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Bb(self.peer);
-        const holder = this.Lc(key.entry);
+        const mine = key.Db(self.peer);
+        const holder = this.Nc(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
-        else if (!mine) key.set(key.exists ? key.I() : self.user ?? true, { bind: true });
+        else if (!mine) key.set(key.exists ? key.K() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
@@ -2494,7 +2515,7 @@ var Claim = class {
     /** Gives the claim back. Does nothing if this client does not have it. */
     this.release = () => this.h(
       () => this.A((key) => {
-        if (key.Bb(this.a.self)) key.delete();
+        if (key.Db(this.a.self)) key.delete();
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
       })
@@ -2504,12 +2525,12 @@ var Claim = class {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.Ad();
+        this.Cd();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
       };
-      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic) => this.a.c(topic, tell));
+      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic) => this.a.d(topic, tell));
       queueMicrotask(tell);
       return () => {
         for (const stop of stops.splice(0)) stop();
@@ -2517,10 +2538,10 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.k.Oa(name, { body: { do: "locks", ...at } });
+      if (core.self && core.entry(at)?.bound_to === core.self) core.k.Qa(name, { body: { do: "locks", ...at } });
       else core.k.o(name);
     };
-    core.c(`entry ${placeId(at)}`, follow);
+    core.d(`entry ${placeId(at)}`, follow);
     queueMicrotask(follow);
   }
   get mine() {
@@ -2533,12 +2554,12 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  Ad() {
-    if (this.Kc || !this.self) return;
-    this.Kc = true;
+  Cd() {
+    if (this.Mc || !this.self) return;
+    this.Mc = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.A((key) => key.Bb(holder.peer, this.a.self) && key.set(key.I(), { bind: true }));
+    void this.A((key) => key.Db(holder.peer, this.a.self) && key.set(key.K(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   A(run) {
@@ -2548,7 +2569,7 @@ var Claim = class {
   get self() {
     return this.a.b.peers.get(this.a.self ?? "");
   }
-  Lc(entry) {
+  Nc(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
@@ -2558,7 +2579,7 @@ var Claim = class {
 
 // src/tally.ts
 function watchTally(core, scope, listener) {
-  const { d: connection } = core;
+  const { c: connection } = core;
   let id;
   let timer;
   let isShown = false;
@@ -2574,19 +2595,19 @@ function watchTally(core, scope, listener) {
       id = void 0;
       if (!stops.length || connection.status !== "connected") return;
       if (e.retry !== "never") return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
-      core.l(scope.by === "item" ? core.Jb(e, "app_rules") : e);
+      core.m(scope.by === "item" ? core.Lb(e, "app_rules") : e);
       if (isShown && stops.length) show();
     });
   };
   const stops = [
-    core.c("status", (_, { newSession }) => {
+    core.d("status", (_, { newSession }) => {
       id = void 0;
       start();
       if (newSession) show();
     }),
-    core.c("snapshot", start),
+    core.d("snapshot", start),
     // new rights come with a snapshot
-    core.c("tally", (frame) => {
+    core.d("tally", (frame) => {
       const { counts, ...rest } = frame.tally;
       if (frame.for !== id) return;
       show(counts ? freeze({ ...rest, counts: { __proto__: null, ...counts } }) : void 0);
@@ -2608,7 +2629,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.Nb(draft.m);
+    core.watch.Pb(draft.n);
     return draft;
   };
   const under = (prefix) => {
@@ -2617,7 +2638,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.od(under(prefix));
+    tx.qd(under(prefix));
     return freeze(list(prefix));
   };
   const state = new Proxy(
@@ -2641,7 +2662,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       ownKeys: () => [.../* @__PURE__ */ new Set([...Object.keys(defaults), ...entries("").map((item2) => item2.key)])],
       getOwnPropertyDescriptor: (_, k) => {
         const draft = toRead(k);
-        draft.ua = true;
+        draft.ta = true;
         const field = { get: () => draft.get(), enumerable: true, configurable: true };
         return draft.exists || has(defaults, k) ? field : void 0;
       }
@@ -2669,20 +2690,20 @@ var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.a = core;
     this.locks = locks;
-    this.q = storeName;
+    this.r = storeName;
     this.defaults = defaults;
     this.guards = guards;
-    this.Ob = /* @__PURE__ */ new Map();
-    this.Bd = /* @__PURE__ */ new Map();
+    this.Qb = /* @__PURE__ */ new Map();
+    this.Dd = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.Nb(placeOf(this.q, key));
+    return this.a.watch.Pb(placeOf(this.r, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
-    const { t: running } = this.a.e;
-    const value = running ? running.qc(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const { w: running } = this.a.e;
+    const value = running ? running.sc(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2691,7 +2712,7 @@ var Store = class _Store {
    */
   read(key) {
     return this.h(async () => {
-      const at = placeOf(this.q, key);
+      const at = placeOf(this.r, key);
       const found = await askInOrder(this.a, { do: "get", ...at }).catch((e) => {
         if (e.code !== "no_session") throw e;
       });
@@ -2703,13 +2724,13 @@ var Store = class _Store {
    * if the option `watch` selects only a part of the store.
    */
   getState() {
-    const { t: running } = this.a.e;
-    const version = this.a.$a.get(this.q) ?? 0;
+    const { w: running } = this.a.e;
+    const version = this.a.ab.get(this.r) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.Mc(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.Oc(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2725,11 +2746,11 @@ var Store = class _Store {
   }
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
-    if (this.a.e.t) {
-      return this.list(prefix).map((item2) => this.Mc(item2, "value", item2.key));
+    if (this.a.e.w) {
+      return this.list(prefix).map((item2) => this.Oc(item2, "value", item2.key));
     }
-    const version = this.a.$a.get(this.q) ?? 0;
-    const old = this.Ob.get(prefix);
+    const version = this.a.ab.get(this.r) ?? 0;
+    const old = this.Qb.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2737,31 +2758,31 @@ var Store = class _Store {
       return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.Ob.set(prefix, { version, items: same ? old.items : items });
+    this.Qb.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
-    const { a: core, q: store2 } = this;
-    core.watch.Nb({ store: store2, key: `${prefix}*` });
-    const { entries, kc: byAge } = core.b;
-    const { t: running } = core.e;
+    const { a: core, r: store2 } = this;
+    core.watch.Pb({ store: store2, key: `${prefix}*` });
+    const { entries, mc: byAge } = core.b;
+    const { w: running } = core.e;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.pc({ store: store2, key }) : running?.Wa({ store: store2, key });
+      const pending = withOwnWrites ? running?.rc({ store: store2, key }) : running?.Ya({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  Mc(holder, field, key) {
+  Oc(holder, field, key) {
     const { e: writer } = this.a;
-    const tx = writer.t;
-    const at = { store: this.q, key };
-    const value = tx.Wa(at);
+    const tx = writer.w;
+    const at = { store: this.r, key };
+    const value = tx.Ya(at);
     const get = () => {
-      if (writer.t === tx) tx.qc(at);
+      if (writer.w === tx) tx.sc(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2769,7 +2790,7 @@ var Store = class _Store {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Nc(`key ${place}`, () => listener(this.get(key)));
+    return this.Pc(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2777,8 +2798,8 @@ var Store = class _Store {
    */
   subscribeAll(listener) {
     const stops = [
-      this.Nc(`store ${this.q}`, listener),
-      this.a.c(`metadata ${this.q}`, () => this.Ob.size && listener())
+      this.Pc(`store ${this.r}`, listener),
+      this.a.d(`metadata ${this.r}`, () => this.Qb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -2793,15 +2814,15 @@ var Store = class _Store {
    * @returns A function that ends the subscription.
    */
   onTally(prefix, listener, options) {
-    return watchTally(this.a, { store: this.q, prefix, by: options?.by }, listener);
+    return watchTally(this.a, { store: this.r, prefix, by: options?.by }, listener);
   }
-  Nc(topic, listener) {
+  Pc(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
       listener();
     };
-    const stop = this.a.c(topic, call);
+    const stop = this.a.d(topic, call);
     queueMicrotask(() => first && call());
     return () => {
       first = false;
@@ -2814,7 +2835,7 @@ var Store = class _Store {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const run = (tx) => options.absent && tx.md() || tx.set(own, options);
+      const run = (tx) => options.absent && tx.od() || tx.set(own, options);
       const taken = await this.A(key, run, options, !options.absent);
       if (taken) throw keyExists(key);
     });
@@ -2833,12 +2854,12 @@ var Store = class _Store {
       key,
       (tx) => {
         this.at(key);
-        const before2 = tx.I();
+        const before2 = tx.K();
         const old = tx.get();
         const returned = refusePromise(change(old));
         if (returned === DELETE) return tx.delete(true);
         if (returned === void 0 || returned === old) return;
-        if (!equal(before2, tx.I()))
+        if (!equal(before2, tx.K()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (old != null && returned !== null && kind(old) !== kind(returned)) {
           throw badRequest(
@@ -2852,17 +2873,17 @@ var Store = class _Store {
   }
   A(key, run, options, isBlind) {
     return this.h(() => {
-      const at = placeOf(this.q, key);
+      const at = placeOf(this.r, key);
       const place = placeId(at);
-      const fence = this.Oc().get(place);
+      const fence = this.Qc().get(place);
       const traits = { guards: this.guards, overwrites: isBlind ? place : void 0 };
       return this.a.e.call((tx) => run(tx.key(at, fence)), options, traits);
     });
   }
   /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
-  Oc() {
+  Qc() {
     const fences = new Map(this.a.fences);
-    for (const { at, fence, ca: loss, zd: hasEnded } of this.guards ?? []) {
+    for (const { at, fence, ca: loss, Bd: hasEnded } of this.guards ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -2872,7 +2893,7 @@ var Store = class _Store {
   h(make) {
     return Answer.of(
       (resolve, reject) => void make().then(resolve, reject),
-      (e) => this.a.l(e)
+      (e) => this.a.m(e)
     );
   }
   /**
@@ -2882,10 +2903,10 @@ var Store = class _Store {
    */
   transact(change, options) {
     return this.h(() => {
-      const fences = this.Oc();
+      const fences = this.Qc();
       const run = (tx) => {
         const list = (prefix) => this.list(prefix, true);
-        const [state, more] = txArguments(this.a, tx, this.q, this.defaults ?? {}, fences, list);
+        const [state, more] = txArguments(this.a, tx, this.r, this.defaults ?? {}, fences, list);
         const result = refusePromise(change(state, more));
         return typeof result === "object" && result !== null ? copy(result) : result;
       };
@@ -2895,7 +2916,7 @@ var Store = class _Store {
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
     if (this.guards) throw badRequest("the handle of a lock has no claims; use the room");
-    return getOrMake(this.Bd, key, () => new Claim(this.a, this.at(key), (make) => this.h(make)));
+    return getOrMake(this.Dd, key, () => new Claim(this.a, this.at(key), (make) => this.h(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
@@ -2906,28 +2927,28 @@ var Store = class _Store {
    * handle, which refuses a key that it already holds.
    */
   fenced(key, work, options = {}) {
-    const { a: core, locks, q: storeName, defaults } = this;
+    const { a: core, locks, r: storeName, defaults } = this;
     const run = (lock, guard) => {
       const guards = [...this.guards ?? [], guard];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       const storeNamed = (name) => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards);
       return work({ ...lock, store: store2, storeNamed });
     };
-    return this.h(() => locks.Jc(this.Pc(key), run, options, false));
+    return this.h(() => locks.Lc(this.Rc(key), run, options, false));
   }
   /**
    * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
    * those of unrelated code, and writes of other keys do not.
    */
   lock(key, work, options = {}) {
-    return this.h(() => this.locks.Jc(this.Pc(key), (lock) => work(lock), options, true));
+    return this.h(() => this.locks.Lc(this.Rc(key), (lock) => work(lock), options, true));
   }
   /** Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. */
   breakLock(key) {
     return this.h(async () => {
       if (this.guards) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
-        await askAsWrite(this.a, { do: "release", ...placeOf(this.q, key), break: true });
+        await askAsWrite(this.a, { do: "release", ...placeOf(this.r, key), break: true });
         return true;
       } catch (e) {
         if (e.code !== "not_holder") throw e;
@@ -2935,7 +2956,7 @@ var Store = class _Store {
       }
     });
   }
-  Pc(key) {
+  Rc(key) {
     const at = this.at(key);
     const isHeld = this.guards?.some((g) => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -2970,8 +2991,8 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.Pb = patterns;
-    this.Fc = !!interval2;
+    this.Rb = patterns;
+    this.Hc = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
@@ -2983,21 +3004,21 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  Nb(at) {
-    if (!this.Pb || matches(this.Pb[at.store], at.key)) return at;
+  Pb(at) {
+    if (!this.Rb || matches(this.Rb[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  eb(topic) {
+  fb(topic) {
     if (!matches(this.ea.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Qc() {
+  Sc() {
     if (this.ea.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Cd() {
-    this.Qc();
-    this.eb(presenceTopic);
+  Ed() {
+    this.Sc();
+    this.fb(presenceTopic);
   }
 };
 
@@ -3036,23 +3057,23 @@ var Room = class extends Store {
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
     this.C = self;
-    this.Tb = copy({ name: options.name, ref, data });
-    this.Rb = new Presence(core);
+    this.Vb = copy({ name: options.name, ref, data });
+    this.Tb = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
-      core.c("complete", () => resolve(this));
-      core.c("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
+      core.d("complete", () => resolve(this));
+      core.d("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.Sb = watchPage(name, core, self);
-    core.c("self differs", () => this.Rc({ name: "", data: null, ...this.Tb }).catch(() => void 0));
+    this.Ub = watchPage(name, core, self);
+    core.d("self differs", () => this.Tc({ name: "", data: null, ...this.Vb }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
-    return this.a.d.status;
+    return this.a.c.status;
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.d.P;
+    return this.a.c.P;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
@@ -3060,23 +3081,23 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.Ib ?? 0;
+    return this.a.Kb ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.d.Ga);
+    return Math.round(now() + this.a.c.Ia);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
-    return this.a.c("status", listener);
+    return this.a.d("status", listener);
   }
   /** Gets the errors of writes that nobody waits for. Without a listener they go to `console.error`. */
   onError(listener) {
-    return this.a.c("error", listener);
+    return this.a.d("error", listener);
   }
   /** Looks at once whether the connection works. Call it when an app on a phone comes to the front. */
   wake() {
-    this.a.d.wake();
+    this.a.c.wake();
   }
   /** Another store of the room. */
   store(name) {
@@ -3084,24 +3105,24 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.Sc().peers;
+    return this.Uc().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.Qc();
-    return this.Sc().others;
+    this.a.watch.Sc();
+    return this.Uc().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
     return this.a.peerCount ?? this.a.b.peers.size;
   }
-  Sc() {
-    const { ab: version, b: replica } = this.a;
-    if (this.Qb?.version !== version) {
+  Uc() {
+    const { bb: version, b: replica } = this.a;
+    if (this.Sb?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.Qb = { version, peers, others: peers.filter((p) => this.a.Cc(p)) };
+      this.Sb = { version, peers, others: peers.filter((p) => this.a.Ec(p)) };
     }
-    return this.Qb;
+    return this.Sb;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -3109,11 +3130,11 @@ var Room = class extends Store {
   }
   /** Calls the listener when somebody joins, leaves or changes. */
   onPeers(listener) {
-    return this.a.c("peers", listener);
+    return this.a.d("peers", listener);
   }
   /** Calls the listener when a lock is taken, released or waited for. */
   onLocks(listener) {
-    return this.a.c("locks", listener);
+    return this.a.d("locks", listener);
   }
   /** The id of the room's session. An observer has `null` while the room has none. */
   get session() {
@@ -3121,24 +3142,24 @@ var Room = class extends Store {
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, kc: byAge } = this.a.b;
+    const { entries, mc: byAge } = this.a.b;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
   onEvent(listener) {
-    return this.a.c("event", listener);
+    return this.a.d("event", listener);
   }
   /** Calls the listener when the room gets a whole new copy. The events that lead to it do not come. */
   onSnapshot(listener) {
-    return this.a.c("snapshot", listener);
+    return this.a.d("snapshot", listener);
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.h(() => this.Rc(self));
+    return this.h(() => this.Tc(self));
   }
-  async Rc(self) {
+  async Tc(self) {
     const own = copy(self, "self");
-    Object.assign(this.Tb, own);
+    Object.assign(this.Vb, own);
     await ask(this.a, { ...own, do: "set_self" });
     Object.assign(this.C, own);
   }
@@ -3150,8 +3171,8 @@ var Room = class extends Store {
     return this.h(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
-      const { ma: tokens2 } = this.a.d;
-      if (typeof tokens2.Fa === "string") tokens2.Fa = token;
+      const { ma: tokens2 } = this.a.c;
+      if (typeof tokens2.Ha === "string") tokens2.Ha = token;
       return role;
     });
   }
@@ -3165,7 +3186,7 @@ var Room = class extends Store {
       await askAsWrite(this.a, { do: "end" }).catch((e) => {
         if (e.code !== "session_ended") throw e;
       });
-      if (this.a.self) this.a.d.close(sessionEnded);
+      if (this.a.self) this.a.c.close(sessionEnded);
     });
   }
   /**
@@ -3192,25 +3213,25 @@ var Room = class extends Store {
     return this.h(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.d.pb({ ...op, ephemeral });
+      if (ephemeral) this.a.c.qb({ ...op, ephemeral });
       else await this.a.e.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    this.a.watch.eb(topic);
-    return this.a.c(`message ${topic}`, listener);
+    this.a.watch.fb(topic);
+    return this.a.d(`message ${topic}`, listener);
   }
   /**
    * Returns the kept messages of a topic, oldest first, including this client's own and those from before it joined.
    * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
    */
   messages(topic) {
-    this.a.watch.eb(topic);
-    return this.a.b.Qa(topic);
+    this.a.watch.fb(topic);
+    return this.a.b.Sa(topic);
   }
   /** The topics for which `messages` has at least one message. */
   keptTopics() {
-    return [...this.a.b.H].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [...this.a.b.J].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
   hasOlder(topic) {
@@ -3228,9 +3249,9 @@ var Room = class extends Store {
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
     const { a: core } = this;
-    core.watch.eb(topic);
-    const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.c(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.l(core.cb("kept_messages"));
+    core.watch.fb(topic);
+    const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.d(event, listener));
+    const check = () => core.features.includes("kept_messages") || core.m(core.db("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -3242,36 +3263,36 @@ var Room = class extends Store {
     return this.h(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
       await this.a.e.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.Jb(e, "kept_messages");
+        throw this.a.Lb(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.Rb.set(value);
+    this.Tb.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.Cd();
-    return this.Rb.others;
+    this.a.watch.Ed();
+    return this.Tb.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
-    return this.a.c("presence", listener);
+    return this.a.d("presence", listener);
   }
   /** @internal Stops trying to join. */
   giveUp() {
-    const { d: connection } = this.a;
+    const { c: connection } = this.a;
     connection.close(connection.P ?? unreachable(connection.options.servers));
-    this.Sb();
+    this.Ub();
   }
   /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
   async leave() {
     this.a.e.B = roomLeft;
-    await this.a.Ec(this.a.e.vd());
+    await this.a.Gc(this.a.e.xd());
     this.a.k.end(true);
-    this.Sb();
-    await this.a.d.leave();
+    this.Ub();
+    await this.a.c.leave();
   }
 };
 async function joinRoom(name, options) {

@@ -67,7 +67,7 @@ export interface RoomHooks<S extends object> {
      */
     useClaim: (key: ClaimOf<S>, options?: StoreOption) => Pick<Claim<S>, 'mine' | 'holder' | 'take' | 'release'>;
     /** Returns the lock of a key. It is released when the component unmounts. */
-    useLock: (key: LockOf<S>, options?: UseLockOptions) => LockState<S>;
+    useLock: (key: LockOf<S>, options?: UseLockOptions) => LockState<S> & LockAccess<S>;
     /**
      * Returns a text field that one person edits at a time. The field acquires the key's lock when it gets the focus. It
      * releases the lock when it loses the focus or after a minute without input, but only once the text is saved.
@@ -152,7 +152,7 @@ export interface Queue<S = object, D = true> {
 }
 /** The options of `useLock`. */
 export interface UseLockOptions extends StoreOption {
-    /** Take the lock as `room.fenced` does: only `handle` can write the locked key. */
+    /** Take the lock as `room.fenced` does: only `held()` can write the locked key. */
     fenced?: boolean;
 }
 /** What `useLock` returns. */
@@ -163,7 +163,7 @@ export interface LockState<S = object> {
     waiting: boolean;
     /** Who holds it, if that is a peer. */
     holder: PeerOf<S> | undefined;
-    /** With `fenced`, while the lock is held: a store whose writes to any key are applied only under the lock. */
+    /** Like `held()`, but `undefined` without the lock. A variable with this value is out of date after `await take()`. */
     handle?: Store<S & object>;
     /** Waits for the lock. Resolves to whether it was granted. */
     take(options?: {
@@ -171,6 +171,14 @@ export interface LockState<S = object> {
     }): Promise<boolean>;
     /** Releases the lock, or ends the wait. */
     release(): void;
+}
+/** What `useLock` returns for writing under the lock. */
+export interface LockAccess<S = object> {
+    /**
+     * With `fenced`: returns a store whose writes to any key are applied only under the lock. It works at once after
+     * `await take()`, and throws `stale_fence` if the lock is not held.
+     */
+    held(): Store<S & object>;
 }
 /** What `useEditLock` returns. */
 export interface EditLock<S = object> {

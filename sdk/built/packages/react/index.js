@@ -41,6 +41,7 @@ function createClockHooks(useRoom) {
 var timeLeft = (room, endsAt) => Math.max(0, (endsAt ?? 0) - room.time) || 0;
 
 // src/lock-hooks.ts
+import { ConclaveError } from "../client/index.js";
 import { useCallback as useCallback3, useEffect as useEffect2, useMemo as useMemo2, useRef, useState, useSyncExternalStore as useSyncExternalStore3 } from "react";
 
 // src/editor.ts
@@ -215,6 +216,7 @@ function createLockHooks(useRoom) {
     const [taken, setTaken] = useState();
     const state = taken?.room === room && taken.key === key ? taken.state : "free";
     const current = useRef(void 0);
+    const emptyHandle = useRef(void 0);
     const holder = useHolder(useRoom(), room, key);
     const release = useCallback3(() => {
       current.current?.release();
@@ -225,6 +227,10 @@ function createLockHooks(useRoom) {
     const take = useCallback3(
       ({ wait } = {}) => {
         if (current.current) return current.current.granted;
+        if (method === "fenced" && emptyHandle.current === "read") {
+          emptyHandle.current = "reported";
+          console.warn(`useLock('${key}'): a handle that was read before take() stays undefined; write with held()`);
+        }
         const controller = new AbortController();
         let free;
         const released = new Promise((done) => free = done);
@@ -235,10 +241,11 @@ function createLockHooks(useRoom) {
         };
         setTaken({ room, key, state: "waiting" });
         const granted = new Promise((resolve, reject) => {
-          const hold = async (held) => {
+          const hold = async (held2) => {
+            mine.handle = held2.store;
             resolve(true);
-            if (current.current === mine) setTaken({ room, key, state: "mine", handle: held.store });
-            const lost = new Promise((done) => held.signal.addEventListener("abort", done, { once: true }));
+            if (current.current === mine) setTaken({ room, key, state: "mine", handle: held2.store });
+            const lost = new Promise((done) => held2.signal.addEventListener("abort", done, { once: true }));
             await Promise.race([released, lost]);
             forget();
           };
@@ -248,17 +255,32 @@ function createLockHooks(useRoom) {
           }).finally(forget);
         });
         granted.catch(() => void 0);
-        const mine = current.current = { controller, release: free, granted };
+        const mine = current.current = { room, key, controller, release: free, granted };
         return granted;
       },
       [room, key, method]
     );
+    const latest = useCallback3(
+      () => current.current?.room === room && current.current.key === key ? current.current.handle : void 0,
+      [room, key]
+    );
+    const held = useCallback3(() => {
+      if (method !== "fenced") throw new ConclaveError("bad_request", "held() needs useLock(key, { fenced: true })");
+      const handle = latest();
+      if (!handle) throw new ConclaveError("stale_fence", `the lock of ${key} is not held`);
+      return handle;
+    }, [latest, key, method]);
     useEffect2(() => release, [release, room, key]);
     return {
       mine: state === "mine",
       waiting: state === "waiting",
       holder,
-      handle: state === "mine" ? taken?.handle : void 0,
+      get handle() {
+        const handle = state === "mine" ? taken?.handle : latest();
+        if (!handle) emptyHandle.current ?? (emptyHandle.current = "read");
+        return handle;
+      },
+      held,
       take,
       release
     };
@@ -410,7 +432,7 @@ function createPeerHooks(useRoom) {
 }
 
 // src/provider.tsx
-import { ConclaveError as ConclaveError2, openRoom as openRoom2 } from "../client/index.js";
+import { ConclaveError as ConclaveError3, openRoom as openRoom2 } from "../client/index.js";
 import {
   createContext,
   useContext,
@@ -423,7 +445,7 @@ import {
 } from "react";
 
 // src/managed-room.ts
-import { ConclaveError, openRoom } from "../client/index.js";
+import { ConclaveError as ConclaveError2, openRoom } from "../client/index.js";
 
 // src/claims.ts
 import { tokenUser } from "../client/index.js";
@@ -506,7 +528,7 @@ var ManagedRoom = class {
       const isNoToken = error?.code === "unauthenticated" && /^(missing|malformed)$/.test(String(error.details.reason));
       const { token } = this.request.options;
       if (!isNoToken || !token || typeof token === "function" || this.ready) return;
-      this.refuse(new ConclaveError("unauthenticated", "token: this is not a JSON Web Token", "never", error.details));
+      this.refuse(new ConclaveError2("unauthenticated", "token: this is not a JSON Web Token", "never", error.details));
       void this.room.leave();
     });
   }
@@ -797,7 +819,7 @@ function createProvider() {
   }
   function useRoom() {
     const room = useContext(Context);
-    if (!room) throw new ConclaveError2("bad_request", "this component is not inside of a RoomProvider");
+    if (!room) throw new ConclaveError3("bad_request", "this component is not inside of a RoomProvider");
     return room;
   }
   return { RoomProvider, useRoom };

@@ -43,10 +43,10 @@ Future<void> testRoom(Node node) async {
     ]);
   });
 
-  await test('neighbouring sets collapse, and a refused one does not take the others with it', () async {
+  await test('neighbouring sets are all applied, and a refused one does not take the others with it', () async {
     final room = await node.join('collapse');
     await Future.wait([for (var i = 1; i <= 100; i++) room.set('k', i)]);
-    expect([room['k'], room.entry('k')?.version], [100, 2]);
+    expect([room['k'], room.entry('k')?.version], [100, 100]);
     await Future.wait([
       room.set('other', 0),
       room.set('k', 'fits'),

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._arguments import present, seconds, server_list
 from ._async_lock import AsyncLock
+from ._change import in_place
 from ._credentials import Token
 from ._draft import Draft
 from ._http_async import AsyncTransport
@@ -89,6 +90,12 @@ class AsyncStore:
     ) -> Any:
         """Replace the value with `function(value)` by compare-and-set, and return the new value. See `Store.change`."""
         return await self._remote.change(key, function, default, options)
+
+    async def mutate(
+        self, key: str, function: Callable[[Any], object], default: Any = None, **options: Unpack[WriteOptions]
+    ) -> Any:
+        """Edit a list or dict in place by compare-and-set, and return the new value. See `Store.mutate`."""
+        return await self.change(key, in_place(key, function), default, **options)
 
     async def transact(
         self, function: Callable[[AsyncTransaction], Awaitable[T] | T], *, timeout: float | None = None

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._arguments import present, seconds, server_list
 from ._blocking_lock import BlockingLock
+from ._change import in_place
 from ._draft import Draft
 from ._http import Transport
 from ._http_blocking import BlockingTransport, finish
@@ -88,6 +89,12 @@ class BlockingStore:
     ) -> Any:
         """Replace the value with `function(value)` by compare-and-set, and return the new value. See `Store.change`."""
         return finish(self._remote.change(key, function, default, options))
+
+    def mutate(
+        self, key: str, function: Callable[[Any], object], default: Any = None, **options: Unpack[WriteOptions]
+    ) -> Any:
+        """Edit a list or dict in place by compare-and-set, and return the new value. See `Store.mutate`."""
+        return self.change(key, in_place(key, function), default, **options)
 
     def transact(self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
         """Apply the writes of `function(tx)` together or not at all, and return its result.

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import dis
 import enum
+import functools
+import inspect
+import itertools
 from collections.abc import Callable
 from typing import Any
 
-from ._errors import log
+from ._errors import ConclaveError, bad_request, log
 from ._json import clone, same
 
 
@@ -33,8 +37,41 @@ def changed(key: str, function: Callable[[Any], object], value: object) -> Any:
         return result
     if not same(argument, clone(value)) or _edits(function, value):
         return argument
-    log.warning("change stores null in %r; to leave a key as it is, return conclave.KEEP", key)
+    if _is_procedure(function):
+        return KEEP
+    log.warning("change stores null in %r; to leave a key as it is, return conclave.KEEP or use mutate", key)
     return None
+
+
+def in_place(key: str, function: Callable[[Any], object]) -> Callable[[Any], None]:
+    """Turn the function of `mutate` into one for `change`."""
+
+    def edit(value: object) -> None:
+        if not isinstance(value, (dict, list)):
+            hint = "; pass a default for an absent key" if value is None else ""
+            message = f"mutate needs a list or dict in {key!r}, not {type(value).__name__}{hint}"
+            raise ConclaveError("wrong_type", message, details={"key": key})
+        if inspect.iscoroutine(result := function(value)):
+            result.close()
+            raise bad_request("the function of mutate must not be async")
+
+    return edit
+
+
+def _is_procedure(function: Callable[..., object]) -> bool:
+    """Report whether a function is a `def` whose code has no other result than None."""
+    if isinstance(function, functools.partial):
+        return _is_procedure(function.func)
+    function = function if inspect.isroutine(function) else type(function).__call__
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    if code is None or code.co_name == "<lambda>":
+        return False
+    for before, last in itertools.pairwise(dis.get_instructions(code)):
+        if last.opname.startswith("RETURN_"):
+            source = last if last.opname == "RETURN_CONST" or last.is_jump_target else before
+            if "CONST" not in source.opname or source.argrepr != "None":
+                return False
+    return True
 
 
 def returned(result: object, old: object) -> Any:

@@ -78,8 +78,8 @@ class Connection:
         self._woken: asyncio.Future[None] | None = None  # ends the pause between two attempts
         self._task = asyncio.create_task(self._run(), name="conclave connection")
 
-    def request(self, body: str, kind: Kind) -> Request:
-        request = Request(body, kind)
+    def request(self, body: str, kind: Kind, ids: int = 1) -> Request:
+        request = Request(body, kind, ids)
         if self.status == "closed" or (kind == "once" and self.status != "connected"):
             self.requests.fail(request, self.error or room_left())
         else:
@@ -159,6 +159,9 @@ class Connection:
 
     def due_since(self) -> float:
         return self.requests.due_since()
+
+    def backlog(self) -> float:
+        return self.requests.backlog()
 
     def search(self) -> asyncio.Task[None]:
         """Move to another server if its socket opens before the task is cancelled."""

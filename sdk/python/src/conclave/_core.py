@@ -30,6 +30,7 @@ class Core:
         self.ignored: Collection[str] = ()  # the fields of hello that the node does not know
         self.holdings = Signal()  # a lock or a claim may have ended
         self.features: Collection[str] = ()
+        self.max_writes = 1  # of one request
         self.peer_count: int | None = None  # if the node sends it instead of the list
         self.timeout = timeout
         self.peer: str | None = None
@@ -71,6 +72,7 @@ class Core:
         new_peer = self.peer is not None and not welcome["peer_resumed"]
         self.peer = welcome.get("peer")
         self.features = welcome.get("features", ())
+        self.max_writes = welcome.get("max_writes", 1)
         self.ignored = welcome.get("ignored", ())
         if "peer_count" not in welcome.get("options", ()):
             self.peer_count = None

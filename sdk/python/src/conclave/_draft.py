@@ -22,16 +22,20 @@ class Operation:
     store: str | None
     key: str | None
     prefix: str | None
-    fenced: bool
 
     @classmethod
     def of(cls, write: Object) -> Operation:
         store, key, prefix = write.get("store"), write.get("key"), write.get("prefix")
-        return cls(dumps(write), write["do"], store, key, prefix, "fence" in write)
+        return cls(dumps(write), write["do"], store, key, prefix)
 
     def affects(self, place: Place) -> bool:
         store, key = place
         return store == self.store and (key == self.key if self.prefix is None else key.startswith(self.prefix))
+
+    def overlaps(self, store: str, prefix: str) -> bool:
+        return self.affects((store, prefix)) or (
+            store == self.store and (self.key or self.prefix or "").startswith(prefix)
+        )
 
 
 class Source(Protocol):
@@ -55,7 +59,8 @@ class Draft:
         self.undecided = False
         self.over = False
         self._source = source
-        self._earlier = earlier  # they go first in the same transaction, so their results need no condition
+        self._earlier = earlier  # they are sent first, and may still be refused
+        self._expected: dict[Place, Object] = {}  # the conditions on what was read of them
 
     def read(self, place: Place) -> Any:
         """Return a copy of a key's value after the writes so far, or `ABSENT`."""
@@ -68,12 +73,18 @@ class Draft:
         if last.do not in ("put", "delete"):
             self.undecided = True  # in case the function catches the exception
             raise UndecidedError
-        return loads(last.text).get("value", ABSENT)
+        value = loads(last.text).get("value", ABSENT)
+        if not any(op is last for op in self.operations):
+            self._expected[place] = {"absent": True} if value is ABSENT else {"value": loads(last.text)["value"]}
+        return value
 
     def read_all(self, store: str, prefix: str) -> dict[str, Any]:
+        if any(op.overlaps(store, prefix) for op in self._earlier):
+            self.undecided = True
+            raise UndecidedError
         entries, rev = self._source.entries(store, prefix)
         self.lists[store, prefix] = {"store": store, "prefix": prefix, "count": len(entries), "max_rev": rev}
-        written = (op.key for op in [*self._earlier, *self.operations] if op.store == store)
+        written = (op.key for op in self.operations if op.store == store)
         keys = {entry["key"] for entry in entries} | {key for key in written if key and key.startswith(prefix)}
         return {key: value for key in sorted(keys) if (value := self.read((store, key))) is not ABSENT}
 
@@ -85,7 +96,8 @@ class Draft:
     @property
     def conditions(self) -> list[Object]:
         keys = [{"store": s, "key": k, **({"rev": r} if r else {"absent": True})} for (s, k), r in self.keys.items()]
-        return [*keys, *self.lists.values()]
+        expected = [{"store": s, "key": k, **test} for (s, k), test in self._expected.items()]
+        return [*keys, *expected, *self.lists.values()]
 
 
 def fence_conditions(fences: Mapping[Place, int]) -> list[Object]:

@@ -19,6 +19,7 @@ class Watched(Protocol):
 
     def round_trip(self) -> float: ...
     def due_since(self) -> float: ...
+    def backlog(self) -> float: ...
     def ping(self) -> None: ...
     def search(self) -> asyncio.Task[None]: ...
     def give_up(self) -> None: ...
@@ -58,10 +59,11 @@ class Liveness:
 
     def probe(self, timeout: float) -> None:
         """Send a ping unless one is under way, and give up if nothing arrives within the timeout."""
+        leaves_at = now() + self._watched.backlog()
         if self._give_up_at == math.inf:
-            self._search_at = now() + self._patience()
+            self._search_at = leaves_at + self._patience()
             self._watched.ping()
-        self._give_up_at = min(self._give_up_at, now() + timeout)
+        self._give_up_at = min(self._give_up_at, leaves_at + timeout)
         self._check_by(min(self._search_at, self._give_up_at))
 
     def moved(self) -> None:

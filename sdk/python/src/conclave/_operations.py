@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Iterable, Mapping, Sequence
-from typing import Protocol, TypedDict, runtime_checkable
+from typing import Any, Protocol, TypedDict, runtime_checkable
 
 from ._arguments import millis, present
 from ._errors import ConclaveError, bad_request, unknown_result
@@ -59,15 +59,15 @@ def conditional(write: Object, rev: int) -> Object:
     return {**write, "if": {"rev": rev} if rev else {"absent": True}}
 
 
-def lacks_result(do: str, key: str, result: Object) -> bool:
-    """Report whether a computed value has to be read, because the entry changed before the write was repeated.
+def computed(key: str, result: Object) -> Any:
+    """Return the value that the servers have computed for a write.
 
-    Without a repeat, a result has no value only if the caller may not read the key.
+    A repeat has none if the entry has changed since, and the present value would be another caller's result. Without a
+    repeat, a result has no value only if the caller may not read the key.
     """
-    lacks = "value" not in result and bool(result.get("repeated"))
-    if lacks and do == "add":  # the present value would be another caller's sum
-        raise unknown_result(key, "the first response was lost, and the servers have not kept the sum")
-    return lacks
+    if "value" not in result and result.get("repeated"):
+        raise unknown_result(key, "the first response was lost, and the servers have not kept the value")
+    return result.get("value")
 
 
 def item_list(items: Iterable[object]) -> list[object]:

@@ -11,13 +11,13 @@ from typing import Any, TypeVar
 from ._arguments import millis, present, seconds, segment
 from ._change import DELETE, KEEP, changed, returned
 from ._draft import Draft, Operation, fence_conditions
-from ._errors import ConclaveError, bad_request, lock_lost, unknown_result
+from ._errors import ConclaveError, bad_request, lock_lost
 from ._http import Target, Transport
 from ._http_blocking import finish
 from ._http_lock import HttpLock, held_in
 from ._json import Object, check_size, dumps
 from ._model import KeptMessage, Peer, Place, Tally, to_kept, to_peer
-from ._operations import WriteOptions, lacks_result, message, operation, was_held
+from ._operations import WriteOptions, computed, message, operation, was_held
 from ._time import backoff, now
 
 T = TypeVar("T")
@@ -121,13 +121,7 @@ class Remote:
         return {**ok["results"][0], "repeated": ok.get("repeated")}
 
     async def compute(self, do: str, key: str, options: WriteOptions, **fields: object) -> Any:
-        result = await self.write(do, key, options, **fields)
-        if not lacks_result(do, key, result):
-            return result.get("value")
-        try:
-            return (await self.entry(key) or {}).get("value")
-        except ConclaveError as error:
-            raise unknown_result(key, error.message) from error
+        return computed(key, await self.write(do, key, options, **fields))
 
     async def _commit(self, operations: list[Operation], conditions: list[Object], timeout: float) -> Object:
         """Send a transaction under the locks. It raises `conflict` if one of the conditions does not hold."""

@@ -13,6 +13,7 @@ from ._errors import ConclaveError, from_wire, maybe_applied, retry_after
 from ._json import Object
 from ._tasks import quiet_future
 from ._time import backoff, now
+from ._uplink import Uplink
 
 # What becomes of a request when something goes wrong:
 #   write  is repeated after a reconnect. A safe refusal goes to the caller.
@@ -25,6 +26,7 @@ Kind = Literal["write", "peer", "once"]
 class Request:
     body: str  # a JSON object without the id
     kind: Kind
+    ids: int = 1  # one for each write that it has
     response: asyncio.Future[Object] = field(default_factory=quiet_future)
     id: int | None = None  # given when it is first sent, so that ids grow on the wire
     repeats: int = 0
@@ -50,6 +52,7 @@ def _is_shut_out(error: ConclaveError) -> bool:
 class Requests:
     def __init__(self) -> None:
         self.ids = itertools.count(1)
+        self.uplink = Uplink()
         self._open: dict[Request, None] = {}  # in the order of the calls
         self._by_id: dict[int, Request] = {}
         self._send: Callable[[str], None] | None = None
@@ -60,7 +63,7 @@ class Requests:
         self._transmit(request)
 
     def connected(self, send: Callable[[str], None]) -> None:
-        self._send, self._unavailable_up_to = send, None
+        self._send, self._unavailable_up_to, self.uplink = send, None, Uplink()
         for request in self._open:
             if not request.timer:
                 self._transmit(request)
@@ -74,7 +77,7 @@ class Requests:
         if not self._send:
             return
         if request.id is None:
-            request.id = next(self.ids)
+            request.id = min(itertools.islice(self.ids, request.ids))
             self._by_id[request.id] = request
         else:
             request.repeats += 1
@@ -95,6 +98,8 @@ class Requests:
         elif "ok" in frame:
             if request.kind != "once":
                 self._unavailable_up_to = None
+            if request.kind == "write":
+                self.uplink.measure(len(request.body), now() - request.late_from)
             self._remove(request)
             request.response.set_result(frame["ok"])
 
@@ -116,11 +121,18 @@ class Requests:
             request.id, request.late_from = None, math.inf
             pause = retry_after(error) + backoff(0, 0.1, 0.1)
             request.timer = asyncio.get_running_loop().call_later(pause, self._transmit, request)
+        elif request.ids > 1 and request.repeats and error.details.get("field") == "do":
+            message = "the response was lost, and this server is too old to repeat it; the write may be applied"
+            self.fail(request, ConclaveError("unknown_outcome", message, "unknown"))
         else:
             self.fail(request, maybe_applied(error) if request.repeats and _is_shut_out(error) else error)
 
     def due_since(self) -> float:
         return min((request.late_from for request in self._open), default=math.inf)
+
+    def backlog(self) -> float:
+        """Return for how many seconds a ping may have to wait behind the requests."""
+        return self.uplink.time_for(sum(len(r.body) for r in self._open if r.late_from < math.inf))
 
     def drop(self, error: ConclaveError, kind: Kind | None = None) -> None:
         """Fail all requests, or those of one kind."""

@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._arguments import present
 from ._batch import Write
-from ._change import DELETE, KEEP, changed, returned
+from ._change import DELETE, KEEP, changed, in_place, returned
 from ._claim import Claim
 from ._draft import ABSENT, Draft, Operation
-from ._errors import ConclaveError, bad_request, unknown_result
+from ._errors import bad_request
 from ._json import Object, clone, dumps, same
 from ._locks import Lock
 from ._model import Change, Entry, Place, Tally, to_entry
-from ._operations import WriteOptions, conditional, item_list, lacks_result, message, operation, was_held
+from ._operations import WriteOptions, computed, conditional, item_list, message, operation, was_held
 from ._scope import Scope
 from ._streams import Stream
 from ._transaction import Transaction, not_async
@@ -33,6 +33,8 @@ class Store:
     Reads use the local copy and never wait. They return copies, which the caller may modify. Writes take effect in the
     order in which they start, and the local copy includes a write when it returns. All writes take `WriteOptions`, and
     raise `ConclaveError`. A write that is cancelled or times out before it was sent is never sent.
+    After a lost response, `update`, `append` and `remove` raise `unknown_result` if they were applied but the value
+    that they would return has been overwritten.
 
     If the room was joined with a `Watch`, whatever needs the local copy of an unwatched key raises `bad_request`.
     """
@@ -108,7 +110,7 @@ class Store:
         return self._core.tallies.follow(self._store, prefix, "item")
 
     async def set(self, key: str, value: object, **options: Unpack[WriteOptions]) -> None:
-        """Replace the value. Of several unconditional `set`s of one key that wait in a row, only the last is sent."""
+        """Replace the value."""
         await self._write("put", key, options, value=value)
 
     async def delete(self, key: str, **options: Unpack[WriteOptions]) -> bool:
@@ -142,8 +144,8 @@ class Store:
         """Replace the value with `function(value)` by compare-and-set, and return the new value.
 
         The function gets a copy of the value, or of `default` if the key is absent. It returns the new value, `DELETE`
-        or `KEEP`, or it edits its argument and returns nothing. It may run several times, so it must have no side
-        effects. If it raises an exception, nothing is written and `change` raises it.
+        or `KEEP`. It may run several times, so it must have no side effects. If it raises an exception, nothing is
+        written and `change` raises it. To edit a list or dict in place, use `mutate`.
         """
         if options.get("if_rev") is not None:
             raise bad_request("if_rev: change sets its own condition")
@@ -163,6 +165,15 @@ class Store:
 
         await scope.submit(Write(build, rebuilds=True), options.get("timeout"))
         return value
+
+    async def mutate(
+        self, key: str, function: Callable[[Any], object], default: Any = None, **options: Unpack[WriteOptions]
+    ) -> Any:
+        """Like `change`, but the function edits a list or dict in place, and what it returns is ignored.
+
+        If it makes no edit, nothing is written. Any other type of value raises `wrong_type`.
+        """
+        return await self.change(key, in_place(key, function), default, **options)
 
     async def transact(self, function: Callable[[Transaction], T], *, timeout: float | None = None) -> T:
         """Apply the writes of `function(tx)` together or not at all, and return its result.
@@ -210,22 +221,12 @@ class Store:
         return Claim(self._scope, self._watched(key))
 
     async def _compute(self, do: str, key: str, options: WriteOptions, **fields: object) -> Any:
-        result = await self._write(do, key, options, **fields)
-        if not lacks_result(do, key, result):
-            return result.get("value")
-        try:
-            entry = self.entry(key) if self._core.selection.has((self._store, key)) else await self.fetch(key)
-        except ConclaveError as error:
-            raise unknown_result(key, error.message) from error
-        return entry.value if entry else None
+        return computed(key, await self._write(do, key, options, **fields))
 
     async def _write(self, do: str, key: str, options: WriteOptions, **fields: object) -> Object:
         place, scope = (self._store, key), self._scope.under(options.get("under"))
         fence = scope.fences().get(place) if isinstance(key, str) else None
-        write = single(operation(do, place, options, fence, fields))
-        if do == "put" and options.keys() <= {"timeout"}:
-            write.collapse = place, fence, scope.guards
-        return await scope.submit(write, options.get("timeout"))
+        return await scope.submit(single(operation(do, place, options, fence, fields)), options.get("timeout"))
 
 
 def single(write: Object) -> Write:

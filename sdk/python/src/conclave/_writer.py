@@ -1,6 +1,6 @@
 """The queue of a room's writes.
 
-One request is in flight at a time, so no write overtakes another. What has queued behind it is sent as one transaction.
+One request is in flight at a time, so no write overtakes another. What has queued behind it goes in the next request.
 """
 
 from __future__ import annotations
@@ -16,9 +16,6 @@ from ._time import backoff, now
 
 if TYPE_CHECKING:
     from ._core import Core
-
-# After a refusal, only so many writes are tried together, so that later refusals do not hold up all of them.
-_WARY_COMPANY = 32
 
 
 class Writer:
@@ -84,52 +81,42 @@ class Writer:
                     del self._queue[write]
                 elif not batch.add(write):
                     break
-            body = batch.request() if batch.writes else None
         except Exception as error:  # the first write's function has raised it, or has made too large a request
             self._settle(next(iter(self._queue)), error)
             return None
-        try:
-            ok, repeated = await self._send(body, batch.writes) if body else ({}, False)
-        except ConclaveError as error:
-            return self._refused(batch, error)
-        if ok.get("applied") is False:
-            first = batch.writes[0]
-            if len(batch.writes) == 1 and not first.rebuilds:
-                return self._refused(batch, lock_lost(first.guards[-1].place[1], "the servers have refused its fence"))
-            return self._refused(batch, ConclaveError("conflict", "others kept changing what the function has read"))
-        for write, result in batch.results(ok).items():
-            self._settle(write, {**result, "repeated": repeated})
-        return None
-
-    def _refused(self, batch: Batch, error: ConclaveError) -> ConclaveError | None:
-        if error.retry == "unknown" or error.code == "unknown_outcome":
-            for write in batch.writes:
-                self._settle(write, error)
+        if not batch.writes:
             return None
-        # Nothing was applied. Each caller must get the outcome that its write would have had alone.
+        try:
+            ok, repeated = await self._send(body, batch.writes) if (body := batch.request()) else ({}, False)
+        except ConclaveError as error:
+            return self._refused(batch.writes, error)
+        for write, outcome in zip(batch.writes, batch.outcomes(ok), strict=False):
+            self._conclude(write, outcome, repeated)
         for write in batch.writes:
-            write.sent, write.refusal = False, error if error.retry == "safe" else write.refusal
-        if error.retry == "safe":
-            return error
-        culprit = batch.culprit(error)
-        if len(batch.writes) > 1 and (condemned := batch.condemned(error)):
-            details = {name: value for name, value in error.details.items() if name != "index"}
-            for write in condemned:
-                self._settle(write, type(error)(error.code, error.message, error.retry, details))
-            others = [write for write in batch.writes if not write.result.done()]
-            for write in others:
-                write.company = min(write.company, len(others), _WARY_COMPANY)
-        elif not culprit:
-            for write in batch.writes:
-                write.company = len(batch.writes) // 2
-        elif culprit.rebuilds and error.code == "conflict":
-            culprit.refusal, culprit.leads = error, True  # so that its conflicts do not hold up the writes before it
-            return error
-        elif len(batch.writes) > 1:
-            culprit.company = 1
+            write.sent = False
+        return None if batch.writes[0].result.done() else batch.writes[0].refusal
+
+    def _conclude(self, write: Write, outcome: Object | ConclaveError, repeated: bool = False) -> None:
+        """Give a write its outcome, or leave it in the queue if its function has to run again."""
+        if isinstance(outcome, ConclaveError):
+            if outcome.retry == "safe" or (write.rebuilds and (outcome.code, outcome.retry) == ("conflict", "never")):
+                write.sent, write.refusal = False, outcome
+            else:
+                self._settle(write, outcome)
+        elif outcome.get("applied", True):
+            self._settle(write, {**(outcome.get("results") or [outcome])[0], "repeated": repeated})
+        elif write.rebuilds:
+            write.refusal = ConclaveError("conflict", "others kept changing what the function has read")
         else:
-            self._settle(culprit, error)
-        return None
+            self._settle(write, lock_lost(write.guards[-1].place[1], "the servers have refused its fence"))
+
+    def _refused(self, writes: list[Write], error: ConclaveError) -> ConclaveError | None:
+        for write in writes:
+            if len(writes) > 1 and (error.code, error.retry) == ("bad_request", "never"):  # some value is too deep
+                write.sent, write.leads = False, True
+            else:
+                self._conclude(write, error)
+        return None if all(write.result.done() for write in writes) else error
 
     async def _send(self, body: str, writes: list[Write]) -> tuple[Object, bool]:
         """Return the response, and whether it is that of a repeat."""
@@ -138,7 +125,7 @@ class Writer:
             write.sent = True
         self._in_flight = True
         try:
-            request = core.connection.request(body, "write")
+            request = core.connection.request(body, "write", ids=len(writes))
             ok = await asyncio.shield(request.response)
         finally:
             self._in_flight = False

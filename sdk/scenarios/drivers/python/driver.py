@@ -158,7 +158,7 @@ class Client:
         arguments = [loads(c["value"])] if "value" in c else []
         timeout = c.get("deadline_ms", TIMEOUT * 1000) / 1000
         result = await getattr(self._store(c), c["do"])(c["key"], *arguments, timeout=timeout)
-        return await self.read(c) | ({"sum": result} if c["do"] == "add" else {})
+        return await self.read(c) | ({"sum": result} if c["do"] == "add" else {"result": dumps(result)})
 
     set = delete = update = append = remove = add = _write
 

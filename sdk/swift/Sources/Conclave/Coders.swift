@@ -7,6 +7,10 @@ extension ConclaveRoom {
     let encoder: JSONEncoder
     let decoder: JSONDecoder
 
+    /// The JSON fields that identify an item of a list if it has no `id`; the first one that it has applies. They tell
+    /// `change` which item the fields that your type lacks belong to. An item with another value there is a new one.
+    public var idFields: [String] = []
+
     /// Uses these coders for all values, messages and presence of a room.
     public init(encoder: JSONEncoder = JSONEncoder(), decoder: JSONDecoder = JSONDecoder()) {
       self.encoder = encoder
@@ -38,7 +42,7 @@ extension ConclaveRoom.Coders {
   func encode<Value: Encodable>(_ value: Value, replacing stored: JSONValue?, key: String) throws -> JSONValue {
     let new = try encode(value)
     guard let stored, let seen = view(of: stored, as: Value.self) else { return new }
-    return try Hidden(key: key).restore(stored: stored, seen: seen, new: new)
+    return try Hidden(key: key, idFields: idFields).restore(stored: stored, seen: seen, new: new)
   }
 
   /// Returns what remains of a value after a round trip through a type, or `nil` if that is pointless or impossible.

@@ -104,8 +104,7 @@ public class ConclaveStore: @unchecked Sendable {
     return core.states(of: [.store(storeName)], read: { _ in self.contents })
   }
 
-  /// Sets a key, whatever its value is. The entry is deleted after `ttl` seconds. Of several `set`s of one key that
-  /// wait in a row, only the last is sent.
+  /// Sets a key, whatever its value is. The entry is deleted after `ttl` seconds.
   public func set(
     _ key: String, _ value: some Encodable, ttl: TimeInterval? = nil, timeout: TimeInterval? = nil,
     isolation: isolated (any Actor)? = #isolation
@@ -174,7 +173,7 @@ public class ConclaveStore: @unchecked Sendable {
     _ verb: String, _ key: String, _ fields: [(String, JSONValue?)], timeout: TimeInterval?, call: Call<JSONValue>
   ) {
     let request = place(key).request(verb, fields + [("fence", fences[place(key)].map { JSONValue($0) })])
-    let traits = Writer.Traits(guards: guards, mayShare: true, overwrites: verb == "put")
+    let traits = Writer.Traits(guards: guards, mayShare: true)
     core.writer.add(Writer.Write(call, traits, timeout: timeout ?? core.options.writeTimeout) { _ in request })
   }
 

@@ -94,6 +94,7 @@ final class Core: Monitor, @unchecked Sendable {
   func connected(_ welcome: JSONValue, helloSentAt: TimeInterval) {
     let isNewPeer = !peerID.isEmpty && welcome["peer_resumed"] != true
     peerID = welcome["peer"]?.string ?? peerID
+    writer.maxWrites = max(1, welcome["max_writes"]?.int ?? 1)
     serverKeepsPresence = welcome["features"]?.array?.contains("presence") == true
     serverKeepsMessages = welcome["features"]?.array?.contains("kept_messages") == true
     keptLast = welcome["ignored"]?.array?.contains("kept_last") == true ? nil : options.watch.messages

@@ -2,12 +2,17 @@
 ///
 /// A value has three forms: `stored` as the servers have it, `seen` after a round trip through the type, and `new` as
 /// the app wants it. An object is recognized by its place, by being unchanged, or by its field `id`. If hidden data may
-/// belong to an object that is not recognized, the change is refused.
+/// belong to an object that is not recognized, the change is refused. The items of a list have stricter rules.
 final class Hidden {
   private typealias Bytes = JSONValue.Bytes
   private typealias Part = (stored: JSONValue, seen: JSONValue)
 
   private let key: String
+  private let idFields: [String]
+  /// The objects that the whole value has as often after the change as before.
+  private var unchanged: Set<String> = []
+  /// For each item that has left a list, the fields that could identify it there.
+  private var possibleIDs: [String: [String]] = [:]
   /// The parts with hidden data that are no longer in their place. The first pass collects them.
   private var moved: [Part] = []
   /// Other parts that the type does not see exactly, and that may turn up elsewhere. They cause no refusal.
@@ -17,16 +22,16 @@ final class Hidden {
   private var anonymous: [(old: Part, new: Part)] = []
   private var isFirstPass = true
 
-  init(key: String) { self.key = key }
+  init(key: String, idFields: [String]) { (self.key, self.idFields) = (key, ["id"] + idFields) }
 
   func restore(stored: JSONValue, seen: JSONValue, new: JSONValue) throws -> JSONValue {
+    let counts = [seen, new].map { Dictionary($0.objects.map { ($0.canonical, 1) }, uniquingKeysWith: +) }
+    unchanged = Set(counts[0].filter { counts[1][$0.key] == $0.value }.keys)
     let first = try merge((stored, seen), new)
     if moved.isEmpty && edited.isEmpty { return first }
     (isFirstPass, unknown) = (false, [])
     let second = try merge((stored, seen), new)
-    if moved.contains(where: { part in unknown.contains { $0.mayBeEdit(of: part.seen) } }) {
-      throw refusal("an item with fields that this type lacks was edited or replaced: give items an id")
-    }
+    if moved.contains(where: mayHaveMoved) { throw refusalToGuess }
     if hasSwap() { throw refusal("two objects with fields that this type lacks were swapped or edited: add an `id`") }
     return second
   }
@@ -132,6 +137,7 @@ final class Hidden {
     return names
   }
 
+  /// Items match by being unchanged, by their identifying field, or in place. Any other is a leaver or a newcomer.
   private func merge(items: [JSONValue], _ seen: [JSONValue], _ new: [JSONValue]) throws -> JSONValue {
     guard let parts = pair(items, seen) else { throw refusal("this type leaves out items of a list: use JSONValue") }
     let (before, after) = (seen.map(\.canonical), new.map(\.canonical))
@@ -151,19 +157,66 @@ final class Hidden {
       for index in new.indices where sources[index] == nil { sources[index] = find(index).flatMap { free.remove($0) } }
     }
     assign { twins[after[$0]]?.first(where: free.contains) }
-    let byID = Dictionary(grouping: free) { seen[$0].id?.canonical }
-    assign { index in new[index].id.flatMap { byID[$0.canonical] }.flatMap { $0.count == 1 ? $0[0] : nil } }
-    if new.count == seen.count && sources.indices.allSatisfy({ sources[$0] ?? $0 == $0 }) {
-      let others = free
-      assign { index in
-        let own = seen[index].distance(to: new[index])
-        let isNearest = own <= 1 || !others.contains { seen[$0].distance(to: new[index]) < own }
-        return seen[index].id == new[index].id && isNearest ? index : nil
-      }
-    }
-    for index in free.sorted() { drop(parts[index]) }
+    let byID = Dictionary(grouping: free) { identity(seen[$0]) }
+    assign { index in identity(new[index]).flatMap { byID[$0] }.flatMap { $0.count == 1 ? $0[0] : nil } }
+    try matchInPlace(parts, new, &sources, &free)
+    drop(free.sorted().map { parts[$0] }, from: seen)
     return JSONValue(
       try zip(sources, new).map { source, item in try source.map { try merge(parts[$0], item) } ?? place(item) })
+  }
+
+  /// Matches items with the old one in their place, which follows the same neighbour or has the same index.
+  private func matchInPlace(_ parts: [Part], _ new: [JSONValue], _ sources: inout [Int?], _ free: inout Set<Int>) throws
+  {
+    // A default of the type says nothing about which item this is.
+    let olds: [Set<String>] = parts.indices.map { index in
+      let fields = free.contains(index) ? parts[index].seen.fields ?? [] : []
+      return Set(fields.filter { parts[index].stored[$0.name] != nil }.flatMap { $0.value.leaves("/\($0.name)") })
+    }
+    let news: [Set<String>] = new.indices.map { sources[$0] == nil ? Set(new[$0].leaves()) : [] }
+    let lossy = free.filter { hides(parts[$0]) || parts[$0].stored.distance(to: parts[$0].seen) > 0 }
+    let (oldIndex, newIndex) = (LeafIndex(olds), LeafIndex(news))
+    var next = 0
+    for index in new.indices {
+      let places = new.count == parts.count ? [next, index] : [next]
+      if sources[index] == nil, let old = places.first(where: free.contains), mayBeInPlace(parts[old].seen, new[index])
+      {
+        if new[index].isObject && !lossy.isEmpty {
+          let own = olds[old].intersection(news[index]).count
+          let rivals = oldIndex.items(sharing: max(own, 1), of: news[index]).subtracting([old])
+          let heirs = newIndex.items(sharing: max(own, 1), of: olds[old]).subtracting([index])
+          let isTie = lossy.contains(old) ? !(rivals.isEmpty && heirs.isEmpty) : !rivals.isDisjoint(with: lossy)
+          if isTie || (own == 0 && hiddenFields(parts[old]) != .null) { throw refusalToGuess }
+        }
+        sources[index] = free.remove(old)
+      }
+      if let source = sources[index] { next = source + 1 }
+    }
+  }
+
+  /// Neither may be an object that has only moved to or from another list. Opposite toggles are not such a move.
+  private func mayBeInPlace(_ seen: JSONValue, _ new: JSONValue) -> Bool {
+    let hasMoved = unchanged.contains(seen.canonical) || unchanged.contains(new.canonical)
+    return !areDistinct(seen, new) && (!hasMoved || seen.withoutFlags == new.withoutFlags)
+  }
+
+  /// Returns the name and the value of an item's identifying field.
+  private func identity(_ item: JSONValue) -> [String]? {
+    for name in idFields { if let value = item[name], value != .null { return [name, value.canonical] } }
+    return nil
+  }
+
+  private func areDistinct(_ seen: JSONValue, _ new: JSONValue) -> Bool {
+    guard let one = identity(seen), let other = identity(new) else { return false }
+    return one[0] == other[0] && one != other
+  }
+
+  /// Reports whether a new object may be one that has left its place, after an edit.
+  private func mayHaveMoved(_ part: Part) -> Bool {
+    let edits = unknown.filter { $0.mayBeEdit(of: part.seen) }
+    guard let names = possibleIDs[part.seen.canonical] else { return !edits.isEmpty }
+    let fields = names + (identity(part.seen) ?? []).prefix(1)
+    return edits.contains { new in !areDistinct(part.seen, new) && fields.contains { part.seen[$0] == new[$0] } }
   }
 
   /// Returns a value that has no counterpart in its place, with the hidden data of what was moved there.
@@ -183,17 +236,25 @@ final class Hidden {
   private func index(of new: JSONValue, in parts: [Part]) -> Int? {
     guard !isFirstPass else { return nil }
     if let index = parts.firstIndex(where: { $0.seen == new }) { return index }
-    guard let id = new.id else { return nil }
-    let matches = parts.indices.filter { parts[$0].seen.id == id && new.mayBeEdit(of: parts[$0].seen) }
+    guard let id = identity(new) else { return nil }
+    let matches = parts.indices.filter { identity(parts[$0].seen) == id && new.mayBeEdit(of: parts[$0].seen) }
     return matches.count == 1 ? matches[0] : nil
   }
 
   private func drop(_ part: Part) {
     guard isFirstPass, part.stored != part.seen else { return }
     if let stored = part.stored.array, let seen = part.seen.array, let items = pair(stored, seen) {
-      return items.forEach(drop)
+      return drop(items, from: seen)
     }
     if hides(part) { moved.append(part) } else { noteEdit(part) }
+  }
+
+  private func drop(_ items: [Part], from list: [JSONValue]) {
+    let names = items.isEmpty ? [] : JSONValue.possibleIDs(of: list)
+    for item in items {
+      possibleIDs[item.seen.canonical, default: []] += names
+      drop(item)
+    }
   }
 
   private func noteEdit(_ part: Part) {
@@ -231,6 +292,12 @@ final class Hidden {
       parts[index].stored = items[source]
     }
     return parts
+  }
+
+  private var refusalToGuess: ConclaveError {
+    refusal(
+      "an item with fields that this type lacks was edited or replaced: give items an id, or name the field that "
+        + #"identifies them, as in options.coders.idFields = ["name"]"#)
   }
 
   private func refusal(_ reason: String) -> ConclaveError {

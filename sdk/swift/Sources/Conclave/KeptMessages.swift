@@ -16,6 +16,13 @@ extension ConclaveRoom {
     /// The sender's role when it sent the message.
     public let role: String?
 
+    /// Creates a message, for a fake room in tests.
+    public init(
+      id: String, data: JSONValue, peerID: String? = nil, name: String? = nil, user: String? = nil, role: String? = nil
+    ) {
+      (self.id, self.data, self.peerID, self.name, self.user, self.role) = (id, data, peerID, name, user, role)
+    }
+
     init?(wire: JSONValue) {
       guard let id = wire["id"]?.string else { return nil }
       self.id = id

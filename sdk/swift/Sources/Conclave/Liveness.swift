@@ -48,11 +48,12 @@ final class Liveness {
 
   /// Sends a ping unless one is under way, and gives up if nothing arrives within the timeout.
   func probe(timeout: TimeInterval) {
+    let leavesAt = now() + core.requests.backlog
     if giveUpAt == .infinity {
-      searchAt = now() + patience
+      searchAt = leavesAt + patience
       core.clock.ping()
     }
-    giveUpAt = min(giveUpAt, now() + timeout)
+    giveUpAt = min(giveUpAt, leavesAt + timeout)
     check(by: min(searchAt, giveUpAt))
   }
 

@@ -36,7 +36,7 @@ struct Moves {
     let (before, view) = (JSONValue(fields: stored), JSONValue(fields: seen))
     if before == view { return [] }
     let new = JSONValue(fields: written.map { ($0.field, $0.write.new) })
-    let hidden = Hidden(key: written.map(\.key.text).joined(separator: ", "))
+    let hidden = Hidden(key: written.map(\.key.text).joined(separator: ", "), idFields: coders.idFields)
     let result = try hidden.restore(stored: before, seen: view, new: new)
     return written.map { ($0.key, result[$0.field]) }
   }

@@ -15,6 +15,8 @@ final class Requests {
     let body: JSONValue
     let kind: Kind
     let completion: (Result<JSONValue, ConclaveError>) -> Void
+    /// It takes one for each write that it has.
+    var ids = 1
     /// Called when an `acquire` has to wait.
     var onWaiting: (() -> Void)?
     /// Assigned when the request is first sent, so that ids grow on the wire. A repeat has the same text.
@@ -26,6 +28,7 @@ final class Requests {
     fileprivate var isCancelled = false
 
     var id: Int? { sent?.id }
+    fileprivate var bytes: Int { sent?.text.utf8.count ?? 0 }
 
     init(_ body: JSONValue, _ kind: Kind, completion: @escaping (Result<JSONValue, ConclaveError>) -> Void) {
       self.body = body
@@ -37,6 +40,7 @@ final class Requests {
   private static let maxBytes = 2 << 20
 
   private unowned let core: Core
+  private(set) var uplink = Uplink()
   private var lastID = 0
   private var open: [Request] = []
   /// The last id that was sent before the server was unavailable.
@@ -72,12 +76,15 @@ final class Requests {
 
   /// Sends all open requests over a new socket.
   func resend() {
-    unavailableUpTo = nil
+    (unavailableUpTo, uplink) = (nil, Uplink())
     for request in open { transmit(request) }
   }
 
   /// When the oldest request that should have a response was sent.
   var dueSince: TimeInterval { open.map(\.dueSince).min() ?? .infinity }
+
+  /// For how long a ping may have to wait behind the requests.
+  var backlog: TimeInterval { uplink.time(for: open.filter { $0.dueSince < .infinity }.reduce(0) { $0 + $1.bytes }) }
 
   /// Fails the open requests of one kind, or all of them.
   func fail(_ kind: Kind? = nil, with error: ConclaveError) {
@@ -90,6 +97,7 @@ final class Requests {
     guard let request = open.first(where: { $0.sent?.id == id }) else { return }
     if let result = response["ok"] {
       if request.kind != .once { unavailableUpTo = nil }
+      if request.kind == .write { uplink.measure(bytes: request.bytes, took: now() - request.dueSince) }
       finish(request, .success(result))
     } else if let error = response["error"].map(ConclaveError.init(wire:)) {
       let isUnavailable = error.code == .unavailable && request.kind != .once
@@ -111,6 +119,7 @@ final class Requests {
       return core.connection.send(sent.text)
     }
     let id = nextID()
+    lastID += request.ids - 1
     var body = request.body
     body["id"] = JSONValue(id)
     let text = body.description
@@ -139,6 +148,10 @@ final class Requests {
         if core.isConnected { transmit(request) }
       }
       return
+    }
+    if request.repeats > 0 && request.ids > 1 && error.details["field"] == "do" {
+      let message = "the response was lost, and this server is too old to repeat it; the write may have been applied"
+      return finish(request, .failure(ConclaveError(.unknownOutcome, message, retry: .unknown)))
     }
     // The servers check that the user may be in the room before they look for an earlier copy, and other rights after.
     let isShutOut = error.code == .forbidden && (error.details["action"] == "join" || error.reason == "barred")

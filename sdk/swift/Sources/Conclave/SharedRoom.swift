@@ -20,6 +20,11 @@ public protocol SharedRoom: SharedStore {
   func send(
     _ topic: String, _ data: some Encodable, to recipients: ConclaveRoom.Recipients?, timeout: TimeInterval?,
     isolation: isolated (any Actor)?) async throws
+  func kept(_ topic: String) throws -> [ConclaveRoom.KeptMessage]
+  func keptUpdates(_ topic: String) throws -> AsyncStream<[ConclaveRoom.KeptMessage]>
+  func hasOlder(_ topic: String) -> Bool
+  func loadOlder(_ topic: String, limit: Int, isolation: isolated (any Actor)?) async throws
+  func deleteMessage(_ topic: String, id: String, isolation: isolated (any Actor)?) async throws
   func wake()
   func leave(isolation: isolated (any Actor)?) async
 }
@@ -33,9 +38,45 @@ extension SharedRoom {
     try await send(topic, data, to: recipients, timeout: timeout, isolation: caller)
   }
 
+  /// Calls `loadOlder` with the default arguments of ``ConclaveRoom``.
+  public func loadOlder(_ topic: String, limit: Int = 50, caller: isolated (any Actor)? = #isolation) async throws {
+    try await loadOlder(topic, limit: limit, isolation: caller)
+  }
+
+  /// Calls `deleteMessage` with the default arguments of ``ConclaveRoom``.
+  public func deleteMessage(_ topic: String, id: String, caller: isolated (any Actor)? = #isolation) async throws {
+    try await deleteMessage(topic, id: id, isolation: caller)
+  }
+
   /// Calls `leave` with the default arguments of ``ConclaveRoom``.
   public func leave(caller: isolated (any Actor)? = #isolation) async {
     await leave(isolation: caller)
+  }
+}
+
+// A fake that has no chat need not implement these.
+extension SharedRoom {
+  /// Throws `badRequest`.
+  public func kept(_ topic: String) throws -> [ConclaveRoom.KeptMessage] { throw lacks() }
+
+  /// Throws `badRequest`.
+  public func keptUpdates(_ topic: String) throws -> AsyncStream<[ConclaveRoom.KeptMessage]> { throw lacks() }
+
+  /// Returns `false`.
+  public func hasOlder(_ topic: String) -> Bool { false }
+
+  /// Throws `badRequest` if there are older messages.
+  public func loadOlder(_ topic: String, limit: Int, isolation: isolated (any Actor)?) async throws {
+    if hasOlder(topic) { throw lacks() }
+  }
+
+  /// Throws `badRequest`.
+  public func deleteMessage(_ topic: String, id: String, isolation: isolated (any Actor)?) async throws {
+    throw lacks()
+  }
+
+  private func lacks(_ function: String = #function) -> ConclaveError {
+    ConclaveError(.badRequest, "\(Self.self) does not implement \(function)")
   }
 }
 

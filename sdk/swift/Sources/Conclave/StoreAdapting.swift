@@ -33,7 +33,8 @@ extension ConclaveStore {
         "delete": JSONValue(changes.filter { $0.1 == nil }.map { JSONValue($0.0) }),
         "fences": JSONValue(fields: fences),
       ]
-      core.writer.add(Writer.Write(reporting(completion), timeout: core.options.writeTimeout) { _ in request })
+      let traits = Writer.Traits(mayShare: true)
+      core.writer.add(Writer.Write(reporting(completion), traits, timeout: core.options.writeTimeout) { _ in request })
     }
   }
 

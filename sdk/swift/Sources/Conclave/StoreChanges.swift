@@ -41,23 +41,29 @@ extension ConclaveStore {
   ) async throws -> Value? {
     let (place, coders, outcome) = (try watched(key), coders, Outcome<Value>())
     let fence = ("fence", fences[place].map { JSONValue($0) })
-    let traits = Writer.Traits(guards: guards, mayShare: true, reads: place, retriesConflicts: true, runsAppCode: true)
+    let traits = Writer.Traits(guards: guards, mayShare: true, retriesConflicts: true, runsAppCode: true)
     try await write(traits, timeout: timeout, isolation: isolation) { batch in
-      let (stored, condition) = (batch.value(at: place), batch.condition(at: place))
+      let (stored, condition) = try (batch.value(at: place), batch.condition(at: place))
       let old: Value? = try coders.decode(stored, key: key)
+      var operation: JSONValue?
       switch try decide(old) {
       case .set(let new):
         outcome.value = .some(new)
         let value = try coders.encode(new, replacing: stored, key: key)
-        return place.request("put", [("value", value), ("if", condition), fence])
+        operation = place.request("put", [("value", value), fence])
       case .delete:
         outcome.value = nil
-        return place.request("delete", [("if", condition), fence])
+        operation = place.request("delete", [fence])
       case .keep:
         outcome.value = old
-        // The servers confirm that the decision was made on the current value.
-        return condition.map { .transaction(if: [place.condition($0)], then: []) }
       }
+      // The servers confirm that the decision was made on the current value. If that was a queued one, they must do so
+      // before they judge the operation, as they do in a transaction.
+      guard var request = operation, batch.operations(on: place).isEmpty else {
+        return .transaction(if: [place.condition(condition)], then: operation.map { [$0] } ?? [])
+      }
+      request["if"] = condition
+      return request
     }
     return outcome.value
   }
@@ -72,9 +78,10 @@ extension ConclaveStore {
     _ body: @escaping @Sendable (inout StoreTransaction) throws -> Value
   ) async throws -> Value {
     let (fences, options, outcome) = (fences, core.options, Outcome<Value>())
-    let traits = Writer.Traits(guards: guards, retriesConflicts: true, maxConflicts: 30, runsAppCode: true)
+    let traits = Writer.Traits(
+      guards: guards, mayShare: true, retriesConflicts: true, maxConflicts: 30, runsAppCode: true)
     try await write(traits, timeout: timeout, isolation: isolation) { [storeName] batch in
-      var transaction = StoreTransaction(store: storeName, replica: batch.replica, fences: fences, options: options)
+      var transaction = StoreTransaction(store: storeName, batch: batch, fences: fences, options: options)
       outcome.value = .some(try body(&transaction))
       return try transaction.finish()
     }
@@ -91,15 +98,19 @@ extension ConclaveStore {
     let type: any Encodable.Type = Item.self
     let traits = Writer.Traits(guards: guards, mayShare: true, runsAppCode: true)
     try await write(traits, timeout: timeout, isolation: isolation) { batch in
-      let stored = batch.value(at: place)?.array ?? []
+      // These are all items that the list may have, whichever of the earlier writes are applied.
+      let earlier: [JSONValue?] = batch.operations(on: place).map { $0["value"] ?? $0["values"] }
+      let stored: [JSONValue] = ([batch.replica[place]?.value] + earlier).flatMap { $0?.array ?? [] }
       let views = stored.map { (stored: $0, seen: coders.view(of: $0, as: type)) }
       let similar = Dictionary(grouping: views) { $0.seen?.unordered }
       let isRemoval = verb == "remove"
       let values = given.flatMap { item -> [JSONValue] in
         let candidates = similar[item.unordered] ?? []
         let forms = candidates.filter { $0.seen == .some(item) || coders.readsAlike($0.stored, item, as: type) }
-        return isRemoval ? [item] + forms.map(\.stored) : [forms.first?.stored ?? item]
+        let others = forms.map(\.stored).filter { $0 != item }
+        return isRemoval ? [item] + others : [others.first ?? item]
       }
+      if !isRemoval && !earlier.isEmpty && values != given { throw Batch.Undecided() }
       return place.request(verb, [("values", JSONValue(values)), ("unique", isRemoval ? nil : true), ("fence", fence)])
     }
   }

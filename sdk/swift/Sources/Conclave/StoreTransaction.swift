@@ -4,7 +4,7 @@ import Foundation
 /// own earlier writes.
 public struct StoreTransaction {
   private let store: String
-  private let replica: Replica
+  private let batch: Batch
   private let fences: [Place: Int]
   private let options: ConclaveRoom.Options
   private var read: Set<Name> = []
@@ -15,8 +15,8 @@ public struct StoreTransaction {
   private var order: [Name] = []
   private var moves: Moves
 
-  init(store: String, replica: Replica, fences: [Place: Int], options: ConclaveRoom.Options) {
-    (self.store, self.replica, self.fences, self.options) = (store, replica, fences, options)
+  init(store: String, batch: Batch, fences: [Place: Int], options: ConclaveRoom.Options) {
+    (self.store, self.batch, self.fences, self.options) = (store, batch, fences, options)
     moves = Moves(coders: options.coders)
   }
 
@@ -26,7 +26,7 @@ public struct StoreTransaction {
     for (key, value) in contents {
       replica.apply(event: ["value": value], type: "put", at: Place(store: "", key: Name(key)))
     }
-    self.init(store: "", replica: replica, fences: [:], options: ConclaveRoom.Options())
+    self.init(store: "", batch: Batch(on: replica), fences: [:], options: ConclaveRoom.Options())
   }
 
   /// Returns a key's value, or `nil` if the key is absent.
@@ -34,7 +34,7 @@ public struct StoreTransaction {
     if !isOverwritten(Name(key)) {
       try options.watch.check(place(Name(key)))
       read.insert(Name(key))
-      if let stored = current(Name(key)) { moves.read(Name(key), as: type, stored: stored) }
+      if let stored = try current(Name(key)) { moves.read(Name(key), as: type, stored: stored) }
     }
     return try options.coders.decode(current(Name(key)), key: key)
   }
@@ -45,9 +45,10 @@ public struct StoreTransaction {
   ) throws -> [(key: String, value: Value)] {
     try options.watch.check(place(Name(prefix + "*")))
     listed.insert(Name(prefix))
+    try batch.checkUnwritten(place(Name(prefix)))
     let stored = entries(under: Name(prefix)).sorted { ($0.value.createdRev, $0.key) < ($1.value.createdRev, $1.key) }
     for (key, entry) in stored where !isOverwritten(key) { moves.read(key, as: type, stored: entry.value) }
-    let created = order.filter { $0.starts(with: Name(prefix)) && replica[place($0)] == nil }
+    let created = order.filter { $0.starts(with: Name(prefix)) && batch.replica[place($0)] == nil }
     return try (stored.map(\.key) + created).compactMap { key in
       try current(key).map { (key.text, try options.coders.require($0, key: key.text)) }
     }
@@ -57,7 +58,7 @@ public struct StoreTransaction {
   /// see is kept, as in `change`.
   public mutating func set(_ key: String, _ value: some Encodable, ttl: TimeInterval? = nil) throws {
     let name = Name(key)
-    let stored = read.contains(name) || listed.contains(where: name.starts) ? current(name) : nil
+    let stored = try read.contains(name) || listed.contains(where: name.starts) ? current(name) : nil
     let new = try options.coders.encode(value, replacing: stored, key: key)
     write("put", name, [("value", new), ("ttl_ms", try JSONValue(ttl: ttl))])
     try moves.set(name, to: value, old: stored)
@@ -82,14 +83,16 @@ public struct StoreTransaction {
     for (key, value) in try moves.restore(order: order, isOverwritten: isOverwritten) {
       write("put", key, [("value", value), ("ttl_ms", written[key]?["ttl_ms"])])
     }
-    let lists: [JSONValue] = listed.map { prefix in
+    let lists: [JSONValue] = try listed.map { prefix in
+      try batch.checkUnwritten(place(prefix))  // The closure may have caught that error.
       let revs = entries(under: prefix).map(\.value.rev)
       return [
         "store": JSONValue(store), "prefix": JSONValue(prefix.text), "count": JSONValue(revs.count),
         "max_rev": JSONValue(revs.max() ?? 0),
       ]
     }
-    let keys = read.filter { !listed.contains(where: $0.starts) }.map(place).map { $0.condition(replica.unchanged($0)) }
+    let keys = try read.filter { !listed.contains(where: $0.starts) }.map(place)
+      .map { try $0.condition(batch.condition(at: $0)) }
     let deletions = cleared.map { prefix in
       let held = fences.filter { $0.key.store == store && $0.key.key.starts(with: prefix) }
       let list = held.isEmpty ? nil : JSONValue(fields: held.map { ($0.key.key.text, JSONValue($0.value)) })
@@ -109,13 +112,13 @@ public struct StoreTransaction {
   private func place(_ key: Name) -> Place { Place(store: store, key: key) }
 
   private func entries(under prefix: Name) -> [Name: ConclaveStore.Entry] {
-    (replica.stores[store] ?? [:]).filter { $0.key.starts(with: prefix) }
+    (batch.replica.stores[store] ?? [:]).filter { $0.key.starts(with: prefix) }
   }
 
   private func isOverwritten(_ key: Name) -> Bool { written[key] != nil || cleared.contains(where: key.starts) }
 
-  private func current(_ key: Name) -> JSONValue? {
-    isOverwritten(key) ? written[key]?["value"] : replica[place(key)]?.value
+  private func current(_ key: Name) throws -> JSONValue? {
+    try isOverwritten(key) ? written[key]?["value"] : batch.value(at: place(key))
   }
 }
 

@@ -15,6 +15,12 @@ extension ConclaveStore {
     /// The revision at which the counts are exact.
     public let rev: Int
 
+    /// Creates a tally, for a fake store in tests.
+    public init(counts: [String: Int], other: Int = 0, users: Int? = nil, rev: Int = 0) {
+      (self.counts, self.other, self.users, self.rev) = (counts, other, users, rev)
+      total = counts.values.reduce(other, +)
+    }
+
     init?(wire: JSONValue) {
       guard let fields = wire["counts"]?.fields else { return nil }
       // The servers tell the two spellings of "é" apart, and `String` does not.

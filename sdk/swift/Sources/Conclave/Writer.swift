@@ -6,12 +6,8 @@ final class Writer {
   struct Traits: Sendable {
     /// The locks that must be held when the write is applied.
     var guards: [Locks.Guard] = []
-    /// It may go in one transaction with its neighbours.
+    /// It may go in one request with its neighbours.
     var mayShare = false
-    /// It is a plain `set`. Of such neighbours with the same key, only the last is sent.
-    var overwrites = false
-    /// The key whose value the request must know.
-    var reads: Place?
     /// The request is a compare-and-set, which is built again after a conflict.
     var retriesConflicts = false
     var maxConflicts: Int?
@@ -45,17 +41,20 @@ final class Writer {
 
     fileprivate var deadline: TimeInterval { begun + timeout }
 
+    /// What it means if its transaction is not applied.
+    fileprivate var failedCondition: ConclaveError {
+      let lost = traits.guards.first(where: \.isLost) ?? (traits.retriesConflicts ? nil : traits.guards.last)
+      return lost?.error ?? ConclaveError(.conflict, "others have changed what this transaction has read")
+    }
+
     /// It gives up before its deadline, at which a request would be in flight and its outcome unknown.
     fileprivate var isOutOfAttempts: Bool {
       traits.maxConflicts.map { conflicts >= $0 || now() - begun > 0.75 * timeout } ?? false
     }
   }
 
-  /// For how long a write may be held back so that keys are listed in the order of their creation. See `Batch`.
-  private static let orderPatience: TimeInterval = 0.25
-  private static let maxCandidates = 1000
-  /// After a refusal, only so many writes are tried together, so that later refusals do not hold up all of them.
-  private static let waryCompany = 32
+  /// How many writes the server takes in one request.
+  var maxWrites = 1
 
   private unowned let core: Core
   private var waiting: ArraySlice<Write> = []
@@ -65,8 +64,6 @@ final class Writer {
   private var heldResults: [(Write, JSONValue)]?
   /// Another thread is building the next batch. Its writes are still waiting, and can be withdrawn.
   private var isBuilding = false
-  /// How many operations the next batch may have.
-  private var company = Batch.maxOperations
   private var pause: Monitor.Timer?
   private var expiry: (at: TimeInterval, timer: Monitor.Timer)?
   private var isSending = false
@@ -131,18 +128,17 @@ final class Writer {
 
   private func build(from first: Write) {
     if let lost = first.traits.guards.first(where: \.isLost) { return first.call.fail(lost.error) }
-    // After a conflict, a write begins a batch, so that earlier writes do not wait for its next one.
-    let others = waiting.dropFirst().prefix(first.goesAlone ? 0 : Self.maxCandidates)
+    let others = waiting.dropFirst().prefix(first.goesAlone ? 0 : maxWrites - 1)
       .filter { !$0.call.isFinished }
-      .prefix { !$0.goesAlone && $0.conflicts == 0 && $0.traits.guards.last?.turn === first.traits.guards.last?.turn }
-    let (writes, keepsOrder) = ([first] + others, now() - first.begun < Self.orderPatience)
+      .prefix { !$0.goesAlone && !$0.traits.guards.contains(where: \.isLost) }
+    let (writes, maxBytes) = ([first] + others, core.requests.uplink.frameBytes)
     guard writes.contains(where: \.traits.runsAppCode) else {
-      let batch = Result { try Batch(writes, on: core.replica, keepsOrder: keepsOrder, maxSteps: company) }
+      let batch = Result { try Batch(writes, on: core.replica, maxBytes: maxBytes) }
       return send(batch, first: first)
     }
     isBuilding = true
-    DispatchQueue.global().async { [core, company, replica = core.replica] in
-      let batch = Result { try Batch(writes, on: replica, keepsOrder: keepsOrder, maxSteps: company) }
+    DispatchQueue.global().async { [core, replica = core.replica] in
+      let batch = Result { try Batch(writes, on: replica, maxBytes: maxBytes) }
       core.sync { core.writer.built(batch, first: first) }
     }
   }
@@ -167,28 +163,32 @@ final class Writer {
       switch result {
       case .success(let response):
         core.lease.confirm(sentAt: sentAt)
-        answered(batch, response, wasRepeated: sent?.repeats != 0)
-      case .failure(let error): refused(batch, error)
+        answered(response, wasRepeated: sent?.repeats != 0)
+      case .failure(let error): refused(error)
       }
       advance()
     }
+    request.ids = writes.count
     sent = request
     core.requests.send(request)
   }
 
-  private func answered(_ batch: Batch, _ response: JSONValue, wasRepeated: Bool) {
-    if response["applied"] == false {
-      let guards = batch.isOwnTransaction ? [] : inFlight[0].traits.guards
-      let lost = (guards.first(where: \.isLost) ?? guards.last)?.error
-      return refused(batch, lost ?? ConclaveError(.conflict, "others have changed what this transaction has read"))
+  private func answered(_ response: JSONValue, wasRepeated: Bool) {
+    let outcomes: [JSONValue] = response["outcomes"]?.array ?? [["ok": response]]
+    var results: [(Write, JSONValue)] = []
+    var again: [Write] = []
+    for (write, outcome) in zip(inFlight, outcomes) {
+      if let ok = outcome["ok"], ok["applied"] != false {
+        var result = ok["results"]?.array?.first ?? ok
+        result["repeated"] = JSONValue(wasRepeated)
+        results.append((write, result))
+      } else {
+        refuse(write, outcome["error"].map(ConclaveError.init(wire:)) ?? write.failedCondition)
+        again.append(write)
+      }
     }
-    company = Batch.maxOperations
-    let results = response["results"]?.array ?? [response]
-    heldResults = batch.steps.enumerated().flatMap { index, step in
-      var result = index < results.count ? results[index] : [:]
-      result["repeated"] = JSONValue(wasRepeated)
-      return step.writes.map { ($0, result) }
-    }
+    requeue(again + inFlight.dropFirst(outcomes.count))
+    (inFlight, heldResults) = (results.map(\.0), results)
   }
 
   private func releaseHeldResults() {
@@ -197,41 +197,28 @@ final class Writer {
     for (write, result) in results { write.call.succeed(result) }
   }
 
-  private func refused(_ batch: Batch, _ error: ConclaveError) {
-    let writes = inFlight
+  private func refused(_ error: ConclaveError) {
+    // A value that is nested too deeply makes the whole frame unreadable.
+    let isUnreadable = error.code == .badRequest && error.retry == .never && inFlight.count > 1
+    for write in inFlight { if isUnreadable { write.goesAlone = true } else { refuse(write, error) } }
+    if error.retry == .safe, let first = inFlight.first { backOff(first, atLeast: max(0.05, error.retryAfter)) }
+    requeue(inFlight)
     inFlight = []
-    guard let last = writes.last else { return }
-    if error.retry == .unknown || error.code == .unknownOutcome {
-      for write in writes { write.call.fail(error) }
-      return
+  }
+
+  /// Fails a write, unless it is to be tried again.
+  private func refuse(_ write: Write, _ error: ConclaveError) {
+    write.lastRefusal = error
+    if error.code == .conflict && error.retry == .never && write.traits.retriesConflicts {
+      write.conflicts += 1
+      guard write.isOutOfAttempts else { return backOff(write, atLeast: 0) }
+      write.call.fail(ConclaveError(.conflict, error.message, retry: .safe))
+    } else if error.retry != .safe {
+      write.call.fail(error)
     }
-    let index = batch.steps.count == 1 ? 0 : error.details["index"]?.int ?? -1
-    let cause = batch.steps.indices.contains(index) ? batch.steps[index].writes.last : nil
-    let condemned = writes.count > 1 ? batch.condemned(by: error, at: index) : []
-    if error.retry == .safe {
-      for write in writes { write.lastRefusal = error }
-      backOff(writes[0], atLeast: max(0.05, error.retryAfter))
-    } else if error.code == .conflict, let cause, cause.traits.retriesConflicts {
-      cause.lastRefusal = error
-      cause.conflicts += 1
-      if cause.isOutOfAttempts {
-        cause.call.fail(ConclaveError(.conflict, error.message, retry: .safe))
-      } else {
-        backOff(cause, atLeast: 0)
-      }
-    } else if !condemned.isEmpty {
-      var details = error.details
-      details["index"] = nil
-      for write in condemned { write.call.fail(ConclaveError(error.code, error.message, details: details)) }
-      let others = batch.steps.filter { !$0.writes.allSatisfy(\.call.isFinished) }
-      company = max(1, min(others.count, Self.waryCompany))
-    } else if batch.steps.count > 1 {
-      // Nothing was applied. Only a request of its own tells how a write would have ended alone.
-      for write in cause.map({ [$0] }) ?? writes { write.goesAlone = true }
-    } else {
-      company = Batch.maxOperations
-      last.call.fail(error)  // The values that it would have overwritten are sent after all.
-    }
+  }
+
+  private func requeue(_ writes: [Write]) {
     waiting.insert(contentsOf: writes.filter { !$0.call.isFinished }, at: waiting.startIndex)
   }
 

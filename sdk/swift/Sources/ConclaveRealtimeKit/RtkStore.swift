@@ -140,8 +140,8 @@ public final class RtkStore: @unchecked Sendable {
     return add(key, identity: plain.identity) { plain.call($0, $1) }
   }
 
-  /// Removes the key's only listener. If there are several, it removes none and reports `badRequest`, because closures
-  /// on the main actor cannot be compared. ``Subscription/cancel()`` always works.
+  /// Removes the key's newest listener, because closures on the main actor cannot be compared.
+  /// ``Subscription/cancel()`` is exact.
   public func unsubscribe(key: String, onChange: Listener) { remove(key, identity: nil) }
 
   /// Removes the listener that was subscribed from the same variable, and otherwise acts like the other `unsubscribe`.
@@ -188,14 +188,10 @@ public final class RtkStore: @unchecked Sendable {
   }
 
   private func remove(_ key: String, identity: [UInt8]?) {
-    reportingErrors {
+    shared.locked {
       let candidates = listeners.filter { $0.key == Name(key) }
       let same = candidates.last { identity != nil && $0.identity == identity }
-      guard same != nil || candidates.count < 2 else {
-        throw ConclaveError(
-          .badRequest, "unsubscribe cannot tell the listeners of \(key) apart: cancel the subscription")
-      }
-      listeners.removeAll { $0.id == (same ?? candidates.first)?.id }
+      listeners.removeAll { $0.id == (same ?? candidates.last)?.id }
     }
   }
 

@@ -75,20 +75,19 @@ final class RealtimeKitTests: XCTestCase, @unchecked Sendable {
   }
 
   @MainActor
-  func testUnsubscribeRemovesItsOwnListenerOrSaysThatItCannot() async throws {
+  func testUnsubscribeRemovesItsOwnListenerOrElseTheNewest() async throws {
     let room = try await join()
-    let (errors, store) = (room.errors(), RtkStores(room).create(name: "s"))
-    let (first, second) = (Changes(), Changes())
+    let store = RtkStores(room).create(name: "s")
+    let (first, second, newest) = (Changes(), Changes(), Changes())
     let callback: ((String, (Any?)) -> Void) = { key, value in first.record(key, value) }  // as in Cloudflare's sample
     store.subscribe(key: "k", onChange: callback)
     store.subscribe(key: "k", onChange: second.record)
-    store.unsubscribe(key: "k", onChange: second.record)
-    let error = try await errors.next()
-    XCTAssert(error.message.contains("cannot tell"), error.message)
+    store.subscribe(key: "k", onChange: newest.record)
+    store.unsubscribe(key: "k", onChange: newest.record)
     store.unsubscribe(key: "k", onChange: callback)
     try await room.store("s").set("k", 1)
     try await eventually { second.lines == ["k=1"] }
-    XCTAssertEqual(first.lines, [])
+    XCTAssertEqual(first.lines + newest.lines, [])
     await room.leave()
   }
 

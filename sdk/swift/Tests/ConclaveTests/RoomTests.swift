@@ -66,7 +66,7 @@ final class RoomTests: XCTestCase {
     await room.leave()
   }
 
-  func testWaitingSetsCollapseUnlessTheLastIsRefused() async throws {
+  func testWaitingSetsAreAllAppliedAndFailAlone() async throws {
     let room = try await join()
     let before = try XCTUnwrap(room.core.sync { room.core.rev })
     let errors = room.errors()
@@ -78,7 +78,7 @@ final class RoomTests: XCTestCase {
     XCTAssertEqual(error.code, .limitExceeded)
     await room.leave()
     XCTAssertEqual(room["k"], 50)
-    XCTAssertLessThan(try XCTUnwrap(room.core.sync { room.core.replica[room.place("k")]?.rev }), before + 25)
+    XCTAssertGreaterThan(try XCTUnwrap(room.core.sync { room.core.replica[room.place("k")]?.rev }), before + 49)
   }
 
   func testPeersMessagesPresenceAndClaimsHaveStreams() async throws {

@@ -49,6 +49,7 @@ final class Connection {
   late final _liveness = Liveness(
     roundTrip: () => clock.roundTrip,
     dueSince: () => requests.dueSince,
+    backlog: () => requests.backlog,
     ping: _askForTime,
     search: () => Race(_connect, _nextUrls, _move, (_) {}),
     giveUp: () => _retry(unavailable('the server has not responded to a ping')),

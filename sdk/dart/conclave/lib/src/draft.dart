@@ -11,17 +11,18 @@ final class Operation {
       verb = write['do'] as String,
       store = write['store'] as String?,
       key = write['key'] as String?,
-      isFenced = write['fence'] != null,
       _prefix = write['prefix'] as String?;
 
   final String text;
   final String verb;
   final String? store;
   final String? key;
-  final bool isFenced;
   final String? _prefix;
 
   bool affects(Place at) => at.store == store && (_prefix == null ? at.key == key : at.key.startsWith(_prefix));
+
+  bool overlaps(Place prefix) =>
+      affects(prefix) || (prefix.store == store && (key ?? _prefix ?? '').startsWith(prefix.key));
 }
 
 /// One run of an application's function: what it has read, and what it wants to write.
@@ -31,11 +32,12 @@ final class Draft {
   final Replica _replica;
   final Selection _selection;
 
-  /// The writes that go first in the same transaction. What they store needs no condition.
+  /// The writes that are sent first. They may still be refused, so what is read of them becomes a condition.
   final List<Operation> _earlier;
   final _digits = Digits();
   final _read = <Place, Object?>{};
   final _keys = <Place, Json>{};
+  final _expected = <Place, Json>{};
   final _lists = <Place, Json>{};
   final operations = <Operation>[];
 
@@ -44,7 +46,8 @@ final class Draft {
   bool isOver = false;
 
   List<Json> get conditions => [
-    for (final MapEntry(key: at, value: condition) in _keys.entries) {'store': at.store, 'key': at.key, ...condition},
+    for (final MapEntry(key: at, value: condition) in {..._keys, ..._expected}.entries)
+      {'store': at.store, 'key': at.key, ...condition},
     ..._lists.values,
   ];
 
@@ -66,20 +69,26 @@ final class Draft {
       }
       return entry == null ? null : (value: exactValue(entry));
     }
-    if (last.verb == 'delete') return null;
-    if (last.verb == 'put') return (value: (decodeJson(last.text) as Json)['value']);
+    if (last.verb != 'put' && last.verb != 'delete') _postpone();
+    final found = last.verb == 'put' ? (value: (decodeJson(last.text) as Json)['value']) : null;
+    if (!operations.contains(last)) _expected[at] = found == null ? {'absent': true} : {'value': found.value};
+    return found;
+  }
+
+  Never _postpone() {
     undecided = true; // in case the function catches the exception
     throw badRequest('the function has to wait for an earlier write');
   }
 
   Map<String, Object?> readAll(String store, String prefix) {
     _selection.checkKey((store: store, key: '$prefix*'));
+    if (_earlier.any((operation) => operation.overlaps((store: store, key: prefix)))) _postpone();
     final entries = _replica.store(store).values.where((entry) => entry.key.startsWith(prefix)).toList();
     final rev = entries.fold(0, (rev, entry) => entry.rev > rev ? entry.rev : rev);
     _lists[(store: store, key: prefix)] = {'store': store, 'prefix': prefix, 'count': entries.length, 'max_rev': rev};
     final keys = {
       ...entries.map((entry) => entry.key),
-      for (final Operation(store: written, :key) in [..._earlier, ...operations])
+      for (final Operation(store: written, :key) in operations)
         if (written == store && key != null && key.startsWith(prefix)) key,
     };
     return {

@@ -14,6 +14,7 @@ final class Liveness {
   Liveness({
     required this.roundTrip,
     required this.dueSince,
+    required this.backlog,
     required this.ping,
     required this.search,
     required this.giveUp,
@@ -21,6 +22,7 @@ final class Liveness {
 
   final int Function() roundTrip;
   final int? Function() dueSince;
+  final int Function() backlog;
   final void Function() ping;
   final Race Function() search;
   final void Function() giveUp;
@@ -66,9 +68,10 @@ final class Liveness {
   /// Sends a ping unless one is under way, and gives up if nothing arrives within [timeout].
   void probe(int timeout) {
     final earlier = _giveUpAt;
-    _checkBy(_giveUpAt = min(earlier ?? now() + timeout, now() + timeout));
+    final leavesAt = now() + backlog();
+    _checkBy(_giveUpAt = min(earlier ?? leavesAt + timeout, leavesAt + timeout));
     if (earlier != null) return;
-    _checkBy(_searchAt = now() + _patience);
+    _checkBy(_searchAt = leavesAt + _patience);
     ping();
   }
 

@@ -4,6 +4,7 @@ import 'dart:math';
 import 'clock.dart';
 import 'exception.dart';
 import 'json.dart';
+import 'uplink.dart';
 
 /// What happens to a request when it is refused or its connection breaks.
 enum Delivery {
@@ -19,10 +20,13 @@ enum Delivery {
 
 /// A request that has no response yet.
 final class Request {
-  Request._(this._body, this._delivery);
+  Request._(this._body, this._delivery, this._ids);
 
   final String _body;
   final Delivery _delivery;
+
+  /// One for each write that it has.
+  final int _ids;
   final _response = Completer<Json>();
 
   /// Assigned when the request is first sent, so that ids grow on the wire.
@@ -51,6 +55,7 @@ final class Requests {
   void Function(String text)? _send;
   ConclaveException? _ended;
   int _lastId = 0;
+  Uplink uplink = Uplink();
 
   /// The last id that was sent before the server was unavailable.
   int? _unavailableUpTo;
@@ -58,8 +63,8 @@ final class Requests {
   int nextId() => ++_lastId;
 
   /// Sends [body], a JSON object without an id, as soon as there is a connection.
-  Request add(String body, Delivery delivery) {
-    final request = Request._(body, delivery);
+  Request add(String body, Delivery delivery, {int ids = 1}) {
+    final request = Request._(body, delivery, ids);
     _open.add(request);
     if (_ended case final error?) {
       _fail(request, error);
@@ -83,6 +88,7 @@ final class Requests {
   void connected(void Function(String text) send, {required bool newPeer}) {
     if (newPeer) _drop(peerReplaced, only: Delivery.peer);
     _send = send;
+    uplink = Uplink();
     _unavailableUpTo = null;
     _open.where((request) => request._pause == null).toList().forEach(_transmit);
   }
@@ -101,6 +107,9 @@ final class Requests {
   /// When the oldest request that should have a response was sent.
   int? get dueSince => _open.map((request) => request._sentAt).nonNulls.fold<int?>(null, (a, b) => min(a ?? b, b));
 
+  /// For how many milliseconds a ping may have to wait behind the requests.
+  int get backlog => uplink.timeFor(_open.fold(0, (sum, r) => r._sentAt == null ? sum : sum + r._body.length));
+
   void receive(Json frame) {
     final request = _open.where((request) => request._id == frame['id']).firstOrNull;
     if (request == null) return;
@@ -116,6 +125,7 @@ final class Requests {
       }
     } else if (frame['ok'] case final Json ok) {
       if (request._delivery != Delivery.once) _unavailableUpTo = null;
+      if (request._delivery == Delivery.write) uplink.measure(request._body.length, now() - request._sentAt!);
       _open.remove(request);
       request._response.complete(ok);
     }
@@ -124,6 +134,7 @@ final class Requests {
   void _transmit(Request request) {
     if (request._id != null) request._repeats++;
     request._id ??= nextId();
+    _lastId = max(_lastId, request._id! + request._ids - 1);
     request._sentAt = now();
     _send!('{"id":${request._id},${request._body.substring(1)}');
   }
@@ -136,6 +147,10 @@ final class Requests {
     // that out, and a socket answers each id once.
     if (safe ? isRepeat : e.retry == ConclaveRetry.unknown && e.code == 'unknown_outcome') {
       return _redial(e, retryAfter(e) + backoff(request._repeats, base: 50, limit: 2000));
+    }
+    if (isRepeat && request._ids > 1 && e.details['field'] == 'do') {
+      const message = 'the response was lost, and this server is too old to repeat it; the write may be applied';
+      return _fail(request, const ConclaveException('unknown_outcome', message, retry: ConclaveRetry.unknown));
     }
     if (!safe || request._delivery == Delivery.write || request._cancelled) {
       // The servers check that the user may be in the room before they look for an earlier copy, other rights after.

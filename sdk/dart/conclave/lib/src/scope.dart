@@ -24,12 +24,11 @@ final class Scope {
     }
   }
 
-  /// Queues a write that does not depend on the local copy. Of neighbours with equal [collapses], the last is sent.
-  Future<void> write(Json write, Duration? timeout, {Object? collapses}) async {
+  /// Queues a write that does not depend on the local copy.
+  Future<void> write(Json write, Duration? timeout) async {
     final operation = Operation(write);
     check();
-    final same = collapses == null ? null : (collapses, _guards);
-    final call = Write(build: (draft) => draft.operations.add(operation), collapses: same, guards: _guards);
+    final call = Write(build: (draft) => draft.operations.add(operation), guards: _guards);
     await core.writer.add(call, timeout ?? core.timeout);
   }
 

@@ -91,8 +91,6 @@ class ConclaveStore {
   }
 
   /// Writes [value], which is anything that `jsonEncode` accepts.
-  ///
-  /// If several calls for one key wait next to each other in the queue, only the last value is sent.
   Future<void> set(String key, Object? value, {Duration? ttl, Duration? timeout}) =>
       _write('put', key, {'value': value}, timeout, ttl);
 
@@ -200,8 +198,7 @@ class ConclaveStore {
 
   Future<void> _write(String verb, String key, Json fields, Duration? timeout, [Duration? ttl]) {
     final write = keyWrite(verb, _at(key), _scope.fences, ttl);
-    final collapses = verb == 'put' ? (_at(key), write['fence']) : null;
-    return _scope.write({...write, ...fields}, timeout, collapses: collapses);
+    return _scope.write({...write, ...fields}, timeout);
   }
 }
 

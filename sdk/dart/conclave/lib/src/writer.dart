@@ -1,6 +1,5 @@
 import 'dart:async';
 import 'dart:collection';
-import 'dart:math';
 
 import 'batch.dart';
 import 'clock.dart';
@@ -13,9 +12,6 @@ import 'model.dart';
 import 'replica.dart';
 import 'requests.dart';
 import 'watch.dart';
-
-/// After a refusal, only so many writes are tried together, so that later refusals do not hold up all of them.
-const _waryCompany = 32;
 
 /// The queue of a room's writes.
 ///
@@ -40,6 +36,9 @@ final class Writer {
   /// The writes that the servers have certainly not applied.
   final _waiting = LinkedList<Write>();
   List<Write> _flight = [];
+
+  /// Why the queue was emptied during this flight. Its writes must not return to the queue then.
+  ConclaveException? _dropped;
   Completer<void>? _sleep;
   bool _running = false;
 
@@ -58,6 +57,7 @@ final class Writer {
   }
 
   void failWaiting(ConclaveException error) {
+    _dropped = error;
     while (_waiting.isNotEmpty) {
       _waiting.first.finish(error: error);
     }
@@ -84,36 +84,46 @@ final class Writer {
   }
 
   Future<void> _sendNext() async {
-    final batch = Batch(_replica, _selection);
+    final maxWrites = _connection.welcome['max_writes'] as int? ?? 1;
+    final batch = Batch(_replica, _selection, maxWrites, _connection.requests.uplink.frameLength);
     final first = _waiting.first;
+    _dropped = null;
     final flight = _flight = batch.writes;
-    final String? request;
     try {
       while (_waiting.isNotEmpty && batch.add(_waiting.first)) {
         flight.last.unlink();
       }
-      request = batch.request();
     } catch (error, trace) {
       return first.finish(error: error, trace: trace); // its function has thrown, or has made too large a request
     }
+    final request = batch.request();
+    if (request == null) return first.finish();
+    int? pause;
     try {
-      final ok = request == null ? null : await _send(request);
-      if (ok?['applied'] == false) {
-        throw first.conditional || flight.length > 1
-            ? const ConclaveException('conflict', 'what the function has read has changed')
-            : const ConclaveException('stale_fence', 'the servers have refused the fence of the lock');
-      }
-      for (final write in flight) {
-        write.finish(ok: ok);
+      final ok = await _send(request, flight.length);
+      if (flight.length == 1) _answered(first, ok);
+      for (final (i, outcome) in (ok['outcomes'] as List<Object?>? ?? const []).cast<Json>().indexed) {
+        final error = outcome['error'] as Json?;
+        error == null ? _answered(flight[i], outcome['ok'] as Json) : _refused(flight[i], errorFromWire(error));
       }
     } on ConclaveException catch (e) {
-      await _refused(batch, e);
+      if (e.retry == ConclaveRetry.safe) pause = retryAfter(e) + 50 + random.nextInt(50);
+      // A value that is nested too deeply makes the whole frame unreadable.
+      final isUnreadable = e.code == 'bad_request' && e.retry == ConclaveRetry.never && flight.length > 1;
+      for (final write in flight) {
+        isUnreadable ? write.leads = true : _refused(write, e);
+      }
     }
+    _flight = [];
+    for (final write in flight.reversed.where((write) => !write.done.isCompleted)) {
+      _dropped == null ? _waiting.addFirst(write) : write.finish(error: _dropped);
+    }
+    if (pause != null || !first.done.isCompleted) await _pause(pause ?? backoff(first.conflicts, base: 1, limit: 500));
   }
 
-  Future<Json> _send(String request) async {
+  Future<Json> _send(String request, int writes) async {
     final sentAt = now();
-    final ok = await _connection.requests.add(request, Delivery.write).response;
+    final ok = await _connection.requests.add(request, Delivery.write, ids: writes).response;
     _lease.confirm(sentAt);
     // The event of a write precedes its response, except after a reset. Then the snapshot has the write.
     while (_replica.rev == null && !_isClosed) {
@@ -122,40 +132,22 @@ final class Writer {
     return ok;
   }
 
-  Future<void> _refused(Batch batch, ConclaveException e) async {
-    final flight = batch.writes;
-    _flight = [];
-    final endsAll =
-        _isClosed || e.retry == ConclaveRetry.unknown || const {'unknown_outcome', 'session_ended'}.contains(e.code);
-    for (final write in flight.reversed) {
-      if (endsAll) write.finish(error: e);
-      if (!write.done.isCompleted) _waiting.addFirst(write);
+  void _answered(Write write, Json ok) {
+    if (ok['applied'] != false) {
+      write.finish(ok: ok);
+    } else if (write.conditional) {
+      write.conflicts++;
+    } else {
+      write.finish(error: const ConclaveException('stale_fence', 'the servers have refused the fence of the lock'));
     }
-    if (endsAll) return;
-    if (e.retry == ConclaveRetry.safe) return _pause(retryAfter(e) + 50 + random.nextInt(50));
-    // Nothing was applied. Each caller must get the outcome that its write would have had alone.
-    if (batch.condemned(e) case final condemned when condemned.isNotEmpty && flight.length > 1) {
-      for (final write in condemned) {
-        write.finish(error: ConclaveException(e.code, e.message, details: {...e.details}..remove('index')));
-      }
-      final others = flight.where((write) => !write.done.isCompleted).toList();
-      for (final write in others) {
-        write.company = min(write.company, min(others.length, _waryCompany));
-      }
-      return;
-    }
-    switch (batch.culprit(e)) {
-      case null:
-        for (final write in flight) {
-          write.company = flight.length ~/ 2;
-        }
-      case final write when write.conditional && e.code == 'conflict':
-        write.leads = true; // so that its conflicts do not hold up the writes before it
-        await _pause(backoff(write.conflicts++, base: 2, limit: 500));
-      case final write when flight.length > 1:
-        write.company = 1;
-      case final write:
-        write.finish(error: e);
+  }
+
+  /// Fails a write, unless it is to be tried again.
+  void _refused(Write write, ConclaveException e) {
+    if (e.code == 'conflict' && e.retry == ConclaveRetry.never && write.conditional) {
+      write.conflicts++;
+    } else if (e.retry != ConclaveRetry.safe) {
+      write.finish(error: e);
     }
   }
 

@@ -1,107 +1,80 @@
 package conclave
 
+import kotlinx.serialization.json.JsonArray
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
 
-private const val MAX_OPERATIONS = 100
-private const val MAX_CHARACTERS = 128 shl 10
-private val operations = setOf("put", "delete", "update", "append", "remove", "add", "send")
-private val limitsOfOneWrite = setOf("value_bytes", "message_bytes", "keys_per_store", "session_bytes")
+/** Writes that have waited together, as one request. The servers give each its own outcome. */
+internal class Batch(val state: State, private var lengthLeft: Long) {
+    val writes = mutableListOf<Write>()
+    private val bodies = mutableListOf<JsonObject>()
+    private val operations = mutableListOf<JsonObject>()
 
-/**
- * The writes that go to the servers in one request. Several go as one transaction, in the order of their calls.
- *
- * @param keepsOrder end the batch rather than let it create keys out of alphabetical order, which is how the entries
- *   of one revision are listed.
- * @param maxSteps how many operations it may have.
- */
-internal class Batch(private val state: State, private val keepsOrder: Boolean, private val maxSteps: Int?) {
-    /** An operation, with the writes that it stands for. It is that of the last of them. */
-    class Step(val writes: MutableList<Write>, var body: JsonObject)
+    /** The write that is being built needs a result of an earlier one, so it must wait for the next batch. */
+    private var isUndecided = false
 
-    val steps = mutableListOf<Step>()
-    val writes get() = steps.flatMap { it.writes }
-    private val lastOperations = HashMap<Place, JsonObject>()
-    private val lastCreated = HashMap<String, String>()
-    private var characters = 0
-
-    /** Returns a key's value after the writes so far, unless the servers compute it. Then it is the stored one. */
-    fun value(place: Place): JsonElement? =
-        lastOperations[place]?.takeUnless { it.computes }.let { if (it == null) state[place]?.value else it["value"] }
-
-    /** Returns the condition under which [value] is right. An earlier write of this batch makes it needless. */
-    fun condition(place: Place): JsonObject? = unchanged(state[place]).takeUnless { place in lastOperations }
-
-    /** Starts the batch. The first write may be any request. */
-    fun begin(write: Write, body: JsonObject) = append(write, body)
-
-    /** Adds a write if it can go with those before it. Otherwise it has to begin the next batch. */
-    fun offer(write: Write): Boolean {
-        val last = steps.last()
-        val previous = last.writes.last()
-        if (write.leads || write.guards != previous.guards) return false
-        if (write.reads?.let(lastOperations::get)?.computes == true) return false
-        // A function that throws or declines may have seen a write that will be refused, so it gets another run.
-        val body = runCatching { write.build(this) }.getOrNull() ?: return false
-        if (!body.isOperation || !last.body.isOperation) return false
-        if (characters + body.toString().length > MAX_CHARACTERS) return false
-        if (write.collapses != null && write.collapses == previous.collapses) {
-            characters += body.toString().length - last.body.toString().length
-            last.writes += write
-            last.body = body
-            lastOperations[body.toPlace()] = body
-            return true
-        }
-        val created = created(body)
-        if (keepsOrder && created != null && created.key < lastCreated[created.store].orEmpty()) return false
-        if (steps.size >= (maxSteps ?: MAX_OPERATIONS)) return false
-        append(write, body)
+    /** Adds a write, unless it has no request or must wait for the next batch. Only the first one can throw. */
+    fun add(write: Write): Boolean {
+        // A function that throws may have seen a write that will be refused, so it gets another run.
+        val own = (if (writes.isEmpty()) write.build(this) else runCatching { write.build(this) }.getOrNull())
+            ?: return false
+        val isTransaction = own.string("do") == "txn"
+        val then = if (isTransaction) own.objects("then") else listOf(own)
+        // A lock's fence is a condition, unless an operation carries that fence.
+        val guards = write.guards
+            .filter { guard -> then.none { it.affects(guard.place) && it.long("fence") == guard.fence } }
+            .map { it.place.condition(fields("fence" to it.fence)) }
+        val conditions = if (isTransaction) own.objects("if") + guards else guards
+        val body = if (guards.isEmpty()) own else transaction(conditions, then)
+        lengthLeft -= body.toString().length
+        if (writes.isNotEmpty() && (lengthLeft < 0 || isUndecided)) return false
+        writes += write
+        bodies += body
+        operations += then
         return true
     }
 
-    /** Returns the request. A lock's fence is a condition of it, unless an operation carries that fence. */
-    fun request(): JsonObject {
-        val bodies = steps.map { it.body }
-        val own = bodies.singleOrNull()?.takeIf { it.string("do") == "txn" }
-        val then = own?.objects("then") ?: bodies
-        val guards = steps[0].writes[0].guards
-            .filter { guard -> then.none { it.place == guard.place && it.long("fence") == guard.fence } }
-            .map { it.place.condition(fields("fence" to it.fence)) }
-        if (bodies.size == 1 && guards.isEmpty()) return bodies[0]
-        return transaction(own?.objects("if").orEmpty() + guards, then)
+    fun request(): JsonObject = bodies.singleOrNull() ?: fields(
+        "do" to "writes",
+        "writes" to bodies.zip(writes) { body, write ->
+            if (write.isConditional) JsonObject(body + fields("stop_on_conflict" to true)) else body
+        },
+    )
+
+    fun isWritten(place: Place): Boolean = operations.any { it.affects(place) }
+
+    /** Returns the value that a key has if the writes so far are applied. */
+    fun value(place: Place): JsonElement? {
+        val last = operations.lastOrNull { it.affects(place) } ?: return state[place]?.value
+        if (last.string("do") != "put" && last.string("do") != "delete") postpone()
+        return last["value"]
     }
 
-    /**
-     * Returns the writes that would certainly have had this refusal of a step alone. The servers run the operations in
-     * order, so most refusals of one are what it gets after the writes before it.
-     */
-    fun condemned(refused: Step, error: ConclaveException): List<Write> {
-        val isOfOneWrite = when (error.code) {
-            "limit_exceeded" -> error.details.string("limit") in limitsOfOneWrite
+    /** Returns the condition under which [value] is right. */
+    fun condition(place: Place): JsonObject {
+        if (!isWritten(place)) return unchanged(state[place])
+        return value(place)?.let { fields("value" to it) } ?: unchanged(null)
+    }
 
-            // The servers may judge a condition without computing the values before it.
-            "forbidden" -> error.details.string("reason") !in setOf("condition", "exists")
+    /** Returns all items that a list may have after the writes so far, whichever of them are applied. */
+    fun possibleItems(place: Place): List<JsonElement> {
+        val written = operations.filter { it.affects(place) }.map { it["value"] ?: it["values"] }
+        return (listOf(state[place]?.value) + written).filterIsInstance<JsonArray>().flatten()
+    }
 
-            else -> error.code in setOf("locked", "stale_fence", "wrong_type", "bad_request")
+    /** Makes sure that the local copy is right about the keys under a prefix. */
+    fun checkUnwritten(prefix: Place) {
+        for (operation in operations.filter { it.string("store") == prefix.store }) {
+            val name = operation.string("key") ?: operation.string("prefix").orEmpty()
+            if (operation.affects(prefix) || name.startsWith(prefix.key)) postpone()
         }
-        if (!isOfOneWrite) return emptyList()
-        val locked = refused.body.place?.takeIf { error.code == "locked" } ?: return listOf(refused.writes.last())
-        val alike = steps.filter { it.body.place == locked && "fence" !in it.body }.flatMap { it.writes }
-        return alike.filter { it.reads == null && !it.isConditional } + refused.writes.last()
     }
 
-    private fun append(write: Write, body: JsonObject) {
-        steps += Step(mutableListOf(write), body)
-        characters += body.toString().length
-        created(body)?.let { lastCreated[it.store] = it.key }
-        body.place?.let { lastOperations[it] = body }
-    }
-
-    private fun created(body: JsonObject) = body.place?.takeIf {
-        body.string("do") != "delete" && (lastOperations[it]?.string("do")?.equals("delete") ?: (state[it] == null))
+    private fun postpone(): Nothing {
+        isUndecided = true // The application's function may catch the exception.
+        throw badRequest("the function has to wait for an earlier write")
     }
 }
 
-private val JsonObject.isOperation get() = string("do") in operations
-private val JsonObject.computes get() = string("do") != "put" && string("do") != "delete"
-private val JsonObject.place get() = if ("key" in this) toPlace() else null
+private fun JsonObject.affects(place: Place): Boolean = string("store") == place.store &&
+    (string("key")?.equals(place.key) ?: place.key.startsWith(string("prefix").orEmpty()))

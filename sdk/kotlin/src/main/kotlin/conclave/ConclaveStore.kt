@@ -4,7 +4,6 @@ import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.StateFlow
 import kotlinx.serialization.KSerializer
-import kotlinx.serialization.json.JsonArray
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.serializer
@@ -129,7 +128,7 @@ public open class ConclaveStore internal constructor(
         val fence = fences()[place]
         val given = items.mapTo(LinkedHashSet()) { core.values.encode(key, serializer, it) }
         val write = Write(writeTimeout, guards, mayShare = true, runsAppCode = true) { batch ->
-            val stored = (batch.value(place) as? JsonArray).orEmpty()
+            val stored = batch.possibleItems(place)
             val values = given + core.values.forms(serializer, stored, given)
             place.request("remove", "values" to values, "fence" to fence)
         }
@@ -168,24 +167,29 @@ public open class ConclaveStore internal constructor(
             writeTimeout,
             guards,
             mayShare = true,
-            reads = place,
             isConditional = true,
             runsAppCode = true,
         ) { batch ->
             val stored = batch.value(place)
             val condition = batch.condition(place)
             val old = core.values.decode(key, serializer, stored)
-            when (val edit = decide(old)) {
+            val operation = when (val edit = decide(old)) {
                 is Edit.Set -> {
                     result = edit.value
                     val value = core.values.replace(key, serializer, stored, edit.value)
-                    place.request("put", "value" to value, "if" to condition, "fence" to fence)
+                    place.request("put", "value" to value, "fence" to fence)
                 }
 
-                Edit.Delete -> place.request("delete", "if" to condition, "fence" to fence).also { result = null }
+                Edit.Delete -> place.request("delete", "fence" to fence).also { result = null }
 
-                // The servers confirm that the decision was made on the current value.
-                Edit.Keep -> condition?.let { transaction(listOf(place.condition(it)), listOf()) }.also { result = old }
+                Edit.Keep -> null.also { result = old }
+            }
+            // The servers confirm that the decision was made on the current value. If that was a queued one, they must
+            // do so before they judge the operation, as they do in a transaction.
+            if (operation == null || batch.isWritten(place)) {
+                transaction(listOf(place.condition(condition)), listOfNotNull(operation))
+            } else {
+                JsonObject(operation + ("if" to condition))
             }
         }
         core.perform(write)
@@ -203,11 +207,12 @@ public open class ConclaveStore internal constructor(
         val write = Write(
             writeTimeout,
             guards,
+            mayShare = true,
             isConditional = true,
             maxConflicts = MAX_CONFLICTS,
             runsAppCode = true,
         ) {
-            Draft(core, store, fences).apply { result = listOf(runOnce(block)) }.request()
+            Draft(core, it, store, fences).apply { result = listOf(runOnce(block)) }.request()
         }
         core.perform(write)
         return result.single()
@@ -254,8 +259,7 @@ public open class ConclaveStore internal constructor(
     internal fun write(verb: String, key: String, vararg more: Pair<String, Any?>): Write {
         val place = Place(store, key)
         val body = place.request(verb, "fence" to fences()[place], *more)
-        val collapses = if (verb == "put") body - "value" else null
-        return Write(writeTimeout, guards, mayShare = true, collapses = collapses) { body }
+        return Write(writeTimeout, guards, mayShare = true) { body }
     }
 
     /** The inline functions of 0.4.0 have left calls of this and the next function in compiled programs. */

@@ -31,7 +31,7 @@ internal class Core(room: String, options: RoomOptions) {
     val changes = Broadcast<Change>()
     val messages = Broadcast<Message<JsonElement>>()
     val errors = Broadcast<ConclaveException>()
-    val values = Values(options.json)
+    val values = Values(options.json, options.idFields.toList())
     val watch = options.watch
     val tallies = Tallies(this)
     val older = OlderMessages(this)
@@ -116,6 +116,7 @@ internal class Core(room: String, options: RoomOptions) {
         if (!welcome.flag("stream_resumed")) replica.reset()
         val peerCount = state.value.peerCount.takeIf { welcome.lists("options", "peer_count") }
         state.value = state.value.copy(self = welcome.string("peer"), peerCount = peerCount)
+        writer.maxWrites = welcome.long("max_writes")?.toInt() ?: 1
         keepsMessages = welcome.lists("features", "kept_messages")
         older.keptLast = watch.messages.takeUnless { welcome.lists("ignored", "kept_last") }
         requests.connected(socket)

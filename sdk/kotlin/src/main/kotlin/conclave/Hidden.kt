@@ -15,10 +15,11 @@ import java.util.TreeMap
  * A value has three forms: `stored` as the servers have it, `seen` after a round trip through the type, and `new` as
  * the application wants it. An object is recognized by its place, by being unchanged, or by its field `id`. If hidden
  * data may belong to an object that is not recognized, the change is refused. Another variant of a sealed class is
- * another object, unless it has the same `id`.
+ * another object, unless it has the same `id`. The items of a list have stricter rules: see [mergeItems].
  */
-internal class Hidden(private val key: String, private val variants: Variants) {
-    private class Part(val stored: JsonElement, val seen: JsonElement)
+internal class Hidden(private val key: String, private val variants: Variants, private val idFields: List<String>) {
+    /** [possibleIds] is `null` unless it is an item of a list. */
+    private class Part(val stored: JsonElement, val seen: JsonElement, val possibleIds: List<String>? = null)
 
     private class Edit(val old: Part, val new: Part)
 
@@ -33,15 +34,25 @@ internal class Hidden(private val key: String, private val variants: Variants) {
     /** The changed objects that only their place identifies. The second pass collects them. */
     private val anonymous = mutableListOf<Edit>()
 
+    /** How often each object occurs in the whole value, before and after the change. */
+    private var before = emptyMap<JsonElement, Int>()
+    private var after = emptyMap<JsonElement, Int>()
+
+    private val JsonElement.identity: Pair<String, JsonElement>?
+        get() = (listOf("id") + idFields).firstNotNullOfOrNull { name ->
+            (this as? JsonObject)?.get(name)?.takeIf { it != JsonNull }?.let { name to it }
+        }
+
     fun restore(stored: JsonElement, seen: JsonElement, new: JsonElement): JsonElement {
+        before = objectsIn(seen).groupingBy { it }.eachCount()
+        after = objectsIn(new).groupingBy { it }.eachCount()
         val whole = Part(stored, seen)
         val result = merge(whole, new)
         if (moved.isEmpty() && edited.isEmpty()) return result
         isFirstPass = false
         unknown.clear()
         return merge(whole, new).also {
-            val isUnclear = moved.any { part -> unknown.any { mayBeEdit(part.seen, it) } }
-            if (isUnclear) refuse("an item with fields that this type lacks was edited or replaced: give items an id")
+            if (moved.any { part -> unknown.any { mayHaveMoved(part, it) } }) refuseToGuess()
             if (hasSwap()) refuse("two objects with fields that this type lacks were swapped or edited: add an `id`")
         }
     }
@@ -131,6 +142,7 @@ internal class Hidden(private val key: String, private val variants: Variants) {
     private fun replace(part: Part, new: JsonElement) =
         merge((if (new is JsonObject && new != part.seen) take(new) else null) ?: part, new)
 
+    /** Items match by being unchanged, by their identifying field, or in place. Any other is a leaver or a newcomer. */
     private fun mergeItems(stored: JsonArray, seen: JsonArray, new: JsonArray): JsonArray {
         val parts = pair(stored, seen) ?: refuse("this type leaves out items of a list: use JsonElement")
         val wanted = new.groupingBy { it }.eachCount()
@@ -151,16 +163,61 @@ internal class Hidden(private val key: String, private val variants: Variants) {
             sources[i] = find(i)?.also { free -= it }
         }
         assign { i -> twins[new[i]]?.find { it in free } }
-        assign { i -> new[i].id?.let { id -> free.singleOrNull { seen[it].id == id } } }
-        if (new.size == seen.size && sources.indices.all { (sources[it] ?: it) == it }) {
-            val others = free.toList()
-            assign { i ->
-                val own = distance(seen[i], new[i])
-                i.takeIf { seen[i].id == new[i].id && (own <= 1 || others.none { distance(seen[it], new[i]) < own }) }
-            }
-        }
+        assign { i -> new[i].identity?.let { id -> free.singleOrNull { seen[it].identity == id } } }
+        matchInPlace(parts, new, sources, free)
         free.forEach { drop(parts[it]) }
         return JsonArray(new.mapIndexed { i, item -> sources[i]?.let { merge(parts[it], item) } ?: place(item) })
+    }
+
+    /** Matches items with the old one in their place, which follows the same neighbour or has the same index. */
+    private fun matchInPlace(parts: List<Part>, new: JsonArray, sources: MutableList<Int?>, free: MutableSet<Int>) {
+        val olds = free.associateWith { storedLeaves(parts[it]) }
+        val news = new.indices.filter { sources[it] == null }.associateWith { leaves(new[it]) }
+        val lossy = free.filterTo(HashSet()) { hides(parts[it]) || distance(parts[it].stored, parts[it].seen) > 0 }
+        fun shared(old: Int, index: Int) = olds.getValue(old).count(news.getValue(index)::contains)
+        var next = 0
+        for (i in new.indices) {
+            val old = listOfNotNull(next, i.takeIf { new.size == parts.size }).find { it in free }
+            if (sources[i] == null && old != null && mayBeInPlace(parts[old].seen, new[i])) {
+                val own = shared(old, i)
+                val isUnclear = when {
+                    new[i] !is JsonObject -> false
+                    own == 0 && hiddenFields(parts[old]).isNotEmpty() -> true
+                    old in lossy && news.keys.any { it != i && shared(old, it) >= maxOf(own, 1) } -> true
+                    else -> (if (old in lossy) olds.keys else lossy).any { it != old && shared(it, i) >= maxOf(own, 1) }
+                }
+                if (isUnclear) refuseToGuess()
+                sources[i] = old
+                free -= old
+            }
+            sources[i]?.let { next = it + 1 }
+        }
+    }
+
+    /** A default of the type and the name of a variant say nothing about which item this is. */
+    private fun storedLeaves(part: Part): Set<String> {
+        if (part.stored !is JsonObject || part.seen !is JsonObject) return emptySet()
+        return leaves(JsonObject(part.seen.filter { it.key in part.stored && it.value !== variants.tag(part.seen) }))
+    }
+
+    /** Neither may be an object that has only moved to or from another list. Opposite toggles are not such a move. */
+    private fun mayBeInPlace(seen: JsonElement, new: JsonElement): Boolean {
+        fun hasMoved(item: JsonElement) = item in before && before[item] == after[item]
+        return !areDistinct(seen, new) &&
+            (!(hasMoved(seen) || hasMoved(new)) || withoutFlags(seen) == withoutFlags(new))
+    }
+
+    private fun areDistinct(seen: JsonElement, new: JsonElement): Boolean {
+        val (one, other) = seen.identity to new.identity
+        return if (one != null && one.first == other?.first) one != other else variants.differ(seen, new)
+    }
+
+    /** Reports whether a new object may be one that has left its place, after an edit. */
+    private fun mayHaveMoved(part: Part, new: JsonObject): Boolean {
+        val ids = part.possibleIds ?: return mayBeEdit(part.seen, new)
+        val seen = part.seen as? JsonObject ?: return false
+        val isSame = seen.identity != null && seen.identity == new.identity
+        return mayBeEdit(seen, new) && !areDistinct(seen, new) && (isSame || ids.any { seen[it] == new[it] })
     }
 
     /** Returns a value that has no counterpart in its place, with the hidden data of what was moved there. */
@@ -183,7 +240,9 @@ internal class Hidden(private val key: String, private val variants: Variants) {
     private fun find(parts: List<Part>, new: JsonElement): Part? {
         if (isFirstPass) return null
         return parts.find { it.seen == new }
-            ?: parts.singleOrNull { new.id != null && it.seen.id == new.id && mayBeEdit(it.seen, new) }
+            ?: parts.singleOrNull {
+                new.identity != null && it.seen.identity == new.identity && mayBeEdit(it.seen, new)
+            }
     }
 
     private fun drop(part: Part) {
@@ -214,12 +273,18 @@ internal class Hidden(private val key: String, private val variants: Variants) {
         if (items.size != seen.size) return null
         val inPlace = items.indices.filterTo(HashSet()) { distance(items[it], seen[it]) == 0 }
         val free = (items.indices - inPlace).toMutableSet()
+        val possibleIds = possibleIds(seen)
         return seen.mapIndexed { i, item ->
             val source = if (i in inPlace) i else free.minBy { 2 * distance(items[it], item) + if (it == i) 0 else 1 }
             free -= source
-            Part(items[source], item)
+            Part(items[source], item, possibleIds)
         }
     }
+
+    private fun refuseToGuess(): Nothing = refuse(
+        "an item with fields that this type lacks was edited or replaced: give items an id, or name the field that " +
+            "identifies them in joinRoom, as in idFields = listOf(\"name\")",
+    )
 
     private fun refuse(reason: String): Nothing =
         throw ConclaveException("wrong_type", "changing \"$key\" would lose data, because $reason")

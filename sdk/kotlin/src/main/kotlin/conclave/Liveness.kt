@@ -20,6 +20,7 @@ internal class Liveness(private val core: Core) {
     private val nudges = Channel<Unit>(Channel.CONFLATED)
     private var checkAt = 0L
     private var giveUpAt = Long.MAX_VALUE
+    private var searchAt = 0L
     private var moves = 0
     private var movedAt = 0L
 
@@ -39,12 +40,14 @@ internal class Liveness(private val core: Core) {
 
     /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
     fun probe(socket: Socket, timeout: Long = WAKE_TIMEOUT) {
+        val leavesAt = Clock.now() + core.requests.backlog
         if (socket.pingedAt == null) {
+            searchAt = leavesAt + patience
             socket.pingedAt = Clock.now()
             giveUpAt = Long.MAX_VALUE
             core.scope.launch { core.clock.ping() }
         }
-        giveUpAt = minOf(giveUpAt, Clock.now() + timeout)
+        giveUpAt = minOf(giveUpAt, leavesAt + timeout)
         nudges.trySend(Unit)
     }
 
@@ -64,7 +67,7 @@ internal class Liveness(private val core: Core) {
             val next = when (pingedAt) {
                 null -> pingAt(socket.heardAt, pingInterval)
                 searchingFor -> giveUpAt
-                else -> minOf(giveUpAt, pingedAt + patience)
+                else -> minOf(giveUpAt, searchAt)
             }
             if (now < next) {
                 checkAt = minOf(next, now + 1_000)

@@ -50,7 +50,8 @@ internal class Moves(private val values: Values) {
         }
         if (stored == seen) return emptyMap()
         val new = JsonObject(writes.entries.associate { "=${it.key}" to it.value.new })
-        val result = Hidden(writes.keys.joinToString(), variants).restore(JsonObject(stored), JsonObject(seen), new)
+        val hidden = Hidden(writes.keys.joinToString(), variants, values.idFields)
+        val result = hidden.restore(JsonObject(stored), JsonObject(seen), new)
         return (result as JsonObject).mapKeys { it.key.drop(1) }
     }
 }

@@ -12,7 +12,7 @@ private const val MAX_REQUEST_BYTES = 2 shl 20
 /** How long a request without a response is repeated on new sockets. */
 internal enum class Lifetime { SOCKET, PEER, SESSION }
 
-internal class Request(val id: Long, val text: String, val lifetime: Lifetime) {
+internal class Request(val id: Long, val text: String, val lifetime: Lifetime, val ids: Int) {
     val response = CompletableDeferred<JsonObject>()
     var repeats = 0
 
@@ -26,6 +26,8 @@ internal class Requests(private val onSent: () -> Unit) {
     private var lastId = 0L
     private val open = LinkedHashMap<Long, Request>()
     private var socket: Socket? = null
+    var uplink = Uplink()
+        private set
 
     /** The last id that was sent before the server was unavailable. */
     private var unavailableUpTo: Long? = null
@@ -33,9 +35,10 @@ internal class Requests(private val onSent: () -> Unit) {
     fun nextId() = ++lastId
 
     /** Sends a request. Its response fails with [Retry.SAFE] only if no copy of it can have been applied. */
-    fun start(body: JsonObject, lifetime: Lifetime): Request {
+    fun start(body: JsonObject, lifetime: Lifetime, ids: Int = 1): Request {
         val id = nextId()
-        val request = Request(id, JsonObject(mapOf("id" to JsonPrimitive(id)) + body).toText(), lifetime)
+        lastId += ids - 1 // It takes one for each write.
+        val request = Request(id, JsonObject(mapOf("id" to JsonPrimitive(id)) + body).toText(), lifetime, ids)
         val size = request.text.utf8Size()
         if (size > MAX_REQUEST_BYTES) {
             val details = fields("max" to MAX_REQUEST_BYTES, "actual" to size)
@@ -68,6 +71,7 @@ internal class Requests(private val onSent: () -> Unit) {
 
     fun connected(socket: Socket) {
         this.socket = socket
+        uplink = Uplink()
         unavailableUpTo = null
         for (request in open.values) {
             request.repeats++
@@ -92,12 +96,17 @@ internal class Requests(private val onSent: () -> Unit) {
     /** When the oldest request that should have a response was sent. */
     val dueSince: Long? get() = open.values.mapNotNull { it.dueSince }.minOrNull()
 
+    /** For how many milliseconds a ping may have to wait behind the requests. */
+    val backlog: Long get() = uplink.timeFor(open.values.filter { it.dueSince != null }.sumOf { it.text.length })
+
     fun receive(id: Long, frame: JsonObject) {
         val request = open[id] ?: return
         val ok = frame.obj("ok")
         val error = frame.obj("error")
         if (ok != null) {
             if (request.lifetime != Lifetime.SOCKET) unavailableUpTo = null
+            val took = Clock.now() - (request.dueSince ?: 0)
+            if (request.lifetime == Lifetime.SESSION) uplink.measure(request.text.length, took)
             open.remove(id)
             request.response.complete(ok)
         } else if (error != null) {
@@ -137,6 +146,11 @@ internal class Requests(private val onSent: () -> Unit) {
             return
         }
         open.remove(request.id)
+        if (isRepeat && request.ids > 1 && error.details.string("field") == "do") {
+            val message = "the response was lost, and this server is too old to repeat it; the write may be applied"
+            request.response.completeExceptionally(ConclaveException("unknown_outcome", message, Retry.UNKNOWN))
+            return
+        }
         // The servers check that the user may be in the room before they look for an earlier copy, other rights after.
         val isShutOut = error.details.string("action") == "join" || error.reason == "barred"
         val isUnknown = isRepeat && error.code == "forbidden" && isShutOut

@@ -53,6 +53,12 @@ public class RoomOptions internal constructor() {
         encodeDefaults = true
     }
 
+    /**
+     * The JSON fields that identify an item of a list if it has no `id`; the first one that it has applies. They tell
+     * `change` which item the fields that your type lacks belong to. An item with another value there is a new one.
+     */
+    public var idFields: List<String> = emptyList()
+
     /** Opens the sockets. Pass an `OkHttpClient` to use its proxy, certificate pins or certificate authority. */
     public var webSocketFactory: WebSocket.Factory? = null
 

@@ -38,10 +38,14 @@ public inline fun <reified T> Transaction.set(
     bind: Boolean = false,
 ): Unit = set(key, serializer<T>(), value, ttl, bind)
 
-/** One run of a transaction's block, on the local copy at one revision. */
-internal class Draft(private val core: Core, private val store: String, private val fences: Map<Place, Long>) :
-    Transaction {
-    private val stored = core.state.value.stores[store].orEmpty()
+/** One run of a transaction's block, on the local copy at one revision and the writes that are sent before it. */
+internal class Draft(
+    private val core: Core,
+    private val batch: Batch,
+    private val store: String,
+    private val fences: Map<Place, Long>,
+) : Transaction {
+    private val stored = batch.state.stores[store].orEmpty()
     private val read = LinkedHashSet<String>()
     private val listed = LinkedHashSet<String>()
     private val cleared = LinkedHashSet<String>()
@@ -61,6 +65,7 @@ internal class Draft(private val core: Core, private val store: String, private 
     override fun <T> entries(prefix: String, serializer: KSerializer<T>): Map<String, T> {
         checkOpen()
         core.watch.checkKey(Place(store, "$prefix*"))
+        batch.checkUnwritten(Place(store, prefix))
         listed += prefix
         val keys = under(prefix).sortedWith(oldestFirst).map { it.key } + written.keys.filter { it.startsWith(prefix) }
         return keys.mapNotNull { key -> current(key)?.let { key to core.values.decodeValue(key, serializer, it) } }
@@ -69,7 +74,7 @@ internal class Draft(private val core: Core, private val store: String, private 
     }
 
     override fun <T> set(key: String, serializer: KSerializer<T>, value: T, ttl: Duration?, bind: Boolean) {
-        val old = current(key).takeIf { key in read || listed.any(key::startsWith) }
+        val old = if (key in read || listed.any(key::startsWith)) current(key) else null
         write("put", key, "value" to core.values.replace(key, serializer, old, value), *lifetime(ttl, bind))
         moves.set(key, serializer, old, value)
     }
@@ -103,7 +108,8 @@ internal class Draft(private val core: Core, private val store: String, private 
             val newest = entries.maxOfOrNull { it.rev } ?: 0
             fields("store" to store, "prefix" to prefix, "count" to entries.size, "max_rev" to newest)
         }
-        val keys = read.filter { listed.none(it::startsWith) }.map { Place(store, it).condition(unchanged(stored[it])) }
+        val keys = read.filter { listed.none(it::startsWith) }.map { Place(store, it) }
+            .map { it.condition(batch.condition(it)) }
         val deletions = cleared.map { prefix ->
             val held = fences.filterKeys { it.store == store && it.key.startsWith(prefix) }.mapKeys { it.key.key }
             fields("do" to "delete", "store" to store, "prefix" to prefix, "fences" to held.ifEmpty { null })
@@ -119,7 +125,7 @@ internal class Draft(private val core: Core, private val store: String, private 
     }
 
     private fun <T> noteRead(key: String, serializer: KSerializer<T>, value: T?) {
-        if (!isOverwritten(key)) stored[key]?.let { moves.read(key, serializer, it.value, value) }
+        if (!isOverwritten(key)) current(key)?.let { moves.read(key, serializer, it, value) }
     }
 
     private fun under(prefix: String) = stored.values.filter { it.key.startsWith(prefix) }
@@ -127,7 +133,7 @@ internal class Draft(private val core: Core, private val store: String, private 
     private fun isOverwritten(key: String) = key in written || cleared.any(key::startsWith)
 
     private fun current(key: String): JsonElement? =
-        if (isOverwritten(key)) written[key]?.get("value") else stored[key]?.value
+        if (isOverwritten(key)) written[key]?.get("value") else batch.value(Place(store, key))
 
     private fun checkOpen() {
         if (isOver) throw badRequest("the transaction is over: use it only inside its block")

@@ -12,7 +12,7 @@ import kotlinx.serialization.json.JsonPrimitive
 import kotlin.math.abs
 
 /** Converts between the application's types and JSON. */
-internal class Values(private val json: Json) {
+internal class Values(private val json: Json, val idFields: List<String>) {
     fun <T> encode(name: String, serializer: KSerializer<T>, value: T): JsonElement = try {
         // The serializer of JsonElement would pass its numbers through Double.
         toJson(if (value is JsonElement) value else json.encodeToJsonElement(serializer, value))
@@ -48,7 +48,7 @@ internal class Values(private val json: Json) {
         val variants = variants()
         variants.learn(serializer, decodeValue(key, serializer, stored), seen)
         variants.learn(serializer, value, new)
-        return Hidden(key, variants).restore(stored, seen, new)
+        return Hidden(key, variants, idFields).restore(stored, seen, new)
     }
 
     fun variants() = Variants(json)

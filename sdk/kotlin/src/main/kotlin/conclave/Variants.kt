@@ -23,6 +23,8 @@ internal class Variants(json: Json) {
         runCatching { untagged.encodeToJsonElement(serializer, value) }.onSuccess { collect(encoded, it) }
     }
 
+    fun tag(value: JsonElement): JsonElement? = tags[value]
+
     fun differ(a: JsonElement, b: JsonElement) = tags[a] != null && tags[b] != null && tags[a] != tags[b]
 
     private fun collect(tagged: JsonElement, plain: JsonElement) {

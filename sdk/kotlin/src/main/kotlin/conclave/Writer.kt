@@ -13,20 +13,11 @@ import kotlinx.serialization.json.JsonObject
 import kotlin.random.Random
 import kotlin.time.Duration
 
-/** For how long a write may be held back so that keys are listed in the order of their creation. See [Batch]. */
-private const val ORDER_PATIENCE = 250L
-
-/** After a refusal, only so many writes are tried together, so that later refusals do not hold up all of them. */
-private const val WARY_COMPANY = 32
-private const val MAX_CANDIDATES = 1_000
-
 /**
  * A call in the queue of writes.
  *
  * @property guards the locks that must be held when the write is applied.
- * @property mayShare whether it may go in one transaction with its neighbours.
- * @property collapses equal for neighbouring plain `set`s of which only the last has to be sent.
- * @property reads the key whose value [build] must know.
+ * @property mayShare whether it may go in one request with its neighbours.
  * @property isConditional after a conflict, the request is built and sent again, up to [maxConflicts] times.
  * @property runsAppCode [build] calls a function of the application, so it must not run on the room's dispatcher.
  * @property build makes the request from the local copy and the batch so far, or returns `null` if there is none.
@@ -35,8 +26,6 @@ internal class Write(
     val timeout: Duration,
     val guards: List<Guard> = emptyList(),
     var mayShare: Boolean = false,
-    val collapses: Any? = null,
-    val reads: Place? = null,
     val isConditional: Boolean = false,
     val maxConflicts: Int? = null,
     val isForLock: Boolean = false,
@@ -49,14 +38,11 @@ internal class Write(
     /** Cancelling it withdraws a write that was not sent yet. */
     val done = CompletableDeferred<Unit>()
 
-    /** The response to the request that the write was part of. */
+    /** What the servers have responded to this write. */
     var response: JsonObject? = null
     var isSent = false
     var refusal: ConclaveException? = null
     var conflicts = 0
-
-    /** It has had a conflict, and begins a batch so that earlier writes do not wait for its next one. */
-    val leads get() = conflicts > 0
 
     /** It gives up before its deadline, at which a request would be in flight and its outcome unknown. */
     val isOutOfAttempts
@@ -72,8 +58,8 @@ internal class Writer(private val core: Core) {
     private val arrivals = Channel<Unit>(Channel.CONFLATED)
     private var attempts = 0
 
-    /** How many operations the next batch may have, if the last one was refused. */
-    private var company: Int? = null
+    /** How many writes the server takes in one request. */
+    var maxWrites = 1
 
     /** Why no more writes are accepted. */
     var ended: ConclaveException? = null
@@ -128,7 +114,10 @@ internal class Writer(private val core: Core) {
                 // Meanwhile, a caller may have been told that its write is not applied. Then it is gathered again.
                 when {
                     batch == null -> first.done.complete(Unit)
-                    core.isReady && batch.writes.all { it.done.isActive } -> send(batch)
+
+                    core.isReady && batch.writes.size <= maxWrites && batch.writes.all {
+                        it.done.isActive
+                    } -> send(batch)
                 }
             } catch (e: Throwable) {
                 currentCoroutineContext().ensureActive()
@@ -139,14 +128,10 @@ internal class Writer(private val core: Core) {
 
     private suspend fun gather(first: Write): Batch? {
         first.guards.find { it.isLost }?.let { throw it.lost() }
-        val batch = Batch(core.state.value, keepsOrder = first.age < ORDER_PATIENCE, company)
-        val others = queue.asSequence().drop(1).filter { it.done.isActive }
-            .takeWhile { first.mayShare && it.mayShare }.take(MAX_CANDIDATES).toList()
-        fun build(): Batch? {
-            batch.begin(first, first.build(batch) ?: return null)
-            others.all(batch::offer)
-            return batch
-        }
+        val batch = Batch(core.state.value, core.requests.uplink.frameLength)
+        val others = queue.asSequence().drop(1).filter { it.done.isActive }.take(maxWrites - 1)
+            .takeWhile { first.mayShare && it.mayShare && it.guards.none(Guard::isLost) }.toList()
+        fun build(): Batch? = batch.takeIf { it.add(first) }?.also { others.all(it::add) }
         if (!first.runsAppCode && others.none { it.runsAppCode }) return build()
         // If the application's function blocks, the room must still run its timers, notice a lost lock, and close.
         return CoroutineScope(Dispatchers.IO).async { runCatching(::build) }.await().getOrThrow()
@@ -156,62 +141,51 @@ internal class Writer(private val core: Core) {
         val writes = batch.writes
         val sentAt = Clock.now()
         try {
-            val request = core.requests.start(batch.request(), Lifetime.SESSION)
+            val request = core.requests.start(batch.request(), Lifetime.SESSION, ids = writes.size)
             writes.forEach { it.isSent = true }
             val response = request.response.await()
             core.lease.confirm(sentAt)
-            if ("applied" in response && !response.flag("applied")) throw conditionFailed(batch)
             // The event precedes the response, except after a reset: then the snapshot has the write.
             if (core.replica.rev == null) core.awaitReady()
             attempts = 0
-            company = null
-            for (write in writes) {
-                write.response = response
-                write.done.complete(Unit)
+            writes.forEach { it.isSent = false }
+            if (writes.size == 1) answered(writes[0], response)
+            for ((write, outcome) in writes.zip(response.objects("outcomes"))) {
+                val error = outcome.obj("error")
+                if (error != null) refused(write, serverError(error)) else answered(write, outcome.obj("ok"))
             }
         } catch (e: ConclaveException) {
-            refused(batch, e)
-        }
-    }
-
-    private fun conditionFailed(batch: Batch): ConclaveException {
-        val step = batch.steps[0]
-        if (step.body.string("do") != "txn") return step.writes[0].guards.run { find { it.isLost } ?: last() }.lost()
-        return ConclaveException("conflict", "others have changed what this transaction has read")
-    }
-
-    private suspend fun refused(batch: Batch, error: ConclaveException) {
-        val writes = batch.writes
-        if (error.retry == Retry.UNKNOWN || error.code == "unknown_outcome") {
-            return writes.forEach { it.done.completeExceptionally(error) }
-        }
-        writes.forEach { it.isSent = false }
-        val step = batch.steps.singleOrNull() ?: error.details.long("index")?.let { batch.steps.getOrNull(it.toInt()) }
-        val cause = step?.writes?.last()
-        val condemned = step?.takeIf { writes.size > 1 }?.let { batch.condemned(it, error) }.orEmpty()
-        if (error.retry == Retry.SAFE) {
-            writes.forEach { it.refusal = error }
-            delay(error.pauseMillis + 1 + backoff(minOf(attempts++, 4)))
-        } else if (error.code == "conflict" && cause?.isConditional == true) {
-            cause.refusal = error
-            cause.conflicts++
-            if (cause.isOutOfAttempts) {
-                cause.done.completeExceptionally(ConclaveException(error.code, error.message, Retry.SAFE))
-            } else if (cause.conflicts > 2) {
-                delay(Random.nextLong(5L shl minOf(cause.conflicts, 7)))
+            val isUnreadable = e.code == "bad_request" && writes.size > 1 // Some value is too deep.
+            for (write in writes) {
+                write.isSent = false
+                if (isUnreadable) write.mayShare = false else refused(write, e)
             }
-        } else if (condemned.isNotEmpty()) {
-            val own = ConclaveException(error.code, error.message, error.retry, JsonObject(error.details - "index"))
-            condemned.forEach { it.done.completeExceptionally(own) }
-            company = batch.steps.count { it.writes.any { write -> write.done.isActive } }.coerceIn(1, WARY_COMPANY)
-        } else if (batch.steps.size > 1) {
-            // Nothing was applied. Only a request of its own tells how a write would have ended alone.
-            (cause?.let(::listOf) ?: writes).forEach { it.mayShare = false }
+            if (e.retry == Retry.SAFE) return delay(e.pauseMillis + 1 + backoff(minOf(attempts++, 4)))
+        }
+        val conflicts = writes.find { it.done.isActive }?.conflicts ?: 0
+        if (conflicts > 2) delay(Random.nextLong(5L shl minOf(conflicts, 7)))
+    }
+
+    private fun answered(write: Write, ok: JsonObject?) {
+        if (ok == null || "applied" !in ok || ok.flag("applied")) {
+            write.response = ok
+            write.done.complete(Unit)
+        } else if (write.isConditional) {
+            refused(write, ConclaveException("conflict", "others have changed what this transaction has read"))
         } else {
-            // The writes that it stood for stay in the queue, and get their own chance.
-            attempts = 0
-            company = null
-            writes.last().done.completeExceptionally(error)
+            refused(write, write.guards.run { find { it.isLost } ?: last() }.lost())
+        }
+    }
+
+    /** Fails a write, or leaves it in the queue for another attempt. */
+    private fun refused(write: Write, error: ConclaveException) {
+        write.refusal = error
+        if (error.code == "conflict" && error.retry == Retry.NEVER && write.isConditional) {
+            write.conflicts++
+            if (!write.isOutOfAttempts) return
+            write.done.completeExceptionally(ConclaveException(error.code, error.message, Retry.SAFE))
+        } else if (error.retry != Retry.SAFE) {
+            write.done.completeExceptionally(error)
         }
     }
 }

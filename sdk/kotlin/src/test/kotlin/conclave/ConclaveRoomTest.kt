@@ -67,7 +67,7 @@ class ConclaveRoomTest {
     }
 
     @Test
-    fun `queued sets of a key collapse, and a refused one does not take the others with it`() = roomTest {
+    fun `queued sets of a key are all applied, and a refused one does not take the others with it`() = roomTest {
         val room = join()
         val gate = CountDownLatch(1)
         val blocker =
@@ -78,7 +78,7 @@ class ConclaveRoomTest {
         gate.countDown()
         blocker.await()
         assertEquals(listOf(true, true, false), sets.awaitAll())
-        assertEquals("b" to 1L, room.get<String>("k") to room.entry("k")?.version)
+        assertEquals("b" to 2L, room.get<String>("k") to room.entry("k")?.version)
     }
 
     @Test

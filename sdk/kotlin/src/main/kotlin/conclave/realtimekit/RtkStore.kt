@@ -137,7 +137,7 @@ public class RtkStore internal constructor(
     private fun merge(keys: Collection<String>, operation: Pair<String, Any>): Write {
         val fences = keys.associateWith { room.core.locks.fences[Place(id, it)] }.filterValues { it != null }
         val body = fields("do" to "merge", "store" to id, "fences" to fences.takeIf { it.isNotEmpty() }, operation)
-        return Write(room.writeTimeout) { body }
+        return Write(room.writeTimeout, mayShare = true) { body }
     }
 
     private fun write(

@@ -1,0 +1,88 @@
+package series
+
+import (
+	"context"
+	"slices"
+
+	"conclave/api/internal/protocol"
+	"conclave/client/wire"
+	"conclave/fsm"
+)
+
+// A repeat of a series gets its outcomes from the log's memory of answers. This file adds the two outcomes that the log
+// does not remember by itself: "forbidden" and "not attempted".
+
+// recall finds out how far earlier copies of the request have come. A write without an answer before one with an answer
+// was forbidden. It must not run again: it may be allowed by now, and would then take effect out of order.
+func (s *Series) recall(ctx context.Context) *wire.Error {
+	v := s.Node.View()
+	if s.Arrival.Repeat {
+		var err error
+		if v, err = s.Node.Read(ctx); err != nil {
+			return s.Translate(err)
+		}
+	}
+	session := v.Session(s.Room)
+	for i := len(s.steps) - 1; i >= 0; i-- {
+		if st := &s.steps[i]; session.Answered(st.command) {
+			s.decided = max(s.decided, i+1)
+		} else if i < s.decided && st.refusal == nil {
+			st.wasForbidden = true
+			st.command.Txn, st.command.Client, st.command.Request, st.command.Hash = dryRun(st.Txn), "", 0, nil
+		}
+	}
+	return nil
+}
+
+const dryRunKey = "(dry run of a repeat)"
+
+// dryRun returns a transaction that is certain to be refused and undone, at the latest for a revision that no entry
+// has. It serves to ask the policy for its reason again.
+func dryRun(t *fsm.Txn) *fsm.Txn {
+	never := &fsm.If{Rev: new(uint64(protocol.MaxNumber - 1))}
+	refused := func(ops []fsm.Operation) []fsm.Operation {
+		return slices.Concat(ops[:min(len(ops), fsm.MaxOperations-1)], []fsm.Operation{
+			{Kind: fsm.OpDelete, Store: protocol.DefaultStore, Key: dryRunKey, If: never},
+		})
+	}
+	return &fsm.Txn{If: t.If, Then: refused(t.Then), Else: refused(t.Else)}
+}
+
+// forbiddenAgain returns the refusal of a write that was forbidden before, given that of its dry run.
+func forbiddenAgain(t *fsm.Txn, now *fsm.Refusal) *fsm.Refusal {
+	if now.Code != fsm.CodeForbidden || now.Details.Key == dryRunKey {
+		return &fsm.Refusal{Code: fsm.CodeForbidden, Message: "the policy did not allow this write when it was its turn"}
+	}
+	no := *now
+	if t.Single {
+		no.Details.Index = nil
+	}
+	return &no
+}
+
+// skipRest ends a series that has done enough work for one request. The client will send the other writes under new
+// ids, so no copy of this request may apply them. Therefore empty transactions use up their ids.
+func (s *Series) skipRest(ctx context.Context) *wire.Error {
+	var commands []*fsm.Command
+	for _, st := range s.steps[s.next:] {
+		c := *st.command
+		c.Txn, c.Hash = &fsm.Txn{}, []byte{^c.Hash[0], c.Hash[1], c.Hash[2], c.Hash[3]}
+		commands = append(commands, &c)
+	}
+	s.Service.ChargeWork(commands[0], len(commands)*itemBytes)
+	results, errs := s.submit(ctx, commands)
+	for i := range commands {
+		if protocol.Outcome(results[i], errs[i]) != nil { // another copy may have got there first
+			return wire.Errorf(wire.UnknownOutcome, "only some of the writes have an outcome")
+		}
+	}
+	s.steps = s.steps[:s.next]
+	return nil
+}
+
+func idIsTaken(no *fsm.Refusal) bool { return no != nil && no.Details.Reason == "request_id" }
+
+// isShutOut reports a refusal that comes before the log looks for an earlier copy, and so says nothing about that copy.
+func isShutOut(no *fsm.Refusal) bool {
+	return no != nil && no.Code == fsm.CodeForbidden && (no.Details.Action == "join" || no.Details.Reason == "barred")
+}
