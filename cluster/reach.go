@@ -49,7 +49,7 @@ func (n *Node) addReach(ctx context.Context, members []Member) {
 			markCutOff(m, n.link.reason())
 		case m.ID == n.self.Node:
 			m.Reach = ReachOK
-		case m.Leader && cutOff && (m.Healthy || n.link.Hears(n.vitals.contact())): // the fault is in the link, not in the leader
+		case m.Leader && cutOff && (m.Healthy || n.link.Hears(n.vitals.contact())): // the fault is in the link
 			m.Healthy, m.Reach = true, ReachOK
 		default:
 			asking.Go(func() {

@@ -309,3 +309,49 @@ func TestJoin_AtADeadMembersAddressNamesTheRemedy(t *testing.T) {
 		c.Retire(next.number())
 	})
 }
+
+func TestJoin_WithoutAQuorumNamesTheDeadVoters(t *testing.T) {
+	opts := ordinary(213)
+	opts.Configure = func(cfg *cluster.Config) { cfg.Join = append(cfg.Join, "n1:7500") }
+	inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
+		c.Kill(1)
+		c.Kill(2)
+		time.Sleep(3 * time.Second)
+		next := c.Node(c.Add())
+		c.Await("the advice", func() bool {
+			why := fmt.Sprint(next.WhyNotReady())
+			return strings.Contains(why, "conclave cluster remove") && strings.Contains(why, "n3")
+		})
+	})
+}
+
+// Nothing commits until the snapshot has arrived. An election would only make it begin again.
+func TestLimp_ASnapshotInTransitIsNoStall(t *testing.T) {
+	opts := ordinary(214)
+	opts.Configure = func(cfg *cluster.Config) {
+		cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = 8, 2, time.Second
+	}
+	inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
+		leader, followers := c.settled(), c.Followers()
+		c.Kill(followers[0])
+		time.Sleep(time.Second)
+		for range 30 {
+			c.writesLarge(leader)
+		}
+		time.Sleep(3 * time.Second)
+		loseLarge(c, leader) // which keeps the snapshot on its way
+		c.Restart(followers[0])
+		time.Sleep(time.Second)
+		c.Kill(followers[1])
+		term := c.term(leader)
+		defer c.keepWriting()()
+		time.Sleep(3500 * time.Millisecond)
+		s := c.Node(leader).OwnStatus()
+		for _, m := range s.Members {
+			receives := m.ID == c.Server(followers[0]).Name
+			if s.Term != term || m.Leader != m.Healthy || receives != strings.Contains(m.ReachError, "snapshot") {
+				t.Errorf("in term %d after %d: %+v", s.Term, term, m)
+			}
+		}
+	})
+}

@@ -50,8 +50,8 @@ func (t *Throttle) Responded(u User, took time.Duration) {
 	}
 }
 
-// Skip is like Spare for an ephemeral frame of a user whose next ones are held back. Reading on is cheap, and lets pings
-// and renewals through, so the user waits only if that alone exceeds the share.
+// Skip is like Spare for an ephemeral frame of a user whose next ones are held back. Reading on is cheap, and lets
+// pings and renewals through, so the user waits only if that alone exceeds the share.
 func (t *Throttle) Skip(u User, wait, took time.Duration) time.Duration {
 	return min(wait, t.skipped.add(u.Addr, u.Caller, t.pressure.scale(took), SkippedFrameTime, t.Saturated()))
 }

@@ -93,7 +93,7 @@ func (p *pressure) note(late time.Duration) {
 }
 
 // ofProcessors turns what a Stopwatch has measured into processor time. On a saturated node, goroutines also wait for a
-// processor or a mutex in the middle of their work. All measurements then add up to more time than the process has used,
+// processor or a mutex in the middle of their work. All measurements then add up to more time than the process had,
 // and are reduced in that proportion.
 func (p *pressure) ofProcessors(took time.Duration) time.Duration {
 	took = p.withoutPause(took)
@@ -110,7 +110,7 @@ func (p *pressure) withoutOverlap(took time.Duration) time.Duration {
 	return took * 100 / time.Duration(100+p.overlap.Load())
 }
 
-// withoutPause removes a pause of the process from a measurement that has just ended, if that is long enough to have it.
+// withoutPause removes a pause of the process from a measurement that has just ended, if that can contain it.
 func (p *pressure) withoutPause(took time.Duration) time.Duration {
 	if took < lateAbove {
 		return took

@@ -46,7 +46,7 @@ func authorOf(node service.Node, room, peer string) string {
 	return limit.WritersOf(room)
 }
 
-// author returns who is charged. Ephemeral messages do not make their sender a heavy user: they are thinned out instead.
+// author returns who is charged. Ephemeral messages do not make their sender a heavy user: they are thinned out.
 func (c *cause) author(node service.Node, room string) limit.User {
 	u := limit.User{Caller: authorOf(node, room, c.peer), Room: room}
 	if c.logged {
