@@ -25,7 +25,7 @@ func (s *Server) getServer(c *gin.Context, in *web.Input) error {
 			"not know the cluster's features", s.cfg.Version).With("node", s.node.ID())
 	}
 	return web.Answer(c, http.StatusOK, v.Rev(), protocol.Marshal(wire.ServerInfo{
-		V: wire.Version, Version: s.cfg.Version, Node: s.node.ID(), Features: v.Features(),
+		V: wire.Version, Version: s.cfg.Version, Node: s.node.ID(), Features: v.Features(), Cluster: v.Cluster(),
 	}))
 }
 
@@ -60,7 +60,7 @@ func (s *Server) getReady(c *gin.Context, _ *web.Input) error {
 	return nil
 }
 
-// getStatus answers /statusz, for uptime checkers: like /readyz, but it also fails while the cluster needs an operator.
+// getStatus answers /statusz, for uptime checkers: like /readyz, but it also fails while service or data is at risk.
 func (s *Server) getStatus(c *gin.Context, _ *web.Input) (err error) {
 	reasons := s.whyNotReady()
 	if len(reasons) == 0 {

@@ -2043,6 +2043,7 @@ components:
             `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
             (LiveKit's `DeleteRoom` and shutdown). Backends: `lock_instances`, `request_floors`.
+        cluster: {type: string, description: "The id of the node's cluster, once it is in one."}
       required: [v, version, node, features]
     Ready:
       type: object
@@ -3696,6 +3697,16 @@ components:
           description: The webhooks that need an operator's attention. It is absent if there are none.
           type: array
           items: {type: object, properties: {name: {type: string}, problem: {type: string}}, required: [name, problem]}
+        keys:
+          type: array
+          description: The keys with which this node verifies tokens.
+          items:
+            type: object
+            properties:
+              id: {type: string}
+              operator: {type: boolean, description: It may sign operators' tokens.}
+              leaked: {type: boolean, description: It was revoked for good.}
+            required: [id]
         warnings:
           description: >-
             Problems that need an operator's attention although the cluster works, such as a missing policy. It is
@@ -3735,6 +3746,7 @@ components:
               slow_ms: {type: integer, format: int64, description: "How late the member's timers fire, if it is starved of CPU time."}
               stopping: {type: boolean, description: "The member is shutting down, but still serving."}
               newcomer: {type: string, description: The peer address of a new machine that is waiting to replace this member.}
+              last_backup: {type: string, format: date-time, description: When the member last completed a scheduled backup.}
               differs:
                 description: >-
                   A comma-separated list of the member's settings that should be equal on all members, but differ.

@@ -83,11 +83,11 @@ func (l *leadership) admit(ctx context.Context, r memberRequest) error {
 	case who.Node != r.ID:
 		return refuseField("peer_addr", fmt.Sprintf("the node at this address is called %s, not %s", who.Node, r.ID))
 	case found.isOther(l.n.machine.View().Cluster()):
-		return refuseField("peer_addr", fmt.Sprintf("%s has the data directory of another cluster (%s): empty it",
+		return refuseField("peer_addr", fmt.Sprintf("%s has the data directory of another cluster (%s): rename it",
 			who.Node, cmp.Or(found.Cluster, found.Logged)))
 	case slices.Contains(l.n.machine.View().Former(), string(who.ServerID())):
 		return refuseField("peer_addr", fmt.Sprintf(
-			"%s has the data of the cluster that this one has taken the place of: empty its directory", who.Node))
+			"%s has the data of the cluster that this one has taken the place of: rename its directory", who.Node))
 	case r.Asker != "" && who.ServerID() != raft.ServerID(r.Asker): // the nodes have copies of one configuration
 		return nameRefusal(reasonTaken, "another node called %s, with another data directory, responds at %s: "+
 			"give one of them another --id and another --peer-advertise", r.ID, r.PeerAddr)

@@ -198,7 +198,7 @@ func (d *divergence) judge(p *hashPoint, servers []raft.Server) error {
 		return nil
 	case p.own != right:
 		return fmt.Errorf("state divergence: as of log entry %d this node's state (%s) "+
-			"is not that of the majority (%s): empty its data directory and let it join again",
+			"is not that of the majority (%s): rename its data directory and let it join again",
 			p.index, short(p.own), short(right))
 	default:
 		d.agreed = max(d.agreed, p.index)

@@ -29,6 +29,10 @@ type Settings struct {
 	Digests map[string]string `cbor:"2,keyasint,omitempty"`
 	// Warnings are the node's problems that need an operator, one on each line. They are passed on, not compared.
 	Warnings string `cbor:"3,keyasint,omitempty"`
+	// Advice is like Warnings, for what puts neither the service nor data at risk.
+	Advice string `cbor:"4,keyasint,omitempty"`
+	// LastBackup is when the node last completed a scheduled backup, in Unix ms, or 0.
+	LastBackup int64 `cbor:"5,keyasint,omitempty"`
 }
 
 // settingTokens is the name of Settings.Tokens among the other settings.
@@ -115,7 +119,8 @@ func (x *settingsExchange) round(own Settings) {
 	self := x.n.self.ServerID()
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if !maps.Equal(own.Digests, x.told[self].Digests) || own.Warnings != x.told[self].Warnings {
+	if old := x.told[self]; !maps.Equal(own.Digests, old.Digests) || own.Warnings != old.Warnings ||
+		own.Advice != old.Advice || own.LastBackup != old.LastBackup {
 		clear(x.due)
 	}
 	x.told[self] = &own
@@ -206,7 +211,7 @@ func (x *settingsExchange) addTo(members []Member) {
 	for _, s := range x.n.configuration().Servers {
 		i := slices.IndexFunc(members, func(m Member) bool { return m.ID == nodeOf(s.ID) })
 		if told := x.told[s.ID]; i >= 0 && told != nil {
-			members[i].Warnings = told.Warnings
+			members[i].Warnings, members[i].Advice, members[i].LastBackup = told.Warnings, told.Advice, told.LastBackup
 		}
 	}
 	for id, names := range x.odd {

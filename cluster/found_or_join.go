@@ -107,7 +107,7 @@ func (n *Node) findCluster(ctx context.Context) error {
 			cluster := n.clusterID()
 			if answer.isOther(cluster) && !slices.Contains(answer.Former, cluster) && !answer.has(n.self) {
 				other = fmt.Sprintf("; this node has the data directory of another cluster (%s) than %s at %s (%s): "+
-					"to join that one, stop this node, empty its directory and start it again",
+					"to join that one, stop this node, rename its directory and start it again",
 					cluster, who.Node, addr, cmp.Or(answer.Cluster, answer.Logged))
 				continue
 			}
@@ -115,7 +115,7 @@ func (n *Node) findCluster(ctx context.Context) error {
 			for _, m := range answer.Members { // also ask members that have joined while this node was down
 				addrs = append(addrs, m.Addr)
 			}
-			if err := n.checkStillMember(answer); err != nil {
+			if err := n.checkStillMember(addr, answer); err != nil {
 				return err
 			}
 			self, ok := n.member(n.self.ServerID())
@@ -328,7 +328,7 @@ func (n *Node) mayPromise(ctx context.Context, held promiseRequest, data []byte,
 // waitsFor tells an operator what a node that holds this promise waits for.
 func (n *Node) waitsFor(held promiseRequest) string {
 	return fmt.Sprintf("%s has promised to found a cluster with %s at %s, and waits for it: "+
-		"start that node with its data directory; if the directory is lost, empty the directory of %s, too",
+		"start that node with its data directory; if the directory is lost, rename the directory of %s, too",
 		n.self.Node, held.By, held.founderAddr(), n.self.Node)
 }
 

@@ -148,10 +148,10 @@ func testPromise_IsReplacedOnlyOnceItsFounderHasLeftIt(t *testing.T) {
 	first.holds.Store(&a2) // it asks anew
 	ask(first, a2, "")
 	ask(first, a1, "does not confirm") // that one was late
-	ask(second, b1, "empty the directory of n5")
+	ask(second, b1, "rename the directory of n5")
 
 	first.close()
-	ask(second, b1, "empty the directory of n5")
+	ask(second, b1, "rename the directory of n5")
 	first = newEmptyNode(g, first.self, first.at)
 	first.holds.Store(&b1) // it goes with the second one
 	ask(second, b1, "")
@@ -186,7 +186,7 @@ func testRegression_TheFounderIsGone(t *testing.T) {
 		want := "n2 has promised to found a cluster with n1.11 at " + founder.at
 		eventually(t, "n2 says what it waits for", func() bool {
 			reasons := strings.Join(n2.WhyNotReady(), "\n")
-			return strings.Contains(reasons, empty) && strings.Contains(reasons, want) && strings.Contains(reasons, "empty the directory of n2")
+			return strings.Contains(reasons, empty) && strings.Contains(reasons, want) && strings.Contains(reasons, "rename the directory of n2")
 		})
 	}
 	founder.close()

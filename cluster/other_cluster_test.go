@@ -44,7 +44,7 @@ func testNode_with_the_folder_of_another_cluster(t *testing.T) {
 		eventually(t, "the node says so", func() bool {
 			why := strings.Join(old.WhyNotReady(), "; ")
 			return strings.Contains(why, "data directory of another cluster ("+former+")") && strings.Contains(why, id) &&
-				strings.Contains(why, "empty its directory")
+				strings.Contains(why, "rename its directory")
 		})
 		err := next.leader().AddMember(t.Context(), name, old.addr, false, 0)
 		if err == nil || !strings.Contains(err.Error(), "data directory of another cluster") {

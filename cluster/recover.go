@@ -135,11 +135,18 @@ func (s *Stopped) Recover(to Stores, now time.Time, random io.Reader) (*fsm.View
 func Restore(
 	backup io.Reader, former string, to Stores, node string, now time.Time, random io.Reader,
 ) (*fsm.View, error) {
+	return RestoreRevoking(nil, backup, former, to, node, now, random)
+}
+
+// RestoreRevoking is like Restore, but the new cluster refuses some leaked keys from its first moment.
+func RestoreRevoking(
+	leaked []string, backup io.Reader, former string, to Stores, node string, now time.Time, random io.Reader,
+) (*fsm.View, error) {
 	as, err := newContinuation(now, random)
 	if err != nil {
 		return nil, err
 	}
-	if former != "" {
+	if as.Leaked = leaked; former != "" {
 		as.Former = []string{former}
 	}
 	return continueAs(as, backup, to, raft.Server{ID: raft.ServerID(node)}, 1, 1, random)

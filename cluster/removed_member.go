@@ -30,18 +30,18 @@ func (n *Node) Excluded() error {
 type FormerMemberError struct{ Cluster string }
 
 func (e *FormerMemberError) Error() string {
-	return fmt.Sprintf("the cluster that this node belonged to was recovered without it, and is %s now: "+
-		"empty this directory, and start the node again to join. "+
-		"Keep a copy of the directory if it may have changes that the recovered node lacked", e.Cluster)
+	return fmt.Sprintf("the cluster that this node belonged to was recovered or restored without it, and is %s now. "+
+		"If that is only a copy, stop the copy and start this node again. If it is the real successor, "+
+		"rename this directory, and start the node again to join", e.Cluster)
 }
 
 // checkStillMember compares this node with the members that a leader reports. If another node has its name now, this
 // node ends. If it was removed, it ends too, unless it has not caught up since its start: then it waits, because an
 // operator may add it again.
-func (n *Node) checkStillMember(a probeAnswer) error {
+func (n *Node) checkStillMember(addr string, a probeAnswer) error {
 	cluster := n.clusterID()
 	if slices.Contains(a.Former, string(n.self.ServerID())) || cluster != "" && slices.Contains(a.Former, cluster) {
-		err := &FormerMemberError{a.Cluster}
+		err := fmt.Errorf("the node at %s says that %w", addr, &FormerMemberError{a.Cluster})
 		n.endMembership(err)
 		return err
 	}
@@ -120,7 +120,7 @@ func (n *Node) handleRemoved(successor *memberAddress) {
 	switch {
 	case successor != nil && successor.Addr == n.cfg.PeerAddr:
 		n.endMembership(fmt.Errorf("%s has joined with another data directory since this one was used: "+
-			"start it with that directory, or empty this one", n.self.Node))
+			"start it with that directory, or rename this one", n.self.Node))
 	case successor != nil:
 		n.endMembership(fmt.Errorf("%s was replaced while it was silent: the member of that name is at %s now, "+
 			"with another data directory; give this node another --id and an empty directory", n.self.Node, successor.Addr))

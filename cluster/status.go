@@ -59,8 +59,10 @@ type Member struct {
 	Stopping bool `cbor:"22,keyasint,omitempty"`
 	// Differs names its Settings that no majority shares, with commas between them. Each node knows this itself.
 	Differs string `cbor:"-"`
-	// Warnings are those of its Settings, as it last told them to this node.
-	Warnings string `cbor:"-"`
+	// Warnings, Advice and LastBackup are those of its Settings, as it last told them to this node.
+	Warnings   string `cbor:"-"`
+	Advice     string `cbor:"-"`
+	LastBackup int64  `cbor:"-"`
 }
 
 // Status returns the cluster's status. It asks the leader for the members' figures, and then each member whether it

@@ -25,6 +25,8 @@ type Continuation struct {
 	Former []string
 	Wall   int64  // Unix ms
 	Secret []byte // random
+	// Leaked are keys that the new cluster refuses for good, although the backup may be from before their revocation.
+	Leaked []string
 }
 
 // returnGrace is the shortest grace of peers after a restore, in ms. Their clients need time to find the servers again.

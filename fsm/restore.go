@@ -3,6 +3,7 @@ package fsm
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -35,6 +36,10 @@ func ReadBackup(source io.Reader, as Continuation) (*View, error) {
 	if err := r.read(); err != nil {
 		return nil, fmt.Errorf("read backup: %w", err)
 	}
+	for _, key := range as.Leaked {
+		r.state.revocations.write(r.state.gen).Set(revokedKey(key), revocation{At: forever, Until: forever})
+		r.state.revokedRev = r.state.rev
+	}
 	r.state.returnPeers(nil)
 	r.state.updateTotals()
 	r.state.countPolicies()
@@ -57,6 +62,20 @@ func CheckBackup(source io.Reader) (info BackupInfo, err error) { return checkBa
 // CheckAnyBackup is like CheckBackup, but also accepts the format of a later version. It can do so because the framing
 // of records, the checksum, and the numbers of kinds and fields never change. Only that version can restore the backup.
 func CheckAnyBackup(source io.Reader) (info BackupInfo, err error) { return checkBackup(source, true) }
+
+// BackupHead returns the Cluster, Rev and Wall of a backup of any format. It reads only the beginning, so it does not
+// verify the checksum.
+func BackupHead(source io.Reader) (BackupInfo, error) {
+	var h laterHeader
+	enough := errors.New("the header has been read")
+	err := newRecordReader(source).scan(func(_ byte, data []byte) error {
+		return cmp.Or(versionMode.Unmarshal(data, &h), enough)
+	})
+	if !errors.Is(err, enough) {
+		return BackupInfo{}, fmt.Errorf("read backup: %w", err)
+	}
+	return BackupInfo{Cluster: h.Cluster, Rev: h.Rev, Wall: h.Wall}, nil
+}
 
 // laterHeader is what can be read of the headerRecord of any format.
 type laterHeader struct {

@@ -41,6 +41,12 @@ func RenewedAt(seconds int64) int64 { return -max(seconds, 0) }
 // KeyRevoked reports whether a revocation of a key is in force.
 func (v *View) KeyRevoked(key string) bool { return v.s.refuses(revokedKey(key), 0) }
 
+// KeyLeaked reports whether all tokens of a key are refused, whenever they were issued.
+func (v *View) KeyLeaked(key string) bool {
+	r, _ := v.s.revocations.get(revokedKey(key))
+	return r.At == forever
+}
+
 // revoke adds a revocation, and drops those that are over. With Revoke.Lift it removes one, if that is in force.
 func (c *change) revoke(r *Revoke) *Refusal {
 	name := revokedKey(r.Key)

@@ -11,6 +11,7 @@ type ServerInfo struct {
 	Version  string   `json:"version"`
 	Node     string   `json:"node"`
 	Features []string `json:"features"`
+	Cluster  string   `json:"cluster,omitempty"` // "" until the node is in one
 }
 
 // Ready says whether a node is ready for clients, and if not, why.

@@ -293,6 +293,8 @@ type Member struct {
 	// Differs names the settings of this member that should be equal on all, and are not, with commas between them:
 	// auth, keys, profile, profiles.
 	Differs string `json:"differs,omitempty"`
+	// LastBackup is when the member last completed a scheduled backup, in RFC 3339.
+	LastBackup string `json:"last_backup,omitempty"`
 }
 
 // Totals are what the rooms of the whole cluster hold, or may hold.
@@ -335,6 +337,15 @@ type Cluster struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Advice has the paragraphs of Explain, with ?advice=true.
 	Advice [][]string `json:"advice,omitempty"`
+	// Keys are those with which the node that answers verifies tokens.
+	Keys []SigningKey `json:"keys,omitempty"`
+}
+
+// SigningKey describes an entry of a node's keys file.
+type SigningKey struct {
+	ID       string `json:"id"`
+	Operator bool   `json:"operator,omitempty"` // it may sign operators' tokens
+	Leaked   bool   `json:"leaked,omitempty"`   // it was revoked for good
 }
 
 // Upgrade describes rules that have not begun yet. Until they do, nodes can go back to the version before.

@@ -132,7 +132,7 @@ type CopyError struct{ Path string }
 
 func (e *CopyError) Error() string {
 	return e.Path + " is a copy of another data directory, and may lack what this node has confirmed since: " +
-		"empty it, and the node joins again. If you have moved the directory while the node was stopped, " +
+		"rename it, and the node joins again. If you have moved the directory while the node was stopped, " +
 		"start the node once with --accept-copy"
 }
 

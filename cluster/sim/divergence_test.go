@@ -69,7 +69,7 @@ func TestDivergence(t *testing.T) {
 					t.Fatalf("the victim has %s", got)
 				}
 				c.Await("the victim to stop", func() bool { return stopped.of(s.Name) != "" })
-				if why := stopped.of(s.Name); !strings.Contains(why, "state divergence") || !strings.Contains(why, "empty its data directory") {
+				if why := stopped.of(s.Name); !strings.Contains(why, "state divergence") || !strings.Contains(why, "rename its data directory") {
 					t.Errorf("it stopped because %q: that helps nobody", why)
 				}
 				c.Await("the others to see it", func() bool {

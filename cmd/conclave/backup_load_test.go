@@ -98,7 +98,7 @@ func TestBackup_under_load(t *testing.T) {
 		n.kill()
 	}
 
-	info, err := backupfile.Check(backup)
+	info, err := backupfile.Find(t.Context(), backup, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -271,7 +271,7 @@ func TestRegression_a_node_starts_with_its_folder_of_before(t *testing.T) {
 	node.kill()
 	node.data = right
 	node.start()
-	node.misnamed("start it with that directory, or empty this one")
+	node.misnamed("start it with that directory, or rename this one")
 	node.wipe()
 	node.start()
 	node.ready()

@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/cmd/conclave/cli"
 )
 
@@ -41,9 +43,16 @@ LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused
 			} else if leaked {
 				revoke = func(ctx context.Context, id string, _ time.Duration) error { return h.RevokeLeakedKey(ctx, id) }
 			}
+			var keys []wire.SigningKey
+			if key != "" { // afterwards, this caller may be locked out
+				if status, err := h.Cluster(cmd.Context()); err == nil {
+					keys = status.Keys
+				}
+			}
 			if err := revoke(cmd.Context(), name, length); err != nil {
 				return err
 			}
+			explainRevocation(cmd.ErrOrStderr(), keys, key, leaked)
 			answer := map[string]string{"revoked": name}
 			return conn.Print(cmd.OutOrStdout(), answer, func(w io.Writer) { cli.Row(w, "revoked", name) })
 		}),
@@ -56,6 +65,37 @@ LiveKit tokens of a revoked user, and all webhooks of a revoked key, are refused
 	f.BoolVar(&leaked, "leaked", false, "with --key: also refuse the tokens that it signs later, with no time limit")
 	cmd.MarkFlagsMutuallyExclusive("for", "leaked")
 	return cmd
+}
+
+// explainRevocation says what the revocation of a key has not done. Nodes of earlier releases list no keys.
+func explainRevocation(w io.Writer, keys []wire.SigningKey, id string, leaked bool) {
+	var revoked *wire.SigningKey
+	var valid []string
+	operator := false
+	for i, k := range keys {
+		if k.ID == id {
+			revoked = &keys[i]
+		} else if !k.Leaked {
+			valid, operator = append(valid, k.ID), operator || k.Operator
+		}
+	}
+	if len(keys) > 0 && revoked == nil {
+		cli.PrintLine(w, "warning: the node's keys file has no key %q, so check the id", id)
+	} else if revoked != nil && revoked.Leaked {
+		cli.PrintLine(w, "warning: %q was already revoked for good, so check the id", id)
+	}
+	if len(valid) > 0 {
+		cli.PrintLine(w, "These keys remain valid: %s.", strings.Join(valid, ", "))
+	}
+	if !leaked {
+		return
+	}
+	cli.PrintLine(w, "Restoring an older backup would undo this. To prevent that, run conclave init rotate-key %s --leaked, "+
+		"or add the id to the file %s beside each node's keys file.", id, cli.LeakedKeysFile)
+	if revoked != nil && revoked.Operator && !operator {
+		cli.PrintLine(w, "warning: this was the last operator's key. To get back in, run that rotate-key command and copy "+
+			"the files to the nodes, or add a key with a new id and roles: [operator] to each keys file. No restart is needed.")
+	}
 }
 
 // newPolicyUnrevoke makes `policy unrevoke`.

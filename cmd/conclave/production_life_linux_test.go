@@ -70,6 +70,12 @@ mkdir private && cd private
 cp -a . "$WORK/first-day"
 well 1 rooms.example.com
 conclave room open life --lasting
+sed -i 's/join: true/join: true, peers: true/' node/policy.yaml
+conclave apply --yes
+says 'differs from this node'
+sleep 1 # /statusz shares its result for that long
+statusz rooms.example.com 200
+cp node/policy.yaml "$WORK/first-day/node/"
 
 step the server loses its data, and waits beside its backups
 conclave put life first '"day"'
@@ -196,6 +202,46 @@ on d systemctl start conclave
 well 3 b.example.com
 clients
 nothing_lost
+
+step the backups move to a bucket
+export WEED=`+seaweedFS(t)+`
+(
+  export AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=secret AWS_ENDPOINT_URL=http://192.0.2.1:9000
+  object-store "$WORK/store" 192.0.2.1 9000 >"$WORK/store.out" 2>&1 &
+  await curl -sSf -X POST http://192.0.2.1:9006/buckets/my-bucket/
+  cd "$WORK" && conclave init --domain bucket.example.com --backups s3://my-bucket/rooms >/dev/null
+)
+conclave init update
+for dir in . "$WORK"/machines/{rooms,b,d}.example.com/srv/*; do
+  cp "$WORK/bucket.example.com/backups.env" "$dir"
+  sed -i "s|^backup-dir:.*|$(grep ^backup-dir: "$WORK/bucket.example.com/node/conclave.yaml")|" "$dir/node/conclave.yaml"
+done
+on b systemctl restart conclave
+await grep 'wrote a backup.*s3://my-bucket' "$WORK/b.example.com.log"
+well 3 b.example.com
+(
+`+oneServerPage(t, "Practise a restore")+`
+) >"$WORK/drill.log" 2>&1 &
+await prints '^"day"' conclave get life first --raw --server http://127.0.0.1:7490
+
+step all keys are replaced after that backup
+cp operator.key "$WORK/operator.key"
+`+oneServerPage(t, "Replace all keys")+`
+well 3 d.example.com
+prints unauthenticated conclave room list --operator-key "$WORK/operator.key"
+
+step all three machines are lost
+crash rooms
+crash b
+crash d
+wipe b
+wipe d
+rm -r /srv/rooms.example.com /var/lib/conclave-server/*
+`+oneServerPage(t, "Recover from the loss of all machines")+`
+well 3 d.example.com
+clients
+nothing_lost
+test "$(conclave policy unrevoke --key operator --json)" = '{"lifted":true,"unrevoked":"operator"}'
 `)
 }
 

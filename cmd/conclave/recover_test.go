@@ -111,7 +111,7 @@ func TestRecover_goes_on_with_the_node_that_is_left(t *testing.T) {
 	more("with one node")
 
 	lost[0].start() // with its old folder
-	if code := lost[0].wait(); code != cli.ExitUsage || !strings.Contains(lost[0].since(), "empty this directory") {
+	if code := lost[0].wait(); code != cli.ExitUsage || !strings.Contains(lost[0].since(), "rename this directory") {
 		t.Errorf("a node with its old folder ended with exit code %d:\n%s", code, lost[0].since())
 	}
 	for _, n := range lost {

@@ -22,7 +22,7 @@ import (
 func newSnapshotRestore(conn *cli.Connection) *cobra.Command {
 	var all, replace bool
 	cmd := &cobra.Command{
-		Use:   "restore FILE [ROOM…]",
+		Use:   "restore BACKUP [ROOM…]",
 		Short: "Restore rooms from a backup into a running cluster",
 		Long: `Reopen rooms with the entries that they have in a backup. The whole file is read and
 verified before anything changes. A room that has a live session is left unchanged,
@@ -46,7 +46,7 @@ whole cluster from a backup, which keeps versions, peers and users, see conclave
 			if all == (len(rooms) > 0) {
 				return cli.Usagef("name the rooms, or say --all")
 			}
-			view, err := readBackup(args[0])
+			view, err := readBackup(cmd.Context(), args[0], cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
@@ -85,10 +85,18 @@ whole cluster from a backup, which keeps versions, peers and users, see conclave
 }
 
 // readBackup reads a backup into memory.
-func readBackup(path string) (view *fsm.View, err error) {
+func readBackup(ctx context.Context, path string, stderr io.Writer) (view *fsm.View, err error) {
+	if !backupfile.IsSingle(path) {
+		found, err := backupfile.Find(ctx, path, backupfile.WarnOn(stderr))
+		if err != nil {
+			return nil, err
+		}
+		path = found.Location
+		cli.PrintLine(stderr, "using %s", path)
+	}
 	secret := make([]byte, 16)
 	rand.Read(secret) // never returns an error
-	err = backupfile.Read(path, func(from io.Reader) (err error) {
+	err = backupfile.Read(ctx, path, func(from io.Reader) (err error) {
 		view, err = fsm.ReadBackup(from, fsm.Continuation{Wall: time.Now().UnixMilli(), Secret: secret})
 		return err
 	})

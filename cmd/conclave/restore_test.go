@@ -43,7 +43,7 @@ func TestServe_begins_a_new_cluster_with_a_backup(t *testing.T) {
 			return false
 		}
 		saved = files[len(files)-1]
-		info, err := backupfile.Check(saved)
+		info, err := backupfile.Find(t.Context(), saved, nil)
 		return err == nil && info.Entries == 3
 	})
 	kept := filepath.Join(t.TempDir(), "kept")

@@ -83,7 +83,7 @@ Exit codes:
 	root.PersistentFlags().String("config", "", "a YAML `file` that sets flags by name")
 	addVersionFlag(root)
 	root.AddCommand(
-		newNew(), dev.Command(), setup.Command(), node.ServeCommand(), node.RecoverCommand(),
+		newNew(), dev.Command(), setup.Command(), node.ServeCommand(), node.RecoverCommand(), node.DrillCommand(),
 		newGet(), newPut(), newUpdate(), newDelete(), newWatch(), newLock(),
 		newRoom(), newPeers(), newSend(), newHistory(), newLocks(), newTop(), newConsole(), newDocs(),
 		newCluster(), newHealth(), newLogLevel(), newDebug(), newSnapshot(),

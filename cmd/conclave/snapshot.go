@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -37,11 +38,12 @@ func newSnapshot() *cobra.Command {
 func newSnapshotSave(conn *cli.Connection) *cobra.Command {
 	var stale bool
 	cmd := &cobra.Command{
-		Use:   "save FILE",
-		Short: "Write a backup of all rooms to a file",
+		Use:   "save FILE|URL",
+		Short: "Write a backup of all rooms to a file or to object storage",
 		Long: `Write a consistent, point-in-time backup of all rooms to a file. The cluster keeps
 serving in the meantime. The backup is written to FILE.part, and is renamed to FILE once
-it is complete and verified.
+it is complete and verified. A URL such as s3://BUCKET/PREFIX gets a new object, unless
+it ends in .backup and so names one.
 
 Anyone who has the file can read all entries. It contains no locks, tokens or pending
 webhook deliveries.`,
@@ -50,7 +52,11 @@ webhook deliveries.`,
 			// With a signal the unfinished file is deleted.
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			info, err := backupfile.Write(args[0], func(to io.Writer) error {
+			store, name, err := placeToSave(ctx, h, args[0])
+			if err != nil {
+				return err
+			}
+			info, err := store.Write(ctx, name, func(to io.Writer) error {
 				progress := showProgress(cmd.ErrOrStderr(), to, "received")
 				defer progress.end()
 				return h.Snapshot(ctx, progress, stale)
@@ -63,7 +69,7 @@ webhook deliveries.`,
 					"formats up to %d. Its checksum is verified, but you need a newer binary to inspect or restore it",
 					info.Format, fsm.FormatVersion)
 			}
-			return printBackup(conn, cmd.OutOrStdout(), args[0], info)
+			return printBackup(conn, cmd.OutOrStdout(), store.Locate(name), info)
 		}),
 	}
 	cmd.Flags().BoolVar(&stale, "stale", false,
@@ -71,19 +77,32 @@ webhook deliveries.`,
 	return cmd
 }
 
+// placeToSave names a new backup under a prefix. No schedule deletes such a name.
+func placeToSave(ctx context.Context, h *client.HTTP, location string) (s backupfile.Store, name string, err error) {
+	if s, err = backupfile.OpenStore(location); err != nil || !backupfile.IsURL(location) || backupfile.IsSingle(location) {
+		return s, "", err
+	}
+	status, err := h.Cluster(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+	return s, s.PlaceOf(status.Cluster) + "saved-" + time.Now().UTC().Format(backupfile.TimeLayout) + backupfile.Suffix, nil
+}
+
 // newSnapshotInspect makes `snapshot inspect`.
 func newSnapshotInspect(conn *cli.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use:   "inspect FILE",
+		Use:   "inspect BACKUP",
 		Short: "Verify a backup and summarize its contents",
-		Long:  `Read a whole backup and verify its checksum. This needs no server.`,
-		Args:  cobra.ExactArgs(1),
+		Long: `Read a whole backup and verify its checksum. This needs no server. BACKUP is a file, a
+directory or an s3:// URL. Of several backups, the newest complete one is used.`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			info, err := backupfile.Check(args[0])
+			found, err := backupfile.Find(cmd.Context(), args[0], backupfile.WarnOn(cmd.ErrOrStderr()))
 			if err != nil {
 				return err
 			}
-			return printBackup(conn, cmd.OutOrStdout(), args[0], info)
+			return printBackup(conn, cmd.OutOrStdout(), found.Location, found.BackupInfo)
 		},
 	}
 }

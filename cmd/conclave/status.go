@@ -104,6 +104,9 @@ func printStatus(w io.Writer, s *wire.Cluster) {
 	cli.Row(w, "term", s.Term)
 	cli.Row(w, "rev", s.Rev)
 	cli.Row(w, "config", s.ConfigIndex)
+	if at, node := lastBackup(s); node != "" {
+		cli.Row(w, "backup", fmt.Sprintf("%v ago, by %s", max(0, time.Since(at)).Round(time.Second), node))
+	}
 	cli.Row(w)
 	cli.Row(w, "ID", "ROLE", "STATE", "CAN STOP", "PEER", "HTTP", "APPLIED", "LAG", "CONTACT", "DISK", "VERSION")
 	for _, m := range s.Members {
@@ -114,6 +117,16 @@ func printStatus(w io.Writer, s *wire.Cluster) {
 			known(led, m.Lag), known(led, fmt.Sprintf("%d ms", m.LastContactMs)),
 			known(m.DiskMs > 0, fmt.Sprintf("%.1f ms", m.DiskMs)), known(m.Version != "", m.Version))
 	}
+}
+
+// lastBackup returns the newest scheduled backup of any member.
+func lastBackup(s *wire.Cluster) (newest time.Time, node string) {
+	for _, m := range s.Members {
+		if at, err := time.Parse(time.RFC3339, m.LastBackup); err == nil && at.After(newest) {
+			newest, node = at, m.ID
+		}
+	}
+	return newest, node
 }
 
 func known(is bool, value any) any {

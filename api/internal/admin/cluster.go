@@ -51,7 +51,7 @@ const statusTimeout = 3 * time.Second
 func (s *Handlers) answerCluster(c *gin.Context, st cluster.Status, advice bool) error {
 	c.Header("ETag", web.EntityTag(st.ConfigIndex))
 	out := wireCluster(st)
-	out.Warnings = s.warnings(st)
+	out.Warnings, out.Keys = append(s.warnings(st), s.advice(st)...), s.svc.SigningKeys()
 	if out.Webhooks = s.WebhookProblems(); advice {
 		out.Advice = out.Explain()
 	}
@@ -84,6 +84,9 @@ func wireCluster(st cluster.Status) wire.Cluster {
 			Reach: m.Reach, ReachError: m.ReachError, SafeToStop: m.SafeToStop, Differs: m.Differs, Newcomer: m.Newcomer,
 			SlowMs: m.Late.Milliseconds(), Stopping: m.Stopping && m.Healthy,
 		})
+		if m.LastBackup != 0 {
+			out.Members[len(out.Members)-1].LastBackup = protocol.FormatTime(m.LastBackup)
+		}
 	}
 	return out
 }

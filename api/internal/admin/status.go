@@ -50,7 +50,7 @@ type sharedProblems struct {
 	lines []string
 }
 
-// Problems returns what `cluster status` says needs an operator. An upgrade under way and a slow moment do not.
+// Problems returns what puts the service or data at risk now. Advice, an upgrade under way and a slow moment do not.
 func (s *Handlers) Problems(ctx context.Context) ([]string, error) {
 	p := &s.problems
 	select {
@@ -62,7 +62,7 @@ func (s *Handlers) Problems(ctx context.Context) ([]string, error) {
 	if s.cfg.Clock() >= p.until {
 		st := s.status(context.WithoutCancel(ctx), false) // others get this result, too
 		out := wireCluster(st)
-		out.Warnings, out.Webhooks, out.Upgrade = s.warnings(st), s.WebhookProblems(), nil
+		out.Warnings, out.Webhooks, out.Upgrade = s.warnings(st), s.webhookProblems(false), nil
 		for i := range out.Members {
 			out.Members[i].SlowMs = 0
 		}

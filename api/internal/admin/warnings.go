@@ -18,7 +18,7 @@ func (s *Handlers) LacksPolicy() bool {
 	return s.svc.ChecksTokens() && !s.cfg.NeedsPolicy && err == nil && len(v.Policies()) == 0
 }
 
-// warnings returns what needs an operator although the cluster works.
+// warnings returns what puts the service or data at risk although the cluster works.
 func (s *Handlers) warnings(st cluster.Status) (all []string) {
 	if s.LacksPolicy() {
 		all = append(all, NoPolicy)
@@ -49,4 +49,14 @@ func nearlyFull(held, most fsm.Totals, reserve int) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// advice returns what status shows among the warnings, but what wakes nobody up.
+func (s *Handlers) advice(st cluster.Status) (all []string) {
+	for _, m := range st.Members {
+		for line := range strings.Lines(m.Advice) {
+			all = append(all, m.ID+": "+strings.TrimSpace(line))
+		}
+	}
+	return all
 }

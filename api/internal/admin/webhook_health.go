@@ -18,8 +18,9 @@ import (
 // What monitoring sees of webhooks: names and numbers, but neither URLs nor rooms.
 
 const (
-	lateAfter   = time.Minute    // a delivery that has waited for so long is a problem
-	droppedUpTo = 24 * time.Hour // and so is a dropped one, for so long
+	lateAfter   = time.Minute     // a delivery that has waited for so long is a problem
+	losingFor   = 5 * time.Minute // and so is a dropped one, for so long
+	droppedUpTo = 24 * time.Hour  // status mentions it for so long
 )
 
 // waitedFor returns how long the oldest delivery has waited at a wall time, 0 if there is none.
@@ -99,7 +100,15 @@ func policiesOf(v *fsm.View, rooms string) (all []fsm.PolicyInfo) {
 }
 
 // WebhookProblems says which webhooks need an operator, and why.
-func (s *Handlers) WebhookProblems() (all []wire.WebhookProblem) {
+func (s *Handlers) WebhookProblems() []wire.WebhookProblem { return s.webhookProblems(true) }
+
+// losesResults reports whether a webhook has just dropped a delivery. Evicting the state of a successful one is no loss.
+func losesResults(w *fsm.Webhook, now int64) bool {
+	return now-w.Counts.DroppedAt < losingFor.Milliseconds() && (w.Counts.Evicted == 0 || !w.Last.OK())
+}
+
+// webhookProblems without advice has only what delays or loses results now.
+func (s *Handlers) webhookProblems(advice bool) (all []wire.WebhookProblem) {
 	now := s.cfg.Wall()
 	v := s.node.View()
 	for _, w := range v.Webhooks() {
@@ -110,20 +119,21 @@ func (s *Handlers) WebhookProblems() (all []wire.WebhookProblem) {
 			say("it cannot be signed: %v", err)
 		}
 		waiting, _ := w.Outbox()
-		if waited := waitedFor(w, now); w.Paused {
+		if waited := waitedFor(w, now); w.Paused && (advice || waited > lateAfter) {
 			say("it is paused, with %d waiting. Unless this cluster is a copy: conclave webhook start %s", waiting, w.Name)
 		} else if waited > lateAfter {
 			say("%d waiting, the oldest for %v. For the receiver's response, run conclave webhook list %s",
 				waiting, waited.Round(time.Second), w.Name)
 		}
-		if warning := lastingWarning(v, w); warning != "" {
+		if warning := lastingWarning(v, w); advice && warning != "" {
 			say("%s", warning)
 		}
 		if refusesBodies(w, now) {
 			say("the receiver responds with 413, so results are too large for it: set max_body (now %d) below its limit, and "+
 				"they are sent with state_url", w.Settings.BodyLimit())
 		}
-		if n := w.Counts; n.DroppedAt != 0 && now-n.DroppedAt < droppedUpTo.Milliseconds() {
+		if n := w.Counts; n.DroppedAt != 0 && now-n.DroppedAt < droppedUpTo.Milliseconds() &&
+			(advice || losesResults(w, now)) {
 			say("it has dropped results, the last at %s. In all: %d because it was full, %d too large, %d too old, "+
 				"%d rejected with 410, %d whose state_url ended early", protocol.FormatTime(n.DroppedAt), n.Full,
 				n.TooLarge,

@@ -188,6 +188,10 @@ func (c *Connection) Each() (servers []*client.HTTP, err error) {
 	if err != nil {
 		return nil, err
 	}
+	return openEach(cfg)
+}
+
+func openEach(cfg client.Config) (servers []*client.HTTP, err error) {
 	for _, server := range cfg.Servers {
 		one := cfg
 		one.Servers, one.Patience = []string{server}, -1
@@ -213,7 +217,14 @@ func (c *Connection) Call(
 	f func(cmd *cobra.Command, h *client.HTTP, args []string) error) func(*cobra.Command, []string,
 ) error {
 	return func(cmd *cobra.Command, args []string) error {
-		h, err := c.Open()
+		cfg, err := c.Config()
+		if err != nil {
+			return err
+		}
+		if len(cfg.Servers) > 1 {
+			return inOneCluster(cmd, cfg, func(h *client.HTTP) error { return f(cmd, h, args) })
+		}
+		h, err := openHTTP(cfg)
 		if err != nil {
 			return err
 		}

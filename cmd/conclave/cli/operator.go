@@ -19,6 +19,8 @@ import (
 const (
 	OperatorFile = "conclave-operator.yaml" // the settings of the operator's commands
 	NodeDir      = "node"                   // all that the node itself may read
+	// LeakedKeysFile, beside a keys file, has the ids of keys that stay revoked after a restore, one on each line.
+	LeakedKeysFile = "leaked-keys"
 )
 
 // defaultConfig returns the config file of a command that names none: OperatorFile, if the current directory has it.

@@ -1,10 +1,11 @@
-// Package backupfile writes, checks and reads the files of backups, for the commands and for a node's schedule. A file
-// gets its name only when it is complete and on the disk.
+// Package backupfile writes, finds, checks and reads backups, on a disk or in object storage, for the commands and for a
+// node's schedule. A backup gets its name only when it is complete and stored. No error contains a credential.
 package backupfile
 
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -63,23 +64,43 @@ func Write(path string, write func(to io.Writer) error) (info fsm.BackupInfo, er
 	return info, nil
 }
 
-// Check verifies a backup file.
-func Check(path string) (info fsm.BackupInfo, err error) {
-	err = Read(path, func(from io.Reader) (err error) {
-		info, err = fsm.CheckBackup(from)
-		return err
-	})
-	return info, err
+// WarnOn returns a function for Find that prints the backups that it skips.
+func WarnOn(w io.Writer) func(error) {
+	return func(err error) { cli.PrintLine(w, "warning: skipped a backup: %v", err) }
 }
 
-// Read calls read with a backup file. Its error becomes a *disk.DamagedError, unless the file may be whole.
-func Read(path string, read func(from io.Reader) error) error {
-	file, err := os.Open(path)
+// Read calls read with the backup at a path or a URL. Its error becomes a *disk.DamagedError, unless the backup may be
+// whole.
+func Read(ctx context.Context, location string, read func(from io.Reader) error) error {
+	s, err := OpenStore(location)
 	if err != nil {
-		return &cli.UsageError{Err: err}
+		return err
+	}
+	return readFrom(ctx, s, "", read)
+}
+
+// source remembers why it has failed, so that a broken connection is not taken for a short backup.
+type source struct {
+	io.Reader
+	err error
+}
+
+func (s *source) Read(b []byte) (int, error) {
+	n, err := s.Reader.Read(b)
+	if err != nil && !errors.Is(err, io.EOF) {
+		s.err = err
+	}
+	return n, err
+}
+
+func readFrom(ctx context.Context, s Store, name string, read func(from io.Reader) error) error {
+	file, err := s.Open(ctx, name)
+	if err != nil {
+		return err
 	}
 	defer file.Close()
-	from := bufio.NewReader(file)
+	path, raw := s.Locate(name), &source{Reader: file}
+	from := bufio.NewReader(raw)
 	head, _ := from.Peek(512) // read reports a short file and a failing disk
 	packing, wide := usertext.Packing(head), bytes.HasPrefix(head, []byte("\xff\xfe"))
 	answer := bytes.IndexAny(head, "{<") == 0
@@ -88,6 +109,8 @@ func Read(path string, read func(from io.Reader) error) error {
 	switch {
 	case err == nil:
 		return nil
+	case raw.err != nil:
+		return fmt.Errorf("read %s: %w", path, raw.err)
 	case packing != "":
 		return cli.Usagef("%s is %s: unpack it first", path, packing)
 	case wide:

@@ -6,14 +6,13 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"conclave/cluster"
 	"conclave/cluster/disk"
 	"conclave/cluster/tcp"
 	"conclave/cmd/conclave/cli"
-	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/backups"
 	"conclave/fsm"
 )
 
@@ -45,18 +44,18 @@ func (o *serveOptions) isEmpty() (empty bool, err error) {
 // of init waits for an operator. Any other node that may bootstrap a cluster only warns, if it does end up in a new one.
 func (o *serveOptions) beforeBootstrap(ctx context.Context, c certificates, logger *slog.Logger) (err error) {
 	waits := o.ofInit() && (o.bootstrapExpect == 1 || o.restore != "")
-	if !waits && (o.bootstrapExpect == 0 || o.lostData() == "") {
+	if !waits && (o.bootstrapExpect == 0 || o.restore != "" || o.backups.dir == "") {
 		return nil
 	}
 	// A directory that has snapshots is not empty, and opening it twice would read them twice.
-	if sizeOnDisk(filepath.Join(o.data, "snapshots")) > 0 {
+	if backups.SizeOnDisk(filepath.Join(o.data, "snapshots")) > 0 {
 		return nil
 	}
 	if empty, err := o.isEmpty(); !empty || err != nil {
 		return err
 	}
 	if !waits {
-		o.backups.noteEarlierCluster(logger)
+		o.backups.noteEarlierCluster(ctx, logger)
 		return nil
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.peer)
@@ -88,49 +87,49 @@ func (o *serveOptions) awaitLeaderOrOperator(
 			return nil
 		case <-time.After(pause):
 		}
-		made, lost := o.backups.made(), o.lostData()
-		if len(made) == 0 || lost == "" {
+		why := o.whyWait(ctx)
+		if why == "" {
 			return nil
 		}
 		if o.findsCluster(ctx) {
 			o.bootstrapExpect = 0
 			return nil
 		}
-		if probes != nil {
-			continue
+		if probes == nil {
+			if probes, err = o.answerProbes(ctx, c, logger); err != nil {
+				return err
+			}
+			defer probes.close() // once, and before the node opens the same ports
 		}
-		if probes, err = o.answerProbes(ctx, c, logger); err != nil {
-			return err
+		if probes.waitLongFor(why) {
+			logger.Error(why)
 		}
-		defer probes.close() // once, and before the node opens the same ports
-		why := fmt.Sprintf(`%s, so it waits. To restore the newest, add the line "restore: %s" to its settings and `+
-			"restart it. To start with no rooms, move the backups out of that directory", lost,
-			o.backups.path(made[len(made)-1]))
-		probes.waitFor(why)
-		logger.Error(why)
-		systemd("READY=1\nSTATUS=not ready: " + why) // otherwise systemctl would hang without a word
 	}
 }
 
-// lostData returns the first part of a sentence if the node has backups and no --restore, and otherwise "".
-func (o *serveOptions) lostData() string {
-	if o.restore != "" || len(o.backups.made()) == 0 {
+// whyWait returns why an empty node must not start with no rooms, or "".
+func (o *serveOptions) whyWait(ctx context.Context) string {
+	if o.restore != "" {
 		return ""
 	}
-	return fmt.Sprintf(startedEmpty, o.backups.dir)
+	newest, err := o.backups.newest(ctx)
+	if err != nil {
+		return fmt.Sprintf("this node has no data, and waits until it can see whether it has backups: %v", err)
+	} else if newest == nil {
+		return ""
+	}
+	return fmt.Sprintf(startedEmpty+`, so it waits. To restore the newest, add the line "restore: %s" to its settings `+
+		"and restart it. To start with no rooms, move the backups away", o.backups.dir, o.backups.Store.Locate(newest.Name))
 }
 
 const startedEmpty = "this node started without data, but %s has backups that it made earlier"
 
 // noteEarlierCluster notes the cluster of the newest backup that can be read.
-func (o *backupOptions) noteEarlierCluster(logger *slog.Logger) {
-	for _, at := range slices.Backward(o.made()) {
-		info, err := backupfile.Check(o.path(at))
-		if err == nil {
-			o.earlier = info.Cluster
-			return
-		}
-		logger.Warn("read an earlier backup", "error", err)
+func (o *backupOptions) noteEarlierCluster(ctx context.Context, logger *slog.Logger) {
+	if newest, err := o.newest(ctx); err != nil {
+		logger.Warn("look for earlier backups", "error", err)
+	} else if newest != nil {
+		o.earlier = newest.Cluster
 	}
 }
 
@@ -140,6 +139,6 @@ func (o *backupOptions) lostDataProblem(view *fsm.View) string {
 	if o.earlier == "" || view.Cluster() == "" || view.Cluster() == o.earlier || len(view.Former()) > 0 {
 		return ""
 	}
-	return fmt.Sprintf(startedEmpty+". It is in a new cluster, whose backups will replace them: copy them elsewhere, "+
-		"and restore one if the data was lost. A restart ends this warning", o.dir)
+	return fmt.Sprintf(startedEmpty+". It is in a new cluster: restore one of them if the data was lost. "+
+		"A restart ends this warning", o.dir)
 }

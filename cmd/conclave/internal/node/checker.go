@@ -33,6 +33,7 @@ type checker struct {
 	resolved   string // the addresses that were last compared
 	resolvedAt time.Time
 	gone       []string // those of --join at which there was no member
+	restorable []string // the clusters of the backups of --restore; nil until they were read
 }
 
 // run checks until ctx ends.
@@ -40,12 +41,15 @@ func (c *checker) run(ctx context.Context) {
 	for w := &c.o.warnings; ; {
 		w.set(c.log, "settings", c.o.next.problem(c.o), c.keysProblem(), c.monitorProblem())
 		w.set(c.log, "certificate files", c.certificates.problems()...)
-		w.set(c.log, "disk", c.o.backups.diskProblem())
+		w.set(c.log, "disk", c.o.backups.DiskProblem(), c.o.backups.Overdue())
 		w.set(c.log, "another cluster", c.node.SplitBrain())
 		w.set(c.log, "lost data", c.o.backups.lostDataProblem(c.node.View()))
-		w.set(c.log, "clients", c.front.ClientWarnings()...)
+		w.advise(c.log, "clients", c.front.ClientWarnings()...)
 		if len(c.node.WhyNotReady()) == 0 { // otherwise it may not know the members
-			w.set(c.log, "members", c.membershipProblems(ctx)...)
+			risk, advice := c.membershipProblems(ctx)
+			ignored, left := c.ignoredRestore(ctx)
+			w.set(c.log, "members", risk, ignored, c.revokeLeakedKeys(ctx))
+			w.advise(c.log, "members", append(advice, left)...)
 		}
 		select {
 		case <-ctx.Done():
@@ -77,7 +81,7 @@ func (c *checker) monitorProblem() string {
 }
 
 // membershipProblems compares the members with the settings that the node would use after it has lost its data.
-func (c *checker) membershipProblems(ctx context.Context) (all []string) {
+func (c *checker) membershipProblems(ctx context.Context) (risk string, all []string) {
 	next, ofInit := c.o.next.membership, c.o.ofInit()
 	var members, missing []string
 	for _, m := range c.node.OwnStatus().Members {
@@ -93,8 +97,8 @@ func (c *checker) membershipProblems(ctx context.Context) (all []string) {
 		return byHand
 	}
 	if next.alone && len(members) >= 3 {
-		all = append(all, "this member is set to bootstrap a cluster alone (bootstrap-expect: 1), so it could start a "+
-			"second one after losing its data: "+step("set --bootstrap-expect 0, and list the members in --join"))
+		risk = "this member is set to bootstrap a cluster alone (bootstrap-expect: 1), so it could start a " +
+			"second one after losing its data: " + step("set --bootstrap-expect 0, and list the members in --join")
 	}
 	if next.restores && ofInit && len(members) == 1 { // it would not wait beside its newer backups
 		all = append(all, "this node is still set to restore a backup, and would return to that one if it lost its data "+
@@ -111,7 +115,7 @@ func (c *checker) membershipProblems(ctx context.Context) (all []string) {
 		all = append(all, "the join list is out of date, which can block a recovery. It "+strings.Join(faults, ", and ")+
 			": "+step("list the present members in --join"))
 	}
-	return all
+	return risk, all
 }
 
 // withoutMember returns the addresses of join that are no member's, under any name.

@@ -74,12 +74,13 @@ func (o *fileOptions) run(ctx context.Context, front *api.Server, node *cluster.
 		if h != nil && len(node.WhyNotReady()) == 0 {
 			files, found := o.read()
 			if now := []any{files, found, revisions(node)}; !reflect.DeepEqual(now, compared) || o.lacksPolicy(node) {
-				if differing, err := o.reconcile(ctx, files, h, node, log); err == nil {
-					if compared, found = now, append(found, differing...); o.lacksPolicy(node) {
+				if differing, refused, err := o.reconcile(ctx, files, h, node, log); err == nil {
+					if compared, found = now, append(found, refused...); o.lacksPolicy(node) {
 						found = append(found, "users are refused until the cluster has a policy, and this node keeps "+
 							"trying to set it from "+o.policy)
 					}
 					w.set(log, "files", found...)
+					w.advise(log, "files", differing...)
 					o.starting.Store(false)
 				}
 			}
@@ -139,10 +140,10 @@ func revisions(node *cluster.Node) []uint64 {
 // the node starts also missing webhooks that nobody has deleted. After an error, it should be called again.
 func (o *fileOptions) reconcile(
 	ctx context.Context, files declared.Files, h *client.HTTP, node *cluster.Node, log *slog.Logger,
-) (found []string, err error) {
+) (found, refused []string, err error) {
 	changes, err := files.Compare(ctx, h)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, c := range changes {
 		if c.New && c.Webhook != "" && node.View().WebhookDeleted(c.Webhook) {
@@ -159,10 +160,10 @@ func (o *fileOptions) reconcile(
 		case err == nil:
 			log.Info("set "+c.What+" from a file", "file", c.Path)
 		case errors.Is(err, client.ErrConflict), exitcode.Of(err) != cli.ExitRefused:
-			return nil, err // another node was faster, or there is no leader
+			return nil, nil, err // another node was faster, or there is no leader
 		default:
-			found = append(found, fmt.Sprintf("%s was refused (%v): fix it, and run conclave apply", c.Path, err))
+			refused = append(refused, fmt.Sprintf("%s was refused (%v): fix it, and run conclave apply", c.Path, err))
 		}
 	}
-	return found, nil
+	return found, refused, nil
 }

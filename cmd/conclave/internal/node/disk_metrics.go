@@ -1,8 +1,9 @@
 package node
 
 import (
-	"io/fs"
 	"path/filepath"
+
+	"conclave/cmd/conclave/internal/backups"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -18,7 +19,7 @@ func diskWrites() *prometheus.HistogramVec {
 }
 
 // folderMetrics are about the data folder, the backups and the memory. They are read when Prometheus asks.
-func folderMetrics(data string, backups *backupOptions) []prometheus.Collector {
+func folderMetrics(data string, schedule *backupOptions) []prometheus.Collector {
 	gauge := func(name, help string, value func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value)
 	}
@@ -27,38 +28,20 @@ func folderMetrics(data string, backups *backupOptions) []prometheus.Collector {
 			"Memory that this process may use: that of the machine, or less if its control group or GOMEMLIMIT says so; "+
 				"0: not known.", func() float64 { return float64(usableMemory()) }),
 		gauge("conclave_disk_free_bytes", "Free space for the data directory.", func() float64 {
-			free, _ := diskSpace(data)
-			return free
+			return backups.SpaceAt(data).Free
 		}),
 		gauge("conclave_log_bytes", "Size of the log's file, raft.db.", func() float64 {
-			return sizeOnDisk(filepath.Join(data, "raft.db"))
+			return backups.SizeOnDisk(filepath.Join(data, "raft.db"))
 		}),
 		gauge("conclave_snapshots_bytes", "Size of the snapshots in the data directory.", func() float64 {
-			return sizeOnDisk(filepath.Join(data, "snapshots"))
+			return backups.SizeOnDisk(filepath.Join(data, "snapshots"))
 		}),
 	}
-	if backups.dir != "" {
+	if schedule.dir != "" {
 		all = append(all, gauge("conclave_backup_last_timestamp_seconds",
 			"When this node's newest backup in --backup-dir was made, in Unix time; 0: there is none.", func() float64 {
-				if made := backups.made(); len(made) > 0 {
-					return float64(made[len(made)-1].Unix())
-				}
-				return 0
+				return float64(schedule.LastSuccess() / 1000)
 			}))
 	}
 	return all
-}
-
-// sizeOnDisk returns the size of a file, or of all files in a folder. What goes away meanwhile counts nothing.
-func sizeOnDisk(path string) (bytes float64) {
-	_ = filepath.WalkDir(path, func(_ string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			return nil
-		}
-		if info, err := e.Info(); err == nil {
-			bytes += float64(info.Size())
-		}
-		return nil
-	})
-	return bytes
 }

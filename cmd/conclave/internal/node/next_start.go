@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/backupfile"
 )
 
 // nextStart finds out what the next start of the node would make of its config file, which may have been edited.
@@ -105,7 +107,8 @@ func (n *nextStart) read() (*serveOptions, error) {
 	if err := next.files.check(true, quiet); err != nil {
 		return nil, err
 	}
-	if err := next.backups.checkSchedule(); err != nil {
+	// The next start may have another environment.
+	if err := next.backups.checkSchedule(); err != nil && !errors.Is(err, backupfile.ErrNoCredentials) {
 		return nil, err
 	}
 	keys, err := next.verifier(quiet)

@@ -68,7 +68,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		return err
 	}
 	if hasNode(o.data) && o.restore == "" {
-		o.backups.beforeStart(logger)
+		o.backups.beforeStart(ctx, logger)
 	}
 	if err := o.beforeBootstrap(ctx, certificates, logger); err != nil || ctx.Err() != nil {
 		return err
@@ -172,7 +172,9 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	defer InBackground(func(ctx context.Context) { o.backups.run(ctx, node, &o.warnings, logger) })()
 	checks := &checker{o: o, node: node, front: front, certificates: certificates, keys: verifier, log: logger}
 	defer InBackground(checks.run)()
-	defer InBackground(func(ctx context.Context) { front.DeliverWebhooks(ctx, node, o.timeout/2) })()
+	if o.drill == nil {
+		defer InBackground(func(ctx context.Context) { front.DeliverWebhooks(ctx, node, o.timeout/2) })()
+	}
 
 	// Clients get at most half of the time, so that the rest is left to hand leadership over.
 	forClients := o.stopTimeout / 2
@@ -276,6 +278,9 @@ func (o *serveOptions) announce(ctx context.Context, node *cluster.Node, stdout 
 		}
 	}
 	fmt.Fprintf(stdout, "conclave %s ready\n", o.id)
+	if o.drill != nil {
+		o.drill()
+	}
 }
 
 // exitNow ends the process at once, because the disk, the log or the state of the node cannot be trusted. It closes

@@ -94,7 +94,7 @@ func recoverNode(ctx context.Context, data string, do bool, out io.Writer) error
 	fmt.Fprintf(out, `
 %s is the only voter of the new cluster %s now, from revision %d on. Next:
   1. Start %s as always, and wait until it is ready. Clients can go on.
-  2. Empty the directories of the other nodes and start them. They join.
+  2. Rename the data directories of the other nodes and start them. They join.
 `, node.Node, view.Cluster(), view.Rev(), node.Node)
 	for _, w := range view.Webhooks() {
 		fmt.Fprintf(out, "Then end the pause of a webhook: conclave webhook start %s\n", w.Name)

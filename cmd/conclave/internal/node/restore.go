@@ -1,12 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"conclave/cluster/tcp"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/fsm"
 )
 
 // restoreBackup makes this node the first one of a new cluster that begins with the backup of --restore. It does
@@ -34,10 +36,6 @@ func (o *serveOptions) restoreBackup(ctx context.Context, logger *slog.Logger) (
 		logger.Warn("--restore is ignored: the data directory is not empty", "data", o.data)
 		return err
 	}
-	info, err := backupfile.Check(o.restore)
-	if err != nil {
-		return cli.Usagef("--restore: %w", err)
-	}
 	certificates, err := o.tls.open(o.id, logger)
 	if err != nil {
 		return err
@@ -46,36 +44,94 @@ func (o *serveOptions) restoreBackup(ctx context.Context, logger *slog.Logger) (
 	if err != nil {
 		return err
 	}
-	defer probes.close() // before the node opens the same ports
-	found, err := o.findCluster(ctx, certificates, probes, logger)
-	if err != nil || ctx.Err() != nil {
-		return err
+	defer probes.close()                           // before the node opens the same ports
+	found, _ := o.askForCluster(ctx, certificates) // a node that can join does not depend on the store
+	if found == "" {
+		found, err = o.restoreInTurn(ctx, dir, certificates, probes, logger)
 	}
 	if found != "" {
+		o.bootstrapExpect = 0
 		logger.Warn("--restore is ignored: the nodes in --join belong to a cluster, and this node joins it", "cluster",
 			found)
+	}
+	if ctx.Err() != nil {
 		return nil
 	}
-	probes.waitFor("--restore reads the backup")
-	file, err := os.Open(o.restore)
-	if err != nil {
-		return err
+	return err
+}
+
+// restoreInTurn waits until all other nodes in --join respond. It returns the cluster of any of them, which one may
+// have restored meanwhile. Otherwise it restores the backup.
+func (o *serveOptions) restoreInTurn(
+	ctx context.Context, dir *disk.Folder, c certificates, probes *restoreProbes, logger *slog.Logger,
+) (found string, err error) {
+	backup, err := backupfile.Find(ctx, o.restore, func(err error) { logger.Warn("skipped a backup", "error", err) })
+	if backupfile.IsDamaged(err) {
+		return "", cli.Usagef("--restore: %w", err)
+	} else if err != nil {
+		return "", fmt.Errorf("--restore: %w", err)
 	}
-	defer file.Close()
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.peer)
+	if err != nil {
+		return "", fmt.Errorf("listen for other nodes (--peer): %w", err)
+	}
+	network := tcp.New(listener, c.forPeers(&o.tls, tcp.Options{Timeout: o.timeout}))
+	defer closing(&err, "close network", network.Close)
+	asker, err := cluster.NewAsker(network, o.id)
+	if err != nil {
+		return "", err
+	}
+	turn := asker.RestoreTurn(o.id, fmt.Sprintf("revision %d of %s", backup.Rev, backup.Cluster), o.bootstrapExpect)
+	for {
+		others := o.otherNodes(ctx)
+		round, cancel := context.WithTimeout(ctx, 2*max(time.Second, o.timeout)*time.Duration(len(others)))
+		found, why := turn.Try(round, others)
+		cancel()
+		if found != "" || ctx.Err() != nil {
+			return found, nil
+		} else if why == nil {
+			probes.waitFor("--restore reads the backup")
+			return "", o.restoreInto(ctx, dir, backup, logger)
+		}
+		if probes.waitLongFor("--restore waits until all nodes in --join respond: " + why.Error()) {
+			logger.Warn("--restore waits until all nodes in --join respond, because one of them may have a cluster: "+
+				"start them without data, and take machines that are gone out of --join",
+				"reason", strings.ReplaceAll(why.Error(), "\n", "; "))
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+func (o *serveOptions) restoreInto(ctx context.Context, dir *disk.Folder, info backupfile.Found, logger *slog.Logger) error {
+	leaked, err := o.leakedKeys()
+	if err != nil {
+		return &cli.UsageError{Err: err}
+	}
+	former := info.Cluster
+	if o.drill != nil { // the nodes of a cluster stop when they meet its successor
+		former = ""
+	}
 	next, err := dir.Next()
 	if err != nil {
 		return err
 	}
 	defer next.Close()
 	to := cluster.Stores{Log: next.Log, Stable: next.Stable, Snapshots: next.Snapshots}
-	view, err := cluster.Restore(file, info.Cluster, to, o.id, time.Now(), rand.Reader)
+	var view *fsm.View
+	err = backupfile.Read(ctx, info.Location, func(from io.Reader) (err error) {
+		view, err = cluster.RestoreRevoking(leaked, from, former, to, o.id, time.Now(), rand.Reader)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("restore %s: %w", o.restore, err)
 	}
 	if err := dir.Replace(next); err != nil {
 		return fmt.Errorf("restore %s: %w", o.restore, err)
 	}
-	logger.Info("restored a backup as a new cluster", "file", o.restore, "cluster", view.Cluster(), "rev", view.Rev(),
+	logger.Info("restored a backup as a new cluster", "file", info.Location, "cluster", view.Cluster(), "rev", view.Rev(),
 		"backup_of", info.Cluster, "made", Since(info.Wall),
 		"rooms", info.Rooms, "peers", info.Peers, "entries", info.Entries)
 	return nil
@@ -91,38 +147,16 @@ func inUse(dir *disk.Folder) (bool, error) {
 	return len(snapshots) > 0, err
 }
 
-// findCluster waits until all other nodes in --join answer, or one of them belongs to a cluster. It returns that
-// cluster.
-func (o *serveOptions) findCluster(
-	ctx context.Context, certificates certificates, probes *restoreProbes, logger *slog.Logger,
-) (string, error) {
-	for told := ""; ; {
-		found, err := o.askForCluster(ctx, certificates)
-		if found != "" || err == nil || ctx.Err() != nil {
-			return found, nil
-		}
-		if err.Error() != told {
-			told = err.Error()
-			probes.waitFor("--restore waits until all nodes in --join respond: " + strings.ReplaceAll(told, "\n", "; "))
-			logger.Warn("--restore waits until all nodes in --join respond, because one of them may have a cluster: "+
-				"start them with empty directories and without --restore, and take machines that are gone out of --join",
-				"reason", strings.ReplaceAll(told, "\n", "; "))
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
-	}
+// otherNodes returns the addresses in --join, except the node's own. A name with several addresses may still lead here.
+func (o *serveOptions) otherNodes(ctx context.Context) []string {
+	own := cmp.Or(o.peerAdvertise, o.peer)
+	return lookupAll(ctx, slices.DeleteFunc(slices.Clone(o.join), func(addr string) bool { return addr == own }))
 }
 
 // askForCluster asks the other nodes in --join for their cluster. If it finds none, the error names the nodes that have
 // not answered.
 func (o *serveOptions) askForCluster(ctx context.Context, certificates certificates) (found string, err error) {
-	own := o.peerAdvertise
-	if own == "" {
-		own = o.peer
-	}
-	others := slices.DeleteFunc(slices.Clone(o.join), func(addr string) bool { return addr == own })
+	others := o.otherNodes(ctx)
 	if len(others) == 0 {
 		return "", nil
 	}

@@ -81,6 +81,13 @@ func (p *restoreProbes) close() {
 // waitFor sets the reason that /readyz gives.
 func (p *restoreProbes) waitFor(reason string) { p.reason.Store(&reason) }
 
+// waitLongFor also tells systemd, because systemctl would otherwise hang without a word. It reports a new reason.
+func (p *restoreProbes) waitLongFor(reason string) bool {
+	reason = strings.ReplaceAll(reason, "\n", "; ")
+	systemd("READY=1\nSTATUS=not ready: " + reason)
+	return *p.reason.Swap(&reason) != reason
+}
+
 // handler serves a port. At that for operators, callers on this machine need no token.
 func (p *restoreProbes) handler(admin bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {

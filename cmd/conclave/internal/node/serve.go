@@ -43,6 +43,7 @@ type serveOptions struct {
 	stopWait                       time.Duration
 	stopTimeout, drainDelay        time.Duration
 	restore                        string
+	drill                          func() // set in a drill, and called when it is ready
 	backups                        backupOptions
 	limits                         cli.LimitOptions
 	older                          olderFlags
@@ -141,7 +142,8 @@ Restart the node after exit code 3. Codes 2 and 4 need an operator's attention f
 	f.BoolVar(&o.acceptCopy, "accept-copy", false,
 		"start from a copied data directory; safe only if it is the newest copy and no other copy is ever used again")
 	f.StringVar(&o.restore, "restore", "",
-		"bootstrap from the backup in this `file`, if the data directory is empty and no node in --join has a cluster")
+		"bootstrap from the backup in this `file`, or the newest in a directory or at an s3:// URL, if the data directory "+
+			"is empty and no node in --join has a cluster")
 	o.backups.flags(cmd)
 	f.StringVar(&o.auth, "auth", "",
 		"authentication `mode`: jwt (callers need tokens) or none (anyone may do anything; the default on loopback)")

@@ -32,7 +32,7 @@ func (o *serveOptions) checkEffects(ctx context.Context, flags *pflag.FlagSet, l
 		harmless bool // the node can run and join with this mistake
 	}{
 		{cli.CheckPath("data", o.data), false},
-		{cli.CheckPath("backup-dir", o.backups.dir), false},
+		{o.backups.checkPath(), false},
 		{o.checkOrigins(), true},
 		{o.checkUnused(flags), true},
 		{o.checkFounding(), false},
@@ -82,7 +82,7 @@ func (o *serveOptions) checkOrigins() (wrong error) {
 
 // checkUnused refuses values that nothing would use.
 func (o *serveOptions) checkUnused(flags *pflag.FlagSet) error {
-	for _, flag := range []string{"backup-every", "backup-keep"} {
+	for _, flag := range []string{"backup-every", "backup-keep", "backup-keep-daily", "backup-keep-weekly"} {
 		f := flags.Lookup(flag)
 		listsDefaults := flags.Changed("backup-dir") && f.Value.String() == f.DefValue
 		if f.Changed && o.backups.dir == "" && !listsDefaults {
@@ -177,8 +177,8 @@ func (o *serveOptions) checkMachine(ctx context.Context) error {
 	if err := cli.CheckFolder("data", o.data); err != nil {
 		return err
 	}
-	if o.restore != "" {
-		if _, err := backupfile.Check(o.restore); err != nil {
+	if o.restore != "" && !backupfile.IsURL(o.restore) && (backupfile.IsSingle(o.restore) || len(o.join) == 0) {
+		if _, err := backupfile.Find(ctx, o.restore, func(error) {}); err != nil {
 			return cli.Usagef("--restore: %w", err)
 		}
 	}

@@ -20,6 +20,9 @@ func (o *serveOptions) sharedSettings(verifier *token.Verifier) func() cluster.S
 		if verifier != nil {
 			digests["keys"] = verifier.Digest()
 		}
-		return cluster.Settings{Tokens: o.auth == cli.AuthTokens, Digests: digests, Warnings: o.warnings.text()}
+		return cluster.Settings{
+			Tokens: o.auth == cli.AuthTokens, Digests: digests,
+			Warnings: o.warnings.text(false), Advice: o.warnings.text(true), LastBackup: o.backups.LastSuccess(),
+		}
 	}
 }

@@ -39,7 +39,7 @@ func tellSystemd(ctx context.Context, node *cluster.Node, w *warnings) {
 		if reasons := node.WhyNotReady(); len(reasons) > 0 {
 			status = "STATUS=not ready: " + strings.ReplaceAll(strings.Join(reasons, "; "), "\n", "; ")
 		}
-		if text := strings.TrimSpace(w.text()); text != "" {
+		if text := strings.TrimSpace(w.text(false) + w.text(true)); text != "" {
 			status += "; " + strings.ReplaceAll(text, "\n", "; ")
 		}
 		if status != told {

@@ -39,7 +39,7 @@ func (o *options) planCluster(hosts []string, warnings io.Writer) (*plan, error)
 		return nil, err
 	}
 	err = cmp.Or(shared.addPolicy(p.Policy, warnings), shared.addWebhook(o.webhook, o.webhookFile),
-		shared.addOperatorKey(), shared.addSecrets(hosts, o.livekit))
+		shared.addOperatorKey("operator"), shared.addSecrets(hosts, o.livekit), shared.addCredentials(o.backups))
 	if err != nil {
 		return nil, err
 	}
@@ -53,6 +53,9 @@ func (o *options) planCluster(hosts []string, warnings io.Writer) (*plan, error)
 	}
 	if o.compose {
 		values["state"] = "/data"
+	}
+	if values["backups"] = values["state"] + "/backups"; o.backups != "" {
+		values["backups"] = quote(o.backups)
 	}
 	if o.email != "" {
 		values["email"] = quote(o.email)
@@ -124,28 +127,23 @@ func (f files) addWebhook(receiver, path string) (err error) {
 }
 
 // addOperatorKey adds a key pair. The nodes get only its public half, so they cannot sign an operator's token.
-func (f files) addOperatorKey() error {
+func (f files) addOperatorKey(id string) error {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return err
 	}
 	publicDER, publicErr := x509.MarshalPKIXPublicKey(public)
 	privateDER, privateErr := x509.MarshalPKCS8PrivateKey(private)
-	f[cli.NodeDir+"/operator.pub"] = pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: publicDER})
-	f[operatorKey] = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: privateDER})
+	f[cli.NodeDir+"/"+id+".pub"] = pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: publicDER})
+	f[id+".key"] = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: privateDER})
 	return errors.Join(publicErr, privateErr)
 }
 
 // addSecrets adds the secrets, the keys file that names them, and the app's environment.
 func (f files) addSecrets(hosts []string, livekit bool) (err error) {
-	random := func() []byte {
-		secret := make([]byte, 33) // its base64 has no padding
-		rand.Read(secret)
-		return secret
-	}
 	secrets := map[string]string{
-		"app": hex.EncodeToString(random()), "monitor": hex.EncodeToString(random()),
-		"webhooks": token.WebhookPrefix + base64.StdEncoding.EncodeToString(random()),
+		"app": hex.EncodeToString(randomSecret()), "monitor": hex.EncodeToString(randomSecret()),
+		"webhooks": webhookSecret(),
 	}
 	livekitKey := ""
 	if livekit {
@@ -163,4 +161,14 @@ func (f files) addSecrets(hosts []string, livekit bool) (err error) {
 		strings.Join(hosts, ",https://"), secrets["app"], secrets["webhooks"])
 	f[cli.NodeDir+"/keys.yaml"], err = render("keys.yaml", map[string]string{"livekit": livekitKey})
 	return err
+}
+
+func randomSecret() []byte {
+	secret := make([]byte, 33) // its base64 has no padding
+	rand.Read(secret)
+	return secret
+}
+
+func webhookSecret() string {
+	return token.WebhookPrefix + base64.StdEncoding.EncodeToString(randomSecret())
 }

@@ -2,7 +2,7 @@
 // node with TLS, tokens, a policy and backups.
 //
 // It also keeps such a directory up to date. It guarantees that it keeps the previous version of each file that it
-// changes, and that a failure leaves no new directory behind. Only `init update` uses the network, to ask the cluster.
+// changes, and that a failure leaves no new directory behind. Only `init update` and `init restore` use the network.
 // Package main calls it, and it owns no goroutine.
 package setup
 
@@ -29,6 +29,7 @@ type options struct {
 	out, policy, webhook  string
 	webhookFile, caKey    string
 	acmeURL, email, image string
+	backups               string
 	compose, livekit      bool
 }
 
@@ -76,15 +77,19 @@ conclave console need no flags in the new directory.`,
 	f.StringVar(&o.webhook, "webhook", "", "send the final state of each session to this `URL`")
 	f.StringVar(&o.webhookFile, "webhook-file", "",
 		"take the webhook's settings from this `file` of 'webhook set'; --webhook replaces its URL")
+	f.StringVar(&o.backups, "backups", "",
+		"write backups to this s3://BUCKET/PREFIX `URL`, with the AWS_* variables that are set now; default: the local disk")
 	f.BoolVar(&o.livekit, "livekit", false, "also accept LiveKit's tokens, using LIVEKIT_API_KEY and LIVEKIT_API_SECRET")
 	f.BoolVar(&o.compose, "compose", false, "write a Compose file in place of a systemd unit")
 	f.StringVar(&o.image, "image", "conclave", "with --compose: the `name` of the container image")
 	f.StringVar(&o.acmeURL, "acme-url", autotls.LetsEncrypt, "the `URL` of the certificate authority's ACME directory")
 	f.StringVar(&o.email, "acme-email", "", "a contact `address` for the certificate authority")
 	f.StringVar(&o.caKey, "ca-key", "", "with --add: "+CAKeyUsage)
-	cmd.AddCommand(updateCommand(), rotateKeyCommand())
+	cmd.AddCommand(updateCommand(), rotateKeyCommand(), restoreCommand())
 	cmd.MarkFlagsMutuallyExclusive("domain", "nodes", "add")
-	for _, flag := range []string{"policy", "cors-origin", "webhook", "webhook-file", "livekit", "compose", "image"} {
+	for _, flag := range []string{
+		"policy", "cors-origin", "webhook", "webhook-file", "livekit", "compose", "image", "backups",
+	} {
 		cmd.MarkFlagsMutuallyExclusive("add", flag) // new machines copy these from the running one
 	}
 	return cmd

@@ -112,7 +112,7 @@ func TestInit_with_Compose_a_webhook_and_later_more_machines(t *testing.T) {
 	if _, err := os.Stat(authorityFile); err == nil {
 		t.Error("the authority's key was copied")
 	}
-	for path, want := range map[string]fs.FileMode{".": 0o700, operatorKey: 0o600, "node": 0o755, nodeCertFile: 0o644} {
+	for path, want := range map[string]fs.FileMode{".": 0o700, "operator.key": 0o600, backupsEnv: 0o600, "node": 0o755, nodeCertFile: 0o644} {
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != want && runtime.GOOS != "windows" {
 			t.Errorf("%s: got %v, %v; want mode %o", path, info, err, want)
 		}
@@ -155,7 +155,7 @@ func TestInit_add_changes_the_first_machine_however_its_settings_were_saved(t *t
 					t.Fatal(err)
 				}
 				s, err := d.files.settings()
-				if err != nil || s.Expect != 0 || len(s.hosts()) != 3 || s.ID != nodeID(host) ||
+				if err != nil || s.Expect != 0 || len(itemsOf(s.Join)) != 3 || s.ID != nodeID(host) ||
 					strings.Contains(string(d.files[settingsFile]), "restore:") {
 					t.Errorf("%s: got %+v, %v", host, s, err)
 				}
@@ -192,7 +192,7 @@ func TestRotateKey_keeps_the_restrictions_and_never_repeats_an_id(t *testing.T) 
 		old    string
 		leaked bool
 	}{{"app", false}, {"app-2", true}, {"app", true}} {
-		if _, _, err := f.rotateKey(step.old, step.leaked); err != nil {
+		if _, err := f.rotateKey(step.old, step.leaked); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -201,7 +201,10 @@ func TestRotateKey_keeps_the_restrictions_and_never_repeats_an_id(t *testing.T) 
 	if got := string(f[keysFile]); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if _, _, err := f.rotateKey("app", false); err == nil {
+	if got := string(f[leakedFile]); got != "app\napp-2\n" {
+		t.Errorf("the leaked keys are %q", got)
+	}
+	if _, err := f.rotateKey("app", false); err == nil {
 		t.Error("a key that is gone is rotated")
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -32,10 +31,12 @@ type directory struct {
 
 // settings are those of a node's settings that init needs to read.
 type settings struct {
-	ID     string `yaml:"id"`
-	Domain string `yaml:"acme-domain"`
-	Join   any    `yaml:"join"` // a list, or text with commas
-	Expect int    `yaml:"bootstrap-expect"`
+	ID      string `yaml:"id"`
+	Domain  string `yaml:"acme-domain"`
+	Peer    string `yaml:"peer-advertise"`
+	Backups string `yaml:"backup-dir"`
+	Join    any    `yaml:"join"` // a list, or text with commas
+	Expect  int    `yaml:"bootstrap-expect"`
 }
 
 func readDirectory(root string) (*directory, error) {
@@ -47,7 +48,8 @@ func readDirectory(root string) (*directory, error) {
 	if err := read(settingsFile); err != nil {
 		return nil, fmt.Errorf("run this in a directory that init wrote, such as that of the first machine: %w", err)
 	}
-	for _, name := range []string{operatorKey, cli.OperatorFile, composeFile, appEnvFile} {
+	operatorKeys, _ := fs.Glob(os.DirFS(root), "operator*.key") // the pattern is valid
+	for _, name := range append(operatorKeys, cli.OperatorFile, composeFile, appEnvFile, backupsEnv) {
 		if cli.Exists(filepath.Join(root, name)) {
 			if err := read(name); err != nil {
 				return nil, err
@@ -84,32 +86,9 @@ func (f files) settings() (s settings, err error) {
 	}
 	if err := yaml.Unmarshal(text, &s); err != nil {
 		return s, fmt.Errorf("%s: %w", settingsFile, err)
-	} else if s.Domain == "" {
-		return s, fmt.Errorf("%s has no acme-domain: manage this node as docs/operations.md describes", settingsFile)
 	}
+	s.Peer = cmp.Or(hostOf(s.Peer), s.Domain)
 	return s, nil
-}
-
-// hosts returns the machines in the join list, and this one.
-func (s settings) hosts() (hosts []string) {
-	list, isList := s.Join.([]any)
-	if !isList && s.Join != nil {
-		list = []any{s.Join}
-	}
-	for _, item := range list {
-		for _, addr := range strings.Fields(strings.ReplaceAll(fmt.Sprint(item), ",", " ")) {
-			hosts = append(hosts, hostOf(addr))
-		}
-	}
-	if !slices.Contains(hosts, s.Domain) {
-		hosts = append([]string{s.Domain}, hosts...)
-	}
-	return hosts
-}
-
-// hostOf returns a peer address without the default port.
-func hostOf(addr string) string {
-	return strings.TrimSuffix(addr, ":"+strconv.Itoa(cli.DefaultPeerPort))
 }
 
 // set replaces top-level settings of a YAML file with their continuation lines, or appends them. The arguments are
@@ -139,41 +118,12 @@ func (f files) set(file string, pairs ...string) error {
 	return nil
 }
 
-// setVariable replaces a line of app.env, if there is such a file.
-func (f files) setVariable(name, value string) {
+// setVariable replaces a line of app.env, if there is such a file. It returns the line.
+func (f files) setVariable(name, value string) string {
 	if text, err := f.text(appEnvFile); err == nil && f[appEnvFile] != nil {
 		f[appEnvFile] = regexp.MustCompile(`(?m)^`+name+`=.*`).ReplaceAllLiteral(text, []byte(name+"="+value))
 	}
-}
-
-// setMembers writes the machines of the cluster into the files. The node then never bootstraps beside them.
-func (f files) setMembers(hosts []string) error {
-	s, err := f.settings()
-	if err != nil {
-		return err
-	}
-	expect, join := "0", peerList(hosts)
-	if len(hosts) == 1 && hosts[0] == s.Domain {
-		if join = ""; s.Expect == 1 {
-			expect = "1"
-		}
-	}
-	if err := f.set(settingsFile, "bootstrap-expect", expect, "join", join, "restore", ""); err != nil {
-		return err
-	}
-	f.setVariable("CONCLAVE_SERVER", strings.Join(serverURLs(hosts), ","))
-	if f[cli.OperatorFile] == nil {
-		return nil
-	}
-	return f.set(cli.OperatorFile, "server", `["`+strings.Join(serverURLs(hosts), `", "`)+`", "https://localhost"]`)
-}
-
-func serverURLs(hosts []string) (urls []string) {
-	for _, host := range hosts {
-		name, _, _ := strings.Cut(host, ":") // the port is that for other nodes
-		urls = append(urls, "https://"+name)
-	}
-	return urls
+	return name + "=" + value + "\n"
 }
 
 // save writes the files that have changed, and returns their names. A new secret is written before the files that

@@ -25,7 +25,7 @@ const (
 	nodeCertFile  = cli.NodeDir + "/node.pem"
 	trustedFile   = cli.NodeDir + "/ca.crt"
 	authorityFile = "ca.key"
-	operatorKey   = "operator.key"
+	backupsEnv    = "backups.env"
 	appEnvFile    = "app.env"
 	unitFile      = "conclave.service"
 	composeFile   = "compose.yaml"

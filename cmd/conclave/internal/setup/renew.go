@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"errors"
 	"path/filepath"
 	"time"
@@ -45,7 +46,7 @@ func Renew(root, caKey string, hosts []string, trusted []byte) (path string, exp
 		return "", expires, err
 	}
 	if hosts == nil {
-		hosts = []string{s.Domain}
+		hosts = []string{cmp.Or(s.Domain, "localhost")}
 		if old, err := cert.Hosts(d.files[nodeCertFile]); err == nil {
 			hosts = old
 		}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
@@ -60,7 +61,7 @@ machine. They get the keys of the current directory, because a cluster never rev
 			}
 			if conn.AsJSON {
 				return conn.Print(cmd.OutOrStdout(), map[string][]string{
-					"members": members, "changed": append([]string{}, p.Changed...),
+					"members": members.hosts(), "changed": append([]string{}, p.Changed...),
 				}, nil)
 			}
 			if len(p.Machines) > 0 {
@@ -85,35 +86,44 @@ func printChanged(w io.Writer, changed []string) {
 }
 
 // planMembers plans new directories for machines that are members.
-func (d *directory) planMembers(hosts, members []string, out, caKey string) (*plan, error) {
+func (d *directory) planMembers(hosts []string, all members, out, caKey string) (*plan, error) {
+	members := all.hosts()
 	for i, host := range hosts {
 		if hosts[i] = strings.ToLower(host); !slices.Contains(members, hosts[i]) {
 			return nil, fmt.Errorf("%q is not among the members (%s): add a new machine with conclave init --add", host,
 				strings.Join(members, ", "))
 		}
 	}
-	return d.planCopies(hosts, members, out, caKey)
+	return d.planCopies(hosts, all, out, caKey)
 }
 
-// follow changes the files to match the cluster, and returns the host names of its members.
-func (d *directory) follow(ctx context.Context, h *client.HTTP) (members []string, err error) {
-	if err := d.followDeclared(ctx, h); err != nil { // its reads are linearizable, so they wait for a leader
-		return nil, err
-	}
-	status, err := h.Cluster(ctx)
+// follow changes the files to match the cluster, and returns its members.
+func (d *directory) follow(ctx context.Context, h *client.HTTP) (all members, err error) {
+	listed, err := d.files.members()
 	if err != nil {
-		return nil, err
+		return all, &cli.UsageError{Err: err}
 	}
-	if status.Leader == nil {
-		return nil, fmt.Errorf("%s has lost its leader, so it may not know the members: try again", status.ID)
+	if err := d.followDeclared(ctx, h); err != nil { // its reads are linearizable, so they wait for a leader
+		return all, err
 	}
-	for _, m := range status.Members {
-		members = append(members, hostOf(m.PeerAddr))
+	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(200 * time.Millisecond) {
+		status, err := h.Cluster(ctx)
+		if err != nil {
+			return all, err
+		}
+		if status.Leader == nil {
+			return all, fmt.Errorf("%s has lost its leader, so it may not know the members: try again", status.ID)
+		}
+		if all, err = membersOf(status, listed.urls); err == nil {
+			break
+		} else if time.Now().After(deadline) {
+			return all, err
+		}
 	}
-	if err := d.files.setMembers(members); err != nil {
-		return nil, &cli.UsageError{Err: err}
+	if err := d.files.setMembers(all); err != nil {
+		return all, &cli.UsageError{Err: err}
 	}
-	return members, nil
+	return all, nil
 }
 
 // followDeclared replaces the policy and the webhooks that differ from the cluster's. The others keep their comments.

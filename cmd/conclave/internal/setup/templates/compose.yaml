@@ -6,6 +6,7 @@ services:
     pull_policy: ${pull}
     command: [serve, --config, conclave.yaml]
     working_dir: /settings
+    env_file: [backups.env]
     environment:
       CONCLAVE_DATA: /data/data # the image's default would override the settings file
     volumes: ["./node:/settings:ro", "state:/data"]

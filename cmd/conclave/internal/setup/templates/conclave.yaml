@@ -23,8 +23,10 @@ monitor-secret-file: monitor.secret
 policy: policy.yaml
 webhooks: webhooks
 
-# The node keeps a day of hourly backups. Copy them to another machine.
-backup-dir: ${state}/backups
+# The node keeps a day of hourly backups, and older ones by day and by week. With s3://BUCKET/PREFIX they leave the machine.
+backup-dir: ${backups}
+backup-keep-daily: 7
+backup-keep-weekly: 4
 
 # Only nodes with a certificate from this cluster's own authority can connect to the peer port.
 cert: node.pem

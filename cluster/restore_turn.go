@@ -1,0 +1,124 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+)
+
+// RestoreTurn lets empty nodes that are all set to restore a backup agree on the one that does. The others then join it.
+//
+// The node with the lowest name restores, once all others have voted for it. Each process votes only once, so two nodes
+// do not both restore if DNS has shown them different, overlapping parts of the cluster.
+type RestoreTurn struct {
+	asker        Asker
+	node, backup string
+	expect       int
+
+	mu   sync.Mutex
+	vote string
+}
+
+// restoreProbe is a probe that a running node takes for an ordinary one.
+type restoreProbe struct {
+	From      string `cbor:"100,keyasint"`
+	WantsVote bool   `cbor:"101,keyasint,omitempty"`
+}
+
+// restoreAnswer has a probeAnswer if the node runs, and the other fields if it waits to restore.
+type restoreAnswer struct {
+	probeAnswer
+	Node   string `cbor:"100,keyasint,omitempty"`
+	Backup string `cbor:"101,keyasint,omitempty"`
+	Vote   string `cbor:"102,keyasint,omitempty"`
+}
+
+// RestoreTurn responds to other nodes until the network is closed. backup describes what this node would restore, and
+// expect is the size of the cluster, or 0. Ordinary nodes get an error, so they bootstrap no empty cluster with this one.
+func (a Asker) RestoreTurn(node, backup string, expect int) *RestoreTurn {
+	t := &RestoreTurn{asker: a, node: node, backup: backup, expect: expect}
+	a.channel.Handle(func(_ Identity, m Method, req []byte, reply func([]byte, error)) {
+		var probe restoreProbe
+		if m != methodProbe || decode(req, &probe) != nil || probe.From == "" {
+			reply(nil, RemoteError("this node waits for a backup to be restored"))
+			return
+		}
+		answer := restoreAnswer{Node: node, Backup: backup}
+		if probe.WantsVote {
+			answer.Vote = t.voteFor(probe.From)
+		}
+		reply(encode(answer), nil)
+	})
+	return t
+}
+
+func (t *RestoreTurn) voteFor(node string) (vote string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.vote = cmp.Or(t.vote, node)
+	return t.vote
+}
+
+// Try asks the nodes at some addresses once. It returns the cluster of any of them, or an error that says what to wait
+// for. With neither, this node is to restore.
+func (t *RestoreTurn) Try(ctx context.Context, addrs []string) (cluster string, err error) {
+	waiting, empty := map[string]string{}, map[string]bool{t.node: true} // by name; waiting has the addresses
+	var reasons []error
+	for _, addr := range addrs {
+		switch answer, err := t.ask(ctx, addr, false); {
+		case err != nil:
+			reasons = append(reasons, err)
+		case answer.Cluster != "" || answer.Logged != "":
+			return cmp.Or(answer.Cluster, answer.Logged), nil
+		case answer.Backup == "":
+			empty[answer.Node] = true
+		case answer.Backup != t.backup:
+			reasons = append(reasons, fmt.Errorf("%s would restore %s, and this node %s: give them the same backup",
+				answer.Node, answer.Backup, t.backup))
+		default:
+			waiting[answer.Node], empty[answer.Node] = addr, true
+		}
+	}
+	if reasons != nil {
+		return "", errors.Join(reasons...)
+	}
+	if len(waiting) > 0 && len(empty) < t.expect { // a name in DNS may not have all its addresses yet
+		return "", fmt.Errorf("only %d of the %d nodes of --bootstrap-expect respond", len(empty), t.expect)
+	}
+	return "", t.collectVotes(ctx, waiting)
+}
+
+func (t *RestoreTurn) collectVotes(ctx context.Context, waiting map[string]string) error {
+	names := slices.Sorted(maps.Keys(waiting))
+	if len(names) > 0 && names[0] < t.node {
+		return fmt.Errorf("%s restores the backup, and this node then joins it", names[0])
+	}
+	vote := t.voteFor(t.node)
+	for i := 0; i < len(names) && vote == t.node; i++ {
+		answer, err := t.ask(ctx, waiting[names[i]], true)
+		if err != nil {
+			return err
+		}
+		vote = cmp.Or(answer.Vote, "another node")
+	}
+	if vote != t.node {
+		return fmt.Errorf("%s was chosen to restore the backup. If it does not, restart all nodes", vote)
+	}
+	return nil
+}
+
+func (t *RestoreTurn) ask(ctx context.Context, addr string, vote bool) (answer restoreAnswer, err error) {
+	who, data, err := t.asker.channel.Dial(ctx, addr, methodProbe, encode(restoreProbe{t.node, vote}))
+	if err == nil {
+		err = decode(data, &answer)
+	}
+	if err != nil {
+		return answer, fmt.Errorf("%s does not respond: %w", addr, err)
+	}
+	answer.Node = cmp.Or(answer.Node, who.Node)
+	return answer, nil
+}

@@ -1,0 +1,139 @@
+package backupfile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"conclave/cmd/conclave/cli"
+	"conclave/fsm"
+)
+
+// partSize is the memory of an upload. A store accepts 10,000 parts, which is far more than a node can hold.
+const partSize = 8 << 20
+
+// bucket is a prefix in S3 or a compatible store. Each cluster has a prefix of its own below it, so two clusters never
+// write the same object.
+type bucket struct {
+	client *minio.Client
+	url    url.URL // the host is the bucket
+}
+
+func (b *bucket) key(name string) string {
+	return strings.TrimPrefix(path.Join("/", b.url.Path, name), "/")
+}
+
+func (b *bucket) Locate(name string) string {
+	u := b.url
+	u.Path = "/" + b.key(name)
+	return u.String()
+}
+
+func (*bucket) PlaceOf(cluster string) string { return cluster + "/" }
+
+func (b *bucket) List(ctx context.Context) (all []Backup, err error) {
+	prefix := strings.TrimPrefix(b.key("")+"/", "/")
+	for o := range b.client.ListObjectsIter(ctx, b.url.Host, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
+		if o.Err != nil {
+			return nil, b.explain("list", o.Err)
+		}
+		// What lies deeper belongs to somebody who has a longer prefix.
+		if name := strings.TrimPrefix(o.Key, prefix); strings.HasSuffix(name, Suffix) && strings.Count(name, "/") <= 1 {
+			all = append(all, Backup{name, o.Size})
+		}
+	}
+	return all, ctx.Err()
+}
+
+func (b *bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.url.Host, b.key(name), minio.GetObjectOptions{})
+	return body, b.explain("read", err)
+}
+
+// errAbandoned ends an upload. The cause itself might be io.ErrUnexpectedEOF, which the client takes for the end.
+var errAbandoned = errors.New("the upload was abandoned")
+
+// Write verifies the backup on its way to the store, and completes the upload only if it is whole.
+func (b *bucket) Write(ctx context.Context, name string, write func(io.Writer) error) (fsm.BackupInfo, error) {
+	source, sink := io.Pipe()
+	body, upload := io.Pipe()
+	wrote, uploaded := make(chan error, 1), make(chan error, 1)
+	go func() {
+		err := write(sink)
+		sink.CloseWithError(err)
+		wrote <- err
+	}()
+	go func() {
+		_, err := b.client.PutObject(ctx, b.url.Host, b.key(name), body, -1,
+			minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true})
+		body.CloseWithError(errAbandoned)
+		uploaded <- err
+	}()
+	info, err := fsm.CheckAnyBackup(io.TeeReader(source, upload))
+	source.CloseWithError(errAbandoned)
+	if cause := <-wrote; !errors.Is(cause, errAbandoned) {
+		err = cmp.Or(cause, err)
+	}
+	if err != nil {
+		upload.CloseWithError(errAbandoned)
+	}
+	upload.Close()
+	if cause := <-uploaded; cause != nil && !errors.Is(cause, errAbandoned) {
+		err = b.explain("upload to", cause)
+	}
+	if err != nil && ctx.Err() != nil { // the client could not abort the upload any more
+		late, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		_ = b.client.RemoveIncompleteUpload(late, b.url.Host, b.key(name)) // see RemoveUnfinished
+	}
+	return info, err
+}
+
+func (b *bucket) Remove(ctx context.Context, name string) error {
+	return b.explain("delete from", b.client.RemoveObject(ctx, b.url.Host, b.key(name), minio.RemoveObjectOptions{}))
+}
+
+// RemoveUnfinished never fails. The parts of an upload are not visible, and not every store or policy lets us list them.
+func (b *bucket) RemoveUnfinished(ctx context.Context, prefix string) error {
+	for u := range b.client.ListIncompleteUploads(ctx, b.url.Host, b.key(prefix), true) {
+		if u.Err == nil && len(u.Key) == len(b.key(prefix)+TimeLayout+Suffix) {
+			_ = minio.Core{Client: b.client}.AbortMultipartUpload(ctx, b.url.Host, u.Key, u.UploadID)
+		}
+	}
+	return nil
+}
+
+// explain leaves out the store's own message and the request's URL. The former may quote the credentials.
+func (b *bucket) explain(doing string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		err = failed.Err
+	}
+	r, responded := errors.AsType[minio.ErrorResponse](err)
+	if responded {
+		err = fmt.Errorf("the store responds with %d %.40q", r.StatusCode, r.Code)
+	}
+	err = fmt.Errorf("%s %s: %w", doing, b.Locate(""), err)
+	switch r.StatusCode {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return cli.Usagef("%w: check the credentials, their permissions and this machine's clock", err)
+	case http.StatusNotFound:
+		if r.Code == minio.NoSuchKey {
+			return cli.Usagef("%w: %w", err, fs.ErrNotExist)
+		}
+		return &cli.UsageError{Err: err}
+	}
+	return err
+}

@@ -1,0 +1,108 @@
+package backupfile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"conclave/cmd/conclave/cli"
+)
+
+// silenceLimit is how long a connection to a store may make no progress.
+const silenceLimit = 30 * time.Second
+
+// ErrNoCredentials means that a URL is valid, but the environment has no credentials for it.
+var ErrNoCredentials = errors.New("object storage needs credentials")
+
+// openBucket reads s3://BUCKET/PREFIX?endpoint=URL&region=NAME, and the AWS_* variables. Its errors do not repeat the
+// URL, because somebody may have put a secret there.
+func openBucket(location string) (Store, error) {
+	u, err := url.Parse(location)
+	if err != nil || strings.ContainsAny(location, "@#") || s3utils.CheckValidBucketNameStrict(u.Host) != nil ||
+		u.Port() != "" {
+		return nil, cli.Usagef("want s3://BUCKET/PREFIX, optionally with ?endpoint=URL&region=NAME; the credentials " +
+			"belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
+	query, err := url.ParseQuery(u.RawQuery)
+	address := cmp.Or(query.Get("endpoint"), os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"),
+		"https://s3.amazonaws.com")
+	region := cmp.Or(query.Get("region"), os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
+	query.Del("endpoint")
+	query.Del("region")
+	if err != nil || len(query) > 0 {
+		return nil, cli.Usagef("an s3:// URL takes only the parameters endpoint and region")
+	}
+	client, err := newClient(address, region)
+	if err != nil {
+		return nil, &cli.UsageError{Err: err}
+	}
+	return &bucket{client, *u}, nil
+}
+
+func newClient(address, region string) (*minio.Client, error) {
+	if !strings.Contains(address, "://") {
+		address = "https://" + address
+	}
+	endpoint, err := url.Parse(strings.TrimSuffix(address, "/"))
+	if err != nil || endpoint.User != nil || endpoint.Path != "" || endpoint.Scheme != "http" && endpoint.Scheme != "https" {
+		return nil, errors.New("the store's endpoint must be a URL without a path, such as https://s3.example.com")
+	}
+	keys, err := findCredentials()
+	if err != nil {
+		return nil, err
+	}
+	secure := endpoint.Scheme == "https"
+	transport, err := minio.DefaultTransport(secure)
+	if err != nil {
+		return nil, err
+	}
+	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := (&net.Dialer{Timeout: silenceLimit / 3}).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return impatientConn{conn}, nil
+	}
+	return minio.New(endpoint.Host,
+		&minio.Options{Creds: keys, Secure: secure, Region: region, Transport: transport, MaxRetries: 3})
+}
+
+// findCredentials asks the instance's metadata service only if it is told to. Elsewhere, that address is silent or
+// somebody else's, and a forgotten variable would look like a store that hangs.
+func findCredentials() (*credentials.Credentials, error) {
+	for _, keys := range []*credentials.Credentials{credentials.NewEnvAWS(), credentials.NewFileAWSCredentials("", "")} {
+		if v, err := keys.GetWithContext(nil); err == nil && v.AccessKeyID != "" && v.SecretAccessKey != "" {
+			return keys, nil
+		}
+	}
+	const metadata = "AWS_EC2_METADATA_DISABLED"
+	if os.Getenv(metadata) == "false" || os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" ||
+		os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "" {
+		return credentials.NewIAM(""), nil
+	}
+	return nil, fmt.Errorf("%w: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "+
+		"%s=false to use the role of an EC2 instance", ErrNoCredentials, metadata)
+}
+
+// impatientConn fails after silenceLimit without traffic. A limit on the whole transfer would refuse large backups.
+type impatientConn struct{ net.Conn }
+
+func (c impatientConn) Read(b []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(silenceLimit)) // the read reports a closed connection
+	return c.Conn.Read(b)
+}
+
+func (c impatientConn) Write(b []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(silenceLimit))
+	return c.Conn.Write(b)
+}

@@ -1,0 +1,155 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+
+	"conclave/cmd/conclave/internal/backupfile"
+)
+
+// Backups that share a disk with the data give way to it: a full disk stops the node.
+const (
+	logReserve       = 2 << 30 // for the log to grow, but at most a quarter of the disk
+	snapshotsReserve = 4       // two are retained, while one arrives and one is written
+)
+
+// clusterFile, in the data directory, tells BeforeStart whose backups are the node's own.
+const clusterFile = "backups-of"
+
+var errNoSpace = errors.New("the data needs the space that is left on its disk")
+
+// Space is how much a process that is not root may still write to a file system, and its size.
+type Space struct{ Free, Total float64 }
+
+// sharedWith compares the space, because subvolumes and the volumes of containers are different devices. The datasets
+// of a ZFS pool even have different sizes.
+func (d Space) sharedWith(other Space) bool {
+	tolerance := float64(1 << 20)
+	if d.Total == other.Total {
+		tolerance = max(d.Total/100, 256<<20)
+	}
+	return d.Total > 0 && other.Total > 0 && math.Abs(d.Free-other.Free) <= tolerance
+}
+
+// least is the free space below which the disk is nearly full, whatever the size of the state.
+func (d Space) least() float64 { return min(logReserve/2, d.Total/10) }
+
+// toDelete returns the first of some expendable backups that have to go, and whether the rest then fits. held is the
+// size of all backups. None goes if something else has filled the disk, so that it would stay nearly full without them.
+func (d Space) toDelete(expendable []Made, held, state float64) (doomed []Made, fits bool) {
+	reserve := min(logReserve, d.Total/4) + snapshotsReserve*state
+	allowed := max(d.Free+held-reserve, (d.Free+held)/10)
+	if d.Free+sizeOf(expendable) >= d.least() {
+		for _, b := range expendable {
+			if held > allowed {
+				doomed, held = append(doomed, b), held-float64(b.Bytes)
+			}
+		}
+	}
+	return doomed, held <= allowed
+}
+
+func (s *Schedule) isLocal() bool { return !backupfile.IsURL(s.Store.Locate("")) }
+
+// makeSpace deletes backups while the data may need their space, but never the newest. unfinished is the size of a
+// backup that is being written. It returns errNoSpace if that is not enough.
+func (s *Schedule) makeSpace(ctx context.Context, cluster string, unfinished float64) error {
+	disk := SpaceAt(s.Data)
+	if !s.isLocal() || !disk.sharedWith(SpaceAt(s.Store.Locate(""))) {
+		return nil
+	}
+	own, err := s.own(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	doomed, fits := disk.toDelete(s.Keep.expendable(own), sizeOf(own)+unfinished, max(s.stateSize(), unfinished))
+	for _, b := range doomed {
+		if err := s.Store.Remove(ctx, b.Name); err != nil {
+			return fmt.Errorf("delete an old backup: %w", err)
+		}
+		s.crowded = true
+	}
+	if !fits {
+		return errNoSpace
+	}
+	return nil
+}
+
+// BeforeStart frees the space that a node with data needs to start. Its backups may have filled the disk.
+func (s *Schedule) BeforeStart(ctx context.Context) error {
+	if !s.isLocal() {
+		return nil
+	}
+	cluster, err := os.ReadFile(filepath.Join(s.Data, clusterFile))
+	if made, _ := s.List(ctx); err != nil && len(made) > 0 { // earlier releases do not write that file
+		cluster = []byte(made[len(made)-1].Cluster)
+	}
+	return errors.Join(s.Store.RemoveUnfinished(ctx, s.prefix()), s.makeSpace(ctx, string(cluster), 0))
+}
+
+func (s *Schedule) noteCluster(cluster string) {
+	_ = os.WriteFile(filepath.Join(s.Data, clusterFile), []byte(cluster), 0o600) // the log reports a failing disk
+}
+
+// DiskProblem returns a warning if the data's disk is nearly full, and otherwise "". Backups give way well before that.
+func (s *Schedule) DiskProblem() string {
+	if disk := SpaceAt(s.Data); disk.Total == 0 || disk.Free >= disk.least()+2*s.stateSize() {
+		return ""
+	}
+	return "the disk of " + s.Data + " is nearly full, and the node stops when it is: free up space, or enlarge the disk"
+}
+
+// stateSize returns about how large a snapshot of the node is.
+func (s *Schedule) stateSize() float64 {
+	bytes := float64(s.size.Load())
+	snapshots, _ := os.ReadDir(filepath.Join(s.Data, "snapshots")) // there may be none yet
+	for _, snapshot := range snapshots {
+		bytes = max(bytes, SizeOnDisk(filepath.Join(s.Data, "snapshots", snapshot.Name())))
+	}
+	return bytes
+}
+
+func sizeOf(backups []Made) (bytes float64) {
+	for _, b := range backups {
+		bytes += float64(b.Bytes)
+	}
+	return bytes
+}
+
+// spaceWriter writes a backup, and makes space for each further MiB before it is written.
+type spaceWriter struct {
+	to               io.Writer
+	makeSpace        func(unfinished float64) error
+	written, checked int
+}
+
+func (w *spaceWriter) Write(b []byte) (int, error) {
+	if w.written == 0 || w.written+len(b) > w.checked+1<<20 {
+		if err := w.makeSpace(float64(w.written)); err != nil {
+			return 0, err
+		}
+		w.checked = w.written
+	}
+	w.written += len(b)
+	return w.to.Write(b)
+}
+
+// SizeOnDisk returns the size of a file, or of all files in a folder. What goes away meanwhile counts nothing.
+func SizeOnDisk(path string) (bytes float64) {
+	_ = filepath.WalkDir(path, func(_ string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return nil
+		}
+		if info, err := e.Info(); err == nil {
+			bytes += float64(info.Size())
+		}
+		return nil
+	})
+	return bytes
+}

@@ -1,0 +1,74 @@
+package node
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/backupfile"
+)
+
+// DrillCommand makes `conclave drill`.
+func DrillCommand() *cobra.Command {
+	var port uint16
+	cmd := &cobra.Command{
+		Use:   "drill BACKUP",
+		Short: "Practise a restore: serve a copy of a backup on this machine",
+		Long: `Restore a backup into a temporary directory, and serve it on loopback with the console.
+BACKUP is a file, a directory or an s3:// URL. Of several backups, the newest complete one
+is used.
+
+The copy cannot affect production. It ignores the settings of serve, contacts no other
+node, requests no certificate, and sends no webhooks or backups. It needs no tokens, so
+every user of this machine can read it. It is deleted when you stop the command.`,
+		Example: `  conclave drill s3://my-bucket/rooms`,
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if port == 0 {
+				return cli.Usagef("--port: want 1 to 65535")
+			}
+			return drill(cmd, args[0], fmt.Sprint("127.0.0.1:", port))
+		},
+	}
+	cmd.Flags().Uint16Var(&port, "port", 7490, "the `port` on which to serve the copy")
+	return cmd
+}
+
+func drill(cmd *cobra.Command, location, addr string) error {
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	backup, err := backupfile.Find(ctx, location, backupfile.WarnOn(cmd.ErrOrStderr()))
+	if err != nil {
+		return err
+	}
+	data, err := os.MkdirTemp("", "conclave-drill-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(data)
+
+	o := new(serveOptions)
+	o.command() // sets the defaults
+	o.id, o.data, o.http, o.peer, o.restore = "drill", data, addr, "127.0.0.1:0", backup.Location
+	o.logLevel, o.lastWords = "error", cmd.ErrOrStderr()
+	o.drill = func() {
+		out := cmd.OutOrStdout()
+		cli.PrintLine(out, "Restored %s", backup.Location)
+		cli.PrintLine(out, "It has %d rooms with %d entries, last changed at %s.", backup.Rooms, backup.Entries,
+			Since(backup.Wall))
+		fmt.Fprintf(out, "\n  http://%s/console/\n  conclave room list --server http://%[1]s\n\nCtrl-C ends the drill.\n", addr)
+	}
+	if err := o.check(); err != nil {
+		return err
+	}
+	logger, err := o.logger(cmd.ErrOrStderr())
+	if err != nil {
+		return err
+	}
+	return serve(ctx, o, logger, io.Discard)
+}

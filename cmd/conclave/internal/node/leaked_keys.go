@@ -1,0 +1,58 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"conclave/access/usertext"
+	"conclave/cmd/conclave/cli"
+)
+
+// leakedKeys returns the ids in the file beside the keys file. A backup from before the leak lacks their revocation.
+func (o *serveOptions) leakedKeys() (ids []string, err error) {
+	if o.keys == "" {
+		return nil, nil
+	}
+	text, err := usertext.ReadFile(filepath.Join(filepath.Dir(o.keys), cli.LeakedKeysFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for line := range strings.Lines(string(text)) {
+		if id, _, _ := strings.Cut(line, "#"); strings.TrimSpace(id) != "" {
+			ids = append(ids, usertext.Unquote(id))
+		}
+	}
+	return ids, err
+}
+
+// revokeLeakedKeys revokes the listed keys that the cluster still accepts. It returns a warning if it cannot.
+func (c *checker) revokeLeakedKeys(ctx context.Context) string {
+	ids, err := c.o.leakedKeys()
+	if ids = slices.DeleteFunc(ids, c.node.View().KeyLeaked); len(ids) > 0 {
+		err = c.revoke(ctx, ids)
+	}
+	if err != nil && ctx.Err() == nil {
+		return fmt.Sprintf("the keys in %s are not revoked: %v", cli.LeakedKeysFile, err)
+	}
+	return ""
+}
+
+func (c *checker) revoke(ctx context.Context, ids []string) error {
+	h, closeAll, err := localClient(c.front)
+	if err != nil {
+		return err
+	}
+	defer closeAll()
+	for _, id := range ids {
+		if err := h.RevokeLeakedKey(ctx, id); err != nil {
+			return err
+		}
+		c.log.Warn("revoked a key that is listed in "+cli.LeakedKeysFile, "key", id)
+	}
+	return nil
+}
