@@ -107,7 +107,7 @@ paths:
           description: The process is responding.
           content:
             application/json:
-              schema: {type: object, properties: {live: {const: true}}, required: [live]}
+              schema: {type: object, properties: {live: {type: boolean, const: true}}, required: [live]}
   /readyz:
     get:
       operationId: getReady
@@ -1603,7 +1603,7 @@ paths:
                 replica: {type: boolean}
                 replace: {type: boolean, description: Immediately replaces an unreachable member. A member that still responds is not replaced.}
               required: [id]
-              anyOf: [{required: [peer_addr]}, {required: [replace], properties: {replace: {const: true}}}]
+              anyOf: [{required: [peer_addr]}, {required: [replace], properties: {replace: {type: boolean, const: true}}}]
               additionalProperties: false
       responses: {<<: *member}
   /v1/cluster/members/{id}:
@@ -2419,8 +2419,8 @@ components:
       properties: &condition
         rev: {$ref: "#/components/schemas/Rev"}
         version: {$ref: "#/components/schemas/Rev"}
-        absent: {const: true}
-        exists: {const: true}
+        absent: {type: boolean, const: true}
+        exists: {type: boolean, const: true}
         value: {$ref: "#/components/schemas/Value"}
       minProperties: 1
       additionalProperties: false
@@ -2474,7 +2474,7 @@ components:
               if: {$ref: "#/components/schemas/If"}
               fence: {$ref: "#/components/schemas/Fence"}
               ttl_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000}
-              bind: {oneOf: [{const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission."}
+              bind: {oneOf: [{type: boolean, const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission."}
             do: {type: string, enum: [put, update]}
             value: {$ref: "#/components/schemas/Value"}
           required: [do, key, value]
@@ -3633,7 +3633,7 @@ components:
       properties:
         type: {$ref: "#/components/schemas/WebhookType"}
         timestamp: {type: string, format: date-time}
-        test: {const: true, description: Marks a test delivery.}
+        test: {type: boolean, const: true, description: Marks a test delivery.}
         data:
           type: object
           properties:
@@ -3654,7 +3654,7 @@ components:
                   first_at: {type: string, format: date-time}
                   last_at: {type: string, format: date-time}
                 required: [user, first_at, last_at]
-            more_users: {const: true}
+            more_users: {type: boolean, const: true}
             ended:
               description: The watched keys of a `key.ended`. `stores` is then the state just before `rev`.
               type: array
@@ -3671,7 +3671,7 @@ components:
               additionalProperties: {type: object, additionalProperties: {$ref: "#/components/schemas/Entry"}}
             state_url: {type: string, description: Replaces `users` and `stores` if they are too large.}
             restored: {type: boolean, description: The session was restored from a backup or by a recovery.}
-            state_lost: {const: true, description: "The state was larger than the webhook's outbox, and is lost."}
+            state_lost: {type: boolean, const: true, description: "The state was larger than the webhook's outbox, and is lost."}
           required: [room, session, rev, started_at]
       required: [type, timestamp, data]
     Cluster:
