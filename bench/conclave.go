@@ -92,6 +92,7 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 			}
 			return &conclaveSession{conn: c, name: roomName(i % r.share), seen: map[string]uint64{}}, nil
 		}
+		r.dialBackend = func(_ context.Context, i int) (session, error) { return dialConclaveHTTP(r.servers, i) }
 		r.ready = func(ctx context.Context) error {
 			for i := range r.servers {
 				if err := serves(ctx, r.servers[i]); err != nil {

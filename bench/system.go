@@ -65,6 +65,8 @@ type running struct {
 	share int
 	// dial makes client number i. Subscribers have a connection of their own.
 	dial func(ctx context.Context, i int) (session, error)
+	// dialBackend is nil unless the system has another client for backends, which need only be able to lock.
+	dialBackend func(ctx context.Context, i int) (session, error)
 	// leader is the index of the node that leads.
 	leader  func(ctx context.Context) (int, error)
 	close   func()   // closes what the clients share

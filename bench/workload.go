@@ -104,6 +104,7 @@ func workloads() []workload {
 		func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
 			return true, lockUnlock(ctx, s, fmt.Sprintf("lock-%d", i))
 		}))
+	add("lock-http", "lock and unlock, 64 clients in one room, through the HTTP client", byRate, backendLocks)
 	add("lock-hot", "lock and unlock, 16 clients on one key", byRate, contendedLock)
 	for _, n := range []int{100, 1000, 5000} {
 		add(fmt.Sprintf("watch-%d", n), fmt.Sprintf("events delivered to %d subscribers, as fast as they take them", n),
