@@ -10,7 +10,7 @@ from collections import OrderedDict
 from typing import TYPE_CHECKING
 
 from ._batch import Batch, Write
-from ._errors import ConclaveError, lock_lost, maybe_applied, retry_after, unavailable
+from ._errors import ConclaveError, is_hidden_conflict, lock_lost, maybe_applied, retry_after, unavailable
 from ._json import Object
 from ._time import backoff, now
 
@@ -99,7 +99,8 @@ class Writer:
     def _conclude(self, write: Write, outcome: Object | ConclaveError, repeated: bool = False) -> None:
         """Give a write its outcome, or leave it in the queue if its function has to run again."""
         if isinstance(outcome, ConclaveError):
-            if outcome.retry == "safe" or (write.rebuilds and (outcome.code, outcome.retry) == ("conflict", "never")):
+            stale = (outcome.code, outcome.retry) == ("conflict", "never") and not is_hidden_conflict(outcome)
+            if outcome.retry == "safe" or (write.rebuilds and stale):
                 write.sent, write.refusal = False, outcome
             else:
                 self._settle(write, outcome)

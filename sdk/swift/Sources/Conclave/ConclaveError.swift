@@ -87,6 +87,9 @@ public struct ConclaveError: Error, Equatable, Sendable {
   /// The same error, for a write that the servers may have applied before.
   var mayBeApplied: ConclaveError { ConclaveError(code, message, retry: .unknown, details: details) }
 
+  /// A conflict with an entry that the caller may not read. The local copy will never have it, so no retry can help.
+  var isHiddenConflict: Bool { code == .conflict && details["exists"] == true && details["rev"]?.int == 0 }
+
   /// The rule of the policy that has refused the call, such as `exists`, `value`, `own` or `every`.
   public var reason: String? { details["reason"]?.string }
 

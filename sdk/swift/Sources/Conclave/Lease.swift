@@ -94,14 +94,18 @@ final class Lease {
     if let place = claims.first { probe(place.request("locks"), sentAt) }
   }
 
-  /// Sends a linearizable read. A peer may hold a key that it may not read, so `forbidden` also confirms the lease.
+  /// Sends a linearizable read. Earlier servers validate only for readers of the key, so others ask with a renewal.
   private func probe(_ request: JSONValue, _ sentAt: TimeInterval, onInvalid: (() -> Void)? = nil) {
     core.requests.send(request, .once) { [self] result in
       switch result {
       case .success(let result):
         if result["valid"] == false { onInvalid?() }
         confirm(sentAt: sentAt)
-      case .failure(let error): if error.code == .forbidden && core.isConnected { confirm(sentAt: sentAt) }
+      case .failure(let error) where error.code == .forbidden && request["do"] == "validate" && core.isConnected:
+        var renewal = request
+        renewal["do"] = "renew"
+        probe(renewal, sentAt, onInvalid: onInvalid)
+      case .failure(let error): if error.code == .notHolder { onInvalid?() }
       }
     }
   }

@@ -15,7 +15,7 @@ final class Locks {
     fileprivate var waitUntil = TimeInterval.infinity
     fileprivate var timer: Monitor.Timer?
     fileprivate var acquire: Requests.Request?
-    /// False if this peer may not read the key. Then neither events nor snapshots have its lock.
+    /// False if earlier servers neither show nor validate the lock, because this peer may not read the key.
     fileprivate var isVisible = true
     fileprivate(set) var isInScope = false
     fileprivate var isReleasing = false
@@ -159,11 +159,15 @@ final class Locks {
 
   private func validate(_ turn: Turn, fence: Int) {
     let sentAt = now()
-    core.requests.send(turn.place.request("validate", [("fence", JSONValue(fence))]), .ofPeer) { [self] result in
+    let verb = turn.isVisible ? "validate" : "renew"
+    core.requests.send(turn.place.request(verb, [("fence", JSONValue(fence))]), .ofPeer) { [self] result in
       switch result {
-      case .success(let result): if result["valid"] != true { return acquire(turn) }
-      case .failure(let error) where turn.outlasts(error): return acquire(turn)
-      case .failure(let error): if error.code == .forbidden { turn.isVisible = false } else { turn.grant.fail(error) }
+      case .success(let result): if result["valid"] == false { return acquire(turn) }
+      case .failure(let error) where turn.outlasts(error) || error.code == .notHolder: return acquire(turn)
+      case .failure(let error) where error.code == .forbidden && turn.isVisible:
+        turn.isVisible = false
+        return validate(turn, fence: fence)
+      case .failure(let error): turn.grant.fail(error)
       }
       granted(turn, fence: fence, confirmedAt: sentAt)
     }
@@ -180,8 +184,10 @@ final class Locks {
   private func release(_ turn: Turn, fence: Int) {
     held[turn.place] = nil
     turn.isReleasing = true
-    // A refusal means that the lock was lost before.
-    core.writer.addInternal(turn.place.request("release", [("fence", JSONValue(fence))])) { [self] _ in
+    core.writer.addInternal(turn.place.request("release", [("fence", JSONValue(fence))])) { [self] result in
+      if case .failure(let error as ConclaveError) = result, error.code == .notHolder, !turn.lendsFence {
+        turn.loss = turn.loss ?? ConclaveError(.staleFence, "the lock \(turn.place.key.text) was lost")
+      }
       turn.isReleasing = false
       if !turn.isInScope { end(turn) }
     }

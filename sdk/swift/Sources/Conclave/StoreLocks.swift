@@ -106,8 +106,7 @@ extension ConclaveStore {
     guard !core.options.observe else { throw ConclaveError(.badRequest, "an observer cannot take a claim") }
     let place = try watched(key)
     let fence = fences[place].map { JSONValue($0) }
-    let traits = Writer.Traits(guards: guards, retriesConflicts: true)
-    try await write(traits, timeout: timeout, isolation: isolation) { [core] _ in
+    try await writeClaim(timeout: timeout, isolation: isolation) { [core] in
       if let entry = core.replica[place] {
         let (own, author) = (core.replica.peers[core.peerID], entry.author)
         let holder = entry.boundTo.flatMap { core.replica.peers[$0] }
@@ -128,10 +127,20 @@ extension ConclaveStore {
   ) async throws {
     let place = try watched(key)
     let fence = fences[place].map { JSONValue($0) }
-    let traits = Writer.Traits(guards: guards, retriesConflicts: true)
-    try await write(traits, timeout: timeout, isolation: isolation) { [core] _ in
+    try await writeClaim(timeout: timeout, isolation: isolation) { [core] in
       guard let entry = core.replica[place], entry.boundTo == core.peerID else { return nil }
       return place.request("delete", [("if", ["rev": JSONValue(entry.rev)]), ("fence", fence)])
+    }
+  }
+
+  private func writeClaim(
+    timeout: TimeInterval?, isolation: isolated (any Actor)?, _ build: @escaping @Sendable () -> JSONValue?
+  ) async throws {
+    do {
+      let traits = Writer.Traits(guards: guards, retriesConflicts: true)
+      try await write(traits, timeout: timeout, isolation: isolation) { _ in build() }
+    } catch let error as ConclaveError where error.isHiddenConflict {
+      // Somebody else has the claim.
     }
   }
 

@@ -209,7 +209,7 @@ final class Writer {
   /// Fails a write, unless it is to be tried again.
   private func refuse(_ write: Write, _ error: ConclaveError) {
     write.lastRefusal = error
-    if error.code == .conflict && error.retry == .never && write.traits.retriesConflicts {
+    if error.code == .conflict && error.retry == .never && write.traits.retriesConflicts && !error.isHiddenConflict {
       write.conflicts += 1
       guard write.isOutOfAttempts else { return backOff(write, atLeast: 0) }
       write.call.fail(ConclaveError(.conflict, error.message, retry: .safe))

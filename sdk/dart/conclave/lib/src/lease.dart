@@ -24,7 +24,7 @@ final class Lease {
   final Connection _connection;
   final Replica _replica;
   final Hub _hub;
-  final _probes = <Object, ({String request, void Function()? invalid})>{};
+  final _probes = <Object, ({Json request, void Function()? invalid})>{};
   Timer? _timer;
   int _until = 0;
   int _askedAt = 0;
@@ -44,7 +44,7 @@ final class Lease {
   /// Keeps the lease alive with [probe] until [drop]. [invalid] is called if a response says that the grant is over.
   void hold(Object holder, Json probe, [void Function()? invalid]) {
     if (_probes.isEmpty) _askedAt = _until - _term;
-    _probes[holder] = (request: encodeJson(probe), invalid: invalid);
+    _probes[holder] = (request: probe, invalid: invalid);
     _check();
   }
 
@@ -95,20 +95,22 @@ final class Lease {
     final sentAt = _askedAt = now();
     if (!_connection.isConnected) return;
     for (final probe in _probes.values) {
-      _connection.requests
-          .add(probe.request, Delivery.once)
-          .response
-          .then(
-            (ok) {
-              if (ok['valid'] == false) probe.invalid?.call();
-              confirm(sentAt);
-            },
-            onError: (Object e) {
-              // A peer may hold a key that it may not read. The servers decide that on their current state, too.
-              if (e is ConclaveException && e.code == 'forbidden') confirm(sentAt);
-            },
-          )
-          .ignore();
+      isValid(probe.request, Delivery.once).then((valid) {
+        if (!valid) probe.invalid?.call();
+        confirm(sentAt);
+      }).ignore();
+    }
+  }
+
+  /// Sends a probe, and returns false if its grant is over.
+  Future<bool> isValid(Json probe, Delivery delivery) async {
+    try {
+      return (await _connection.requests.add(encodeJson(probe), delivery).response)['valid'] != false;
+    } on ConclaveException catch (e) {
+      if (e.code == 'not_holder') return false;
+      if (e.code != 'forbidden' || probe['do'] != 'validate') rethrow;
+      // Earlier servers validate a grant only for those who may read its key.
+      return isValid({...probe, 'do': 'renew'}, delivery);
     }
   }
 }

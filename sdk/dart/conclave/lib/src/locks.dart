@@ -119,7 +119,7 @@ final class Locks {
       unawaited(release()); // the servers still have the lock if only this client's clock has run out
     }
 
-    // The local copy never has the lock of a key that this peer may not read.
+    // With earlier servers, the local copy never has the lock of a key that this peer may not read.
     var seen = false;
     void gone() => lose(_gone.message);
     void check(Object? _) {
@@ -222,12 +222,7 @@ final class _Waiter {
     while (confirmedAt == null || !_core.lease.covers(confirmedAt)) {
       if (_abandoned.isCompleted) return true; // it is released in any case
       confirmedAt = now();
-      try {
-        final request = _core.connection.requests.add(encodeJson(_request('validate', _at, fence)), Delivery.peer);
-        if ((await request.response)['valid'] != true) return false;
-      } on ConclaveException catch (e) {
-        if (e.code != 'forbidden') rethrow;
-      }
+      if (!await _core.lease.isValid(_request('validate', _at, fence), Delivery.peer)) return false;
     }
     _core.lease.confirm(confirmedAt);
     return true;

@@ -70,7 +70,11 @@ internal class RoomClaim(private val store: ConclaveStore, private val place: Pl
                 place.request(verb, "if" to unchanged(state[place]), "fence" to fence, *more)
             }
         }
-        core.perform(write)
+        try {
+            core.perform(write)
+        } catch (e: ConclaveException) {
+            if (!e.isHiddenConflict) throw e // Somebody else has the claim.
+        }
     }
 }
 

@@ -65,3 +65,7 @@ internal fun unavailable(message: String, cause: Throwable? = null) =
     ConclaveException("unavailable", message, Retry.SAFE, cause = cause)
 
 internal fun roomLeft() = ConclaveException("unavailable", "the room was left")
+
+/** A conflict with an entry that the caller may not read. The local copy will never have it, so no retry can help. */
+internal val ConclaveException.isHiddenConflict: Boolean
+    get() = code == "conflict" && details.flag("exists") && details.long("rev") == 0L

@@ -2,7 +2,6 @@ package conclave
 
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.launch
-import kotlinx.serialization.json.JsonObject
 
 /**
  * How long this peer may trust its locks and claims. The servers keep them for one grace period after they have seen
@@ -79,20 +78,17 @@ internal class Lease(private val core: Core) {
         val claim = ownClaim()
         if (grants.isEmpty() && claim == null) return
         askedAt = Clock.now()
-        for (grant in grants) {
-            probe(grant.place.request("validate", "fence" to grant.fence)) { if (!it.flag("valid")) grant.lose(GONE) }
-        }
-        if (claim != null) probe(claim.request("locks")) {}
+        for (grant in grants) probe { if (!grant.isValid(grant.fence) { core.requests.once(it) }) grant.lose(GONE) }
+        if (claim != null) probe { core.requests.once(claim.request("locks")) }
     }
 
-    private fun probe(body: JsonObject, onResponse: (JsonObject) -> Unit) = core.scope.launch {
+    private fun probe(read: suspend () -> Unit) = core.scope.launch {
         val sentAt = Clock.now()
         try {
-            onResponse(core.requests.once(body))
+            read()
             confirm(sentAt)
-        } catch (e: ConclaveException) {
-            // A peer may hold a key that it may not read. The servers decide that on their current state, too.
-            if (e.code == "forbidden") confirm(sentAt)
+        } catch (_: ConclaveException) {
+            // Only a response confirms the lease.
         }
     }
 }

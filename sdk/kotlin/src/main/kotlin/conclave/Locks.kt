@@ -15,6 +15,7 @@ import kotlinx.coroutines.job
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.selects.select
 import kotlinx.coroutines.withContext
+import kotlinx.serialization.json.JsonObject
 import java.util.concurrent.ConcurrentHashMap
 import kotlin.time.Duration
 
@@ -42,16 +43,36 @@ internal class Grant(val core: Core, val place: Place, val wait: Duration, val l
     /** The lock is released, so the next caller of this handle can ask for it. */
     val turnOver = Job()
 
+    /** The release has shown that the lock was lost before. */
+    @Volatile var wasGone = false
+
     @Volatile var block: Job? = null
     var fence: Long? = null
     var isHeld = false
 
-    /** False if this peer may not read the key. Then neither events nor snapshots have its lock. */
+    /** False if earlier servers neither show nor validate the lock, because this peer may not read the key. */
     var isVisible = true
 
     val waitLeft get() = maxOf(0, wait.inWholeMilliseconds.coerceIn(0, Long.MAX_VALUE / 4) - (Clock.now() - begun))
 
     fun lose(reason: String) = lost.complete(LockLost(place.key, reason))
+
+    /** Asks the servers whether the grant with this fence is still held. */
+    suspend fun isValid(fence: Long?, send: suspend (JsonObject) -> JsonObject): Boolean {
+        try {
+            return send(place.request("validate", "fence" to fence)).flag("valid")
+        } catch (e: ConclaveException) {
+            if (e.code != "forbidden") throw e
+        }
+        isVisible = false
+        try {
+            send(place.request("renew", "fence" to fence))
+        } catch (e: ConclaveException) {
+            if (e.code != "not_holder") throw e
+            return false
+        }
+        return true
+    }
 
     fun giveUp() = granted.completeExceptionally(
         ConclaveException(
@@ -97,13 +118,15 @@ internal class Locks(private val core: Core) {
             val guard = Guard(grant, grant.granted.await())
             leaveRoomThread()
             if (lends) fences[place] = guard.fence
-            try {
-                return runUntilLost(grant) { block(guard) }
+            val result = try {
+                runUntilLost(grant) { block(guard) }
             } finally {
                 fences.remove(place)
                 grant.finished.complete()
                 withContext(NonCancellable) { awaitRelease(grant) }
             }
+            if (!lends && grant.wasGone) throw LockLost(place.key, GONE)
+            return result
         } finally {
             grant.granted.cancel()
             grant.finished.complete()
@@ -167,7 +190,11 @@ internal class Locks(private val core: Core) {
                     )
                 }
                 core.submit(release) // The block's last writes may still be waiting for the dispatcher.
-                release.done.join()
+                try {
+                    release.done.await()
+                } catch (e: ConclaveException) {
+                    grant.wasGone = e.code == "not_holder"
+                }
             }
             if (!grant.granted.isCancelled) grant.finished.join()
         } finally {
@@ -206,21 +233,13 @@ internal class Locks(private val core: Core) {
         // The response to an old request does not say how old the grant is.
         while (grant.granted.isActive && (isUnsure || !core.lease.covers(sentAt))) {
             sentAt = Clock.now()
-            if (!validate(grant, fence)) return
+            if (!grant.isValid(fence) { core.requests.persist(it) }) return
             isUnsure = false
         }
         if (grant.fence == null) return
         core.lease.confirm(sentAt)
         grant.isHeld = grant.granted.complete(fence)
         core.lease.check()
-    }
-
-    private suspend fun validate(grant: Grant, fence: Long): Boolean = try {
-        core.requests.persist(grant.place.request("validate", "fence" to fence)).flag("valid")
-    } catch (e: ConclaveException) {
-        if (e.code != "forbidden") throw e
-        grant.isVisible = false
-        true
     }
 
     fun active() = grants.filter { it.isHeld && it.lost.isActive }

@@ -180,7 +180,7 @@ internal class Writer(private val core: Core) {
     /** Fails a write, or leaves it in the queue for another attempt. */
     private fun refused(write: Write, error: ConclaveException) {
         write.refusal = error
-        if (error.code == "conflict" && error.retry == Retry.NEVER && write.isConditional) {
+        if (error.code == "conflict" && error.retry == Retry.NEVER && write.isConditional && !error.isHiddenConflict) {
             write.conflicts++
             if (!write.isOutOfAttempts) return
             write.done.completeExceptionally(ConclaveException(error.code, error.message, Retry.SAFE))
