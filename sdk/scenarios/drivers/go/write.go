@@ -53,7 +53,7 @@ func (m *membership) apply(ctx context.Context, c call, opts []client.WriteOptio
 		return written.Rev, nil
 	case "delete":
 		deleted, err := m.Delete(ctx, c.Key, opts...)
-		if err != nil {
+		if err != nil || !deleted.Existed { // without an event, the mirror would wait for a bookmark
 			return 0, err
 		}
 		return deleted.Rev, nil

@@ -33,6 +33,7 @@ interface Call {
   deadline_ms?: number
   wait_ms?: number
   fenced?: boolean
+  factor: number
   under?: string
 }
 
@@ -167,8 +168,9 @@ class Client {
       }),
     update: c => this.change(c, old => Object.assign(old ?? {}, parse(c.value))),
     append: c => this.change(c, old => [...(old ?? []), ...parse(c.value)]),
-    remove: c => this.change(c, old => old.filter((item: unknown) => !parse(c.value).includes(item))),
+    remove: c => this.change(c, old => (old ?? []).filter((item: unknown) => !parse(c.value).includes(item))),
     add: c => this.change(c, old => (old ?? 0) + parse(c.value)),
+    scale: c => this.change(c, old => old * c.factor),
     count: c =>
       this.room.transact(
         (state, tx) => {
