@@ -89,7 +89,11 @@ async def test_cancellations_cuts_and_bad_consumers_break_no_promise(node, name,
         tickets.append(await client.add("ticket"))
 
     async def append(_, n):
-        await room.append("log", [n])
+        try:
+            await room.append("log", [n])
+        except ConclaveError as error:
+            if error.code != "unknown_result":  # it was applied, but a cut has taken its list
+                raise
         appended.append(n)
 
     async def change(client, _):
