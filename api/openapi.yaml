@@ -663,6 +663,11 @@ paths:
                 unique: {type: boolean}
                 remove: {type: array, items: {}}
                 add: {type: number}
+                initial: {$ref: "#/components/schemas/Initial"}
+                path: {$ref: "#/components/schemas/FieldPath"}
+                min: {$ref: "#/components/schemas/Bound"}
+                max: {$ref: "#/components/schemas/Bound"}
+                max_length: {$ref: "#/components/schemas/MaxLength"}
               oneOf: [{required: [update]}, {required: [append]}, {required: [remove]}, {required: [add]}]
               additionalProperties: false
           application/merge-patch+json:
@@ -2040,6 +2045,7 @@ components:
             The features that the cluster supports beyond version 1. Policies: `claims_and_values`, `tally`, `app_rules`.
             Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
             `conflict_skips` (`stop_on_conflict` costs no extra log entry),
+            `bounds` (also `path` and `initial`), `absent_fields` (in a JSON patch),
             `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
             (LiveKit's `DeleteRoom` and shutdown). Backends: `lock_instances`, `request_floors`.
@@ -2400,13 +2406,13 @@ components:
         expires_in_ms: {$ref: "#/components/schemas/Millis"}
       required: [expires_in_ms]
     JSONPatch:
-      description: A JSON patch (RFC 6902).
+      description: A JSON patch (RFC 6902). The additional step `absent` tests that an object lacks a field.
       type: array
       maxItems: 1000
       items:
         type: object
         properties:
-          op: {type: string, enum: [add, remove, replace, move, copy, test]}
+          op: {type: string, enum: [add, remove, replace, move, copy, test, absent]}
           path: {type: string}
           from: {type: string}
           value: {$ref: "#/components/schemas/Value"}
@@ -2456,6 +2462,27 @@ components:
         else: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Operation"}}
       required: [then]
       additionalProperties: false
+    Initial:
+      description: The value that an absent key counts as, for `add`, `append`, `remove` and `update`.
+    FieldPath:
+      description: >-
+        The names that lead to a field in nested objects, for `add`, `append` and `remove`. The first two create missing
+        fields. `add` returns the field's sum, and the others the key's whole value. It needs the `read` permission.
+      type: array
+      maxItems: 16
+      items: {type: string}
+    Bound:
+      description: >-
+        The least or greatest sum that `add` accepts. Beyond it, the write fails with `conflict` and the reason `bound`.
+        It needs the `read` permission.
+      type: number
+    MaxLength:
+      description: >-
+        The most items that the array may have after `append`. Beyond it, the write fails with `conflict` and the reason
+        `bound`. It needs the `read` permission.
+      type: integer
+      format: int64
+      minimum: 0
     Operation:
       description: An operation, identified by its verb. Unknown fields are refused.
       oneOf:
@@ -2477,6 +2504,7 @@ components:
               bind: {oneOf: [{type: boolean, const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission."}
             do: {type: string, enum: [put, update]}
             value: {$ref: "#/components/schemas/Value"}
+            initial: {$ref: "#/components/schemas/Initial"}
           required: [do, key, value]
           additionalProperties: false
         - type: object
@@ -2485,6 +2513,9 @@ components:
             do: {const: append}
             values: {type: array, items: {}}
             unique: {type: boolean}
+            initial: {$ref: "#/components/schemas/Initial"}
+            path: {$ref: "#/components/schemas/FieldPath"}
+            max_length: {$ref: "#/components/schemas/MaxLength"}
           required: [do, key, values]
           additionalProperties: false
         - type: object
@@ -2492,6 +2523,8 @@ components:
             <<: *keyOperation
             do: {const: remove}
             values: {type: array, items: {}}
+            initial: {$ref: "#/components/schemas/Initial"}
+            path: {$ref: "#/components/schemas/FieldPath"}
           required: [do, key, values]
           additionalProperties: false
         - type: object
@@ -2499,6 +2532,10 @@ components:
             <<: *keyOperation
             do: {const: add}
             by: {type: number}
+            initial: {$ref: "#/components/schemas/Initial"}
+            path: {$ref: "#/components/schemas/FieldPath"}
+            min: {$ref: "#/components/schemas/Bound"}
+            max: {$ref: "#/components/schemas/Bound"}
           required: [do, key, by]
           additionalProperties: false
         - type: object

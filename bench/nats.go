@@ -75,6 +75,9 @@ type natsPool struct {
 	mu    sync.Mutex
 	conns map[int]*nats.Conn
 	js    map[int]jetstream.JetStream
+
+	counters    sync.Once // creates their stream
+	countersErr error
 }
 
 func (p *natsPool) open(i int) (*nats.Conn, error) {

@@ -100,6 +100,9 @@ func workloads() []workload {
 	}
 	add("cas-16", "compare-and-set, 16 clients on one key: wins", byRate, closedLoop(16,
 		func(ctx context.Context, s session, _ int, v []byte) (bool, error) { return s.cas(ctx, "hot-cas", v) }))
+	for _, n := range []int{16, 256} {
+		add(fmt.Sprintf("counter-%d", n), "add to one counter, "+someClients(n), byRate, closedLoop(n, addToCounter))
+	}
 	add("lock-64", "lock and unlock, 64 clients, each a key of its own", byRate, closedLoop(64,
 		func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
 			return true, lockUnlock(ctx, s, fmt.Sprintf("lock-%d", i))

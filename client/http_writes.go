@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"strconv"
 
@@ -106,7 +107,8 @@ func (h *HTTP) write(ctx context.Context, room string, op operation, opts []Writ
 func (c *change) hasRoute() bool {
 	ofKey := c.Key != ""
 	return c.Prefix == nil && (c.If == nil || c.If.Value == nil) && string(c.Bind) != "true" &&
-		(!c.Unique || c.Do == "append") && (!ofKey || c.Fences == nil)
+		(!c.Unique || c.Do == "append") && (!ofKey || c.Fences == nil) &&
+		(len(c.computeOptions()) == 0 || c.Do == "update" || c.By != nil || c.Values != nil)
 }
 
 // writeAsTxn makes a write the only one of a transaction. The entry, which is read in the same
@@ -124,6 +126,9 @@ func (h *HTTP) writeAsTxn(ctx context.Context, room string, change *change) (*ou
 	if first := done.Results[0]; first.Existed != nil {
 		o.Existed = *first.Existed
 	}
+	if change.Do == "add" { // the sum may be that of a field, and a repeat has it too
+		o.Value = done.Results[0].Value
+	}
 	if len(done.Results) > 1 {
 		read := done.Results[1]
 		if read.Entry == nil && read.Version != nil { // somebody has changed it since the first answer
@@ -135,7 +140,9 @@ func (h *HTTP) writeAsTxn(ctx context.Context, room string, change *change) (*ou
 			return nil, err
 		}
 		if entry != nil {
-			o.Value, o.Version, o.Rev = entry.Value, entry.Version, entry.Rev
+			if o.Version, o.Rev = entry.Version, entry.Rev; change.Do != "add" || o.Value == nil && change.Path == nil {
+				o.Value = entry.Value
+			}
 		}
 	}
 	return o, nil
@@ -177,6 +184,9 @@ func (c *change) call(room string) (*call, error) {
 		}{c.Set, c.Delete, c.Fences}
 	case c.Do == "replace":
 		method, path, body = http.MethodPut, store, c.Data
+	}
+	if fields, ok := body.(map[string]any); ok {
+		maps.Copy(fields, c.computeOptions())
 	}
 	call := newCall(method, path, body)
 	if body != nil {

@@ -147,12 +147,36 @@ func TestLock_is_confirmed_after_a_wait(t *testing.T) {
 	})
 }
 
+func TestLock_after_a_short_wait_counts_from_its_acquire(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		r, k := s.join(c, JoinOptions{})
+		taking := async(func() (*Lock, error) { return r.Lock(t.Context(), "stage", TTL(9*time.Second)) })
+		m := k.next("acquire")
+		k.send(`{"id":%d,"waiting":{"position":1}}`, m.ID)
+		k.send(`{"rev":21,"events":[{"type":"lock","rev":21,"store":"default","key":"stage","state":"broken",`+
+			`"owner":%q,"fence":20}]}`, r.Peer())
+		k.ok(m, `{"fence":20,"expires_in_ms":9000}`)
+		k.refuse(k.next("renew"), wire.Errorf(wire.NotHolder, "broken"))
+
+		m, sent := k.next("acquire"), time.Now()
+		k.send(`{"id":%d,"waiting":{"position":1}}`, m.ID)
+		time.Sleep(2 * time.Second)
+		k.ok(m, `{"fence":30,"expires_in_ms":9000}`)
+		l, err := taking.wait()
+		if err != nil || l.Fence() != 30 || l.expiry().After(sent.Add(9*time.Second)) {
+			t.Fatal(l, err)
+		}
+		k.leave(r)
+	})
+}
+
 func TestLock_of_a_lost_grant_is_queued_for_again(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
 		r, k := s.join(c, JoinOptions{})
 		taking := async(func() (*Lock, error) { return r.Lock(t.Context(), "stage", TTL(9*time.Second)) })
 		m := k.next("acquire")
 		k.send(`{"id":%d,"waiting":{"position":1}}`, m.ID)
+		time.Sleep(3001 * time.Millisecond)
 		k.ok(m, `{"fence":20,"expires_in_ms":9000}`)
 		k.refuse(k.next("renew"), wire.Errorf(wire.NotHolder, "expired on the way"))
 		k.ok(k.next("acquire"), `{"fence":30,"expires_in_ms":9000}`)
@@ -334,6 +358,7 @@ func TestLock_granted_to_a_peer_that_is_no_more_is_asked_for_again(t *testing.T)
 		taking := async(func() (*Lock, error) { return r.Lock(t.Context(), "stage", TTL(9*time.Second)) })
 		m := k.next("acquire")
 		k.send(`{"id":%d,"waiting":{"position":1}}`, m.ID)
+		time.Sleep(3001 * time.Millisecond)
 		k.ok(m, `{"fence":20,"expires_in_ms":9000}`)
 		k.next("renew")
 		k.drop()

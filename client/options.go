@@ -26,7 +26,7 @@ type ListOption any
 
 // WriteOption modifies a write: InStore; the conditions IfRev, IfVersion, IfAbsent, IfExists and
 // IfValue; Under, Fence and Fences for locked keys; TTL, Bound and BoundTo for the end of the
-// entry; Unique; and every RequestOption.
+// entry; Unique, Path, Initial, Min, Max and MaxLength; and every RequestOption.
 type WriteOption interface{ write(*change) error }
 
 // LockOption modifies the taking of a lock: InStore, TTL, Wait, LockData, Shared, Permits,

@@ -211,6 +211,7 @@ func (r *Room) receive(f *wire.Frame) (backlog bool) {
 		r.answered(f)
 		return false
 	}
+	r.noteEndedGrants(f.Events)
 	r.stream.receive(f)
 	if r.observe {
 		r.session = r.stream.session

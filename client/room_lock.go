@@ -108,7 +108,7 @@ func (r *Room) grant(ctx context.Context, name lockName, o lockOptions, until ti
 		if err != nil {
 			return nil, err
 		}
-		req.acquire = true
+		req.acquire, req.lock = true, name
 		sent := time.Now()
 		fence, err := r.acquire(ctx, req, name)
 		if errors.Is(err, ErrNotHolder) && !req.orphaned {
@@ -174,13 +174,15 @@ func (r *Room) undo(req *request, name lockName) {
 	}
 }
 
-// confirmed makes the Lock of a grant. If the grant took long (the acquire had to wait, or its
-// answer was lost), it first asks for a confirmation, from which the lease counts.
+// confirmed makes the Lock of a grant. A grant is never older than its acquire, so the lease counts
+// from when that was first sent. If that is long ago, or the wait has spanned connections, or an event has ended the
+// grant, it first asks for a confirmation, from which the lease counts. See L3 in writing-a-client.md.
 func (r *Room) confirmed(
 	ctx context.Context, req *request, name lockName, o lockOptions, fence uint64, sent time.Time,
 ) (*Lock, error) {
 	r.mu.Lock()
-	waited, lease, owner, bound := req.waited, o.ttl, r.peer, o.ttl == 0
+	inDoubt := req.waited && req.unsure || req.endedFence >= fence
+	lease, owner, bound := o.ttl, r.peer, o.ttl == 0
 	if bound {
 		lease = max(r.grace, shortestGrace)
 		o.onDetach = o.onDetach || r.grace < shortestGrace
@@ -188,7 +190,7 @@ func (r *Room) confirmed(
 	r.mu.Unlock()
 	k := &roomKeeper{r: r, bound: bound, delay: o.delay}
 	probe := &Lock{store: name.store, key: name.key, fence: fence, lease: lease}
-	if waited || time.Since(sent) > lease/3 {
+	if inDoubt || time.Since(sent) > lease/3 {
 		sent = time.Now()
 		if err := k.confirm(ctx, probe); err != nil {
 			if !saysLost(err) {
@@ -214,6 +216,21 @@ func (r *Room) confirmed(
 	l.begin(context.Background(), &r.work, k, sent)
 	r.work.Go(func() { r.watchForLoss(l) })
 	return l, nil
+}
+
+// noteEndedGrants tells the acquires in flight which grants of their locks have ended. The caller holds mu.
+func (r *Room) noteEndedGrants(events []wire.Event) {
+	for i := range events {
+		e := &events[i]
+		if e.Type != EventLock || e.State == LockAcquired || e.State == "queue" || e.Owner != r.peer {
+			continue
+		}
+		for _, req := range r.pending {
+			if req.acquire && req.lock == (lockName{e.Store, e.Key}) {
+				req.endedFence = max(req.endedFence, e.Fence)
+			}
+		}
+	}
 }
 
 // loseLocks ends all locks of the peer. The caller holds mu.

@@ -35,6 +35,8 @@ type Tx struct {
 // So no change of anybody is lost, and the function needs no locks. It must have no effects besides
 // its writes, because it may run several times: choose ids and times before. The attempts end when
 // one is applied or ctx ends. From the third conflict on there is a random pause before the next.
+// If conflicts last until the deadline, it waits up to 2 s for the response to its last attempt, so that
+// the outcome is known. Then the error also matches ErrConflict.
 //
 // Transact returns the revision of the transaction. If the function returns an error, nothing is
 // written, and Transact returns that error. If a condition that a write has of its own (IfAbsent,
@@ -57,6 +59,12 @@ type txnFunc func(context.Context, Txn) (*TxnResult, error)
 
 func transact(ctx context.Context, room roomAccess, txn txnFunc, f func(tx *Tx) error) (rev uint64, err error) {
 	var known map[lockName]*Entry
+	contended := false
+	defer func() {
+		if contended {
+			err = explainContention(ctx, err)
+		}
+	}()
 	for conflicts := 1; ; conflicts++ {
 		begun := time.Now()
 		tx := &Tx{room: room, known: known, read: map[lockName]*Entry{}, written: map[lockName]*Entry{}}
@@ -79,6 +87,9 @@ func transact(ctx context.Context, room roomAccess, txn txnFunc, f func(tx *Tx) 
 			return 0, given
 		case err != nil || known == nil:
 			return rev, err
+		}
+		if !contended {
+			contended, txn = true, withOvertime(txn)
 		}
 		if len(tx.lists) > 0 && conflicts >= maxListConflicts {
 			return 0, wire.Errorf(wire.Conflict, "transact: the keys under %q keep changing; stop the writers first, "+
@@ -165,6 +176,9 @@ func (tx *Tx) Get(ctx context.Context, key string, opts ...ReadOption) (*Entry, 
 		tx.read[k] = e
 		tx.order = append(tx.order, k)
 	}
+	if e == computedEntry {
+		return nil, errComputed(key)
+	}
 	if e == nil {
 		return nil, notFound(k.store, key)
 	}
@@ -208,6 +222,8 @@ func (tx *Tx) write(op operation, opts []WriteOption) error {
 	var e *Entry
 	if op.Do == "put" {
 		e = &Entry{Key: op.Key, Value: op.Value}
+	} else if op.Do != "delete" {
+		e = computedEntry
 	}
 	tx.written[lockName{storeName(c.Store), op.Key}] = e
 	return nil

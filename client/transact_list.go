@@ -52,6 +52,9 @@ func (tx *Tx) Entries(ctx context.Context, prefix string, in ...StoreOption) ([]
 	entries := []Entry{}
 	for key, e := range found {
 		if e != nil && strings.HasPrefix(key, prefix) {
+			if e == computedEntry {
+				return nil, errComputed(key)
+			}
 			copied := *e
 			copied.Value = slices.Clone(e.Value)
 			entries = append(entries, copied)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"math/big"
 	"strings"
 
@@ -39,6 +40,22 @@ func parseDecimal(text []byte) (d decimal, no *Refusal, ok bool) {
 
 // low returns the power of ten of the last digit.
 func (d decimal) low() int64 { return d.exp - int64(len(d.text)) }
+
+// compare returns -1, 0 or +1 if d is less than, equal to or greater than e.
+func (d decimal) compare(e decimal) int {
+	magnitude := cmp.Or(cmp.Compare(d.exp, e.exp), cmp.Compare(d.text, e.text))
+	return cmp.Or(cmp.Compare(d.sign(), e.sign()), d.sign()*magnitude)
+}
+
+func (d decimal) sign() int {
+	switch {
+	case d.text == "":
+		return 0
+	case d.neg:
+		return -1
+	}
+	return 1
+}
 
 // add returns the exact sum.
 func (d decimal) add(e decimal) (decimal, *Refusal) {

@@ -376,6 +376,8 @@ type Operation struct {
 	Delete  []string   `cbor:"14,keyasint,omitempty"` // no key that Set has
 	Fences  []KeyFence `cbor:"15,keyasint,omitempty"`
 	Message *Message   `cbor:"16,keyasint,omitempty"`
+
+	Options *ComputeOptions `cbor:"17,keyasint,omitempty"` // for OpUpdate to OpAdd
 }
 
 // KeyValue is a key and its new value.

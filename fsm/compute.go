@@ -46,6 +46,8 @@ func (c *change) compute(op *Operation, old []byte) ([]byte, *Refusal) {
 		return nil, overLimit("depth", maxDocumentDepth, depth)
 	case !c.work.spend(len(old) + len(op.Value)):
 		return nil, c.overWork()
+	case op.Options != nil:
+		return c.computeWithOptions(op, old, depth)
 	}
 	return verbs[op.Kind].compute(c, op, old)
 }

@@ -380,7 +380,7 @@ func TestParseSteps_SaysWhatIsWrong(t *testing.T) {
 		`[{"op":"move","form":"/a","path":"/b"}]`:                                 "from must be",
 		`[{"op":"move","from":"/a","path":"/a/b"}]`:                               "into itself",
 	} {
-		if _, no := parseSteps([]byte(steps)); no == nil || no.Code != CodeBadRequest || !strings.Contains(no.Message, want) {
+		if _, no := parseSteps([]byte(steps), true); no == nil || no.Code != CodeBadRequest || !strings.Contains(no.Message, want) {
 			t.Errorf("%s: got %v, want %q", steps, no, want)
 		}
 	}

@@ -125,7 +125,7 @@ func (s *Session) costOf(ops []Operation, coming func(store, key string) int) (n
 			n += storeCost(op.Value)
 			size = len(op.Value)
 		case op.Kind.Computes():
-			n += verbs[op.Kind].passes * (size + len(op.Value))
+			n += (verbs[op.Kind].passes + op.Options.passes()) * (size + len(op.Value) + op.Options.size())
 			size += op.adds()
 		case op.Kind == OpReplace || op.Kind == OpDeletePrefix:
 			if st != nil {
@@ -169,5 +169,5 @@ func (op *Operation) adds() int {
 	if op.Steps {
 		return max(len(op.Value), 64<<10)
 	}
-	return len(op.Value)
+	return len(op.Value) + op.Options.size()
 }

@@ -284,6 +284,8 @@ func (d *decoder) operation(op *Operation) {
 			d.rest(&op.Fences)
 		case 16:
 			d.rest(&op.Message)
+		case 17:
+			d.rest(&op.Options)
 		default:
 			d.bad = true
 		}

@@ -92,6 +92,9 @@ func (e *writeEncoder) operation(op *Operation) {
 	e.bool(10, op.Break)
 	e.bool(11, op.Unique)
 	e.bool(12, op.Steps)
+	if op.Options != nil {
+		e.rest(17, op.Options)
+	}
 }
 
 // begin begins a map of fewer than 24 members. Pass its result to end.

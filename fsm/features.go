@@ -41,6 +41,8 @@ var features = []feature{
 	{"lock_instances", ownersHaveInstances, instanceIn},
 	{"request_floors", requestsHaveAFloor, floorIn},
 	{"conflict_skips", conflictsSkip, skipsIn},
+	{"bounds", computingHasOptions, computeOptionsIn},
+	{"absent_fields", patchesTestAbsence, func(*Command) string { return "" }}, // earlier rules refuse the step
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

@@ -227,6 +227,10 @@ func (c *checked) answered(op Operation, got OpResult) {
 			c.t.Fatalf("a put answers %+v, the entry is %+v", got, e)
 		}
 	case OpUpdate, OpAppend, OpRemove, OpAdd, OpPatch:
+		if op.Kind == OpAdd && op.Options != nil {
+			sum, _ := naiveGet(decodeNaive(e.value), op.Options.Path)
+			e.value = encodeNaive(sum)
+		}
 		if value := string(got.Value); value != e.value && (e.version > 0 || value != "[]") || got.Version != e.version || got.Rev != e.rev {
 			c.t.Fatalf("%+v answers %+v, the entry is %+v", op, got, e)
 		}
@@ -262,6 +266,7 @@ func (c *checked) operation(t *rapid.T, who string) Operation {
 		op.Break = rapid.IntRange(0, 4).Draw(t, "break") == 0
 		return op
 	}
+	op.Options = drawOptions(t, op.Kind)
 	e := c.m.entries[key]
 	switch rapid.IntRange(0, 9).Draw(t, "if") {
 	case 0:
@@ -349,7 +354,7 @@ func drawSteps(t *rapid.T) string {
 	}
 	var steps []string
 	for range rapid.IntRange(0, 4).Draw(t, "steps") {
-		op, at := rapid.SampledFrom([]string{"add", "add", "replace", "test", "remove", "copy", "copy", "move"}).Draw(t, "op"), path("path")
+		op, at := rapid.SampledFrom([]string{"add", "add", "replace", "test", "remove", "copy", "copy", "move", "absent"}).Draw(t, "op"), path("path")
 		switch op {
 		case "add", "replace", "test":
 			steps = append(steps, fmt.Sprintf(`{"op":%q,"path":%q,"value":%s}`, op, at, drawJSON(t, 1)))
@@ -359,9 +364,9 @@ func drawSteps(t *rapid.T) string {
 				continue // of bad form
 			}
 			steps = append(steps, fmt.Sprintf(`{"op":%q,"from":%q,"path":%q}`, op, from, at))
-		case "remove":
+		case "remove", "absent":
 			if at != "" {
-				steps = append(steps, fmt.Sprintf(`{"op":"remove","path":%q}`, at))
+				steps = append(steps, fmt.Sprintf(`{"op":%q,"path":%q}`, op, at))
 			}
 		}
 	}

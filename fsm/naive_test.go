@@ -132,6 +132,9 @@ func naiveHas(list []any, v any) bool {
 // naiveCompute is the value that an operation on old, "" when absent, gives; "" when
 // it makes none. No step of a patch may make more than limit bytes.
 func naiveCompute(op *Operation, old string, limit int) (string, Code) {
+	if op.Options != nil {
+		return naiveWithOptions(*op, old, limit)
+	}
 	given := decodeNaive(string(op.Value))
 	var v any
 	if old != "" {
@@ -248,6 +251,17 @@ func naiveStep(doc any, s object) (any, Code) {
 		return naiveSet(doc, path, member("value"), op == "add")
 	case "remove":
 		return naiveTake(doc, path)
+	case "absent":
+		parent, no := naiveGet(doc, path[:len(path)-1])
+		_, isList := parent.([]any)
+		switch o, isObject := parent.(object); {
+		case no != "":
+		case isList || o.get(path[len(path)-1]) >= 0:
+			no = CodeConflict
+		case !isObject:
+			no = CodeWrongType
+		}
+		return doc, no
 	case "test":
 		v, no := naiveGet(doc, path)
 		if no == "" && !naiveEqual(v, member("value")) {

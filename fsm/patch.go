@@ -25,7 +25,7 @@ type step struct {
 // every step, so that no sequence of copies can make it too large. A failed test or a missing location is a
 // conflict. A location inside a value that is neither an array nor an object is refused with wrong_type.
 func (c *change) patch(op *Operation, old []byte) ([]byte, *Refusal) {
-	steps, no := parseSteps(op.Value)
+	steps, no := parseSteps(op.Value, c.has(patchesTestAbsence))
 	if no != nil {
 		return nil, no
 	}
@@ -49,7 +49,7 @@ func (c *change) patch(op *Operation, old []byte) ([]byte, *Refusal) {
 
 // parseSteps checks the form of all steps before any is applied. It ignores members that RFC 6902 does not
 // name, as the RFC requires.
-func parseSteps(text []byte) ([]step, *Refusal) {
+func parseSteps(text []byte, withAbsent bool) ([]step, *Refusal) {
 	list, ok := jsontext.SplitArray(text)
 	if !ok {
 		return nil, badRequest("ops", "ops must be an array")
@@ -62,7 +62,7 @@ func parseSteps(text []byte) ([]step, *Refusal) {
 		members, ok := jsontext.SplitObject(item)
 		wrong := "must be an object"
 		if ok {
-			wrong = steps[i].parse(members)
+			wrong = steps[i].parse(members, withAbsent)
 		}
 		if wrong != "" {
 			return nil, badRequest("ops", "operation "+strconv.Itoa(i)+" of ops: "+wrong)
@@ -72,7 +72,7 @@ func parseSteps(text []byte) ([]step, *Refusal) {
 }
 
 // parse takes the members of an operation. It returns what is wrong with them, "" if nothing is.
-func (s *step) parse(members []jsontext.Member) string {
+func (s *step) parse(members []jsontext.Member, withAbsent bool) string {
 	var hasPath, hasFrom bool
 	for _, m := range members {
 		switch m.Name {
@@ -103,7 +103,12 @@ func (s *step) parse(members []jsontext.Member) string {
 			return "a value cannot be moved into itself"
 		}
 	default:
-		return "op must be add, remove, replace, move, copy or test"
+		if s.op != "absent" || !withAbsent {
+			return "op must be add, remove, replace, move, copy or test"
+		}
+		if hasPath && len(s.path) == 0 {
+			return "absent needs the path of a field"
+		}
 	}
 	if !hasPath {
 		return `path must be a JSON pointer, like "/a/b"`
@@ -158,6 +163,8 @@ func (d *document) apply(s *step) *Refusal {
 		return d.add(s.path, s.value)
 	case "test":
 		return d.test(s)
+	case "absent":
+		return d.absent(s.path)
 	}
 	from, no := d.find(s.from)
 	switch {
@@ -190,6 +197,15 @@ func (d *document) test(s *step) *Refusal {
 		return d.conflict("test")
 	}
 	return nil
+}
+
+// absent tests that an object exists and lacks a field, which RFC 6902 cannot express.
+func (d *document) absent(path []string) *Refusal {
+	chain, _, found, no := d.parent(path)
+	if no == nil && (found || chain[len(chain)-1].kind != '{') {
+		return d.conflict("test")
+	}
+	return no
 }
 
 // find returns the part at a location.

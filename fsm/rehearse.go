@@ -23,7 +23,8 @@ func (c *change) rehearse(ops []Operation) (at int, no *Refusal) {
 			switch {
 			case e.value == nil && e.old != nil:
 				c.remove(op.Store, e.old)
-			case e.value != nil && (e.old == nil || !op.Kind.Computes()) && op.Kind != OpRemove:
+			case e.value != nil && (e.old == nil || !op.Kind.Computes()) &&
+				(op.Kind != OpRemove || op.Options.hasInitial()):
 				next := c.newEntry(e.key, e.value, e.old)
 				next.Bound = op.Bind
 				c.put(op.Store, next, e.old)

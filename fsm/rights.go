@@ -259,7 +259,7 @@ func (c *change) mayWrite(op *Operation, old *Entry) *Refusal {
 	if !c.rights.bound {
 		return nil
 	}
-	if op.Steps || op.If != nil && op.If.Value != nil {
+	if op.Steps || op.Options.reads() || op.If != nil && op.If.Value != nil {
 		if no := c.allow(access.Read, op.Store, op.Key); no != nil {
 			return no
 		}

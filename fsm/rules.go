@@ -84,6 +84,9 @@ const (
 	otherModesAreNamed  = 6 // in the refusal of an acquire
 
 	conflictsSkip = 6 // see Txn.Skips
+
+	computingHasOptions = 6 // see ComputeOptions
+	patchesTestAbsence  = 6 // the step "absent"
 )
 
 // has reports whether a rule is in force.

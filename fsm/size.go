@@ -145,6 +145,7 @@ func (t *Txn) size() int {
 
 func (op *Operation) size() int {
 	n := operationHeads + len(op.Store) + len(op.Key) + len(op.Value) + len(op.Bind) + listSize(op.Delete)
+	n += op.Options.size()
 	if op.If != nil {
 		n += ifHeads + len(op.If.Value)
 	}

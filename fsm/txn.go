@@ -249,7 +249,7 @@ func (c *change) opCompute(op *Operation, r *OpResult) *Refusal {
 		r.Value = []byte("[]")
 		return nil
 	case reads && old != nil && bytes.Equal(value, before) && op.TTL == 0 && op.Bind == "":
-		r.Value, r.Version, r.Rev = before, old.Version, old.Rev
+		r.Value, r.Version, r.Rev = op.result(before), old.Version, old.Rev
 		return nil
 	}
 	if no := c.mayStore(writeOver(old), op.Store, op.Key, value); no != nil {
@@ -262,7 +262,7 @@ func (c *change) opCompute(op *Operation, r *OpResult) *Refusal {
 	c.store(op.Store, e, old)
 	r.Version, r.Rev, r.Created = e.Version, e.Rev, old == nil
 	if reads {
-		r.Value = value
+		r.Value = op.result(value)
 	}
 	return nil
 }

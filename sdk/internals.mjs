@@ -34,7 +34,7 @@ export function internalNames(entry) {
     if (ts.isPropertyAccessExpression(node)) return [node.name.text, checker.getSymbolAtLocation(node.name)]
     if (ts.isElementAccessExpression(node)) return [node.argumentExpression.text]
     if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.InKeyword) return [node.left.text]
-    if (!node.name || !node.parent) return []
+    if (!node.name || !node.parent || ts.isComputedPropertyName(node.name)) return []
     if (ts.isObjectBindingPattern(node.parent))
       return inType(node.propertyName ?? node.name, checker.getTypeAtLocation(node.parent))
     if (ts.isObjectLiteralExpression(node.parent)) return inType(node.name, checker.getContextualType(node.parent))

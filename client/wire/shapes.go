@@ -215,6 +215,12 @@ type Op struct {
 	Merge  json.RawMessage `json:"merge,omitempty"`  // patch: RFC 7396
 	Ops    json.RawMessage `json:"ops,omitempty"`    // patch: RFC 6902
 
+	Initial   json.RawMessage `json:"initial,omitempty"`    // what an absent key counts as
+	Path      []string        `json:"path,omitempty"`       // add, append, remove: a field in nested objects
+	Min       json.RawMessage `json:"min,omitempty"`        // add
+	Max       json.RawMessage `json:"max,omitempty"`        // add
+	MaxLength *int            `json:"max_length,omitempty"` // append
+
 	// For the verbs that write many keys.
 	Set    json.RawMessage   `json:"set,omitempty"` // merge: an object
 	Delete []string          `json:"delete,omitempty"`

@@ -124,6 +124,7 @@ export const keywords: Record<string, string> = {
   'tasks.html#create-list-and-delete-rooms':
     'preload state before anybody joins, prepare a room, does a room exist, delete all data, end a session, seed initial data',
   'tasks.html#erase-a-users-data': 'GDPR, personal data, privacy, right to be forgotten',
+  'writes.html#contention-counters-and-hot-keys': 'hot key, everybody clicks at once, ticket sale, stock, oversell',
   'tasks.html#increment-a-counter': 'atomic increment, likes, score',
   'tasks.html#keep-data-private':
     'students see only their own answers, secret values, private state, hide answers from other users, per-user state',

@@ -1,9 +1,11 @@
 package stack
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -114,10 +116,30 @@ func (p *person) act() {
 	case n < 9: // with a policy that hides the document, the response to this has no value
 		_, err := p.room.Update(p.ctx, "doc/plan", map[string]int{p.user: p.rand.Int()})
 		p.failed(hall, "update", err)
+		p.pushBounds()
 	case n < 10:
 		p.changePresence(1)
 	default:
 		p.hold()
+	}
+}
+
+// pushBounds moves a sum and a list towards their bounds, which no fault may let them pass.
+func (p *person) pushBounds() {
+	const key = "doc/bounded"
+	initial := client.Initial(map[string]int{"n": 2})
+	got, err := p.room.Add(p.ctx, key, oneOf(p.rand, -1, 1), initial, client.Path("n"), client.Min(1), client.Max(3))
+	if err == nil && got.Value != nil && !slices.Contains([]string{"1", "2", "3"}, string(got.Value)) {
+		err = fmt.Errorf("the sum is %s", got.Value)
+	}
+	if err == nil {
+		got, err = p.room.Append(p.ctx, key, []string{"x"}, initial, client.Path("list"), client.MaxLength(2))
+	}
+	if err == nil && bytes.Count(got.Value, []byte("x")) > 2 {
+		err = fmt.Errorf("the value is %s", got.Value)
+	}
+	if !errors.Is(err, client.ErrBound) && !errors.Is(err, client.ErrForbidden) { // some policies hide the document
+		p.failed(hall, "bounds", err)
 	}
 }
 

@@ -35,6 +35,37 @@ func (o *Object) computation(verb *fsm.Verb, field string, op *fsm.Operation) {
 		op.Value = o.required(field)
 	}
 	op.Unique = verb.Kind == fsm.OpAppend && o.Flag("unique")
+	if verb.Kind != fsm.OpPatch {
+		op.Options = o.computeOptions(verb.Kind)
+	}
+}
+
+// computeOptions takes the initial value, the path and the bounds, as far as the verb has them. It returns nil if there
+// are none.
+func (o *Object) computeOptions(kind fsm.OpKind) *fsm.ComputeOptions {
+	x := fsm.ComputeOptions{Initial: o.Raw("initial")}
+	if kind != fsm.OpUpdate {
+		for _, raw := range o.Array("path", fsm.MaxPath) {
+			field, ok := DecodeString(raw)
+			if !ok {
+				o.Refuse("path", "must be an array of field names")
+			}
+			x.Path = append(x.Path, field)
+		}
+	}
+	if kind == fsm.OpAppend {
+		x.MaxLength = o.Counter("max_length", 0)
+	}
+	if kind == fsm.OpAdd && o.Has("min") {
+		x.Min = o.numberText("min")
+	}
+	if kind == fsm.OpAdd && o.Has("max") {
+		x.Max = o.numberText("max")
+	}
+	if x.Initial == nil && x.Path == nil && x.MaxLength == nil && x.Min == nil && x.Max == nil {
+		return nil
+	}
+	return new(x)
 }
 
 func (o *Object) patch(op *fsm.Operation) {

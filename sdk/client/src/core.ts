@@ -81,6 +81,8 @@ export class Core extends Emitter implements Base, Handler {
           return ok
         } catch (e) {
           const lists = (body.if as Obj[] | undefined)?.some(condition => 'prefix' in condition)
+          if (/\.(initial|path|min|max|max_length)$/.test((e as ConclaveError).details?.field as string))
+            throw this.explain(e as ConclaveError, 'bounds')
           throw lists ? this.explain(e as ConclaveError, 'prefix_conditions') : e
         } finally {
           // After a reset, the snapshot has the write.

@@ -2,7 +2,7 @@ import { badRequest } from './errors.js'
 import { copy, equal, getOrMake, has, isInexact, isObject, type Obj, put } from './json.js'
 
 /** One operation of a JSON patch. */
-export type PatchOp = { op: 'test' | 'add'; path: string; value: unknown } | { op: 'remove'; path: string }
+export type PatchOp = { op: 'test' | 'add'; path: string; value: unknown } | { op: 'remove' | 'absent'; path: string }
 
 /** What a draft sends. @inMemory */
 export interface Patch {
@@ -10,6 +10,8 @@ export interface Patch {
   writes: PatchOp[]
   /** The condition is that the whole entry has not changed. */
   dependsOnRevision: boolean
+  /** How many more members may be tested for their absence. Beyond that, their whole object is the condition. */
+  absentLeft: number
 }
 
 /**
@@ -56,6 +58,8 @@ export class Draft {
   /** What was assigned; `undefined` if the member was deleted. */
   private readonly written = new Map<string, Assigned | undefined>()
   private readonly read = new Set<string>()
+  /** The members that the function has found absent. */
+  private readonly missing = new Set<string>()
   private readonly drafts = new Map<string, Draft>()
   private readonly arrays = new Map<string, Assigned>()
   /** The function depends on every member, so the whole value is the condition. */
@@ -72,18 +76,18 @@ export class Draft {
         defineProperty: (_, k, d) => this.set(k, d.value),
         ownKeys: () => this.keys(),
         getOwnPropertyDescriptor: (_, k) => {
-          const value = typeof k === 'string' && (has(base, k) || this.written.has(k)) ? this.get(k) : undefined
+          const value = typeof k === 'string' ? this.get(k, true) : undefined
           return value === undefined ? undefined : { value, writable: true, enumerable: true, configurable: true }
         },
       },
     )
   }
 
-  private get(k: string): unknown {
+  private get(k: string, onlyOwn?: boolean): unknown {
     if (this.written.has(k)) return this.written.get(k)?.value
     if (!has(this.base, k)) {
-      if (k in Object.prototype) return (Object.prototype as unknown as Obj)[k]
-      this.dependsOnAll = true // a patch cannot test that a member is absent
+      if (!onlyOwn && k in Object.prototype) return (Object.prototype as unknown as Obj)[k]
+      this.missing.add(k)
       return undefined
     }
     const v = this.base[k]
@@ -109,7 +113,7 @@ export class Draft {
     if (has(this.base, k)) this.written.set(k, undefined)
     else {
       this.written.delete(k)
-      this.dependsOnAll = true
+      this.missing.add(k)
     }
     return true
   }
@@ -157,9 +161,14 @@ export class Draft {
         patch.dependsOnRevision = true // a test would compare with the rounded number
       else patch.tests.push({ op: 'test', path, value })
     }
-    if (this.dependsOnAll) {
-      test(path, this.base)
+    if (this.dependsOnAll || this.missing.size > patch.absentLeft) {
+      if (path) test(path, this.base)
+      else patch.dependsOnRevision = true
       tested = true
+    }
+    for (const k of tested ? [] : this.missing) {
+      patch.absentLeft--
+      patch.tests.push({ op: 'absent', path: pointer(path, k) })
     }
     for (const k of this.read) test(pointer(path, k), this.base[k])
     for (const [k, d] of this.drafts) {

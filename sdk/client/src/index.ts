@@ -4,6 +4,17 @@
  *
  * @packageDocumentation
  */
+export type {
+  AddOptions,
+  AmountFor,
+  AppendOptions,
+  FieldAt,
+  ItemsFor,
+  Path,
+  PathOption,
+  TxOperations,
+  UpdateFor,
+} from './atomic.js'
 export type { Claim, ClaimState } from './claim.js'
 export type { Status, WebSocketClass, WebSocketLike } from './connection.js'
 export type { Sender, StatusDetail } from './core.js'

@@ -9,6 +9,8 @@ export interface Item<V = unknown, K extends string = string> {
   by: By
   /** When it was written; absent until the servers have it. */
   at?: string
+  /** When its time to live ends, on the servers' clock; absent without one, and until the servers have it. */
+  expires_at?: string
 }
 
 /** The keys of a state that begin with a prefix. */

@@ -1,5 +1,6 @@
+import { initialFor, predict } from './atomic.js'
 import { Assigned, Draft, type Patch, refuseInexact } from './draft.js'
-import { ConclaveError } from './errors.js'
+import { badRequest, ConclaveError } from './errors.js'
 import { copy, equal, isObject, type Obj } from './json.js'
 import type { Entry } from './replica.js'
 import type { Place } from './transaction.js'
@@ -33,6 +34,12 @@ export class KeyDraft {
   private draft?: Draft
   /** What was written, or read of a value that is not an object. */
   private value?: Assigned
+  /** The atomic operations of the running function. They apply after all other writes of the transaction. */
+  private atomics: Obj[] = []
+  /** The expected value after the atomic operations of earlier functions. */
+  private predicted?: { value: unknown }
+  /** A function has used a predicted value. The result can be shown, but not sent. */
+  isGuess = false
 
   constructor(
     readonly place: Place,
@@ -45,7 +52,25 @@ export class KeyDraft {
     return this.entry ? this.entry.value : this.absent
   }
 
+  /** Notes an atomic operation, and returns it as it is sent. */
+  compute(own: Obj): Obj {
+    const op = { initial: initialFor(own, this.absent), ...own, ...this.place, fence: this.fence }
+    this.atomics.push(op)
+    return op
+  }
+
+  /** Call this before any use of the key that is not an atomic operation. */
+  adoptPrediction() {
+    if (this.atomics.length) throw badRequest(`${this.place.key} cannot be used after an atomic operation on it`)
+    if (!this.predicted) return
+    const { value } = this.predicted
+    this.predicted = undefined
+    this.isGuess = true
+    if (value !== undefined) this.assign(value)
+  }
+
   get(): unknown {
+    this.adoptPrediction()
     const { entry, old } = this
     if (!this.written) {
       if (entry && isObject(old)) return (this.draft ??= new Draft(old)).proxy
@@ -59,11 +84,13 @@ export class KeyDraft {
 
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
   isTaken(): boolean {
+    this.adoptPrediction()
     if (this.entry && !this.written) this.foundTaken = true
     return this.exists
   }
 
   set(value: unknown, options: SetOptions & CallOptions) {
+    this.adoptPrediction()
     if (options.absent) {
       if (this.exists) throw keyExists(this.place.key)
       this.read = true
@@ -75,12 +102,14 @@ export class KeyDraft {
 
   /** Writes another value. An entry that exists keeps its time to live and its binding. */
   assign(value: unknown, dependOnAll = false) {
+    this.adoptPrediction()
     this.read ||= dependOnAll
     if (this.written !== 'set') this.written = this.entry && this.written !== 'deleted' ? 'changed' : 'set'
     this.value = new Assigned(value, this.place.key)
   }
 
   delete(dependOnAll = false) {
+    this.adoptPrediction()
     this.read ||= dependOnAll
     this.written = 'deleted'
     this.value = undefined
@@ -90,6 +119,8 @@ export class KeyDraft {
   settle() {
     this.draft?.settle()
     this.value?.settle()
+    if (this.atomics.length) this.predicted = { value: this.result() }
+    this.atomics = []
   }
 
   get exists() {
@@ -98,6 +129,7 @@ export class KeyDraft {
 
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
   isBoundTo(peer: string | undefined, self = peer): boolean {
+    this.adoptPrediction()
     this.read = true
     const bound = this.written === 'set' ? this.options.bind : this.entry?.bound_to
     return !!peer && this.exists && peer === (bound === true ? self : bound)
@@ -111,17 +143,27 @@ export class KeyDraft {
 
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
   result(): unknown {
+    let value = this.predicted ? this.predicted.value : this.ownResult()
+    for (const op of this.atomics) {
+      const next = predict(op, value === undefined ? op.initial : value)
+      if (next !== undefined) value = next
+    }
+    return value
+  }
+
+  /** The value before the atomic operations. */
+  private ownResult(): unknown {
     if (this.draft && !this.written) return this.draft.value()
     const value = this.written || this.changedInPlace ? this.value?.value : this.entry?.value
     return value && copy(value)
   }
 
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  encode(ifs: Obj[], then: Obj[], peeks: Obj[]) {
+  encode(ifs: Obj[], then: Obj[], peeks: Obj[], absentLeft: number) {
     const { entry, draft, options, fence, written, changedInPlace } = this
     const value = this.value?.value
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
-    const patch: Patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked || !!draft?.dependsOnAll }
+    const patch: Patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked, absentLeft }
     draft?.addTo(patch, '', patch.dependsOnRevision)
     if (!written && !changedInPlace) {
       if (this.read || draft) ifs.push({ ...this.place, ...unchanged })

@@ -57,6 +57,11 @@ export class Lease {
     return now() - sentAt < this.term / 2
   }
 
+  /** How long after its `acquire` a grant needs no confirmation, even if it had to wait. */
+  get third() {
+    return this.term / 3
+  }
+
   hold(name: string, probe: Probe) {
     this.probes.set(name, probe)
     this.check()

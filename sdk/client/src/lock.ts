@@ -41,6 +41,8 @@ const notInRoom = 'this peer is not in the room any more'
 const unconfirmed = 'the connection was lost for too long'
 const gone = 'the servers no longer have this grant of the lock'
 
+const endsGrant = (e: LockEvent): e is LockEvent & { fence: number } => e.state !== 'acquired' && e.state !== 'queue'
+
 const longest = 24 * 60 * 60 * 1000
 const suspiciousWait = 5000
 
@@ -57,7 +59,7 @@ export class Locks {
     })
     core.on('lock received', (e: LockEvent) => {
       const held = this.held.get(placeId(e))
-      if (e.state !== 'acquired' && e.state !== 'queue' && held?.fence === e.fence) held.lose(`the lock was ${e.state}`)
+      if (endsGrant(e) && held?.fence === e.fence) held.lose(`the lock was ${e.state}`)
     })
     core.on('replaced', (rev: number) => {
       // A fence is the revision of its grant, so an older snapshot cannot have the lock.
@@ -163,10 +165,33 @@ export class Locks {
     const options = { ofPeer: true, stop: { signal, error: timeout } }
     let sentAt = now()
     let visible = true
-    let unsure = false
-    const waiting = () => (unsure = true)
-    const { fence } = await connection.request({ do: 'acquire', ...at, wait_ms }, { ...options, waiting })
-    unsure ||= !this.shows(placeId(at), fence)
+    let endedFence = 0
+    let probes: ReturnType<typeof setInterval> | undefined
+    let aliveAt = sentAt
+    const { helloSentAt } = connection
+    // These locks last as long as their peer, so any linearizable read during the wait renews the lease (L3).
+    const probe = () => {
+      const askedAt = now()
+      if (connection.status !== 'connected') return
+      connection.request({ do: 'validate', ...at, fence: 1 }, { once: true }).then(
+        () => (aliveAt = askedAt),
+        () => undefined,
+      )
+    }
+    const waiting = () => (probes ??= setInterval(probe, lease.third * 0.75))
+    const stop = this.core.on('lock received', (e: LockEvent) => {
+      if (endsGrant(e) && placeId(e) === placeId(at)) endedFence = Math.max(endedFence, e.fence)
+    })
+    let fence: number
+    try {
+      fence = (await connection.request({ do: 'acquire', ...at, wait_ms }, { ...options, waiting })).fence
+    } finally {
+      clearInterval(probes)
+      stop()
+    }
+    sentAt = aliveAt
+    const isOldWait = !!probes && (helloSentAt !== connection.helloSentAt || now() - sentAt > lease.third)
+    let unsure = isOldWait || endedFence >= fence || !this.shows(placeId(at), fence)
     // The response to a request that was sent long ago does not say how old the grant is.
     while (unsure || !lease.covers(sentAt)) {
       if (signal.aborted) throw timeout

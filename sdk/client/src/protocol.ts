@@ -154,6 +154,7 @@ export interface components {
             /** @constant */
             do: "put";
             value: components["schemas"]["Value"];
+            initial?: components["schemas"]["Initial"];
             id: components["schemas"]["RequestID"];
         };
         /** @description Conditions on an entry. All that are given must hold. */
@@ -171,6 +172,8 @@ export interface components {
          * @description A fencing token. It is the revision at which the lock was granted, or one of the following numbers if several locks are granted together.
          */
         Fence: number;
+        /** @description The value that an absent key counts as, for `add`, `append`, `remove` and `update`. */
+        Initial: unknown;
         /** @description Appends to an array, merges into an object, or replaces any other value. */
         UpdateRequest: {
             store?: components["schemas"]["Store"];
@@ -184,6 +187,7 @@ export interface components {
             /** @constant */
             do: "update";
             value: components["schemas"]["Value"];
+            initial?: components["schemas"]["Initial"];
             id: components["schemas"]["RequestID"];
         };
         /** @description Appends items to an array. */
@@ -200,8 +204,18 @@ export interface components {
             do: "append";
             values: unknown[];
             unique?: boolean;
+            initial?: components["schemas"]["Initial"];
+            path?: components["schemas"]["FieldPath"];
+            max_length?: components["schemas"]["MaxLength"];
             id: components["schemas"]["RequestID"];
         };
+        /** @description The names that lead to a field in nested objects, for `add`, `append` and `remove`. The first two create missing fields. `add` returns the field's sum, and the others the key's whole value. It needs the `read` permission. */
+        FieldPath: string[];
+        /**
+         * Format: int64
+         * @description The most items that the array may have after `append`. Beyond it, the write fails with `conflict` and the reason `bound`. It needs the `read` permission.
+         */
+        MaxLength: number;
         /** @description Removes items from an array. */
         RemoveRequest: {
             store?: components["schemas"]["Store"];
@@ -215,6 +229,8 @@ export interface components {
             /** @constant */
             do: "remove";
             values: unknown[];
+            initial?: components["schemas"]["Initial"];
+            path?: components["schemas"]["FieldPath"];
             id: components["schemas"]["RequestID"];
         };
         /** @description Adds to a number. */
@@ -230,8 +246,14 @@ export interface components {
             /** @constant */
             do: "add";
             by: number;
+            initial?: components["schemas"]["Initial"];
+            path?: components["schemas"]["FieldPath"];
+            min?: components["schemas"]["Bound"];
+            max?: components["schemas"]["Bound"];
             id: components["schemas"]["RequestID"];
         };
+        /** @description The least or greatest sum that `add` accepts. Beyond it, the write fails with `conflict` and the reason `bound`. It needs the `read` permission. */
+        Bound: number;
         /** @description Applies a merge patch (RFC 7396) or a JSON patch (RFC 6902). */
         PatchRequest: {
             store?: components["schemas"]["Store"];
@@ -248,10 +270,10 @@ export interface components {
             ops?: components["schemas"]["JSONPatch"];
             id: components["schemas"]["RequestID"];
         };
-        /** @description A JSON patch (RFC 6902). */
+        /** @description A JSON patch (RFC 6902). The additional step `absent` tests that an object lacks a field. */
         JSONPatch: ({
             /** @enum {string} */
-            op: "add" | "remove" | "replace" | "move" | "copy" | "test";
+            op: "add" | "remove" | "replace" | "move" | "copy" | "test" | "absent";
             path: string;
             from?: string;
             value?: components["schemas"]["Value"];
@@ -351,6 +373,7 @@ export interface components {
             /** @enum {string} */
             do: "put" | "update";
             value: components["schemas"]["Value"];
+            initial?: components["schemas"]["Initial"];
         } | {
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
@@ -364,6 +387,9 @@ export interface components {
             do: "append";
             values: unknown[];
             unique?: boolean;
+            initial?: components["schemas"]["Initial"];
+            path?: components["schemas"]["FieldPath"];
+            max_length?: components["schemas"]["MaxLength"];
         } | {
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
@@ -376,6 +402,8 @@ export interface components {
             /** @constant */
             do: "remove";
             values: unknown[];
+            initial?: components["schemas"]["Initial"];
+            path?: components["schemas"]["FieldPath"];
         } | {
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
@@ -388,6 +416,10 @@ export interface components {
             /** @constant */
             do: "add";
             by: number;
+            initial?: components["schemas"]["Initial"];
+            path?: components["schemas"]["FieldPath"];
+            min?: components["schemas"]["Bound"];
+            max?: components["schemas"]["Bound"];
         } | {
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];

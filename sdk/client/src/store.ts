@@ -1,6 +1,19 @@
 import { Answer } from './answer.js'
 import { askInOrder } from './ask.js'
 import { askAsWrite } from './ask.js'
+import {
+  type AddOptions,
+  type AmountFor,
+  type AppendOptions,
+  type FieldAt,
+  type ItemsFor,
+  operation,
+  type Path,
+  type PathOption,
+  type TxOperations,
+  type UpdateFor,
+  type Verb,
+} from './atomic.js'
 import { Claim } from './claim.js'
 import type { Core } from './core.js'
 import { badRequest, ConclaveError } from './errors.js'
@@ -108,7 +121,7 @@ export class Store<S extends object> {
     const before = new Map(old?.items.map(i => [i.key, i]))
     const items = this.list(prefix).map(item => {
       const i = before.get(item.key)
-      return i && i.value === item.value && i.at === item.at && equal(i.by, item.by) ? i : item
+      return i && i.value === item.value && equal(i, item) ? i : item
     })
     const same = old && items.length === old.items.length && items.every((item, i) => item === old.items[i])
     this.lists.set(prefix, { version, items: same ? old.items : items })
@@ -127,9 +140,9 @@ export class Store<S extends object> {
       .sort(byAge)
       .map((place): Item => {
         const key = place.slice(store.length + 1)
-        const { by, at } = entries.get(place) ?? { by: { kind: 'peer', peer: core.self } }
+        const { by, at, expires_at } = entries.get(place) ?? { by: { kind: 'peer', peer: core.self } }
         const pending = withOwnWrites ? running?.valueNow({ store, key }) : running?.valueBefore({ store, key })
-        return { key, value: running ? pending : core.value(place), by, at }
+        return { key, value: running ? pending : core.value(place), by, at, ...(expires_at && { expires_at }) }
       })
       .filter(item => item.value !== undefined)
   }
@@ -213,7 +226,7 @@ export class Store<S extends object> {
   /**
    * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
    * lost: if somebody else has changed what the function has read, it runs again. So it must not have other effects.
-   * To delete the key, return `DELETE`.
+   * To delete the key, return `DELETE`. If many people change one value at once, use `add` or `append` instead.
    */
   change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void> {
     return this.write(
@@ -237,6 +250,52 @@ export class Store<S extends object> {
       },
       options,
     )
+  }
+
+  /**
+   * Adds to a number, starting from the key's default or 0. The servers compute it, so any number of people can add at
+   * once without a conflict. Resolves to this call's own sum, or to `NaN` if the caller may not read the key.
+   */
+  add<K extends KeyOf<S>, P extends Path = []>(
+    key: K,
+    by: AmountFor<FieldAt<S[K], P>>,
+    options?: AddOptions<P> & CallOptions,
+  ): Promise<number> {
+    return this.atomic('add', key, by, options)
+  }
+
+  /** Appends items to a list, starting from the key's default or `[]`. Like `add`, it is computed by the servers. */
+  append<K extends KeyOf<S>, P extends Path = []>(
+    key: K,
+    items: ItemsFor<FieldAt<S[K], P>>,
+    options?: AppendOptions<P> & CallOptions,
+  ): Promise<void> {
+    return this.atomic('append', key, items, options)
+  }
+
+  /** Removes all items from a list that equal one of these. Like `add`, it is computed by the servers. */
+  remove<K extends KeyOf<S>, P extends Path = []>(
+    key: K,
+    items: ItemsFor<FieldAt<S[K], P>>,
+    options?: PathOption<P> & CallOptions,
+  ): Promise<void> {
+    return this.atomic('remove', key, items, options)
+  }
+
+  /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
+  update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: CallOptions): Promise<void> {
+    return this.atomic('update', key, fields, options)
+  }
+
+  private atomic<T>(verb: Verb, key: string, operand: unknown, options?: CallOptions): Promise<T> {
+    return this.attempt(async () => {
+      const at = placeOf(this.storeName, key)
+      const op = operation(verb, operand, options)
+      const fence = this.heldFences().get(placeId(at))
+      const run = (tx: Transaction): unknown => tx.add(tx.key(at, fence).compute(op))
+      const value = await this.core.writer.call(run, options, { guards: this.guards, isAtomic: true })
+      return (verb === 'add' ? (value ?? Number.NaN) : undefined) as T
+    })
   }
 
   private write<T>(key: string, run: (key: KeyDraft) => T, options?: CallOptions, isBlind?: boolean): Promise<T> {
@@ -270,15 +329,16 @@ export class Store<S extends object> {
   /**
    * Changes several keys together, or none. The function gets a draft of the store and runs again if somebody else has
    * changed what it has read. The promise has what it returned. `Object.keys(state)` makes the transaction depend on
-   * the whole store. The second argument lists and deletes prefixes, and writes with `bind` or `ttl`.
+   * the whole store. The second argument has the atomic operations, lists and deletes prefixes, and writes with `bind`
+   * or `ttl`.
    */
-  transact<T>(change: (state: S, tx: Readonly<Tx<S>>) => T, options?: CallOptions): Promise<T> {
+  transact<T>(change: (state: S, tx: Readonly<Tx<S> & TxOperations<S>>) => T, options?: CallOptions): Promise<T> {
     return this.attempt(() => {
       const fences = this.heldFences()
       const run = (tx: Transaction) => {
         const list = (prefix: string) => this.list(prefix, true)
         const [state, more] = txArguments(this.core, tx, this.storeName, this.defaults ?? {}, fences, list)
-        const result = refusePromise(change(state as S, more as Tx<S>))
+        const result = refusePromise(change(state as S, more as Tx<S> & TxOperations<S>))
         return typeof result === 'object' && result !== null ? copy(result) : result
       }
       return this.core.writer.call(run, options, { guards: this.guards })

@@ -19,6 +19,8 @@ export function placeOf(store: string, key: string): Place {
 }
 
 export const maxConditions = 128
+/** Each test searches its object, and the servers limit the work and the steps of a patch. */
+const maxAbsentTests = 100
 
 /** What a transaction needs to know of the room. */
 export interface Base {
@@ -27,6 +29,8 @@ export interface Base {
   absent(at: Place): unknown
   /** The entries whose keys begin with `at.key`. */
   entriesUnder(at: Place): Entry[]
+  /** What the servers support. */
+  features?: string[]
 }
 
 /** Several writes that are applied together, or not at all. Their functions run in order, on the same state. */
@@ -78,12 +82,15 @@ export class Transaction {
 
   /** Returns `valueBefore`, and makes the transaction depend on it. */
   peek(at: Place): unknown {
-    this.key(at).peeked = true
+    const key = this.key(at)
+    key.adoptPrediction()
+    key.peeked = true
     return freeze(this.valueBefore(at))
   }
 
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
   dependOnPrefix(at: Place) {
+    for (const [id, k] of this.keys) if (id.startsWith(placeId(at))) k.adoptPrediction()
     const entries = this.base.entriesUnder(at)
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0)
     this.listed.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev })
@@ -122,9 +129,14 @@ export class Transaction {
     for (const { place } of keys) if (place.key > (created.get(place.store) ?? '')) created.set(place.store, place.key)
   }
 
-  /** Adds an operation that is not about an entry: a message, or the release of a lock. */
+  /** Adds an operation that follows the drafts' writes: an atomic one, a message, or the release of a lock. */
   add(op: Obj) {
     this.others.push(op)
+  }
+
+  /** The last function has used the predicted result of an earlier one's atomic operation. */
+  get hasGuessed() {
+    return [...this.touched].some(id => this.keys.get(id)!.isGuess)
   }
 
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
@@ -132,6 +144,7 @@ export class Transaction {
     const { base, keys } = this
     return {
       absent: at => base.absent(at),
+      features: base.features,
       // What this transaction writes has no revision yet, so a condition on a prefix holds only if it is empty.
       entriesUnder: at => base.entriesUnder(at).map(e => ({ ...e, rev: 0 })),
       entry: at => {
@@ -156,7 +169,7 @@ export class Transaction {
       // The condition on a prefix replaces those on its keys.
       const [ownIfs, ownPeeks] = isUnder(this.listed) ? [[], []] : [ifs, peeks]
       const ops: Obj[] = []
-      k.encode(ownIfs, ops, ownPeeks)
+      k.encode(ownIfs, ops, ownPeeks, this.base.features?.includes('absent_fields') ? maxAbsentTests : 0)
       for (const op of ops) {
         if (isUnder(this.cleared)) {
           // The operation's own condition would be checked after the prefix is deleted.

@@ -1,3 +1,4 @@
+import { operation, type TxOperations, type Verb } from './atomic.js'
 import type { Core } from './core.js'
 import { badRequest } from './errors.js'
 import type { Item, Items } from './items.js'
@@ -36,7 +37,7 @@ export function txArguments(
   defaults: object,
   fences: Map<string, number>,
   list: (prefix: string) => Item[],
-): [Obj, Tx<any>] {
+): [Obj, Tx<any> & TxOperations<any>] {
   const toWrite = (key: string | symbol) => {
     if (typeof key === 'symbol') throw badRequest('a key cannot be a symbol')
     return tx.key({ store, key }, fences.get(placeId({ store, key })))
@@ -55,6 +56,8 @@ export function txArguments(
     tx.dependOnPrefix(under(prefix))
     return freeze(list(prefix))
   }
+  const atomic = (verb: Verb) => (key: string, operand: unknown, options?: object) =>
+    tx.add(toWrite(placeOf(store, key).key).compute(operation(verb, operand, options)))
   const state = new Proxy<Obj>(
     {},
     {
@@ -85,6 +88,10 @@ export function txArguments(
   return [
     state,
     {
+      add: atomic('add'),
+      append: atomic('append'),
+      remove: atomic('remove'),
+      update: atomic('update'),
       entries: entries as Tx<any>['entries'],
       set(key, value, how) {
         placeOf(store, key)

@@ -1,6 +1,6 @@
 import { Answer } from './answer.js'
 import { badRequest, ConclaveError, isHiddenConflict } from './errors.js'
-import type { Obj } from './json.js'
+import { equal, type Obj } from './json.js'
 import type { Guard } from './lock.js'
 import { mayBeApplied } from './requests.js'
 import { type Base, maxConditions, type Place, placeId, Transaction } from './transaction.js'
@@ -13,6 +13,8 @@ export interface Traits {
   guards?: Guard[]
   /** The place that it writes, if it reads nothing. */
   overwrites?: string
+  /** It is one atomic operation, and resolves to the value that the servers return for it. */
+  isAtomic?: boolean
 }
 
 /** A write of the app: a function that makes its operations on the newest state, each time that this state changes. */
@@ -20,6 +22,8 @@ export interface Traits {
 interface Call extends Traits {
   run(tx: Transaction): unknown
   conflicts: number
+  /** A conflict has held it up, its own or that of an earlier write. */
+  wasDelayed?: boolean
   optimistic: boolean
   settled: boolean
   resolve(value: unknown): void
@@ -41,7 +45,7 @@ interface Flight {
 }
 
 export interface CallOptions {
-  /** How long the write may take, in milliseconds. Default: 10,000. */
+  /** How long the write may take, in milliseconds. Default: 10,000. After conflicts, it can take 2 s more. */
   deadline?: number
   /** `false`: the local copy shows the write only when the servers have applied it. */
   optimistic?: boolean
@@ -67,6 +71,8 @@ const maxBytes = 1 << 20
 const maxSplits = 10
 /** After a refusal, only so many calls are tried together, so that later refusals do not hold up all of them. */
 const waryCompany = 32
+/** How long after its deadline a write that conflicts have held up waits for the response to its last attempt. */
+const overtime = 2_000
 
 /**
  * The queue of a room's writes. One transaction is under way at a time. What waits is run in order on the newest state,
@@ -190,16 +196,21 @@ export class Writer {
       const uses: unknown[][] = []
       try {
         const splits = enough < Infinity && this.splits < maxSplits
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.reorders)) {
+        const mustSplit = () => (splits && tx.reorders) || (enough < Infinity && tx.hasGuessed)
+        while (results.length < calls.length && tx.size < enough && !mustSplit()) {
           const before = tx.others.length
           results.push(this.run(tx, calls[results.length]!))
           uses.push([...tx.touched, ...tx.others.slice(before)])
         }
         calls.length = results.length
-        if (!splits || !tx.reorders || calls.length < 2) return { tx, results, uses }
+        if (!mustSplit() || calls.length < 2) return { tx, results, uses }
         this.splits++
         calls.pop() // it goes into the next transaction
       } catch (e) {
+        if (enough < Infinity && tx.hasGuessed) {
+          calls.length = results.length // it runs again on the real value
+          continue
+        }
         const [bad] = calls.splice(results.length, 1)
         if (!this.sent.includes(bad!)) this.fail([bad!], e)
       }
@@ -267,6 +278,9 @@ export class Writer {
             ? new ConclaveError('stale_fence', 'the servers have refused the fence of the lock')
             : new ConclaveError('conflict', 'others have changed what this write depends on')
         }
+        for (const [i, c] of calls.entries())
+          if (c.isAtomic)
+            flight.results[i] = (answer.results as Obj[])[body.then.indexOf(flight.uses[i]![1] as Obj)]?.value
         if (flight.tx.unchecked)
           this.link.report(badRequest('a write was applied, but has read too many keys to check all: use tx.entries'))
       }
@@ -296,17 +310,25 @@ export class Writer {
     }
     this.busy = false
     this.link.answered()
+    if (this.waiting.some(c => c.wasDelayed)) this.expire()
     this.flush()
     this.checkIdle()
   }
 
   private refused(flight: Flight, e: ConclaveError) {
     const open = flight.calls.filter(c => !c.settled)
-    const isStale = e.code === 'conflict' && !isHiddenConflict(e)
-    if (isStale || e.retry === 'safe' || (e.code === 'wrong_type' && this.attempts < 3)) {
+    const isFinal = isAtomicRefusal(flight, e)
+    const isStale = e.code === 'conflict' && !isHiddenConflict(e) && !isFinal
+    if (isStale || e.retry === 'safe' || (e.code === 'wrong_type' && !isFinal && this.attempts < 3)) {
       this.waiting.unshift(...open)
       this.attempts++
-      if (e.code === 'conflict') for (const c of open) if (!c.overwrites) c.conflicts++
+      if (isStale) {
+        for (const c of open) if (!c.overwrites && !c.isAtomic) c.conflicts++
+        for (const c of this.waiting) c.wasDelayed = true
+        // Atomic operations must not share the conflicts of a later call.
+        const atomics = open.findIndex(c => !c.isAtomic)
+        if (atomics > 0) this.company = atomics
+      }
       const wait = e.retry === 'safe' ? Number(e.details.retry_after_ms ?? 50) : 0
       const more = this.attempts > 3 || wait ? Math.random() * Math.min(1000, 5 * 2 ** this.attempts) : 0
       if (!(wait + more)) return
@@ -344,15 +366,27 @@ export class Writer {
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
   private expire() {
     const due = (c: Call) => performance.now() + 5 >= c.until // a timer may be a little early by this clock
+    const isHealthy = this.link.isReady()
+    const isGivenUp = (c: Call) => {
+      const left = c.until + overtime - performance.now()
+      if (c.settled || !c.wasDelayed || !isHealthy || left <= 5) return true
+      clearTimeout(c.timer)
+      c.timer = setTimeout(() => this.expire(), left)
+      return false
+    }
     this.fail(
-      this.sent.filter(due),
+      this.sent.filter(due).filter(isGivenUp),
       new ConclaveError('unknown_outcome', 'no server has responded in time; the write may be applied', 'unknown'),
     )
     const waiting = this.waiting.filter(due)
     if (!waiting.length) return
     this.fail(
-      waiting.filter(c => c.conflicts > 3),
-      new ConclaveError('conflict', 'others have changed what this write depends on again and again', 'safe'),
+      waiting.filter(c => c.conflicts > (isHealthy ? 0 : 3)),
+      new ConclaveError(
+        'conflict',
+        'others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair',
+        'safe',
+      ),
     )
     this.fail(waiting, new ConclaveError('unavailable', 'no server has applied the write in time', 'safe'))
     this.refresh()
@@ -387,12 +421,26 @@ export class Writer {
   }
 }
 
+/** Reports whether the stored value is unfit for an atomic operation. A newer local copy would not help. */
+const isAtomicRefusal = ({ operations }: Flight, { code, details }: ConclaveError) =>
+  /^(conflict|wrong_type)$/.test(code) &&
+  /^(add|append|remove|update)$/.test(operations?.[details.index as number]?.do as string)
+
 /**
  * Returns the calls that would certainly have had this refusal alone. The servers run the operations in order, so most
  * refusals of one are what it gets after the writes before it. An operation can stand for several calls, though.
  */
-function condemned({ calls, uses, operations }: Flight, { code, details }: ConclaveError): Call[] {
+function condemned(flight: Flight, e: ConclaveError): Call[] {
+  const { calls, uses, operations } = flight
+  const { code, details } = e
   const op = operations?.[details.index as number]
+  if (isAtomicRefusal(flight, e)) {
+    // Equal calls that follow it directly would find the same value.
+    const first = uses.findIndex(used => used.includes(op))
+    let end = first + 1
+    while (calls[first]!.isAtomic && calls[end]?.isAtomic && equal(uses[end], uses[first])) end++
+    return calls.slice(first, end)
+  }
   const isOfOneWrite =
     code === 'limit_exceeded'
       ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit as string)

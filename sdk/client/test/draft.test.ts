@@ -21,19 +21,28 @@ function apply(value: Obj, ops: PatchOp[]): Obj | undefined {
     } else if (op.op === 'remove') {
       if (!(last! in at)) return undefined
       delete at[last!]
-    } else at[last!] = copy(op.value)
+    } else if (op.op === 'add') at[last!] = copy(op.value)
+    else if (last! in at) return undefined
   }
   return doc
 }
 
-function draftOf(base: Obj, change: (d: any) => void) {
+function draftOf(base: Obj, change: (d: any) => void, absentLeft = 2) {
   const draft = new Draft(base)
   change(draft.proxy)
   draft.settle()
-  const patch: Patch = { tests: [], writes: [], dependsOnRevision: false }
+  const patch: Patch = { tests: [], writes: [], dependsOnRevision: false, absentLeft }
   draft.addTo(patch, '')
+  if (patch.dependsOnRevision) patch.tests.push({ op: 'test', path: '', value: base })
   return { draft, ops: [...patch.tests, ...patch.writes], tests: patch.tests }
 }
+
+test('an absent member is tested by itself, if the servers can do that', () => {
+  const vote = (v: any) => Object.getOwnPropertyDescriptor(v, 'ada') ?? (v.ada = 'yes')
+  expect(apply({ bob: 'no' }, draftOf({}, vote).ops)).toEqual({ bob: 'no', ada: 'yes' })
+  expect(apply({ ada: 'no' }, draftOf({}, vote).ops)).toBeUndefined()
+  expect(draftOf({}, vote, 0).tests).toEqual([{ op: 'test', path: '', value: {} }])
+})
 
 test('writes of different members do not depend on each other', () => {
   const { ops, tests } = draftOf({ bob: 'pasta' }, v => {

@@ -175,7 +175,7 @@ async function pinBefore(hmsSessionStore: HMSSessionStore, message: string) {
 }
 
 async function pinAfter(hmsSessionStore: HMSSessionStore, message: string) {
-  await roomOf(hmsSessionStore).change('pins', (pins = []) => [...pins, message])
+  await roomOf(hmsSessionStore).append('pins', [message])
 }
 
 test('people pin at once: read, change, write loses pins, and change keeps all', async () => {

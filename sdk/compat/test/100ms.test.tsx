@@ -215,7 +215,7 @@ async function pinBefore({ hmsStore, hmsActions }: ReturnType<typeof join>, mess
 }
 
 async function pinAfter({ hmsActions }: ReturnType<typeof join>, message: string) {
-  await roomOf(hmsActions).change('pins', (pins = []) => [...pins, message])
+  await roomOf(hmsActions).append('pins', [message])
 }
 
 test('two people pin at once: read, change, write loses one pin, and change keeps both', async () => {

@@ -204,7 +204,7 @@ function voteInOneMember(call: DailyCall, id: string) {
 }
 
 async function voteSafely(call: DailyCall, id: string) {
-  await roomOf(call).change('votes', (votes = {}) => ({ ...votes, [id]: 'yes' }))
+  await roomOf(call).update('votes', { [id]: 'yes' })
 }
 
 test("two people vote at once: Daily's way loses one vote, here both stay", async () => {

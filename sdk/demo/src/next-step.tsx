@@ -10,7 +10,7 @@ const page = (server: string) => `<script type="module">
   const servers = '${server}'
   const room = await joinRoom('${roomName}', { servers, defaults: { lunch: {} } })
   room.subscribe('lunch', votes => console.log(votes))
-  await room.change('lunch', votes => { votes.Eve = 'Salad' })
+  await room.update('lunch', { Eve: 'Salad' })
 </script>`
 
 /** The lines with which a visitor begins an app. */

@@ -1,5 +1,5 @@
 import { type CSSProperties, type FormEvent, type PointerEvent, useEffect, useState } from 'react'
-import { asText, changeVotes, hooks, isRecord, options } from './state.js'
+import { asText, hooks, isRecord, options } from './state.js'
 
 const { useEditLock, useOthers, usePresence, useQueue, useRoom, useSelect, useSelf, useStatus, useValue } = hooks
 
@@ -158,11 +158,7 @@ function Lunch({ name }: { name: string }) {
           type="button"
           key={option}
           aria-pressed={votes[name] === option}
-          onClick={() =>
-            void changeVotes(room, v => {
-              v[name] = option
-            })
-          }
+          onClick={() => void room.update('lunch', { [name]: option })}
         >
           <span>{option}</span>
           <span className="bar">

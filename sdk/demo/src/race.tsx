@@ -24,9 +24,7 @@ async function race(voters: Room<State>[], way: Way): Promise<number> {
       const choice = options[i % options.length]!
       await pause(Math.random() * 30) // nobody is as exact as a computer
       if (way === 'old') return room.set('lunch-overwritten', { ...room.get('lunch-overwritten'), [name(i)]: choice })
-      return room.change('lunch', votes => {
-        votes[name(i)] = choice
-      })
+      return room.update('lunch', { [name(i)]: choice })
     }),
   )
   const votes = await voters[0]!.transact(s => (way === 'old' ? s['lunch-overwritten'] : s.lunch))

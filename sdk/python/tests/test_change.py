@@ -197,3 +197,17 @@ async def test_a_change_is_not_refused_for_the_size_of_a_write_before_it(room):
         room.set("k", "x" * 70_000), room.change("k", lambda text: text + "y", ""), return_exceptions=True
     )
     assert (results[0].code, results[1]) == ("limit_exceeded", "y")
+
+
+async def test_a_bound_is_final_also_in_a_transaction(call, backend):
+    assert await call("add", "show", -1, path=["stock"], min=0, initial={"stock": 1}) == 0
+    runs = []
+
+    def buy(tx):
+        runs.append(1)
+        tx.append("sold", ["x"], max_length=5)
+        tx.add("show", -1, path=["stock"], min=0)
+
+    with pytest.raises(ConclaveError) as refused:
+        await call("transact", buy)
+    assert (refused.value.details["reason"], runs, backend.get("sold")) == ("bound", [1], None)

@@ -15,7 +15,7 @@ interface State {
   [hand: `hands/${string}`]: true
 }
 
-const { RoomProvider, useValue, useSelect, useOthers, useQueue, useEditLock, useStatus, useLock, useClaim } =
+const { RoomProvider, useRoom, useValue, useSelect, useOthers, useQueue, useEditLock, useStatus, useLock, useClaim } =
   createRoomHooks<State>()
 
 let cluster: Cluster
@@ -61,6 +61,30 @@ function Person({
     </RoomProvider>
   )
 }
+
+test('two people add at once: each sees the own click at once, and then both', async () => {
+  function Vote({ id }: { id: string }) {
+    const room = useRoom()
+    const [votes] = useValue('votes')
+    return (
+      <button type="button" data-testid={id} onClick={() => room.add('votes', 1, { path: ['pizza'] })}>
+        {votes.pizza ?? 0}
+      </button>
+    )
+  }
+  const people = ['ada', 'bob']
+  render(
+    people.map(id => (
+      <Person key={id} as={id} room="clicks">
+        <Vote id={id} />
+      </Person>
+    )),
+  )
+  await until(() => people.every(id => text(id) === '0'))
+  for (const id of people) fireEvent.click(screen.getByTestId(id))
+  expect(people.map(text)).toEqual(['1', '1'])
+  await until(() => people.every(id => text(id) === '2'))
+})
 
 test('two people click on one seat: both see who has it, until it is given back', async () => {
   function Seat({ id }: { id: string }) {

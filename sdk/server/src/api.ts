@@ -101,19 +101,26 @@ export class RoomApi {
 
   /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
   async commit(operations: Clause[], conditions: Clause[] = []): Promise<boolean> {
-    const guards = operations.length ? (this.held?.guards ?? []) : []
-    if (await this.txn(operations, [...guards, ...conditions])) return true
-    if (guards.length && !(conditions.length && (await this.txn([], guards))))
-      throw new ConclaveError('stale_fence', 'the lock is no longer held, so nothing was written', 'never')
-    return false
+    return !!(await this.apply(operations, conditions))
   }
 
-  private async txn(operations: Clause[], conditions: Clause[]): Promise<boolean> {
+  /** Like `commit`, but returns the results of the operations if they were applied. */
+  async apply(operations: Clause[], conditions: Clause[] = []): Promise<Clause[] | undefined> {
+    const guards = operations.length ? (this.held?.guards ?? []) : []
+    const results = await this.txn(operations, [...guards, ...conditions])
+    if (results) return results
+    if (guards.length && !(conditions.length && (await this.txn([], guards))))
+      throw new ConclaveError('stale_fence', 'the lock is no longer held, so nothing was written', 'never')
+    return undefined
+  }
+
+  private async txn(operations: Clause[], conditions: Clause[]): Promise<Clause[] | undefined> {
     // biome-ignore lint/suspicious/noThenProperty: the protocol names this field
     const body = { if: conditions, then: operations.map(operation => this.fenced(operation)) }
     const query = { owner: this.held?.owner }
     const repeatable = !operations.length
-    return (await this.call<{ applied: boolean }>({ method: 'POST', path: '/txn', query, body, repeatable })).applied
+    const ok = await this.call<Clause>({ method: 'POST', path: '/txn', query, body, repeatable })
+    return ok.applied ? (ok.results as Clause[]) : undefined
   }
 
   private fenced(operation: Clause): Clause {

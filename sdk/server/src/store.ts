@@ -1,8 +1,24 @@
-import { DELETE, type Entry, exactNumber, type KeyOf, type LockOf, type PrefixOf } from '@conclave/client'
+import {
+  type AddOptions,
+  type AmountFor,
+  type AppendOptions,
+  DELETE,
+  type Entry,
+  exactNumber,
+  type FieldAt,
+  type ItemsFor,
+  type KeyOf,
+  type LockOf,
+  type Path,
+  type PathOption,
+  type PrefixOf,
+  type TxOperations,
+  type UpdateFor,
+} from '@conclave/client'
 import type { RoomApi } from './api.js'
 import { badRequest, copy, hasCode, segment } from './input.js'
 import { type LockOptions, withLock } from './lock.js'
-import { putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
+import { atomicOperation, putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
 
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
 export interface HeldLock<S extends object> {
@@ -50,6 +66,39 @@ export class ServerStore<S extends object = Record<string, any>> {
     await this.#api.commit([{ do: 'delete', store: this.#name, key }])
   }
 
+  /** Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`. */
+  async add<K extends KeyOf<S>, P extends Path = []>(
+    key: K,
+    by: AmountFor<FieldAt<S[K], P>>,
+    options?: AddOptions<P> & { initial?: S[K] },
+  ): Promise<number> {
+    const results = await this.#api.apply([atomicOperation('add', this.#name, key, by, options)])
+    return (results?.[0]?.value as number | undefined) ?? Number.NaN
+  }
+
+  /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
+  async append<K extends KeyOf<S>, P extends Path = []>(
+    key: K,
+    items: ItemsFor<FieldAt<S[K], P>>,
+    options?: AppendOptions<P> & { initial?: S[K] },
+  ): Promise<void> {
+    await this.#api.apply([atomicOperation('append', this.#name, key, items, options)])
+  }
+
+  /** Removes all items from a list that equal one of these. */
+  async remove<K extends KeyOf<S>, P extends Path = []>(
+    key: K,
+    items: ItemsFor<FieldAt<S[K], P>>,
+    options?: PathOption<P> & { initial?: S[K] },
+  ): Promise<void> {
+    await this.#api.apply([atomicOperation('remove', this.#name, key, items, options)])
+  }
+
+  /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
+  async update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: { initial?: S[K] }): Promise<void> {
+    await this.#api.apply([atomicOperation('update', this.#name, key, fields, options)])
+  }
+
   /**
    * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
    * faster. It returns `DELETE` to delete the key. An existing entry keeps its TTL and its binding.
@@ -69,7 +118,7 @@ export class ServerStore<S extends object = Record<string, any>> {
       if (value === undefined) throw badRequest('the function of change must return the new value, or DELETE')
       if (value === DELETE) return void tx.delete(key)
       if (!entry) tx.set(key, value)
-      else tx.add({ do: 'patch', store: this.#name, key, ops: [{ op: 'replace', path: '', value: copy(value) }] })
+      else tx.push({ do: 'patch', store: this.#name, key, ops: [{ op: 'replace', path: '', value: copy(value) }] })
       return value
     })
   }
@@ -80,8 +129,8 @@ export class ServerStore<S extends object = Record<string, any>> {
    * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
    * If the session that it has read ends, the call rejects with `session_ended`.
    */
-  transact<T>(work: (tx: ServerTx<S>) => T | Promise<T>): Promise<T> {
-    return transact(this.#api, this.#name, tx => work(tx as ServerTx<any> as ServerTx<S>))
+  transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>): Promise<T> {
+    return transact(this.#api, this.#name, tx => work(tx as ServerTx<any> as ServerTx<S> & TxOperations<S>))
   }
 
   /**

@@ -1,4 +1,12 @@
-import { ConclaveError, type Entry, type KeyOf, type MessageOf, type PrefixOf, type TopicOf } from '@conclave/client'
+import {
+  ConclaveError,
+  type Entry,
+  type KeyOf,
+  type MessageOf,
+  type PrefixOf,
+  type TopicOf,
+  type TxOperations,
+} from '@conclave/client'
 import type { Clause, RoomApi } from './api.js'
 import { badRequest, checkOptions, copy, hasCode } from './input.js'
 import { backoff, sleep } from './transport.js'
@@ -37,10 +45,34 @@ export function putOperation(store: string, key: string, value: unknown, options
   return { do: 'put', store, key, value: copy(value), ttl_ms: options.ttl, if: condition }
 }
 
+const atomics = {
+  add: ['by', 'path', 'min', 'max'],
+  append: ['values', 'path', 'unique', 'maxLength'],
+  remove: ['values', 'path'],
+  update: ['value'],
+} as const
+
+export function atomicOperation(
+  verb: keyof typeof atomics,
+  store: string,
+  key: string,
+  operand: unknown,
+  options: object = {},
+): Clause {
+  const [field, ...known] = atomics[verb]
+  checkOptions(options, [...known, 'initial'])
+  const { maxLength, ...rest } = copy(options) as Clause
+  return { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ...rest }
+}
+
+function refuseComputed(op?: Clause) {
+  if (op && `${op.do}` in atomics) throw badRequest(`${op.key} cannot be read after an atomic operation on it`)
+}
+
 type List = { items: Entry[]; rev: number }
 
 /** One run of a transaction's function: what it has read, and what it wants to write. */
-export class Attempt implements ServerTx<Record<string, any>> {
+export class Attempt implements ServerTx<Record<string, any>>, TxOperations<Record<string, any>> {
   private readonly keys = new Map<string, Promise<Entry | undefined>>()
   private readonly lists = new Map<string, Promise<List>>()
   private readonly operations: Clause[] = []
@@ -62,6 +94,7 @@ export class Attempt implements ServerTx<Record<string, any>> {
 
   async get(key: string): Promise<any> {
     const write = this.operations.findLast(op => op.key === key || deletesPrefixOf(op, key))
+    refuseComputed(write)
     return structuredClone(write ? write.value : (await this.stored(key))?.value)
   }
 
@@ -70,6 +103,7 @@ export class Attempt implements ServerTx<Record<string, any>> {
     const writes = [...this.operations]
     const values = new Map((await this.lists.get(prefix)!).items.map(entry => [entry.key, entry.value]))
     for (const op of writes) {
+      if (`${op.key}`.startsWith(prefix)) refuseComputed(op)
       if (op.do === 'put' && `${op.key}`.startsWith(prefix)) values.set(`${op.key}`, op.value)
       if (op.do !== 'delete') continue
       for (const key of values.keys()) if (op.key === key || deletesPrefixOf(op, key)) values.delete(key)
@@ -79,23 +113,39 @@ export class Attempt implements ServerTx<Record<string, any>> {
 
   set(key: string, value: unknown, options: SetOptions = {}) {
     checkOptions(options, ['ttl'])
-    this.add(putOperation(this.store, key, value, options))
+    this.push(putOperation(this.store, key, value, options))
   }
 
   delete(key: string) {
-    this.add({ do: 'delete', store: this.store, key })
+    this.push({ do: 'delete', store: this.store, key })
   }
 
   deletePrefix(prefix: string) {
-    this.add({ do: 'delete', store: this.store, prefix })
+    this.push({ do: 'delete', store: this.store, prefix })
+  }
+
+  add(key: string, by: unknown, options?: object) {
+    this.push(atomicOperation('add', this.store, key, by, options))
+  }
+
+  append(key: string, items: unknown, options?: object) {
+    this.push(atomicOperation('append', this.store, key, items, options))
+  }
+
+  remove(key: string, items: unknown, options?: object) {
+    this.push(atomicOperation('remove', this.store, key, items, options))
+  }
+
+  update(key: string, fields: unknown, options?: object) {
+    this.push(atomicOperation('update', this.store, key, fields, options))
   }
 
   send(topic: string, data: unknown) {
-    this.add({ do: 'send', topic, data: copy(data) })
+    this.push({ do: 'send', topic, data: copy(data) })
   }
 
   /** Adds an operation in the format of the protocol. */
-  add(operation: Clause) {
+  push(operation: Clause) {
     if (this.over) throw badRequest("the transaction is over; await everything inside the transaction's function")
     this.operations.push(operation)
   }
@@ -144,7 +194,11 @@ export async function transact<T>(api: RoomApi, store: string, work: (tx: Attemp
     }
     if (outcome && (await attempt.commit(true))) return outcome.result
     if (Date.now() >= deadline) {
-      throw new ConclaveError('conflict', `others changed what the transaction read, ${conflicts + 1} times in a row`)
+      throw new ConclaveError(
+        'conflict',
+        `others changed what the transaction read, ${conflicts + 1} times in a row; ` +
+          'use an atomic operation such as add, or a lock, whose queue is fair',
+      )
     }
     await sleep(backoff(Math.min(conflicts, 5)))
   }

@@ -386,3 +386,18 @@ describe('a backend', () => {
     expect(sent.slice(0, 3).map(s => s.floor - sent[0]!.floor)).toEqual([0, 1, 2])
   })
 })
+
+test('atomic operations have bounds and fields, also in a transaction and under a lock', async () => {
+  await join('sale', 'zoe')
+  const room = backend.room('sale')
+  expect(await room.add('show', -1, { path: ['stock'], min: 0, initial: { stock: 2 } })).toBe(1)
+  const buy = () =>
+    room.transact(tx => {
+      tx.append('sold', ['x'], { maxLength: 9 })
+      tx.add('show', -1, { path: ['stock'], min: 0 })
+    })
+  await buy()
+  await expect(buy()).rejects.toMatchObject({ code: 'conflict', details: { reason: 'bound' } })
+  await room.fenced('show', ({ store }) => store.update('show', { open: false }))
+  expect([await room.get('show'), await room.get('sold')]).toEqual([{ stock: 0, open: false }, ['x']])
+})

@@ -4,6 +4,51 @@
  *
  * @packageDocumentation
  */
+/** The options of `add`. Beyond a bound, the call rejects with `conflict` and the reason `bound`. */
+export interface AddOptions<P extends Path = Path> extends PathOption<P> {
+    /** The least sum that is accepted. */
+    min?: number;
+    /** The greatest sum that is accepted. */
+    max?: number;
+}
+/** The field names that lead into nested objects, such as `['votes', 'pizza']`. */
+export type Path = readonly string[];
+/** The options of `remove`, which `add` and `append` have too. */
+export interface PathOption<P extends Path = Path> {
+    /** Works on this field of an object, instead of the whole value. It needs the `read` permission. */
+    path?: readonly [...P];
+}
+/** What can be added to a value: a number if it is one, and otherwise nothing. */
+export type AmountFor<V> = unknown extends V ? number : V extends number ? number : never;
+/** The options of `append`. Beyond `maxLength`, the call rejects with `conflict` and the reason `bound`. */
+export interface AppendOptions<P extends Path = Path> extends PathOption<P> {
+    /** Leaves out the items that the list already has. */
+    unique?: boolean;
+    /** The most items that the list may have afterwards. */
+    maxLength?: number;
+}
+/** The type of the field at a path, or `never` if there is no such field. */
+export type FieldAt<V, P extends Path> = P extends readonly [infer Name, ...infer Rest extends Path] ? unknown extends V ? V : Name extends keyof NonNullable<V> ? FieldAt<NonNullable<V>[Name], Rest> : never : V;
+/** The items that can be appended to a value, or removed from it. */
+export type ItemsFor<V> = unknown extends V ? readonly unknown[] : V extends readonly (infer I)[] ? readonly I[] : never;
+/**
+ * The atomic operations of a transaction. They make it depend on nothing. Only the servers know their results, so the
+ * function cannot use such a key in another way afterwards. Beyond a bound, the whole transaction is refused.
+ */
+export interface TxOperations<S> {
+    /** Adds to a number. */
+    add<K extends KeyOf<S>, P extends Path = []>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: AddOptions<P>): void;
+    /** Appends items to a list. */
+    append<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: AppendOptions<P>): void;
+    /** Removes all items from a list that equal one of these. */
+    remove<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: PathOption<P>): void;
+    /** Sets some fields of an object. */
+    update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>): void;
+}
+/** The keys of a room's state, including its key families. */
+export type KeyOf<S> = keyof S & string;
+/** What `update` takes for a value: some fields of an object, and otherwise a whole value. */
+export type UpdateFor<V> = V extends readonly unknown[] ? V : V extends object ? Partial<V> : Exclude<V, undefined>;
 /**
  * A key that only one person has at a time: a seat, a turn, a role. It is an entry that is bound to its holder. So it
  * stays through a reload, and is free when the holder has left the room.
@@ -97,8 +142,6 @@ interface Checked<K, D, T> {
 type Prefixes<K> = K | `${Families<K>}/`;
 /** Everything before one of the slashes in a key. */
 type Families<K> = K extends `${infer Head}/${infer Rest}` ? Head | `${Head}/${Families<Rest>}` : never;
-/** The keys of a room's state, including its key families. */
-export type KeyOf<S> = keyof S & string;
 /** The roles of a room's peers. */
 export type RoleOf<S> = RoomParts<S>['role'] & string;
 /** `reconnecting`: the connection is lost, and the room comes back by itself. `closed`: it does not. */
@@ -167,6 +210,8 @@ export interface Item<V = unknown, K extends string = string> {
     by: By;
     /** When it was written; absent until the servers have it. */
     at?: string;
+    /** When its time to live ends, on the servers' clock; absent without one, and until the servers have it. */
+    expires_at?: string;
 }
 /** The entries of a state whose keys begin with a prefix. */
 export type Items<S, P extends string> = readonly Item<S[Under<S, P>], Under<S, P>>[];
@@ -315,7 +360,7 @@ export interface SendOptions<Role extends string = string> extends CallOptions {
     ephemeral?: boolean;
 }
 export interface CallOptions {
-    /** How long the write may take, in milliseconds. Default: 10,000. */
+    /** How long the write may take, in milliseconds. Default: 10,000. After conflicts, it can take 2 s more. */
     deadline?: number;
     /** `false`: the local copy shows the write only when the servers have applied it. */
     optimistic?: boolean;
@@ -553,15 +598,27 @@ declare class Store<S extends object> {
     /**
      * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
      * lost: if somebody else has changed what the function has read, it runs again. So it must not have other effects.
-     * To delete the key, return `DELETE`.
+     * To delete the key, return `DELETE`. If many people change one value at once, use `add` or `append` instead.
      */
     change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void>;
     /**
+     * Adds to a number, starting from the key's default or 0. The servers compute it, so any number of people can add at
+     * once without a conflict. Resolves to this call's own sum, or to `NaN` if the caller may not read the key.
+     */
+    add<K extends KeyOf<S>, P extends Path = []>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: AddOptions<P> & CallOptions): Promise<number>;
+    /** Appends items to a list, starting from the key's default or `[]`. Like `add`, it is computed by the servers. */
+    append<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: AppendOptions<P> & CallOptions): Promise<void>;
+    /** Removes all items from a list that equal one of these. Like `add`, it is computed by the servers. */
+    remove<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: PathOption<P> & CallOptions): Promise<void>;
+    /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
+    update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: CallOptions): Promise<void>;
+    /**
      * Changes several keys together, or none. The function gets a draft of the store and runs again if somebody else has
      * changed what it has read. The promise has what it returned. `Object.keys(state)` makes the transaction depend on
-     * the whole store. The second argument lists and deletes prefixes, and writes with `bind` or `ttl`.
+     * the whole store. The second argument has the atomic operations, lists and deletes prefixes, and writes with `bind`
+     * or `ttl`.
      */
-    transact<T>(change: (state: S, tx: Readonly<Tx<S>>) => T, options?: CallOptions): Promise<T>;
+    transact<T>(change: (state: S, tx: Readonly<Tx<S> & TxOperations<S>>) => T, options?: CallOptions): Promise<T>;
     /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
     claim(key: ClaimOf<S>): Claim<S>;
     /**

@@ -150,7 +150,7 @@ async function ask(core, body) {
   const timer = setTimeout(() => stop.abort(), 1e4);
   const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
   try {
-    return await core.c.request(body, { stop: { signal: stop.signal, error } });
+    return await core.d.request(body, { stop: { signal: stop.signal, error } });
   } finally {
     clearTimeout(timer);
   }
@@ -187,82 +187,82 @@ var pingTimeout = 5e3;
 var movesForgotten = 6e4;
 var Liveness = class {
   constructor(watched) {
-    this.Ca = watched;
+    this.Ja = watched;
     /** The servers send a frame at least so often. */
-    this.gb = 0;
-    this.hb = 0;
+    this.ob = 0;
+    this.pb = 0;
     /** Finite from a ping until the next frame. */
-    this.G = Infinity;
-    this.T = Infinity;
+    this.I = Infinity;
+    this.V = Infinity;
     /** Without a connection, no time is early enough to set the timer. */
-    this.ga = -Infinity;
-    this.Wb = 0;
-    this.Xb = -Infinity;
+    this.ia = -Infinity;
+    this.bc = 0;
+    this.cc = -Infinity;
   }
   /** Reports whether frames have kept arriving. */
-  get jb() {
-    return now() - this.hb < 1.25 * this.gb;
+  get rb() {
+    return now() - this.pb < 1.25 * this.ob;
   }
-  get Yb() {
-    return now() < this.Xb + movesForgotten ? this.Wb : 0;
+  get dc() {
+    return now() < this.cc + movesForgotten ? this.bc : 0;
   }
   /** It doubles with each move, because a large frame on a slow link looks like silence on every socket. */
-  get kb() {
-    return Math.min(maxPatience, Math.max(minPatience, 4 * this.Ca.U()) * 2 ** this.Yb);
+  get sb() {
+    return Math.min(maxPatience, Math.max(minPatience, 4 * this.Ja.W()) * 2 ** this.dc);
   }
-  lb(pingEvery) {
-    this.gb = pingEvery;
-    this.ga = Infinity;
-    this.Zb();
+  tb(pingEvery) {
+    this.ob = pingEvery;
+    this.ia = Infinity;
+    this.ec();
   }
-  mb() {
-    this._b();
-    this.ga = -Infinity;
-    clearTimeout(this.p);
+  ub() {
+    this.fc();
+    this.ia = -Infinity;
+    clearTimeout(this.n);
   }
-  _b() {
-    this.hb = now();
-    this.G = this.T = Infinity;
-    this.ib?.();
-    this.ib = void 0;
+  fc() {
+    this.pb = now();
+    this.I = this.V = Infinity;
+    this.qb?.();
+    this.qb = void 0;
   }
   /** A request has been sent. */
-  Zb() {
-    this.Da(now() + this.kb);
+  ec() {
+    this.Ka(now() + this.sb);
   }
   /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
-  ha(timeout2) {
-    const leavesAt = now() + this.Ca.nb();
-    if (this.G === Infinity) {
-      this.T = leavesAt + this.kb;
-      this.Ca.Vc();
+  ja(timeout2) {
+    const leavesAt = now() + this.Ja.vb();
+    if (this.I === Infinity) {
+      this.V = leavesAt + this.sb;
+      this.Ja.jd();
     }
-    this.G = Math.min(this.G, leavesAt + timeout2);
-    this.Da(Math.min(this.T, this.G));
+    this.I = Math.min(this.I, leavesAt + timeout2);
+    this.Ka(Math.min(this.V, this.I));
   }
-  Wc() {
-    this.Wb = this.Yb + 1;
-    this.Xb = now();
+  kd() {
+    this.bc = this.dc + 1;
+    this.cc = now();
   }
-  Da(time) {
-    if (time >= this.ga) return;
-    clearTimeout(this.p);
-    this.ga = time;
-    this.p = setTimeout(() => this.s(), Math.ceil(time - now()));
+  Ka(time) {
+    if (time >= this.ia) return;
+    clearTimeout(this.n);
+    this.ia = time;
+    this.n = setTimeout(() => this.t(), Math.ceil(time - now()));
   }
-  s() {
-    const { hb: heardAt, Ca: watched } = this;
+  t() {
+    const { pb: heardAt, Ja: watched } = this;
     const time = now();
-    this.ga = Infinity;
-    if (time >= this.G) return watched.giveUp();
-    if (time >= this.T) {
-      this.T = Infinity;
-      this.ib = watched.Xc();
+    this.ia = Infinity;
+    if (time >= this.I) return watched.giveUp();
+    if (time >= this.V) {
+      this.V = Infinity;
+      this.qb = watched.ld();
     }
-    if (this.G < Infinity) return this.Da(Math.min(this.T, this.G));
-    const pingAt = Math.min(Math.max(heardAt, watched.ob()) + this.kb, heardAt + this.gb + 1e3);
-    if (time >= pingAt) this.ha(pingTimeout);
-    else this.Da(pingAt);
+    if (this.I < Infinity) return this.Ka(Math.min(this.V, this.I));
+    const pingAt = Math.min(Math.max(heardAt, watched.wb()) + this.sb, heardAt + this.ob + 1e3);
+    if (time >= pingAt) this.ja(pingTimeout);
+    else this.Ka(pingAt);
   }
 };
 
@@ -361,23 +361,23 @@ var fastest = 512;
 var Requests = class {
   constructor(line) {
     this.z = line;
-    this.$b = 0;
+    this.gc = 0;
     /** How fast the last transaction has reached the server. */
-    this.Ea = slowest;
-    this.t = /* @__PURE__ */ new Set();
+    this.La = slowest;
+    this.u = /* @__PURE__ */ new Set();
   }
-  pb() {
-    return ++this.$b;
+  xb() {
+    return ++this.gc;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
-      const r = { ...options, body, D: 0, resolve, reject };
+      const r = { ...options, body, E: 0, resolve, reject };
       const { stop } = options;
-      this.t.add(r);
-      if (this.z.Ga()) this.ia(r);
+      this.u.add(r);
+      if (this.z.Na()) this.ka(r);
       const abandon = () => {
-        if (!this.t.delete(r)) return;
+        if (!this.u.delete(r)) return;
         reject(stop.error);
         if (r.l && body.do === "acquire")
           this.add({ do: "cancel", request: r.l.id }, { ofPeer: true }).catch(() => void 0);
@@ -386,24 +386,24 @@ var Requests = class {
     });
   }
   /** Sends something that is lost if there is no connection. */
-  qb(body) {
-    if (this.z.Ga()) this.A(JSON.stringify({ id: this.pb(), ...body }), (e) => this.z.m(e));
+  yb(body) {
+    if (this.z.Na()) this.A(JSON.stringify({ id: this.xb(), ...body }), (e) => this.z.o(e));
   }
   /** Sends all open requests over a new socket. */
-  Yc() {
-    this.Fa = void 0;
-    this.Ea = slowest;
-    for (const r of [...this.t]) this.ia(r);
+  md() {
+    this.Ma = void 0;
+    this.La = slowest;
+    for (const r of [...this.u]) this.ka(r);
   }
-  ia(r) {
+  ka(r) {
     if (r.l) r.l.repeats++;
     else {
-      const id = this.pb();
+      const id = this.xb();
       r.l = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
       r.numbered?.(id);
     }
-    r.D = now();
-    this.A(r.l.text, (e) => this.t.delete(r) && r.reject(e));
+    r.E = now();
+    this.A(r.l.text, (e) => this.u.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
   A(text, refuse) {
@@ -411,59 +411,59 @@ var Requests = class {
     else this.z.send(text);
   }
   /** Takes a frame that has an id. */
-  Zc(frame) {
+  nd(frame) {
     var _a;
-    const r = [...this.t].find((r2) => r2.l?.id === frame.id);
+    const r = [...this.u].find((r2) => r2.l?.id === frame.id);
     if (!r) {
-      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.z.m(fromWire(frame.error));
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.z.o(fromWire(frame.error));
     } else if (frame.waiting) {
-      r.D = Infinity;
+      r.E = Infinity;
       r.waiting?.();
     } else if (frame.error) {
       const e = fromWire(frame.error);
-      this.ja(r, e);
-      if (e.code !== "unavailable" || r.once || !this.z.Ga()) return;
-      this[_a = "Fa"] ?? (this[_a] = this.$b);
-      if (frame.id > this.Fa) this.z.ac(e, 0);
+      this.la(r, e);
+      if (e.code !== "unavailable" || r.once || !this.z.Na()) return;
+      this[_a = "Ma"] ?? (this[_a] = this.gc);
+      if (frame.id > this.Ma) this.z.hc(e, 0);
     } else {
-      if (!r.once) this.Fa = void 0;
+      if (!r.once) this.Ma = void 0;
       if (r.body.do === "txn")
-        this.Ea = Math.min(fastest, Math.max(slowest, r.l.text.length / (now() - r.D + 1)));
-      this.t.delete(r);
+        this.La = Math.min(fastest, Math.max(slowest, r.l.text.length / (now() - r.E + 1)));
+      this.u.delete(r);
       r.resolve(frame.ok);
     }
   }
-  ja(r, e) {
+  la(r, e) {
     const { repeats } = r.l;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.z.ac(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.z.hc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
       r.l = void 0;
-      r.D = Infinity;
-      const again = () => this.z.Ga() && this.t.has(r) && !r.l && this.ia(r);
-      return this.z.ka(again, (50 + wait) * (1 + Math.random()));
+      r.E = Infinity;
+      const again = () => this.z.Na() && this.u.has(r) && !r.l && this.ka(r);
+      return this.z.ma(again, (50 + wait) * (1 + Math.random()));
     }
-    this.t.delete(r);
+    this.u.delete(r);
     const isShutOut = e.code === "forbidden" && (e.details.action === "join" || e.details.reason === "barred");
     r.reject(repeats && r.body.do === "txn" && isShutOut ? mayBeApplied(e) : e);
   }
   /** Returns when the oldest request that should have a response was sent. */
-  ob() {
-    return [...this.t].reduce((oldest, r) => Math.min(oldest, r.D), Infinity);
+  wb() {
+    return [...this.u].reduce((oldest, r) => Math.min(oldest, r.E), Infinity);
   }
   /** Returns how long a transaction of several writes may be: what the link carries in two seconds. */
-  rb() {
-    return 2e3 * this.Ea;
+  zb() {
+    return 2e3 * this.La;
   }
   /** Returns for how long a ping may have to wait behind the requests, even if the link has become half as fast. */
-  nb() {
-    const length = [...this.t].reduce((sum, r) => sum + (r.l && r.D < Infinity ? r.l.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(slowest, this.Ea / 2)));
+  vb() {
+    const length = [...this.u].reduce((sum, r) => sum + (r.l && r.E < Infinity ? r.l.text.length : 0), 0);
+    return Math.min(3e4, Math.floor(length / Math.max(slowest, this.La / 2)));
   }
-  o(which, e) {
-    for (const r of this.t) {
-      if (which(r) && this.t.delete(r)) r.reject(e);
+  p(which, e) {
+    for (const r of this.u) {
+      if (which(r) && this.u.delete(r)) r.reject(e);
     }
   }
 };
@@ -474,46 +474,46 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.Ha = source;
+    this.Oa = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    this.la = true;
+    this.na = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.sb = false;
+    this.Ab = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.bc = false;
+    this.ic = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { Ha: source } = this;
+    const { Oa: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this.la) return void 0;
+      if (resumes && !this.na) return void 0;
       try {
-        token = await (this.N = Promise.race(this.N ? [this.N, source()] : [source()]));
+        token = await (this.O = Promise.race(this.O ? [this.O, source()] : [source()]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.N = void 0;
+        this.O = void 0;
       }
-      this[_a = "bc"] || (this[_a] = token != null);
+      this[_a = "ic"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  _c() {
-    this.la = this.sb = false;
+  od() {
+    this.na = this.Ab = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  ja(e) {
-    if (typeof this.Ha !== "function") return e;
-    if (this.la && this.bc && /^(missing|malformed)$/.test(String(e.details.reason))) {
+  la(e) {
+    if (typeof this.Oa !== "function") return e;
+    if (this.na && this.ic && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.sb) return e;
-    this.sb = this.la;
-    this.la = true;
+    if (this.Ab) return e;
+    this.Ab = this.na;
+    this.na = true;
   }
 };
 function tokenUser(token = "") {
@@ -536,93 +536,93 @@ var firstHelloTimeout = 5e3;
 var Connection = class {
   constructor(options, handler) {
     this.options = options;
-    this.I = handler;
+    this.K = handler;
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.tb = 0;
+    this.pa = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.Ia = Date.now() - now();
+    this.Pa = Date.now() - now();
     /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
-    this.U = Infinity;
-    this.na = 0;
+    this.W = Infinity;
+    this.qa = 0;
     /** The attempts since a socket has last opened. */
-    this.Ka = 0;
+    this.Ra = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.cc = true;
-    this.dc = now();
-    this.ub = /* @__PURE__ */ new Set();
-    this.Ma = false;
+    this.jc = true;
+    this.kc = now();
+    this.Bb = /* @__PURE__ */ new Set();
+    this.Ta = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.fd = () => {
-      if (this.status === "connected") this.oa(1006, "the browser is offline");
+    this.vd = () => {
+      if (this.status === "connected") this.ra(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       const { status } = this;
-      if (status === "connected") this.H.ha(pingTimeout2);
-      else if (status === "reconnecting" ? !this.O && !this.Ja : status === "connecting" && this.gd)
-        this.wb();
+      if (status === "connected") this.J.ja(pingTimeout2);
+      else if (status === "reconnecting" ? !this.P && !this.Qa : status === "connecting" && this.wd)
+        this.Db();
     };
-    this.ma = new Tokens(options.token);
-    this.q = new Requests({
-      Ga: () => this.status === "connected",
+    this.oa = new Tokens(options.token);
+    this.r = new Requests({
+      Na: () => this.status === "connected",
       send: (text) => this.send(text),
-      ac: (e, pause) => this.Ma || this.retry(e, pause),
-      ka: (f, ms) => this.ka(f, ms),
-      m: (e) => handler.m(e)
+      hc: (e, pause) => this.Ta || this.retry(e, pause),
+      ma: (f, ms) => this.ma(f, ms),
+      o: (e) => handler.o(e)
     });
-    this.H = new Liveness({
-      U: () => this.U,
-      ob: () => this.q.ob(),
-      nb: () => this.q.nb(),
-      Vc: () => this.fc(0),
-      Xc: () => this.race(this.V + 1, (socket) => this.$c(socket)),
-      giveUp: () => this.oa()
+    this.J = new Liveness({
+      W: () => this.W,
+      wb: () => this.r.wb(),
+      vb: () => this.r.vb(),
+      jd: () => this.mc(0),
+      ld: () => this.race(this.X + 1, (socket) => this.pd(socket)),
+      giveUp: () => this.ra()
     });
-    this.V = Math.floor(Math.random() * options.servers.length);
-    this.ec = setInterval(() => this.s(), 1e3);
-    queueMicrotask(() => void this.Na());
+    this.X = Math.floor(Math.random() * options.servers.length);
+    this.lc = setInterval(() => this.t(), 1e3);
+    queueMicrotask(() => void this.Ua());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
-      return Promise.reject(this.P ?? roomLeft);
-    return this.q.add(body, options);
+      return Promise.reject(this.Q ?? roomLeft);
+    return this.r.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  qb(body) {
-    this.q.qb(body);
+  yb(body) {
+    this.r.yb(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get jb() {
-    return this.status === "connected" && this.H.jb;
+  get rb() {
+    return this.status === "connected" && this.J.rb;
   }
   send(text) {
-    const { O: socket } = this;
-    this.H.Zb();
+    const { P: socket } = this;
+    this.J.ec();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.O === socket && this.oa());
+      queueMicrotask(() => this.P === socket && this.ra());
     }
   }
-  gc(server) {
+  nc(server) {
     const { room, servers } = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   /** Makes an attempt with the next server, or with a socket that is already open. */
-  async Na(opened) {
+  async Ua(opened) {
     if (this.status === "closed") return;
     const { options } = this;
     const { servers } = options;
-    if (opened) this.hc(opened);
-    else this.V++;
-    const url = this.gc(this.V);
-    this.h = new AbortController();
-    const { signal } = this.h;
+    if (opened) this.oc(opened);
+    else this.X++;
+    const url = this.nc(this.X);
+    this.f = new AbortController();
+    const { signal } = this.f;
     let found = { answers: true, error: unreachable(servers) };
-    if (this.Ka >= 3) {
+    if (this.Ra >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -630,140 +630,140 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.Ka;
-    if (!found.answers && this.cc && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.Ra;
+    if (!found.answers && this.jc && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.Ka--;
+      this.Ra--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.ma.get(!!this.resume?.key);
+      token = await this.oa.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
     this.resume ?? (this.resume = options.recall?.(token));
     options.recall = void 0;
-    if (opened) return this.ic(token);
+    if (opened) return this.pc(token);
     this.after(helloTimeout, () => this.retry(found.error));
     const endRace = this.race(
-      this.V,
+      this.X,
       (socket) => {
-        this.hc(socket);
-        this.ic(token);
+        this.oc(socket);
+        this.pc(token);
       },
       (e) => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error)
     );
-    if (!signal.aborted) this.Ja = endRace;
+    if (!signal.aborted) this.Qa = endRace;
   }
   /** Opens a socket to this server or a later one, which becomes the present server. */
   race(first, won, failed2 = (_) => {
   }) {
     const { servers, WebSocket } = this.options;
-    const open = (index) => new WebSocket(this.gc(first + index).replace(/^http/, "ws"));
+    const open = (index) => new WebSocket(this.nc(first + index).replace(/^http/, "ws"));
     const opened = (socket, index) => {
-      this.V = first + index;
+      this.X = first + index;
       won(socket);
     };
     return race(servers.length, open, opened, failed2);
   }
   /** Goes on with a socket that has opened while the present one was silent. */
-  $c(socket) {
-    if (this.Ma) return socket.close(givenUp);
-    this.H.Wc();
-    this.o();
-    void this.Na(socket);
-    this.jc(unavailable("the server has stopped responding"));
+  pd(socket) {
+    if (this.Ta) return socket.close(givenUp);
+    this.J.kd();
+    this.p();
+    void this.Ua(socket);
+    this.qc(unavailable("the server has stopped responding"));
   }
-  ic(token) {
+  pc(token) {
     const { options, client, resume } = this;
-    this.after(this.na ? helloTimeout : firstHelloTimeout, () => this.oa());
-    this.Ka = 0;
-    this.hello ?? (this.hello = { id: this.q.pb(), ...resume && { resume: { ...resume, rev: this.I.rev() } } });
-    this.tb = now();
+    this.after(this.qa ? helloTimeout : firstHelloTimeout, () => this.ra());
+    this.Ra = 0;
+    this.hello ?? (this.hello = { id: this.r.xb(), ...resume && { resume: { ...resume, rev: this.K.rev() } } });
+    this.pa = now();
     this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
   }
-  hc(socket) {
-    this.O = socket;
-    const isCurrent = () => this.O === socket;
+  oc(socket) {
+    this.P = socket;
+    const isCurrent = () => this.P === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.I.vb();
-      this.H._b();
+      this.K.Cb();
+      this.J.fc();
       try {
         const frame = parse(String(e.data));
-        if (frame.id === void 0) this.I.ad(frame);
-        else if (frame.id === this.hello?.id) this.bd(frame);
-        else this.q.Zc(frame);
+        if (frame.id === void 0) this.K.qd(frame);
+        else if (frame.id === this.hello?.id) this.rd(frame);
+        else this.r.nd(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
     };
-    socket.onclose = (e) => isCurrent() && this.oa(e.code, e.reason);
+    socket.onclose = (e) => isCurrent() && this.ra(e.code, e.reason);
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.La);
-    this.La = setTimeout(f, ms);
+    clearTimeout(this.Sa);
+    this.Sa = setTimeout(f, ms);
   }
-  bd(frame) {
-    clearTimeout(this.La);
-    if (frame.error) return this.cd(fromWire(frame.error));
+  rd(frame) {
+    clearTimeout(this.Sa);
+    if (frame.error) return this.sd(fromWire(frame.error));
     this.hello = void 0;
-    this.ma._c();
+    this.oa.od();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
-      this.q.o((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
+      this.r.p((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.H.lb(ok.ping_ms ?? 2e4);
-    this.na = 0;
-    this.P = void 0;
+    this.J.tb(ok.ping_ms ?? 2e4);
+    this.qa = 0;
+    this.Q = void 0;
     this.status = "connected";
-    this.q.Yc();
-    this.kc(ok.now, this.tb, 5);
-    this.I.dd(ok, anew);
-    this.I.status("connected");
+    this.r.md();
+    this.rc(ok.now, this.pa, 5);
+    this.K.td(ok, anew);
+    this.K.status("connected");
   }
   /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
-  kc(time, sentAt, more) {
+  rc(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    if (most - took > this.Ia || most < this.Ia || took < this.U) {
-      this.U = took;
-      this.Ia = most - took / 2;
+    if (most - took > this.Pa || most < this.Pa || took < this.W) {
+      this.W = took;
+      this.Pa = most - took / 2;
     }
-    if (more && this.U > 250) this.fc(more - 1);
+    if (more && this.W > 250) this.mc(more - 1);
   }
-  fc(more) {
+  mc(more) {
     const sentAt = now();
     this.request({ do: "ping" }, { once: true }).then(
-      (ok) => this.kc(ok.now, sentAt, more),
+      (ok) => this.rc(ok.now, sentAt, more),
       () => void 0
     );
   }
-  cd(e) {
+  sd(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
-      this.q.o(() => true, sessionEnded);
-      this.I.ed(sessionEnded);
-      return this.wb();
+      this.r.p(() => true, sessionEnded);
+      this.K.ud(sessionEnded);
+      return this.Db();
     }
-    const error = e.code === "unauthenticated" ? this.ma.ja(e) : e;
-    if (!error) return this.wb();
-    const mayBeBack = e.details.action === "call" && !resume && this.na < 7;
+    const error = e.code === "unauthenticated" ? this.oa.la(e) : e;
+    if (!error) return this.Db();
+    const mayBeBack = e.details.action === "call" && !resume && this.qa < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  oa(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Ma) return;
+  ra(code = 1006, reason = "") {
+    if (this.status === "closed" || this.Ta) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -776,58 +776,58 @@ var Connection = class {
     this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
-    this.o();
+    this.p();
     if (this.status === "closed") return;
-    const pause = this.na++ ? Math.min(3300, 50 * 2 ** this.na) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Na());
-    this.jc(e);
+    const pause = this.qa++ ? Math.min(3300, 50 * 2 ** this.qa) * (0.5 + Math.random()) : Math.random() * 50;
+    this.after(Math.max(pause, atLeast), () => void this.Ua());
+    this.qc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  jc(e) {
-    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.P?.message;
-    this.P = e;
+  qc(e) {
+    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.Q?.message;
+    this.Q = e;
     if (this.status === "connected") this.status = "reconnecting";
-    this.q.o((r) => r.once, unavailable(e.message));
-    if (isNew) this.I.status(this.status, e);
+    this.r.p((r) => r.once, unavailable(e.message));
+    if (isNew) this.K.status(this.status, e);
   }
-  o(code = givenUp) {
-    const { O: socket } = this;
-    this.O = void 0;
-    this.H.mb();
-    this.Ja?.();
-    this.Ja = void 0;
-    this.h?.abort();
-    clearTimeout(this.La);
+  p(code = givenUp) {
+    const { P: socket } = this;
+    this.P = void 0;
+    this.J.ub();
+    this.Qa?.();
+    this.Qa = void 0;
+    this.f?.abort();
+    clearTimeout(this.Sa);
     socket?.close(code);
   }
-  wb() {
-    this.o();
-    void this.Na();
+  Db() {
+    this.p();
+    void this.Ua();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get gd() {
-    return !!this.h?.signal.aborted;
+  get wd() {
+    return !!this.f?.signal.aborted;
   }
-  s() {
+  t() {
     const time = now();
-    const slept2 = time > this.dc + sleepGap;
-    this.dc = time;
+    const slept2 = time > this.kc + sleepGap;
+    this.kc = time;
     if (slept2 && this.status === "connected") this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  ka(f, ms) {
+  ma(f, ms) {
     const timer = setTimeout(() => {
-      this.ub.delete(timer);
+      this.Bb.delete(timer);
       f();
     }, ms);
-    this.ub.add(timer);
+    this.Bb.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Ma = true;
+    this.Ta = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this.ka(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this.ma(done, 1e3))]);
     }
     this.close();
   }
@@ -835,12 +835,12 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.ec);
-    this.ub.forEach(clearTimeout);
-    this.o(1e3);
-    this.P = error;
-    this.q.o(() => true, error ?? roomLeft);
-    this.I.status("closed", error);
+    clearInterval(this.lc);
+    this.Bb.forEach(clearTimeout);
+    this.p(1e3);
+    this.Q = error;
+    this.r.p(() => true, error ?? roomLeft);
+    this.K.status("closed", error);
   }
 };
 var closeCodes = {
@@ -855,18 +855,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    this.pa = /* @__PURE__ */ new Map();
+    this.sa = /* @__PURE__ */ new Map();
   }
-  d(topic, f) {
-    const set = getOrMake(this.pa, topic, () => /* @__PURE__ */ new Set());
+  c(topic, f) {
+    const set = getOrMake(this.sa, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.pa.get(topic) === set) this.pa.delete(topic);
+      if (!set.size && this.sa.get(topic) === set) this.sa.delete(topic);
     };
   }
   g(topic, ...args) {
-    for (const f of [...this.pa.get(topic) ?? []]) {
+    for (const f of [...this.sa.get(topic) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -881,97 +881,101 @@ var Emitter = class {
 // src/lease.ts
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.c = connection;
+    this.d = connection;
     this.x = changed;
-    this.kd = isDetached;
+    this.zd = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
-    this.W = false;
+    this.Y = false;
     this.grace = 15e3;
-    this.u = 0;
-    this.Oa = -Infinity;
-    this.xb = -Infinity;
-    this.qa = Infinity;
-    this.X = /* @__PURE__ */ new Map();
+    this.s = 0;
+    this.Va = -Infinity;
+    this.Eb = -Infinity;
+    this.ta = Infinity;
+    this.Z = /* @__PURE__ */ new Map();
     this.B = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
-  get Pa() {
+  get ua() {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
-  get Y() {
-    return this.W || now() >= this.u && !this.hd;
+  get _() {
+    return this.Y || now() >= this.s && !this.xd;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get hd() {
-    return this.xb <= this.Oa && this.c.jb;
+  get xd() {
+    return this.Eb <= this.Va && this.d.rb;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  jd(sentAt) {
-    return now() - sentAt < this.Pa / 2;
+  yd(sentAt) {
+    return now() - sentAt < this.ua / 2;
   }
-  Qa(name, probe2) {
-    this.X.set(name, probe2);
-    this.s();
+  /** How long after its `acquire` a grant needs no confirmation, even if it had to wait. */
+  get sc() {
+    return this.ua / 3;
   }
-  o(name) {
-    if (this.X.delete(name)) this.s();
+  Wa(name, probe2) {
+    this.Z.set(name, probe2);
+    this.t();
+  }
+  p(name) {
+    if (this.Z.delete(name)) this.t();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  Ra(sentAt) {
-    if (this.B || sentAt <= this.Oa || this.kd()) return;
-    this.Oa = sentAt;
-    this.u = Math.max(this.u, sentAt + this.Pa);
-    this.yb(this.W && now() >= this.u);
-    this.s();
+  Xa(sentAt) {
+    if (this.B || sentAt <= this.Va || this.zd()) return;
+    this.Va = sentAt;
+    this.s = Math.max(this.s, sentAt + this.ua);
+    this.Fb(this.Y && now() >= this.s);
+    this.t();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  lb(helloSentAt, grace = this.grace) {
+  tb(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.W || !this.X.size) this.Ra(helloSentAt);
-    this.lc();
-    this.s();
+    if (!this.Y || !this.Z.size) this.Xa(helloSentAt);
+    this.tc();
+    this.t();
   }
-  mb() {
-    this.u = Math.min(this.u, now() + this.grace);
-    this.s();
+  ub() {
+    this.s = Math.min(this.s, now() + this.grace);
+    this.t();
   }
   /** Ends the lease now, because this client is no longer the peer that had it. With `forGood` it is never renewed. */
   end(forGood = false) {
     var _a;
     this[_a = "B"] || (this[_a] = forGood);
-    this.u = 0;
-    this.yb(true);
-    this.s();
+    this.s = 0;
+    this.Fb(true);
+    this.t();
   }
   /** Frames arrive on time even where timers do not. */
-  vb() {
-    if (now() >= this.qa) this.s();
+  Cb() {
+    if (now() >= this.ta) this.t();
   }
-  s() {
-    clearTimeout(this.p);
-    this.qa = Infinity;
-    if (this.B || !this.X.size) return;
+  t() {
+    clearTimeout(this.n);
+    this.ta = Infinity;
+    if (this.B || !this.Z.size) return;
     const time = now();
-    if (this.Y) this.yb(true);
-    else if (time >= this.u) this.u = time + Math.min(2e3, this.Pa);
-    const askAt = () => Math.max(this.xb, this.Oa) + this.Pa / 3;
-    if (time >= askAt()) this.lc();
-    this.qa = Math.min(this.W ? Infinity : this.u, askAt() > time ? askAt() : Infinity);
-    clearTimeout(this.p);
-    if (this.qa < Infinity && !this.B) this.p = setTimeout(() => this.s(), this.qa - time);
+    if (this._) this.Fb(true);
+    else if (time >= this.s) this.s = time + Math.min(2e3, this.ua);
+    const askAt = () => Math.max(this.Eb, this.Va) + this.ua / 3;
+    if (time >= askAt()) this.tc();
+    this.ta = Math.min(this.Y ? Infinity : this.s, askAt() > time ? askAt() : Infinity);
+    clearTimeout(this.n);
+    if (this.ta < Infinity && !this.B) this.n = setTimeout(() => this.t(), this.ta - time);
   }
-  lc() {
-    if (this.c.status !== "connected" || !this.X.size) return;
-    const sentAt = this.xb = now();
-    for (const probe2 of this.X.values()) {
-      this.ha(probe2.body, { once: true }).then(
+  tc() {
+    if (this.d.status !== "connected" || !this.Z.size) return;
+    const sentAt = this.Eb = now();
+    for (const probe2 of this.Z.values()) {
+      this.ja(probe2.body, { once: true }).then(
         (valid) => {
           if (!valid) probe2.invalid?.();
-          this.Ra(sentAt);
+          this.Xa(sentAt);
         },
         () => void 0
         // only a response confirms the lease
@@ -982,24 +986,24 @@ var Lease = class {
    * Sends a probe, and resolves to false if its grant is over. Earlier servers validate a grant only for those who may
    * read its key. Then it calls `unreadable`, and asks with a renewal.
    */
-  async ha(body, options, unreadable) {
+  async ja(body, options, unreadable) {
     try {
-      const ok = await this.c.request(body, options);
+      const ok = await this.d.request(body, options);
       return !("valid" in ok) || ok.valid;
     } catch (e) {
       if (e.code !== "forbidden" || body.do !== "validate") throw e;
     }
     unreadable?.();
     try {
-      return !!await this.c.request({ ...body, do: "renew" }, options);
+      return !!await this.d.request({ ...body, do: "renew" }, options);
     } catch (e) {
       if (e.code !== "not_holder") throw e;
       return false;
     }
   }
-  yb(lapsed) {
-    if (lapsed === this.W) return;
-    this.W = lapsed;
+  Fb(lapsed) {
+    if (lapsed === this.Y) return;
+    this.Y = lapsed;
     this.x();
   }
 };
@@ -1030,14 +1034,14 @@ var Replica = class {
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
-    this.J = /* @__PURE__ */ new Map();
+    this.L = /* @__PURE__ */ new Map();
     /** The topics whose lists may lack older messages. */
-    this.Q = /* @__PURE__ */ new Map();
+    this.R = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.mc = (a, b) => {
+    this.uc = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1049,7 +1053,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.J, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.L, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -1059,26 +1063,26 @@ var Replica = class {
     }
   }
   /** Notes which topics of a complete snapshot the servers may have cut to their last messages. */
-  ld(last2) {
-    for (const [topic, list] of this.J) if (list.length === last2) this.Q.set(topic, { before: list[0].id });
+  Ad(last2) {
+    for (const [topic, list] of this.L) if (list.length === last2) this.R.set(topic, { before: list[0].id });
   }
-  zb(e) {
+  Gb(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.md(at, e);
+        return this.Bd(at, e);
       case "message":
-        return void (e.id && this.J.set(e.topic, [...this.Sa(e.topic), keptMessage(e)]));
+        return void (e.id && this.L.set(e.topic, [...this.Ya(e.topic), keptMessage(e)]));
       case "message_deleted":
-        this.Q.get(e.topic)?.deleted?.add(e.id);
-        return void this.J.set(e.topic, this.Sa(e.topic).filter((m) => m.id !== e.id));
+        this.R.get(e.topic)?.deleted?.add(e.id);
+        return void this.L.set(e.topic, this.Ya(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.nd(at, e);
+        return this.Cd(at, e);
       case "session":
-        this.J.clear();
-        this.Q.clear();
+        this.L.clear();
+        this.R.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
         if (e.state === "left") this.peers.delete(e.peer.peer);
@@ -1086,17 +1090,17 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  md(at, e) {
+  Bd(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
     }
     this.entries.set(at, e);
   }
-  Sa(topic) {
-    return this.J.get(topic) ?? none;
+  Ya(topic) {
+    return this.L.get(topic) ?? none;
   }
-  nd(at, e) {
+  Cd(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -1105,6 +1109,41 @@ var Replica = class {
     else this.locks.delete(at);
   }
 };
+
+// src/atomic.ts
+function operation(verb, operand, options = {}) {
+  const { deadline, optimistic, maxLength, ...rest } = options;
+  const field = verb === "add" ? "by" : verb === "update" ? "value" : "values";
+  if (verb === "add" ? typeof operand !== "number" : verb !== "update" && !Array.isArray(operand))
+    throw badRequest(`${verb} needs ${verb === "add" ? "a number" : "an array of items"}`);
+  if (!Array.isArray(rest.path ?? [])) throw badRequest("path must be an array of field names");
+  return { ...copy({ max_length: maxLength, ...rest }, "options"), do: verb, [field]: copy(operand) };
+}
+function initialFor(op, fallback) {
+  return equal(fallback, op.path || op.do === "update" ? {} : op.do === "add" ? 0 : []) ? void 0 : fallback;
+}
+function predict(op, old, path = op.path ?? []) {
+  const [name, ...rest] = path;
+  if (name !== void 0) {
+    if (old !== void 0 && !isObject(old)) return void 0;
+    const field = predict(op, old && has(old, name) ? old[name] : void 0, rest);
+    return field === void 0 ? field : { ...old, [name]: field };
+  }
+  if (op.do === "update") {
+    if (Array.isArray(old) && Array.isArray(op.value)) return [...old, ...op.value];
+    return isObject(old) && isObject(op.value) ? { ...old, ...op.value } : op.value;
+  }
+  if (op.do === "add") {
+    const sum = (old ?? 0) + op.by;
+    return Number.isFinite(sum) && !(sum < op.min || sum > op.max) ? sum : void 0;
+  }
+  if (old !== void 0 && !Array.isArray(old)) return void 0;
+  const isIn = (list2, item2) => list2.some((other) => equal(other, item2));
+  if (op.do === "remove") return old?.filter((item2) => !isIn(op.values, item2));
+  const list = [...old ?? []];
+  for (const item2 of op.values) if (!op.unique || !isIn(list, item2)) list.push(item2);
+  return list.length > op.max_length ? void 0 : list;
+}
 
 // src/draft.ts
 var Assigned = class {
@@ -1115,7 +1154,7 @@ var Assigned = class {
     this.before = copy(own, name);
   }
   /** The function is over: what it has changed counts, and what it still holds is cut off. */
-  E() {
+  F() {
     const own = copy(this.C, this.name);
     const changed = !equal(own, this.before);
     if (changed && !equal(this.value, this.before)) {
@@ -1134,13 +1173,15 @@ var Draft = class _Draft {
   constructor(base) {
     this.i = base;
     /** What was assigned; `undefined` if the member was deleted. */
-    this.f = /* @__PURE__ */ new Map();
+    this.h = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
-    this.ra = /* @__PURE__ */ new Map();
-    this.Bb = /* @__PURE__ */ new Map();
+    /** The members that the function has found absent. */
+    this.Za = /* @__PURE__ */ new Set();
+    this.va = /* @__PURE__ */ new Map();
+    this.Ib = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    this.sa = false;
-    this.Ab = new Proxy(
+    this.vc = false;
+    this.Hb = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -1150,25 +1191,25 @@ var Draft = class _Draft {
         defineProperty: (_, k, d) => this.set(k, d.value),
         ownKeys: () => this.keys(),
         getOwnPropertyDescriptor: (_, k) => {
-          const value = typeof k === "string" && (has(base, k) || this.f.has(k)) ? this.get(k) : void 0;
+          const value = typeof k === "string" ? this.get(k, true) : void 0;
           return value === void 0 ? void 0 : { value, writable: true, enumerable: true, configurable: true };
         }
       }
     );
   }
-  get(k) {
-    if (this.f.has(k)) return this.f.get(k)?.value;
+  get(k, onlyOwn) {
+    if (this.h.has(k)) return this.h.get(k)?.value;
     if (!has(this.i, k)) {
-      if (k in Object.prototype) return Object.prototype[k];
-      this.sa = true;
+      if (!onlyOwn && k in Object.prototype) return Object.prototype[k];
+      this.Za.add(k);
       return void 0;
     }
     const v = this.i[k];
-    if (isObject(v)) return getOrMake(this.ra, k, () => new _Draft(v)).Ab;
+    if (isObject(v)) return getOrMake(this.va, k, () => new _Draft(v)).Hb;
     refuseInexact(this.i, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.Bb, k, () => {
+    return getOrMake(this.Ib, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -1176,70 +1217,75 @@ var Draft = class _Draft {
   set(k, v) {
     if (typeof k === "symbol") throw badRequest("a key cannot be a symbol");
     if (v === void 0) return this.delete(k);
-    this.f.set(k, new Assigned(v, k));
+    this.h.set(k, new Assigned(v, k));
     return true;
   }
   delete(k) {
     if (typeof k === "symbol") return true;
-    if (has(this.i, k)) this.f.set(k, void 0);
+    if (has(this.i, k)) this.h.set(k, void 0);
     else {
-      this.f.delete(k);
-      this.sa = true;
+      this.h.delete(k);
+      this.Za.add(k);
     }
     return true;
   }
   keys() {
     refuseInexact(this.i);
-    this.sa = true;
-    const all = /* @__PURE__ */ new Set([...Object.keys(this.i), ...this.f.keys()]);
-    return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
+    this.vc = true;
+    const all = /* @__PURE__ */ new Set([...Object.keys(this.i), ...this.h.keys()]);
+    return [...all].filter((k) => !this.h.has(k) || this.h.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  Cb() {
-    const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.Bb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
+  Jb() {
+    const all = new Map([...this.h].map(([k, v]) => [k, v?.value]));
+    for (const [k, { value }] of this.Ib) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
-  E() {
-    for (const part of [this.ra, this.Bb, this.f]) part.forEach((v) => v?.E());
+  F() {
+    for (const part of [this.va, this.Ib, this.h]) part.forEach((v) => v?.F());
   }
   get x() {
-    return this.Cb().size > 0 || [...this.ra].some(([k, d]) => !this.f.has(k) && d.x);
+    return this.Jb().size > 0 || [...this.va].some(([k, d]) => !this.h.has(k) && d.x);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
     if (!this.x) return this.i;
     const result = { ...this.i };
-    for (const [k, d] of this.ra) put(result, k, d.value());
-    for (const [k, v] of this.Cb()) {
+    for (const [k, d] of this.va) put(result, k, d.value());
+    for (const [k, v] of this.Jb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  nc(patch, path, tested = false) {
+  wc(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
-        patch.Ta = true;
-      else patch.Ua.push({ op: "test", path: path2, value });
+        patch.wa = true;
+      else patch.xa.push({ op: "test", path: path2, value });
     };
-    if (this.sa) {
-      test(path, this.i);
+    if (this.vc || this.Za.size > patch.xc) {
+      if (path) test(path, this.i);
+      else patch.wa = true;
       tested = true;
     }
-    for (const k of this.read) test(pointer(path, k), this.i[k]);
-    for (const [k, d] of this.ra) {
-      const { length } = patch.writes;
-      const size = () => patch.Ua.length + patch.writes.length + Number(patch.Ta);
-      const before2 = size();
-      d.nc(patch, pointer(path, k), tested);
-      if (size() === before2) test(pointer(path, k), this.i[k]);
-      if (this.f.has(k)) patch.writes.length = length;
+    for (const k of tested ? [] : this.Za) {
+      patch.xc--;
+      patch.xa.push({ op: "absent", path: pointer(path, k) });
     }
-    for (const [k, v] of this.Cb()) {
+    for (const k of this.read) test(pointer(path, k), this.i[k]);
+    for (const [k, d] of this.va) {
+      const { length } = patch.writes;
+      const size = () => patch.xa.length + patch.writes.length + Number(patch.wa);
+      const before2 = size();
+      d.wc(patch, pointer(path, k), tested);
+      if (size() === before2) test(pointer(path, k), this.i[k]);
+      if (this.h.has(k)) patch.writes.length = length;
+    }
+    for (const [k, v] of this.Jb()) {
       const at = pointer(path, k);
       patch.writes.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
@@ -1259,101 +1305,137 @@ function warnOfShortTtl(ttl) {
 var keyExists = (key) => new ConclaveError("conflict", `the key ${key} exists`, "never", { key, exists: true });
 var KeyDraft = class {
   constructor(place, entry, absent) {
-    this.n = place;
+    this.m = place;
     this.entry = entry;
     this.absent = absent;
     this.options = {};
     this.read = false;
     /** A function has read the key through the room, not through its draft. */
-    this.ta = false;
+    this.ya = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.Va = false;
+    this._a = false;
+    /** The atomic operations of the running function. They apply after all other writes of the transaction. */
+    this.za = [];
+    /** A function has used a predicted value. The result can be shown, but not sent. */
+    this.yc = false;
   }
   /** The value before the transaction. */
-  get oc() {
+  get zc() {
     return this.entry ? this.entry.value : this.absent;
+  }
+  /** Notes an atomic operation, and returns it as it is sent. */
+  Ac(own) {
+    const op = { initial: initialFor(own, this.absent), ...own, ...this.m, fence: this.fence };
+    this.za.push(op);
+    return op;
+  }
+  /** Call this before any use of the key that is not an atomic operation. */
+  M() {
+    if (this.za.length) throw badRequest(`${this.m.key} cannot be used after an atomic operation on it`);
+    if (!this.$) return;
+    const { value } = this.$;
+    this.$ = void 0;
+    this.yc = true;
+    if (value !== void 0) this.assign(value);
   }
   get() {
     var _a;
-    const { entry, oc: old } = this;
-    if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "R"] ?? (this[_a] = new Draft(old))).Ab;
+    this.M();
+    const { entry, zc: old } = this;
+    if (!this.h) {
+      if (entry && isObject(old)) return (this[_a = "S"] ?? (this[_a] = new Draft(old))).Hb;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
-      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.n.key));
+      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.m.key));
     }
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  od() {
-    if (this.entry && !this.f) this.Va = true;
+  Dd() {
+    this.M();
+    if (this.entry && !this.h) this._a = true;
     return this.exists;
   }
   set(value, options) {
+    this.M();
     if (options.absent) {
-      if (this.exists) throw keyExists(this.n.key);
+      if (this.exists) throw keyExists(this.m.key);
       this.read = true;
     }
-    this.f = "set";
-    this.value = new Assigned(value, this.n.key);
+    this.h = "set";
+    this.value = new Assigned(value, this.m.key);
     this.options = options;
   }
   /** Writes another value. An entry that exists keeps its time to live and its binding. */
   assign(value, dependOnAll = false) {
+    this.M();
     this.read || (this.read = dependOnAll);
-    if (this.f !== "set") this.f = this.entry && this.f !== "deleted" ? "changed" : "set";
-    this.value = new Assigned(value, this.n.key);
+    if (this.h !== "set") this.h = this.entry && this.h !== "deleted" ? "changed" : "set";
+    this.value = new Assigned(value, this.m.key);
   }
   delete(dependOnAll = false) {
+    this.M();
     this.read || (this.read = dependOnAll);
-    this.f = "deleted";
+    this.h = "deleted";
     this.value = void 0;
   }
   /** The function is over: see `Assigned`. */
-  E() {
-    this.R?.E();
-    this.value?.E();
+  F() {
+    this.S?.F();
+    this.value?.F();
+    if (this.za.length) this.$ = { value: this.G() };
+    this.za = [];
   }
   get exists() {
-    return this.K() !== void 0;
+    return this.G() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  Db(peer, self = peer) {
+  Kb(peer, self = peer) {
+    this.M();
     this.read = true;
-    const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
+    const bound = this.h === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get pc() {
-    if (this.f) return false;
-    return this.R ? this.R.x : !!this.value && !equal(this.value.value, this.oc);
+  get Bc() {
+    if (this.h) return false;
+    return this.S ? this.S.x : !!this.value && !equal(this.value.value, this.zc);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
-  K() {
-    if (this.R && !this.f) return this.R.value();
-    const value = this.f || this.pc ? this.value?.value : this.entry?.value;
+  G() {
+    let value = this.$ ? this.$.value : this.Ed();
+    for (const op of this.za) {
+      const next = predict(op, value === void 0 ? op.initial : value);
+      if (next !== void 0) value = next;
+    }
+    return value;
+  }
+  /** The value before the atomic operations. */
+  Ed() {
+    if (this.S && !this.h) return this.S.value();
+    const value = this.h || this.Bc ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  Eb(ifs, then, peeks) {
-    const { entry, R: draft, options, fence, f: written, pc: changedInPlace } = this;
+  Lb(ifs, then, peeks, absentLeft) {
+    const { entry, S: draft, options, fence, h: written, Bc: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { Ua: [], writes: [], Ta: this.read || this.ta || !!draft?.sa };
-    draft?.nc(patch, "", patch.Ta);
+    const patch = { xa: [], writes: [], wa: this.read || this.ya, xc: absentLeft };
+    draft?.wc(patch, "", patch.wa);
     if (!written && !changedInPlace) {
-      if (this.read || draft) ifs.push({ ...this.n, ...unchanged });
-      else if (this.Va && !this.ta) ifs.push({ ...this.n, exists: true });
-      else if (this.ta) (this.Va ? ifs : peeks).push({ ...this.n, ...unchanged });
+      if (this.read || draft) ifs.push({ ...this.m, ...unchanged });
+      else if (this._a && !this.ya) ifs.push({ ...this.m, exists: true });
+      else if (this.ya) (this._a ? ifs : peeks).push({ ...this.m, ...unchanged });
       return;
     }
-    if (this.Va) ifs.push({ ...this.n, exists: true });
+    if (this._a) ifs.push({ ...this.m, exists: true });
     const patches = !written && draft;
-    const depends = patch.Ta || !patches && patch.Ua.length;
-    const rest = { ...this.n, if: depends ? unchanged : void 0, fence };
+    const depends = patch.wa || !patches && patch.xa.length;
+    const rest = { ...this.m, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.Ua, ...patch.writes], ...rest });
+      then.push({ do: "patch", ops: [...patch.xa, ...patch.writes], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1374,123 +1456,132 @@ function placeOf(store2, key) {
   return { store: store2, key };
 }
 var maxConditions = 128;
+var maxAbsentTests = 100;
 var _Transaction = class _Transaction {
   constructor(base) {
     this.i = base;
     this.keys = /* @__PURE__ */ new Map();
     /** The keys that were used by the last function. */
-    this.L = /* @__PURE__ */ new Set();
+    this.H = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.Wa = /* @__PURE__ */ new Map();
+    this.$a = /* @__PURE__ */ new Map();
     /** The prefixes that the functions have deleted, each with its operation. */
-    this.Xa = /* @__PURE__ */ new Map();
+    this.ab = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
     this.before = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.pd = /* @__PURE__ */ new Map();
+    this.Fd = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.Fb = false;
+    this.Cc = false;
     /** How many keys were read through the room, for which `encode` had no condition left. */
-    this.qc = 0;
+    this.Dc = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.L.has(id)) this.before.set(id, this.Ya(at));
-    this.L.add(id);
+    if (!this.H.has(id)) this.before.set(id, this.bb(at));
+    this.H.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.i.entry(at), this.i.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  Ya(at) {
+  bb(at) {
     const id = placeId(at);
-    return this.L.has(id) ? this.before.get(id) : this.rc(at);
+    return this.H.has(id) ? this.before.get(id) : this.Ec(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  rc(at) {
+  Ec(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.K() : this.i.entry(at)?.value;
+    return key ? key.G() : this.i.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  sc(at) {
-    this.key(at).ta = true;
-    return freeze(this.Ya(at));
+  Fc(at) {
+    const key = this.key(at);
+    key.M();
+    key.ya = true;
+    return freeze(this.bb(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  qd(at) {
+  Gd(at) {
+    for (const [id, k] of this.keys) if (id.startsWith(placeId(at))) k.M();
     const entries = this.i.entriesUnder(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.Wa.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.$a.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
     const { store: store2, key: prefix } = at;
     const start = placeId(at);
     for (const { key } of this.i.entriesUnder(at)) this.key({ store: store2, key });
-    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.n).delete();
+    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.m).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.Xa.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.ab.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
-  Z(call) {
-    this.L.clear();
+  aa(call) {
+    this.H.clear();
     this.before.clear();
     _Transaction.w = true;
     try {
       const result = call(this);
-      for (const id of this.L) this.keys.get(id).E();
-      this.rd();
+      for (const id of this.H) this.keys.get(id).F();
+      this.Hd();
       return result;
     } finally {
       _Transaction.w = false;
     }
   }
-  rd() {
+  Hd() {
     var _a;
-    const { pd: created } = this;
-    const made = [...this.L].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
+    const { Fd: created } = this;
+    const made = [...this.H].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "Fb"] || (this[_a] = keys.some((k) => k.entry || k.n.key < (created.get(k.n.store) ?? "")));
-    for (const { n: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
+    this[_a = "Cc"] || (this[_a] = keys.some((k) => k.entry || k.m.key < (created.get(k.m.store) ?? "")));
+    for (const { m: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
-  /** Adds an operation that is not about an entry: a message, or the release of a lock. */
+  /** Adds an operation that follows the drafts' writes: an atomic one, a message, or the release of a lock. */
   add(op) {
     this.others.push(op);
   }
+  /** The last function has used the predicted result of an earlier one's atomic operation. */
+  get Gc() {
+    return [...this.H].some((id) => this.keys.get(id).yc);
+  }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  sd() {
+  Id() {
     const { i: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
+      features: base.features,
       // What this transaction writes has no revision yet, so a condition on a prefix holds only if it is empty.
       entriesUnder: (at) => base.entriesUnder(at).map((e) => ({ ...e, rev: 0 })),
       entry: (at) => {
         const key = keys.get(placeId(at));
         if (!key) return base.entry(at);
-        const value = key.K();
+        const value = key.G();
         return value === void 0 ? void 0 : { value };
       }
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.Wa.size + this.Xa.size;
+    return this.keys.size + this.others.length + this.$a.size + this.ab.size;
   }
-  Eb() {
-    const ifs = [...this.Wa.values()];
-    const then = [...this.Xa.values()];
+  Lb() {
+    const ifs = [...this.$a.values()];
+    const then = [...this.ab.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.Wa) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.$a) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.Eb(ownIfs, ops, ownPeeks);
+      k.Lb(ownIfs, ops, ownPeeks, this.i.features?.includes("absent_fields") ? maxAbsentTests : 0);
       for (const op of ops) {
-        if (isUnder(this.Xa)) {
-          if (op.if) ownIfs.push({ ...k.n, ...op.if });
+        if (isUnder(this.ab)) {
+          if (op.if) ownIfs.push({ ...k.m, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
         }
@@ -1498,7 +1589,7 @@ var _Transaction = class _Transaction {
       }
     }
     ifs.push(...peeks.splice(0, maxConditions - ifs.length));
-    this.qc = peeks.length;
+    this.Dc = peeks.length;
     then.push(...this.others);
     return ifs.length ? { if: ifs, then } : { then };
   }
@@ -1511,21 +1602,21 @@ var Transaction = _Transaction;
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.tc = false;
+    this.Hc = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.tc = true;
+    this.Hc = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.tc || report(e));
+      setTimeout(() => answer.Hc || report(e));
     });
     return answer;
   }
@@ -1536,35 +1627,36 @@ var maxOperations = 100;
 var maxBytes = 1 << 20;
 var maxSplits = 10;
 var waryCompany = 32;
+var overtime = 2e3;
 var Writer = class {
   constructor(base, link) {
     this.i = base;
-    this.F = link;
+    this.D = link;
     this.waiting = [];
     /** They end together, when the last answer is there. */
-    this.Za = [];
-    this.ua = false;
-    this.S = false;
+    this.cb = [];
+    this.Aa = false;
+    this.T = false;
     /** So many calls are sent one by one, because one of them was refused. */
-    this._ = 0;
-    this.va = 0;
-    this._a = 0;
-    this.uc = [];
+    this.ba = 0;
+    this.Ba = 0;
+    this.eb = 0;
+    this.Ic = [];
     this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get vc() {
-    return this.S;
+  get Jc() {
+    return this.T;
   }
   /** Reports whether any write has no answer yet. */
-  get N() {
-    return this.S || this.waiting.length > 0;
+  get O() {
+    return this.T || this.waiting.length > 0;
   }
   get l() {
-    return this.Za.flatMap((f) => f.wa);
+    return this.cb.flatMap((f) => f.Ca);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  wc(place) {
+  Kc(place) {
     return this.j.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}, traits) {
@@ -1574,96 +1666,101 @@ var Writer = class {
         if (refused) return reject(refused);
         const call = {
           ...traits,
-          Z: run,
-          xc: 0,
+          aa: run,
+          Lc: 0,
           optimistic,
-          aa: false,
-          u: performance.now() + deadline,
+          U: false,
+          s: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.p = setTimeout(() => this.td(), deadline);
-        if (!this.N) this._a = 0;
+        if (deadline < 2 ** 31) call.n = setTimeout(() => this.Mb(), deadline);
+        if (!this.O) this.eb = 0;
         this.waiting.push(call);
-        if (optimistic) this.Hb(call);
-        if (!call.aa) this.ba();
+        if (optimistic) this.Nb(call);
+        if (!call.U) this.da();
       },
-      (e) => this.F.m(e)
+      (e) => this.D.o(e)
     );
   }
-  Z(tx, call) {
-    for (const { ca: loss } of call.guards ?? []) if (loss) throw loss;
+  aa(tx, call) {
+    for (const { ea: loss } of call.guards ?? []) if (loss) throw loss;
     this.w = tx;
     try {
-      return tx.Z(call.Z);
+      return tx.aa(call.aa);
     } finally {
       this.w = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  Hb(call) {
+  Nb(call) {
     try {
-      this.Z(this.j, call);
+      this.aa(this.j, call);
     } catch (e) {
       this.y([call], e);
-      return this.da();
+      return this.fa();
     }
-    this.F.x(this.j.L);
+    this.D.x(this.j.H);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
-  da() {
+  fa() {
     const before2 = this.j;
-    this.j = this.yc([...this.l, ...this.waiting].filter((c) => c.optimistic)).xa;
-    this.F.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
+    this.j = this.Mc([...this.l, ...this.waiting].filter((c) => c.optimistic)).Da;
+    this.D.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  yc(calls, enough = Infinity, base = this.i) {
+  Mc(calls, enough = Infinity, base = this.i) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       const uses = [];
       try {
-        const splits = enough < Infinity && this._a < maxSplits;
-        while (results.length < calls.length && tx.size < enough && !(splits && tx.Fb)) {
+        const splits = enough < Infinity && this.eb < maxSplits;
+        const mustSplit = () => splits && tx.Cc || enough < Infinity && tx.Gc;
+        while (results.length < calls.length && tx.size < enough && !mustSplit()) {
           const before2 = tx.others.length;
-          results.push(this.Z(tx, calls[results.length]));
-          uses.push([...tx.L, ...tx.others.slice(before2)]);
+          results.push(this.aa(tx, calls[results.length]));
+          uses.push([...tx.H, ...tx.others.slice(before2)]);
         }
         calls.length = results.length;
-        if (!splits || !tx.Fb || calls.length < 2) return { xa: tx, results, ud: uses };
-        this._a++;
+        if (!mustSplit() || calls.length < 2) return { Da: tx, results, Nc: uses };
+        this.eb++;
         calls.pop();
       } catch (e) {
+        if (enough < Infinity && tx.Gc) {
+          calls.length = results.length;
+          continue;
+        }
         const [bad] = calls.splice(results.length, 1);
         if (!this.l.includes(bad)) this.y([bad], e);
       }
     }
   }
   /** Sends what waits, if nothing is under way. */
-  ba() {
-    if (!this.F.zc() || !this.waiting.length) return;
-    if (this.ua) return queueMicrotask(() => this.Ib(this.ua));
-    if (this.S || this.$) return;
-    this.S = true;
-    queueMicrotask(() => this.Za.length || this.Ac());
+  da() {
+    if (!this.D.Ob() || !this.waiting.length) return;
+    if (this.Aa) return queueMicrotask(() => this.Pb(this.Aa));
+    if (this.T || this.ca) return;
+    this.T = true;
+    queueMicrotask(() => this.cb.length || this.Oc());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  Ib(on) {
-    this.ua = on;
-    while (on && this.F.zc() && this.waiting.length) void this.Ac();
-    this.$a();
-    this.ba();
+  Pb(on) {
+    this.Aa = on;
+    while (on && this.D.Ob() && this.waiting.length) void this.Oc();
+    this.fb();
+    this.da();
   }
-  async Ac() {
-    const { Za: flights } = this;
-    const base = flights[flights.length - 1]?.xa.sd();
-    let calls = this.waiting.slice(0, this._ > flights.length ? 1 : this.Gb);
+  async Oc() {
+    const { cb: flights } = this;
+    const base = flights[flights.length - 1]?.Da.Id();
+    let calls = this.waiting.slice(0, this.ba > flights.length ? 1 : this.db);
     const guards = calls[0]?.guards;
     const otherAt = calls.findIndex((c) => c.guards !== guards);
     if (otherAt > 0) calls.length = otherAt;
@@ -1672,16 +1769,16 @@ var Writer = class {
     let body;
     let flight;
     for (; ; ) {
-      flight = { wa: calls, ...this.yc(calls, maxOperations, base) };
-      body = flight.xa.Eb();
-      const size = flight.xa.size + (guards?.length ?? 0);
-      const isDivisible = !this.ua && 2 * body.then.length > calls.length;
-      const fits = (isDivisible && this.F.rb?.() || maxBytes) / JSON.stringify(body).length;
+      flight = { Ca: calls, ...this.Mc(calls, maxOperations, base) };
+      body = flight.Da.Lb();
+      const size = flight.Da.size + (guards?.length ?? 0);
+      const isDivisible = !this.Aa && 2 * body.then.length > calls.length;
+      const fits = (isDivisible && this.D.zb?.() || maxBytes) / JSON.stringify(body).length;
       if (calls.length < 2 || size <= maxConditions && fits >= 1) break;
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > maxConditions ? 0.5 : 0.9)));
     }
-    this.S = true;
-    flight.vd = body.then;
+    this.T = true;
+    flight.Pc = body.then;
     flights.push(flight);
     const sent = new Set(calls);
     this.waiting = this.waiting.filter((c) => !sent.has(c));
@@ -1693,123 +1790,152 @@ var Writer = class {
         const writesTooMuch = body.then.length > maxConditions;
         if (writesTooMuch || (body.if ?? []).length > maxConditions)
           throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most ${maxConditions} keys`);
-        const answer = await this.F.send({ do: "txn", ...body });
+        const answer = await this.D.send({ do: "txn", ...body });
         if (answer.applied === false) {
           throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         }
-        if (flight.xa.qc)
-          this.F.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+        for (const [i, c] of calls.entries())
+          if (c.Ea)
+            flight.results[i] = answer.results[body.then.indexOf(flight.Nc[i][1])]?.value;
+        if (flight.Da.Dc)
+          this.D.o(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.Jb = true;
-    if (flights.every((f) => f.Jb)) this.wd();
+    flight.Qb = true;
+    if (flights.every((f) => f.Qb)) this.Jd();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  wd() {
-    const flights = this.Za.splice(0);
-    if (flights.some((f) => !f.error)) this.Gb = void 0;
-    for (const { wa: calls, results } of flights.filter((f) => !f.error)) {
-      this.va = 0;
-      this._ = Math.max(0, this._ - 1);
-      for (const [i, c] of calls.entries()) this.E(c, () => c.resolve(results[i]));
+  Jd() {
+    const flights = this.cb.splice(0);
+    if (flights.some((f) => !f.error)) this.db = void 0;
+    for (const { Ca: calls, results } of flights.filter((f) => !f.error)) {
+      this.Ba = 0;
+      this.ba = Math.max(0, this.ba - 1);
+      for (const [i, c] of calls.entries()) this.F(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
     for (const flight of flights.reverse()) {
-      const { wa: calls, error } = flight;
+      const { Ca: calls, error } = flight;
       if (error && overtaken) this.y(calls, error);
-      else if (error) this.ja(flight, error);
+      else if (error) this.la(flight, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
-    this.S = false;
-    this.F.Jb();
-    this.ba();
-    this.$a();
+    this.T = false;
+    this.D.Qb();
+    if (this.waiting.some((c) => c.Qc)) this.Mb();
+    this.da();
+    this.fb();
   }
-  ja(flight, e) {
-    const open = flight.wa.filter((c) => !c.aa);
-    const isStale = e.code === "conflict" && !isHiddenConflict(e);
-    if (isStale || e.retry === "safe" || e.code === "wrong_type" && this.va < 3) {
+  la(flight, e) {
+    const open = flight.Ca.filter((c) => !c.U);
+    const isFinal = isAtomicRefusal(flight, e);
+    const isStale = e.code === "conflict" && !isHiddenConflict(e) && !isFinal;
+    if (isStale || e.retry === "safe" || e.code === "wrong_type" && !isFinal && this.Ba < 3) {
       this.waiting.unshift(...open);
-      this.va++;
-      if (e.code === "conflict") {
-        for (const c of open) if (!c.overwrites) c.xc++;
+      this.Ba++;
+      if (isStale) {
+        for (const c of open) if (!c.overwrites && !c.Ea) c.Lc++;
+        for (const c of this.waiting) c.Qc = true;
+        const atomics = open.findIndex((c) => !c.Ea);
+        if (atomics > 0) this.db = atomics;
       }
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.va > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.va) : 0;
+      const more = this.Ba > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Ba) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.$);
-      this.$ = setTimeout(() => {
-        this.$ = void 0;
-        this.ba();
+      clearTimeout(this.ca);
+      this.ca = setTimeout(() => {
+        this.ca = void 0;
+        this.da();
       }, wait + more);
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
-      const bad = condemned(flight, e).filter((c) => !c.aa);
-      if (bad.length) this.Gb = Math.min(open.length - bad.length, waryCompany) || void 0;
-      else this._ = open.length;
-      this._a = maxSplits;
+      const bad = condemned(flight, e).filter((c) => !c.U);
+      if (bad.length) this.db = Math.min(open.length - bad.length, waryCompany) || void 0;
+      else this.ba = open.length;
+      this.eb = maxSplits;
       this.y(bad, e);
     } else {
-      this._ = Math.max(0, this._ - 1);
+      this.ba = Math.max(0, this.ba - 1);
       this.y(open, e);
     }
   }
-  E(call, how) {
-    if (call.aa) return;
-    call.aa = true;
-    clearTimeout(call.p);
+  F(call, how) {
+    if (call.U) return;
+    call.U = true;
+    clearTimeout(call.n);
     how();
   }
   y(calls, e) {
-    for (const c of calls) this.E(c, () => c.reject(e));
-    this.waiting = this.waiting.filter((c) => !c.aa);
-    this.$a();
+    for (const c of calls) this.F(c, () => c.reject(e));
+    this.waiting = this.waiting.filter((c) => !c.U);
+    this.fb();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  td() {
-    const due = (c) => performance.now() + 5 >= c.u;
+  Mb() {
+    const due = (c) => performance.now() + 5 >= c.s;
+    const isHealthy = this.D.Ob();
+    const isGivenUp = (c) => {
+      const left = c.s + overtime - performance.now();
+      if (c.U || !c.Qc || !isHealthy || left <= 5) return true;
+      clearTimeout(c.n);
+      c.n = setTimeout(() => this.Mb(), left);
+      return false;
+    };
     this.y(
-      this.l.filter(due),
+      this.l.filter(due).filter(isGivenUp),
       new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")
     );
     const waiting = this.waiting.filter(due);
     if (!waiting.length) return;
     this.y(
-      waiting.filter((c) => c.xc > 3),
-      new ConclaveError("conflict", "others have changed what this write depends on again and again", "safe")
+      waiting.filter((c) => c.Lc > (isHealthy ? 0 : 3)),
+      new ConclaveError(
+        "conflict",
+        "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair",
+        "safe"
+      )
     );
     this.y(waiting, new ConclaveError("unavailable", "no server has applied the write in time", "safe"));
-    this.da();
+    this.fa();
   }
   /** Rejects the writes that were not sent. */
-  o(e) {
+  p(e) {
     this.y(this.waiting, e);
-    this.da();
+    this.fa();
   }
   /** Rejects everything that has no answer, also in the future. */
   end(e) {
     this.B = e;
-    clearTimeout(this.$);
-    this.$ = void 0;
+    clearTimeout(this.ca);
+    this.ca = void 0;
     this.y(this.l, e.code === "session_ended" ? e : mayBeApplied(e));
     this.y(this.waiting, e);
-    this.da();
+    this.fa();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  xd() {
+  Kd() {
     return new Promise((done) => {
-      this.uc.push(done);
-      this.$a();
+      this.Ic.push(done);
+      this.fb();
     });
   }
-  $a() {
-    if ((this.ua || !this.S) && !this.waiting.length) this.uc.splice(0).forEach((done) => done());
+  fb() {
+    if ((this.Aa || !this.T) && !this.waiting.length) this.Ic.splice(0).forEach((done) => done());
   }
 };
-function condemned({ wa: calls, ud: uses, vd: operations }, { code, details }) {
+var isAtomicRefusal = ({ Pc: operations }, { code, details }) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+function condemned(flight, e) {
+  const { Ca: calls, Nc: uses, Pc: operations } = flight;
+  const { code, details } = e;
   const op = operations?.[details.index];
+  if (isAtomicRefusal(flight, e)) {
+    const first = uses.findIndex((used) => used.includes(op));
+    let end = first + 1;
+    while (calls[first].Ea && calls[end]?.Ea && equal(uses[end], uses[first])) end++;
+    return calls.slice(first, end);
+  }
   const isOfOneWrite = code === "limit_exceeded" ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : (
     // The servers may judge a policy's `while` and `exists` without the writes before it.
     /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists)$/.test(details.reason)
@@ -1830,56 +1956,58 @@ var Core = class extends Emitter {
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this.ab = /* @__PURE__ */ new Map();
+    this.gb = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.bb = 0;
+    this.hb = 0;
     /** What the unanswered writes show. */
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
-    this.ya = /* @__PURE__ */ new Map();
-    this.Cc = 0;
+    this.Fa = /* @__PURE__ */ new Map();
+    this.Sc = 0;
     /** Frames that wait for the answer of the transaction under way. */
-    this.za = [];
-    this.cb = false;
+    this.Ga = [];
+    this.ib = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    this.M = false;
+    this.N = false;
     this.detail = {};
     this.e = new Writer(this, {
-      rb: () => this.c.q.rb(),
+      zb: () => this.d.r.zb(),
       send: async (body) => {
         try {
           const sentAt = now();
-          const ok = await this.c.request(body);
-          this.k.Ra(sentAt);
+          const ok = await this.d.request(body);
+          this.k.Xa(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
-          throw lists ? this.Lb(e, "prefix_conditions") : e;
+          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field))
+            throw this.jb(e, "bounds");
+          throw lists ? this.jb(e, "prefix_conditions") : e;
         } finally {
-          if (!this.M) {
+          if (!this.N) {
             await new Promise((done) => {
-              const stop = this.d("complete", () => done(stop()));
+              const stop = this.c("complete", () => done(stop()));
             });
           }
         }
       },
-      zc: () => this.c?.status === "connected" && this.M,
-      m: (e) => this.m(e),
+      Ob: () => this.d?.status === "connected" && this.N,
+      o: (e) => this.o(e),
       x: (places) => this.update(() => {
-        for (const p of places) this.Hb(p);
+        for (const p of places) this.Nb(p);
       }),
-      Jb: () => this.update(() => {
-        this.cb = false;
-        this.Dc();
-        this.e.da();
+      Qb: () => this.update(() => {
+        this.ib = false;
+        this.Tc();
+        this.e.fa();
       })
     });
-    this.c = new Connection(options, this);
+    this.d = new Connection(options, this);
     this.k = new Lease(
-      this.c,
+      this.d,
       () => this.g("lease"),
       () => this.b.peers.get(this.self)?.state === "detached"
     );
@@ -1896,38 +2024,38 @@ var Core = class extends Emitter {
     return this.j.has(place) ? this.j.get(place) : this.b.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  Ec(peer) {
+  Uc(peer) {
     const self = this.b.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  Hb(place) {
-    this.Mb(place);
-    const written = this.e.wc(place);
-    if (written) this.j.set(place, written.K());
+  Nb(place) {
+    this.Sb(place);
+    const written = this.e.Kc(place);
+    if (written) this.j.set(place, written.G());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  Mb(place) {
-    if (!this.ya.has(place)) this.ya.set(place, [this.value(place), this.b.entries.get(place)]);
-    this.Fc(place);
+  Sb(place) {
+    if (!this.Fa.has(place)) this.Fa.set(place, [this.value(place), this.b.entries.get(place)]);
+    this.Vc(place);
   }
-  Fc(place) {
+  Vc(place) {
     const store2 = storeOf(place);
-    this.ab.set(store2, (this.ab.get(store2) ?? 0) + 1);
+    this.gb.set(store2, (this.gb.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.Cc++;
+    this.Sc++;
     try {
       change();
     } finally {
-      if (!--this.Cc) this.yd();
+      if (!--this.Sc) this.Ld();
     }
   }
-  yd() {
+  Ld() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
-    for (const [place, [old, entry]] of this.ya) {
+    for (const [place, [old, entry]] of this.Fa) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       if (value !== fresh) {
@@ -1937,10 +2065,10 @@ var Core = class extends Emitter {
       freeze(value);
       if (value !== old) changed.push(place);
       else if (entry?.rev !== this.b.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Fc(place);
+      this.Vc(place);
     }
-    const touched = [...this.ya.keys()];
-    this.ya.clear();
+    const touched = [...this.Fa.keys()];
+    this.Fa.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of changed) this.g(`key ${p}`);
     for (const p of touched) this.g(`entry ${p}`);
@@ -1948,108 +2076,108 @@ var Core = class extends Emitter {
     for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Gc(what) {
-    if (this.c.status !== "connected") return Promise.resolve();
+  Wc(what) {
+    if (this.d.status !== "connected") return Promise.resolve();
     let stop;
-    const disconnected = new Promise((done) => stop = this.d("status", done));
+    const disconnected = new Promise((done) => stop = this.c("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  Lb(e, feature) {
-    return e.code === "bad_request" && !this.features.includes(feature) ? this.db(feature) : e;
+  jb(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this.kb(feature) : e;
   }
   /** The error for a feature that the node lacks. */
-  db(feature) {
+  kb(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
-  m(e) {
-    if (this.pa.has("error")) this.g("error", e);
+  o(e) {
+    if (this.sa.has("error")) this.g("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.M ? this.Kb : void 0;
+    return this.N ? this.Rb : void 0;
   }
-  dd(ok, anew) {
+  td(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.Bc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ea.messages;
-    this.bb++;
+    this.Rc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ga.messages;
+    this.hb++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.m(this.db("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.o(this.kb("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.m(this.db("lasting, grace and linger"));
+      this.o(this.kb("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.g("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.M = false;
-      this.za.push({ reset: "reconnected" });
+      this.N = false;
+      this.Ga.push({ reset: "reconnected" });
     }
-    this.cb = this.e.vc;
-    this.k.lb(this.c.tb, ok.grace_ms);
+    this.ib = this.e.Jc;
+    this.k.tb(this.d.pa, ok.grace_ms);
   }
-  vb() {
-    this.k.vb();
+  Cb() {
+    this.k.Cb();
   }
-  ed(e) {
+  ud(e) {
     this.detail.newSession = true;
     this.k.end();
-    this.e.o(e);
-    this.M = false;
-    this.za = [];
-    this.cb = false;
+    this.e.p(e);
+    this.N = false;
+    this.Ga = [];
+    this.ib = false;
   }
   status(status, error) {
-    if (status === "closed" || !this.c.resume?.peer) this.k.end(status === "closed");
-    else if (status === "reconnecting") this.k.mb();
+    if (status === "closed" || !this.d.resume?.peer) this.k.end(status === "closed");
+    else if (status === "reconnecting") this.k.ub();
     if (status === "closed") this.e.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.g("status", status, { ...detail, ...error && { error } });
-    this.e.ba();
+    this.e.da();
   }
-  ad(frame) {
+  qd(frame) {
     if (frame.tally) return this.g("tally", frame);
     if (frame.peer_count !== void 0) {
       if (frame.peer_count === null && this.peerCount !== null)
-        this.m(new ConclaveError("forbidden", "peerCount needs the right peers"));
+        this.o(new ConclaveError("forbidden", "peerCount needs the right peers"));
       this.peerCount = frame.peer_count;
       return this.g("peers");
     }
     for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
-    this.za.push(frame);
-    if (frame.reset) this.M = false;
+    this.Ga.push(frame);
+    if (frame.reset) this.N = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.Kb = frame.rev;
-      if (frame.snapshot) this.M = true;
+      this.Rb = frame.rev;
+      if (frame.snapshot) this.N = true;
     }
-    this.update(() => this.Dc());
-    if (frame.snapshot && this.M) {
+    this.update(() => this.Tc());
+    if (frame.snapshot && this.N) {
       this.g("complete");
-      this.e.ba();
+      this.e.da();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  zd(frame) {
-    if (!this.e.vc) return false;
-    return this.cb || this.watch.Hc || // somebody else's later write may stand for this client's
+  Md(frame) {
+    if (!this.e.Jc) return false;
+    return this.ib || this.watch.Xc || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  Dc() {
+  Tc() {
     let frame;
     let below = false;
-    while ((frame = this.za[0]) && !this.zd(frame)) {
-      this.za.shift();
-      below = this.zb(frame) || below;
+    while ((frame = this.Ga[0]) && !this.Md(frame)) {
+      this.Ga.shift();
+      below = this.Gb(frame) || below;
     }
-    if (below) this.e.da();
+    if (below) this.e.fa();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  zb(frame) {
+  Gb(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -2057,10 +2185,10 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Mb(at);
+      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Sb(at);
       this.b = next;
-      next.ld(this.Bc);
-      this.bb++;
+      next.Ad(this.Rc);
+      this.hb++;
       this.g("replaced", frame.rev);
       this.g("peers");
       this.g("locks");
@@ -2076,11 +2204,11 @@ var Core = class extends Emitter {
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
         before2 = this.b.entries.get(at);
-        this.Mb(at);
-        below || (below = !!this.e.wc(at));
+        this.Sb(at);
+        below || (below = !!this.e.Kc(at));
       }
-      if (e.type === "peer") this.bb++;
-      this.b.zb(e);
+      if (e.type === "peer") this.hb++;
+      this.b.Gb(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
@@ -2107,59 +2235,60 @@ var storeOf = (place) => place.slice(0, place.indexOf("\0"));
 var notInRoom = "this peer is not in the room any more";
 var unconfirmed = "the connection was lost for too long";
 var gone = "the servers no longer have this grant of the lock";
+var endsGrant = (e) => e.state !== "acquired" && e.state !== "queue";
 var longest2 = 24 * 60 * 60 * 1e3;
 var suspiciousWait = 5e3;
 var Locks = class {
   constructor(core) {
     this.a = core;
-    this.Aa = /* @__PURE__ */ new Map();
-    this.fa = /* @__PURE__ */ new Map();
-    core.d("locks lost", () => this.Ic(notInRoom));
-    core.d("lease", () => {
-      const { status } = core.c;
-      if (core.k.Y) this.Ic(status === "closed" || core.e.B ? notInRoom : unconfirmed);
+    this.Ha = /* @__PURE__ */ new Map();
+    this.ha = /* @__PURE__ */ new Map();
+    core.c("locks lost", () => this.Yc(notInRoom));
+    core.c("lease", () => {
+      const { status } = core.d;
+      if (core.k._) this.Yc(status === "closed" || core.e.B ? notInRoom : unconfirmed);
     });
-    core.d("lock received", (e) => {
-      const held = this.fa.get(placeId(e));
-      if (e.state !== "acquired" && e.state !== "queue" && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
+    core.c("lock received", (e) => {
+      const held = this.ha.get(placeId(e));
+      if (endsGrant(e) && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
-    core.d("replaced", (rev) => {
-      for (const [place, held] of this.fa) {
-        if (held.visible && held.fence <= rev && !this.Jc(place, held.fence)) held.lose(gone);
+    core.c("replaced", (rev) => {
+      for (const [place, held] of this.ha) {
+        if (held.visible && held.fence <= rev && !this.Zc(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.b.locks.keys()) this.Nb(place);
+      for (const place of core.b.locks.keys()) this.Tb(place);
     });
-    core.d("locks", (e) => e && this.Nb(placeId(e)));
+    core.c("locks", (e) => e && this.Tb(placeId(e)));
   }
-  Jc(place, fence) {
+  Zc(place, fence) {
     return !!this.a.b.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  Ic(why) {
-    for (const h of this.fa.values()) h.lose(why);
+  Yc(why) {
+    for (const h of this.ha.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  Nb(place) {
+  Tb(place) {
     const { b: replica, self } = this.a;
-    const stray = !this.Aa.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.Kc(place, this.release(place, stray.fence));
+    const stray = !this.Ha.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    if (stray) void this._c(place, this.release(place, stray.fence));
   }
-  async Kc(place, turn) {
-    this.Aa.set(place, turn);
+  async _c(place, turn) {
+    this.Ha.set(place, turn);
     await turn;
-    if (this.Aa.get(place) === turn) this.Aa.delete(place);
+    if (this.Ha.get(place) === turn) this.Ha.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
     return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch((e) => void (e.code === "not_holder" && wasLost?.()));
   }
   /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
-  async Lc(at, work, { wait = Infinity, signal }, lends) {
+  async $c(at, work, { wait = Infinity, signal }, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.Aa.get(place);
+    const before2 = this.Ha.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.Kc(
+    const turnOver = this._c(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -2169,17 +2298,17 @@ var Locks = class {
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise((done) => stop.signal.addEventListener("abort", () => done()));
-    const { c: connection, e: writer } = this.a;
+    const { d: connection, e: writer } = this.a;
     let grant;
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= longest2 && !signal && connection.status !== "closed";
-        if (queued) connection.ka(() => queued && this.Ad(at), suspiciousWait);
+        if (queued) connection.ma(() => queued && this.Nd(at), suspiciousWait);
         await Promise.race([before2, aborted]);
         queued = false;
       }
       clearTimeout(timer);
-      if (writer.N && !signal?.aborted) {
+      if (writer.O && !signal?.aborted) {
         await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
       }
       const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
@@ -2195,86 +2324,108 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.Nb(place));
+      void turnOver.then(() => this.Tb(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.Qa(at, grant, stop, work, release, lends);
+    return this.Wa(at, grant, stop, work, release, lends);
   }
   /** JavaScript cannot tell whether the function that holds a lock awaits another call for it, or only came first. */
-  Ad(at) {
-    if (!this.fa.has(placeId(at))) return;
+  Nd(at) {
+    if (!this.ha.has(placeId(at))) return;
     console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
-    const { c: connection, k: lease } = this.a;
+    const { d: connection, k: lease } = this.a;
     const options = { ofPeer: true, stop: { signal, error: timeout } };
     let sentAt = now();
     let visible = true;
-    let unsure = false;
-    const waiting = () => unsure = true;
-    const { fence } = await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting });
-    unsure || (unsure = !this.Jc(placeId(at), fence));
-    while (unsure || !lease.jd(sentAt)) {
+    let endedFence = 0;
+    let probes;
+    let aliveAt = sentAt;
+    const { pa: helloSentAt } = connection;
+    const probe2 = () => {
+      const askedAt = now();
+      if (connection.status !== "connected") return;
+      connection.request({ do: "validate", ...at, fence: 1 }, { once: true }).then(
+        () => aliveAt = askedAt,
+        () => void 0
+      );
+    };
+    const waiting = () => probes ?? (probes = setInterval(probe2, lease.sc * 0.75));
+    const stop = this.a.c("lock received", (e) => {
+      if (endsGrant(e) && placeId(e) === placeId(at)) endedFence = Math.max(endedFence, e.fence);
+    });
+    let fence;
+    try {
+      fence = (await connection.request({ do: "acquire", ...at, wait_ms }, { ...options, waiting })).fence;
+    } finally {
+      clearInterval(probes);
+      stop();
+    }
+    sentAt = aliveAt;
+    const isOldWait = !!probes && (helloSentAt !== connection.pa || now() - sentAt > lease.sc);
+    let unsure = isOldWait || endedFence >= fence || !this.Zc(placeId(at), fence);
+    while (unsure || !lease.yd(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
-      if (!await lease.ha({ do: "validate", ...at, fence }, options, () => visible = false)) return void 0;
+      if (!await lease.ja({ do: "validate", ...at, fence }, options, () => visible = false)) return void 0;
       unsure = false;
     }
-    lease.Ra(sentAt);
+    lease.Xa(sentAt);
     return { fence, visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async Qa(at, grant, stop, work, endTurn, lends) {
+  async Wa(at, grant, stop, work, endTurn, lends) {
     const { a: core } = this;
     const { fence } = grant;
     const place = placeId(at);
     const guard = { at, fence };
     let released;
     const release = () => {
-      this.fa.delete(place);
-      core.k.o(place);
+      this.ha.delete(place);
+      core.k.p(place);
       return released ?? (released = this.release(place, fence, () => {
         var _a;
-        return guard[_a = "ca"] ?? (guard[_a] = new ConclaveError("stale_fence", gone));
+        return guard[_a = "ea"] ?? (guard[_a] = new ConclaveError("stale_fence", gone));
       }));
     };
     const lose = (why) => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.ca = reason;
+      guard.ea = reason;
       if (!("reason" in stop.signal)) Object.assign(stop.signal, { reason });
       stop.abort(reason);
       void release();
     };
-    this.fa.set(place, { ...grant, lose });
+    this.ha.set(place, { ...grant, lose });
     if (lends) core.fences.set(place, fence);
-    core.k.Qa(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
-    if (core.k.Y) lose(unconfirmed);
+    core.k.Wa(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
+    if (core.k._) lose(unconfirmed);
     let result;
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({ fence, signal: stop.signal }, guard);
-      if (!lends && core.k.Y) lose(unconfirmed);
+      if (!lends && core.k._) lose(unconfirmed);
     } catch (e) {
-      throw !lends && guard.ca || e;
+      throw !lends && guard.ea || e;
     } finally {
-      guard.Bd = true;
+      guard.Od = true;
       core.fences.delete(place);
-      await core.Gc(release().then(endTurn));
+      await core.Wc(release().then(endTurn));
     }
-    if (!lends && guard.ca) throw guard.ca;
+    if (!lends && guard.ea) throw guard.ea;
     return result;
   }
 };
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
 
 // src/older.ts
-async function loadOlder(core, topic, limit = core.watch.ea.messages) {
-  const older = core.b.Q.get(topic);
+async function loadOlder(core, topic, limit = core.watch.ga.messages) {
+  const older = core.b.R.get(topic);
   if (older) await (older.loading ?? (older.loading = loadPage(core, topic, older, limit)));
 }
 async function loadPage(core, topic, older, limit = 50) {
@@ -2286,11 +2437,11 @@ async function loadPage(core, topic, older, limit = 50) {
   });
   older.loading = older.deleted = void 0;
   const { b: replica } = core;
-  if (replica.Q.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.R.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter((m) => !deleted.has(m.id));
-  replica.J.set(topic, [...page, ...replica.Sa(topic)]);
+  replica.L.set(topic, [...page, ...replica.Ya(topic)]);
   if (next) older.before = next;
-  else replica.Q.delete(topic);
+  else replica.R.delete(topic);
   core.g(`kept ${topic}`);
 }
 
@@ -2352,7 +2503,7 @@ function recall(room, self) {
 
 // src/page.ts
 function watchPage(room, core, self) {
-  const { c: connection, e: writer } = core;
+  const { d: connection, e: writer } = core;
   if (typeof globalThis.document === "undefined" || !globalThis.addEventListener) return () => void 0;
   const joinedAs = { ...self };
   const save = () => {
@@ -2361,24 +2512,24 @@ function watchPage(room, core, self) {
     if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.B);
   };
   const hide = () => {
-    writer.Ib(true);
+    writer.Pb(true);
     save();
   };
   const back = () => {
-    writer.Ib(false);
+    writer.Pb(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.cc = false;
+    if (e.effectiveDirective === "connect-src") connection.jc = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.fd, { signal });
+  addEventListener("offline", connection.vd, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2394,25 +2545,25 @@ var Presence = class {
   constructor(core) {
     this.a = core;
     this.values = /* @__PURE__ */ new Map();
-    this.D = -Infinity;
+    this.E = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
-    this.Ba = [];
+    this.Ia = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.eb = false;
-    core.d(`message ${presenceTopic}`, (data, { peer }) => {
+    this.lb = false;
+    core.c(`message ${presenceTopic}`, (data, { peer }) => {
       if (!peer || !core.b.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
       this.x();
     });
-    core.d("peers", () => {
+    core.c("peers", () => {
       for (const peer of this.values.keys()) if (!core.b.peers.has(peer)) this.values.delete(peer);
       const { list } = this;
       const shown = this.j();
       if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.x();
     });
-    core.d("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
-    core.d("snapshot", () => this.retry());
-    core.d("event", (e) => {
+    core.c("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
+    core.c("snapshot", () => this.retry());
+    core.c("event", (e) => {
       if (e.type !== "peer") return;
       if (e.peer.peer === core.self) this.retry();
       else if (/^(joined|attached)$/.test(e.state) && !core.features.includes("presence")) {
@@ -2425,7 +2576,7 @@ var Presence = class {
     return this.list ?? (this.list = this.j());
   }
   j() {
-    return new Map([...this.values].filter(([peer]) => this.a.Ec(this.a.b.peers.get(peer))));
+    return new Map([...this.values].filter(([peer]) => this.a.Uc(this.a.b.peers.get(peer))));
   }
   x() {
     this.list = void 0;
@@ -2438,35 +2589,35 @@ var Presence = class {
     this.send("all");
   }
   retry() {
-    if (this.eb) this.send("all");
+    if (this.lb) this.send("all");
   }
-  send(to, pause = this.D + interval - now()) {
+  send(to, pause = this.E + interval - now()) {
     var _a;
-    if (this.C === void 0 || this.a.c.status !== "connected") return;
-    this.Ba = to === "all" || this.Ba === "all" ? "all" : [...this.Ba, ...to];
-    this[_a = "p"] ?? (this[_a] = setTimeout(() => this.ia(), Math.max(0, pause)));
+    if (this.C === void 0 || this.a.d.status !== "connected") return;
+    this.Ia = to === "all" || this.Ia === "all" ? "all" : [...this.Ia, ...to];
+    this[_a = "n"] ?? (this[_a] = setTimeout(() => this.ka(), Math.max(0, pause)));
   }
-  ia() {
-    const { Ba: audience, a: core } = this;
+  ka() {
+    const { Ia: audience, a: core } = this;
     this.stop();
-    this.D = now();
+    this.E = now();
     const to = audience === "all" ? void 0 : { peers: audience };
     const body = { do: "send", topic: presenceTopic, data: this.C, to, ephemeral: true };
-    core.c.request(body, { once: true }).then(
-      () => this.eb = false,
+    core.d.request(body, { once: true }).then(
+      () => this.lb = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
-        if (core.c.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.eb) core.m(e);
-        this[_a = "eb"] || (this[_a] = e.code === "forbidden");
+        if (core.d.status !== "connected") return;
+        if (e.code !== "forbidden" || !this.lb) core.o(e);
+        this[_a = "lb"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
   stop() {
-    clearTimeout(this.p);
-    this.p = void 0;
-    this.Ba = [];
+    clearTimeout(this.n);
+    this.n = void 0;
+    this.Ia = [];
   }
 };
 
@@ -2478,44 +2629,44 @@ var Claim = class {
   constructor(core, at, attempt) {
     this.a = core;
     this.at = at;
-    this.h = attempt;
-    this.Ob = free;
-    this.Mc = false;
+    this.f = attempt;
+    this.Ub = free;
+    this.ad = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.Nc(this.a.entry(this.at));
+      const holder = this.bd(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
-      const now2 = mine && this.a.k.Y ? free : { mine, holder };
-      if (!equal(now2, this.Ob)) this.Ob = now2;
-      return this.Ob;
+      const now2 = mine && this.a.k._ ? free : { mine, holder };
+      if (!equal(now2, this.Ub)) this.Ub = now2;
+      return this.Ub;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
      * no error. `value` is stored under the key. Default: the token's user, or `true`.
      */
-    this.take = (value) => this.h(async () => {
+    this.take = (value) => this.f(async () => {
       const isEvent = typeof value?.preventDefault === "function";
       const own = value === void 0 || isEvent ? void 0 : copy(value, this.at.key);
       const taken = await this.A((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Db(self.peer);
-        const holder = this.Nc(key.entry);
+        const mine = key.Kb(self.peer);
+        const holder = this.bd(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
-        else if (!mine) key.set(key.exists ? key.K() : self.user ?? true, { bind: true });
+        else if (!mine) key.set(key.exists ? key.G() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
         return this.mine ? this.getState() : { mine: false, holder: {} };
       });
-      const lost = taken.mine && (this.a.k.Y || taken.holder?.peer !== this.a.self);
+      const lost = taken.mine && (this.a.k._ || taken.holder?.peer !== this.a.self);
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
-    this.release = () => this.h(
+    this.release = () => this.f(
       () => this.A((key) => {
-        if (key.Db(this.a.self)) key.delete();
+        if (key.Kb(this.a.self)) key.delete();
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
       })
@@ -2525,12 +2676,12 @@ var Claim = class {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.Cd();
+        this.Pd();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
       };
-      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic) => this.a.d(topic, tell));
+      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic) => this.a.c(topic, tell));
       queueMicrotask(tell);
       return () => {
         for (const stop of stops.splice(0)) stop();
@@ -2538,10 +2689,10 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.k.Qa(name, { body: { do: "locks", ...at } });
-      else core.k.o(name);
+      if (core.self && core.entry(at)?.bound_to === core.self) core.k.Wa(name, { body: { do: "locks", ...at } });
+      else core.k.p(name);
     };
-    core.d(`entry ${placeId(at)}`, follow);
+    core.c(`entry ${placeId(at)}`, follow);
     queueMicrotask(follow);
   }
   get mine() {
@@ -2554,12 +2705,12 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  Cd() {
-    if (this.Mc || !this.self) return;
-    this.Mc = true;
+  Pd() {
+    if (this.ad || !this.self) return;
+    this.ad = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.A((key) => key.Db(holder.peer, this.a.self) && key.set(key.K(), { bind: true }));
+    void this.A((key) => key.Kb(holder.peer, this.a.self) && key.set(key.G(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   A(run) {
@@ -2569,7 +2720,7 @@ var Claim = class {
   get self() {
     return this.a.b.peers.get(this.a.self ?? "");
   }
-  Nc(entry) {
+  bd(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
@@ -2579,7 +2730,7 @@ var Claim = class {
 
 // src/tally.ts
 function watchTally(core, scope, listener) {
-  const { c: connection } = core;
+  const { d: connection } = core;
   let id;
   let timer;
   let isShown = false;
@@ -2595,19 +2746,19 @@ function watchTally(core, scope, listener) {
       id = void 0;
       if (!stops.length || connection.status !== "connected") return;
       if (e.retry !== "never") return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
-      core.m(scope.by === "item" ? core.Lb(e, "app_rules") : e);
+      core.o(scope.by === "item" ? core.jb(e, "app_rules") : e);
       if (isShown && stops.length) show();
     });
   };
   const stops = [
-    core.d("status", (_, { newSession }) => {
+    core.c("status", (_, { newSession }) => {
       id = void 0;
       start();
       if (newSession) show();
     }),
-    core.d("snapshot", start),
+    core.c("snapshot", start),
     // new rights come with a snapshot
-    core.d("tally", (frame) => {
+    core.c("tally", (frame) => {
       const { counts, ...rest } = frame.tally;
       if (frame.for !== id) return;
       show(counts ? freeze({ ...rest, counts: { __proto__: null, ...counts } }) : void 0);
@@ -2629,7 +2780,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.Pb(draft.n);
+    core.watch.Vb(draft.m);
     return draft;
   };
   const under = (prefix) => {
@@ -2638,9 +2789,10 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.qd(under(prefix));
+    tx.Gd(under(prefix));
     return freeze(list(prefix));
   };
+  const atomic = (verb) => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Ac(operation(verb, operand, options)));
   const state = new Proxy(
     {},
     {
@@ -2662,7 +2814,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       ownKeys: () => [.../* @__PURE__ */ new Set([...Object.keys(defaults), ...entries("").map((item2) => item2.key)])],
       getOwnPropertyDescriptor: (_, k) => {
         const draft = toRead(k);
-        draft.ta = true;
+        draft.ya = true;
         const field = { get: () => draft.get(), enumerable: true, configurable: true };
         return draft.exists || has(defaults, k) ? field : void 0;
       }
@@ -2671,6 +2823,10 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   return [
     state,
     {
+      add: atomic("add"),
+      append: atomic("append"),
+      remove: atomic("remove"),
+      update: atomic("update"),
       entries,
       set(key, value, how) {
         placeOf(store2, key);
@@ -2690,20 +2846,20 @@ var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.a = core;
     this.locks = locks;
-    this.r = storeName;
+    this.q = storeName;
     this.defaults = defaults;
     this.guards = guards;
-    this.Qb = /* @__PURE__ */ new Map();
-    this.Dd = /* @__PURE__ */ new Map();
+    this.Wb = /* @__PURE__ */ new Map();
+    this.Qd = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.Pb(placeOf(this.r, key));
+    return this.a.watch.Vb(placeOf(this.q, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
     const { w: running } = this.a.e;
-    const value = running ? running.sc(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const value = running ? running.Fc(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2711,8 +2867,8 @@ var Store = class _Store {
    * includes every write that was acknowledged before the call. Unlike `get`, it also works for unwatched keys.
    */
   read(key) {
-    return this.h(async () => {
-      const at = placeOf(this.r, key);
+    return this.f(async () => {
+      const at = placeOf(this.q, key);
       const found = await askInOrder(this.a, { do: "get", ...at }).catch((e) => {
         if (e.code !== "no_session") throw e;
       });
@@ -2725,12 +2881,12 @@ var Store = class _Store {
    */
   getState() {
     const { w: running } = this.a.e;
-    const version = this.a.ab.get(this.r) ?? 0;
+    const version = this.a.gb.get(this.q) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.Oc(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.cd(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2747,42 +2903,42 @@ var Store = class _Store {
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
     if (this.a.e.w) {
-      return this.list(prefix).map((item2) => this.Oc(item2, "value", item2.key));
+      return this.list(prefix).map((item2) => this.cd(item2, "value", item2.key));
     }
-    const version = this.a.ab.get(this.r) ?? 0;
-    const old = this.Qb.get(prefix);
+    const version = this.a.gb.get(this.q) ?? 0;
+    const old = this.Wb.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
       const i = before2.get(item2.key);
-      return i && i.value === item2.value && i.at === item2.at && equal(i.by, item2.by) ? i : item2;
+      return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.Qb.set(prefix, { version, items: same ? old.items : items });
+    this.Wb.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
-    const { a: core, r: store2 } = this;
-    core.watch.Pb({ store: store2, key: `${prefix}*` });
-    const { entries, mc: byAge } = core.b;
+    const { a: core, q: store2 } = this;
+    core.watch.Vb({ store: store2, key: `${prefix}*` });
+    const { entries, uc: byAge } = core.b;
     const { w: running } = core.e;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
-      const { by, at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.rc({ store: store2, key }) : running?.Ya({ store: store2, key });
-      return { key, value: running ? pending : core.value(place), by, at };
+      const { by, at, expires_at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
+      const pending = withOwnWrites ? running?.Ec({ store: store2, key }) : running?.bb({ store: store2, key });
+      return { key, value: running ? pending : core.value(place), by, at, ...expires_at && { expires_at } };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  Oc(holder, field, key) {
+  cd(holder, field, key) {
     const { e: writer } = this.a;
     const tx = writer.w;
-    const at = { store: this.r, key };
-    const value = tx.Ya(at);
+    const at = { store: this.q, key };
+    const value = tx.bb(at);
     const get = () => {
-      if (writer.w === tx) tx.sc(at);
+      if (writer.w === tx) tx.Fc(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2790,7 +2946,7 @@ var Store = class _Store {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.Pc(`key ${place}`, () => listener(this.get(key)));
+    return this.dd(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2798,8 +2954,8 @@ var Store = class _Store {
    */
   subscribeAll(listener) {
     const stops = [
-      this.Pc(`store ${this.r}`, listener),
-      this.a.d(`metadata ${this.r}`, () => this.Qb.size && listener())
+      this.dd(`store ${this.q}`, listener),
+      this.a.c(`metadata ${this.q}`, () => this.Wb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -2814,15 +2970,15 @@ var Store = class _Store {
    * @returns A function that ends the subscription.
    */
   onTally(prefix, listener, options) {
-    return watchTally(this.a, { store: this.r, prefix, by: options?.by }, listener);
+    return watchTally(this.a, { store: this.q, prefix, by: options?.by }, listener);
   }
-  Pc(topic, listener) {
+  dd(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
       listener();
     };
-    const stop = this.a.d(topic, call);
+    const stop = this.a.c(topic, call);
     queueMicrotask(() => first && call());
     return () => {
       first = false;
@@ -2831,11 +2987,11 @@ var Store = class _Store {
   }
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
   set(key, value, options = {}) {
-    return this.h(async () => {
+    return this.f(async () => {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const run = (tx) => options.absent && tx.od() || tx.set(own, options);
+      const run = (tx) => options.absent && tx.Dd() || tx.set(own, options);
       const taken = await this.A(key, run, options, !options.absent);
       if (taken) throw keyExists(key);
     });
@@ -2847,19 +3003,19 @@ var Store = class _Store {
   /**
    * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
    * lost: if somebody else has changed what the function has read, it runs again. So it must not have other effects.
-   * To delete the key, return `DELETE`.
+   * To delete the key, return `DELETE`. If many people change one value at once, use `add` or `append` instead.
    */
   change(key, change, options) {
     return this.A(
       key,
       (tx) => {
         this.at(key);
-        const before2 = tx.K();
+        const before2 = tx.G();
         const old = tx.get();
         const returned = refusePromise(change(old));
         if (returned === DELETE) return tx.delete(true);
         if (returned === void 0 || returned === old) return;
-        if (!equal(before2, tx.K()))
+        if (!equal(before2, tx.G()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (old != null && returned !== null && kind(old) !== kind(returned)) {
           throw badRequest(
@@ -2871,42 +3027,72 @@ var Store = class _Store {
       options
     );
   }
+  /**
+   * Adds to a number, starting from the key's default or 0. The servers compute it, so any number of people can add at
+   * once without a conflict. Resolves to this call's own sum, or to `NaN` if the caller may not read the key.
+   */
+  add(key, by, options) {
+    return this.mb("add", key, by, options);
+  }
+  /** Appends items to a list, starting from the key's default or `[]`. Like `add`, it is computed by the servers. */
+  append(key, items, options) {
+    return this.mb("append", key, items, options);
+  }
+  /** Removes all items from a list that equal one of these. Like `add`, it is computed by the servers. */
+  remove(key, items, options) {
+    return this.mb("remove", key, items, options);
+  }
+  /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
+  update(key, fields, options) {
+    return this.mb("update", key, fields, options);
+  }
+  mb(verb, key, operand, options) {
+    return this.f(async () => {
+      const at = placeOf(this.q, key);
+      const op = operation(verb, operand, options);
+      const fence = this.Xb().get(placeId(at));
+      const run = (tx) => tx.add(tx.key(at, fence).Ac(op));
+      const value = await this.a.e.call(run, options, { guards: this.guards, Ea: true });
+      return verb === "add" ? value ?? Number.NaN : void 0;
+    });
+  }
   A(key, run, options, isBlind) {
-    return this.h(() => {
-      const at = placeOf(this.r, key);
+    return this.f(() => {
+      const at = placeOf(this.q, key);
       const place = placeId(at);
-      const fence = this.Qc().get(place);
+      const fence = this.Xb().get(place);
       const traits = { guards: this.guards, overwrites: isBlind ? place : void 0 };
       return this.a.e.call((tx) => run(tx.key(at, fence)), options, traits);
     });
   }
   /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
-  Qc() {
+  Xb() {
     const fences = new Map(this.a.fences);
-    for (const { at, fence, ca: loss, Bd: hasEnded } of this.guards ?? []) {
+    for (const { at, fence, ea: loss, Od: hasEnded } of this.guards ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
     return fences;
   }
   /** Every promise that the app gets is an Answer. What is thrown at once becomes its error. */
-  h(make) {
+  f(make) {
     return Answer.of(
       (resolve, reject) => void make().then(resolve, reject),
-      (e) => this.a.m(e)
+      (e) => this.a.o(e)
     );
   }
   /**
    * Changes several keys together, or none. The function gets a draft of the store and runs again if somebody else has
    * changed what it has read. The promise has what it returned. `Object.keys(state)` makes the transaction depend on
-   * the whole store. The second argument lists and deletes prefixes, and writes with `bind` or `ttl`.
+   * the whole store. The second argument has the atomic operations, lists and deletes prefixes, and writes with `bind`
+   * or `ttl`.
    */
   transact(change, options) {
-    return this.h(() => {
-      const fences = this.Qc();
+    return this.f(() => {
+      const fences = this.Xb();
       const run = (tx) => {
         const list = (prefix) => this.list(prefix, true);
-        const [state, more] = txArguments(this.a, tx, this.r, this.defaults ?? {}, fences, list);
+        const [state, more] = txArguments(this.a, tx, this.q, this.defaults ?? {}, fences, list);
         const result = refusePromise(change(state, more));
         return typeof result === "object" && result !== null ? copy(result) : result;
       };
@@ -2916,7 +3102,7 @@ var Store = class _Store {
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
     if (this.guards) throw badRequest("the handle of a lock has no claims; use the room");
-    return getOrMake(this.Dd, key, () => new Claim(this.a, this.at(key), (make) => this.h(make)));
+    return getOrMake(this.Qd, key, () => new Claim(this.a, this.at(key), (make) => this.f(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
@@ -2927,28 +3113,28 @@ var Store = class _Store {
    * handle, which refuses a key that it already holds.
    */
   fenced(key, work, options = {}) {
-    const { a: core, locks, r: storeName, defaults } = this;
+    const { a: core, locks, q: storeName, defaults } = this;
     const run = (lock, guard) => {
       const guards = [...this.guards ?? [], guard];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       const storeNamed = (name) => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards);
       return work({ ...lock, store: store2, storeNamed });
     };
-    return this.h(() => locks.Lc(this.Rc(key), run, options, false));
+    return this.f(() => locks.$c(this.ed(key), run, options, false));
   }
   /**
    * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
    * those of unrelated code, and writes of other keys do not.
    */
   lock(key, work, options = {}) {
-    return this.h(() => this.locks.Lc(this.Rc(key), (lock) => work(lock), options, true));
+    return this.f(() => this.locks.$c(this.ed(key), (lock) => work(lock), options, true));
   }
   /** Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. */
   breakLock(key) {
-    return this.h(async () => {
+    return this.f(async () => {
       if (this.guards) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
-        await askAsWrite(this.a, { do: "release", ...placeOf(this.r, key), break: true });
+        await askAsWrite(this.a, { do: "release", ...placeOf(this.q, key), break: true });
         return true;
       } catch (e) {
         if (e.code !== "not_holder") throw e;
@@ -2956,7 +3142,7 @@ var Store = class _Store {
       }
     });
   }
-  Rc(key) {
+  ed(key) {
     const at = this.at(key);
     const isHeld = this.guards?.some((g) => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -2977,8 +3163,8 @@ function refusePromise(returned) {
 var matches = (patterns, name) => patterns?.some((p) => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
 var Watch = class {
   constructor(options = {}) {
-    this.ea = copy(options, "watch");
-    const { keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown } = this.ea;
+    this.ga = copy(options, "watch");
+    const { keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown } = this.ga;
     const lists = [keys ?? [], topics ?? [], ...Object.values(stores ?? {})];
     const valid = lists.every(Array.isArray) && (peers ?? "count") === "count" && (locks ?? "own") === "own";
     if (!valid || Object.keys(unknown).length) {
@@ -2991,8 +3177,8 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.Rb = patterns;
-    this.Hc = !!interval2;
+    this.Yb = patterns;
+    this.Xc = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
@@ -3004,21 +3190,21 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  Pb(at) {
-    if (!this.Rb || matches(this.Rb[at.store], at.key)) return at;
+  Vb(at) {
+    if (!this.Yb || matches(this.Yb[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  fb(topic) {
-    if (!matches(this.ea.topics ?? ["*"], topic))
+  nb(topic) {
+    if (!matches(this.ga.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Sc() {
-    if (this.ea.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  fd() {
+    if (this.ga.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Ed() {
-    this.Sc();
-    this.fb(presenceTopic);
+  Rd() {
+    this.fd();
+    this.nb(presenceTopic);
   }
 };
 
@@ -3057,23 +3243,23 @@ var Room = class extends Store {
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
     this.C = self;
-    this.Vb = copy({ name: options.name, ref, data });
-    this.Tb = new Presence(core);
+    this.ac = copy({ name: options.name, ref, data });
+    this._b = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
-      core.d("complete", () => resolve(this));
-      core.d("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
+      core.c("complete", () => resolve(this));
+      core.c("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.Ub = watchPage(name, core, self);
-    core.d("self differs", () => this.Tc({ name: "", data: null, ...this.Vb }).catch(() => void 0));
+    this.$b = watchPage(name, core, self);
+    core.c("self differs", () => this.gd({ name: "", data: null, ...this.ac }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
-    return this.a.c.status;
+    return this.a.d.status;
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.c.P;
+    return this.a.d.Q;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
@@ -3081,23 +3267,23 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.Kb ?? 0;
+    return this.a.Rb ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.c.Ia);
+    return Math.round(now() + this.a.d.Pa);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
-    return this.a.d("status", listener);
+    return this.a.c("status", listener);
   }
   /** Gets the errors of writes that nobody waits for. Without a listener they go to `console.error`. */
   onError(listener) {
-    return this.a.d("error", listener);
+    return this.a.c("error", listener);
   }
   /** Looks at once whether the connection works. Call it when an app on a phone comes to the front. */
   wake() {
-    this.a.c.wake();
+    this.a.d.wake();
   }
   /** Another store of the room. */
   store(name) {
@@ -3105,24 +3291,24 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.Uc().peers;
+    return this.hd().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.Sc();
-    return this.Uc().others;
+    this.a.watch.fd();
+    return this.hd().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
     return this.a.peerCount ?? this.a.b.peers.size;
   }
-  Uc() {
-    const { bb: version, b: replica } = this.a;
-    if (this.Sb?.version !== version) {
+  hd() {
+    const { hb: version, b: replica } = this.a;
+    if (this.Zb?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.Sb = { version, peers, others: peers.filter((p) => this.a.Ec(p)) };
+      this.Zb = { version, peers, others: peers.filter((p) => this.a.Uc(p)) };
     }
-    return this.Sb;
+    return this.Zb;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -3130,11 +3316,11 @@ var Room = class extends Store {
   }
   /** Calls the listener when somebody joins, leaves or changes. */
   onPeers(listener) {
-    return this.a.d("peers", listener);
+    return this.a.c("peers", listener);
   }
   /** Calls the listener when a lock is taken, released or waited for. */
   onLocks(listener) {
-    return this.a.d("locks", listener);
+    return this.a.c("locks", listener);
   }
   /** The id of the room's session. An observer has `null` while the room has none. */
   get session() {
@@ -3142,24 +3328,24 @@ var Room = class extends Store {
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, mc: byAge } = this.a.b;
+    const { entries, uc: byAge } = this.a.b;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
   onEvent(listener) {
-    return this.a.d("event", listener);
+    return this.a.c("event", listener);
   }
   /** Calls the listener when the room gets a whole new copy. The events that lead to it do not come. */
   onSnapshot(listener) {
-    return this.a.d("snapshot", listener);
+    return this.a.c("snapshot", listener);
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.h(() => this.Tc(self));
+    return this.f(() => this.gd(self));
   }
-  async Tc(self) {
+  async gd(self) {
     const own = copy(self, "self");
-    Object.assign(this.Vb, own);
+    Object.assign(this.ac, own);
     await ask(this.a, { ...own, do: "set_self" });
     Object.assign(this.C, own);
   }
@@ -3168,11 +3354,11 @@ var Room = class extends Store {
    * entries. Returns the role that it has now. Nobody needs a new token to stay.
    */
   auth(token) {
-    return this.h(async () => {
+    return this.f(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
-      const { ma: tokens2 } = this.a.c;
-      if (typeof tokens2.Ha === "string") tokens2.Ha = token;
+      const { oa: tokens2 } = this.a.d;
+      if (typeof tokens2.Oa === "string") tokens2.Oa = token;
       return role;
     });
   }
@@ -3182,11 +3368,11 @@ var Room = class extends Store {
    * which hosts have.
    */
   end() {
-    return this.h(async () => {
+    return this.f(async () => {
       await askAsWrite(this.a, { do: "end" }).catch((e) => {
         if (e.code !== "session_ended") throw e;
       });
-      if (this.a.self) this.a.c.close(sessionEnded);
+      if (this.a.self) this.a.d.close(sessionEnded);
     });
   }
   /**
@@ -3197,7 +3383,7 @@ var Room = class extends Store {
    * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer, options = {}) {
-    return this.h(() => askAsWrite(this.a, { bar: true, ...options, do: "remove_peer", peer }));
+    return this.f(() => askAsWrite(this.a, { bar: true, ...options, do: "remove_peer", peer }));
   }
   /**
    * Gives a peer another role, which applies immediately. It needs the `set_role` permission, which hosts have.
@@ -3205,37 +3391,37 @@ var Room = class extends Store {
    * @param peer - The peer's id, such as `room.others[0].peer`.
    */
   setRole(peer, role) {
-    return this.h(() => askAsWrite(this.a, { do: "set_role", peer, role }));
+    return this.f(() => askAsWrite(this.a, { do: "set_role", peer, role }));
   }
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
   send(topic, data, options = {}) {
     const { to, echo, ephemeral, ...rest } = options;
-    return this.h(async () => {
+    return this.f(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.c.qb({ ...op, ephemeral });
+      if (ephemeral) this.a.d.yb({ ...op, ephemeral });
       else await this.a.e.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    this.a.watch.fb(topic);
-    return this.a.d(`message ${topic}`, listener);
+    this.a.watch.nb(topic);
+    return this.a.c(`message ${topic}`, listener);
   }
   /**
    * Returns the kept messages of a topic, oldest first, including this client's own and those from before it joined.
    * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
    */
   messages(topic) {
-    this.a.watch.fb(topic);
-    return this.a.b.Sa(topic);
+    this.a.watch.nb(topic);
+    return this.a.b.Ya(topic);
   }
   /** The topics for which `messages` has at least one message. */
   keptTopics() {
-    return [...this.a.b.J].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [...this.a.b.L].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
   hasOlder(topic) {
-    return this.a.b.Q.has(topic);
+    return this.a.b.R.has(topic);
   }
   /**
    * Adds older messages to the start of `messages(topic)`, if there are any. After a long outage, the list has only the
@@ -3244,14 +3430,14 @@ var Room = class extends Store {
    * @param limit - How many to fetch, at most 1,000. Default: `watch.messages`.
    */
   loadOlder(topic, limit) {
-    return this.h(() => loadOlder(this.a, topic, limit));
+    return this.f(() => loadOlder(this.a, topic, limit));
   }
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
     const { a: core } = this;
-    core.watch.fb(topic);
-    const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.d(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.m(core.db("kept_messages"));
+    core.watch.nb(topic);
+    const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.c(event, listener));
+    const check = () => core.features.includes("kept_messages") || core.o(core.kb("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -3260,39 +3446,39 @@ var Room = class extends Store {
    * `delete_message` for the topic, which hosts have, and others may have for their own messages.
    */
   deleteMessage(topic, id, options) {
-    return this.h(async () => {
+    return this.f(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
       await this.a.e.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.Lb(e, "kept_messages");
+        throw this.a.jb(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.Tb.set(value);
+    this._b.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.Ed();
-    return this.Tb.others;
+    this.a.watch.Rd();
+    return this._b.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
-    return this.a.d("presence", listener);
+    return this.a.c("presence", listener);
   }
   /** @internal Stops trying to join. */
   giveUp() {
-    const { c: connection } = this.a;
-    connection.close(connection.P ?? unreachable(connection.options.servers));
-    this.Ub();
+    const { d: connection } = this.a;
+    connection.close(connection.Q ?? unreachable(connection.options.servers));
+    this.$b();
   }
   /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
   async leave() {
     this.a.e.B = roomLeft;
-    await this.a.Gc(this.a.e.xd());
+    await this.a.Wc(this.a.e.Kd());
     this.a.k.end(true);
-    this.Ub();
-    await this.a.c.leave();
+    this.$b();
+    await this.a.d.leave();
   }
 };
 async function joinRoom(name, options) {

@@ -38,7 +38,7 @@ export interface RoomHooks<S extends object> {
      * has loaded. If the servers refuse the client, it throws the error to the nearest error boundary.
      */
     RoomProvider: (props: RoomProviderProps<S>) => JSX.Element;
-    /** Returns the room itself, for everything that has no hook, such as `transact`, `send` and `end`. */
+    /** Returns the room itself, for everything that has no hook, such as `add`, `append`, `transact` and `send`. */
     useRoom: () => Room<S>;
     /** Returns a shared value and its setter, like `useState`. An absent key reads as its default. */
     useValue: {

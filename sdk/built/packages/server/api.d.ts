@@ -46,6 +46,8 @@ export declare class RoomApi {
     }>;
     /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
     commit(operations: Clause[], conditions?: Clause[]): Promise<boolean>;
+    /** Like `commit`, but returns the results of the operations if they were applied. */
+    apply(operations: Clause[], conditions?: Clause[]): Promise<Clause[] | undefined>;
     private txn;
     private fenced;
 }

@@ -118,17 +118,23 @@ var RoomApi = class _RoomApi {
   }
   /** Applies operations if all conditions hold, and reports whether they did. Writes to held keys get their fences. */
   async commit(operations, conditions = []) {
+    return !!await this.apply(operations, conditions);
+  }
+  /** Like `commit`, but returns the results of the operations if they were applied. */
+  async apply(operations, conditions = []) {
     const guards = operations.length ? this.held?.guards ?? [] : [];
-    if (await this.txn(operations, [...guards, ...conditions])) return true;
+    const results = await this.txn(operations, [...guards, ...conditions]);
+    if (results) return results;
     if (guards.length && !(conditions.length && await this.txn([], guards)))
       throw new ConclaveError2("stale_fence", "the lock is no longer held, so nothing was written", "never");
-    return false;
+    return void 0;
   }
   async txn(operations, conditions) {
     const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)) };
     const query = { owner: this.held?.owner };
     const repeatable = !operations.length;
-    return (await this.call({ method: "POST", path: "/txn", query, body, repeatable })).applied;
+    const ok = await this.call({ method: "POST", path: "/txn", query, body, repeatable });
+    return ok.applied ? ok.results : void 0;
   }
   fenced(operation) {
     const { store, key, prefix } = operation;
@@ -140,7 +146,10 @@ var RoomApi = class _RoomApi {
 };
 
 // src/store.ts
-import { DELETE, exactNumber } from "../client/index.js";
+import {
+  DELETE,
+  exactNumber
+} from "../client/index.js";
 
 // src/lock.ts
 import { ConclaveError as ConclaveError4 } from "../client/index.js";
@@ -505,11 +514,28 @@ var Lease = class {
 };
 
 // src/transaction.ts
-import { ConclaveError as ConclaveError5 } from "../client/index.js";
+import {
+  ConclaveError as ConclaveError5
+} from "../client/index.js";
 function putOperation(store, key, value, options) {
   checkOptions(options, ["ttl", "absent"]);
   const condition = options.absent ? { absent: true } : void 0;
   return { do: "put", store, key, value: copy(value), ttl_ms: options.ttl, if: condition };
+}
+var atomics = {
+  add: ["by", "path", "min", "max"],
+  append: ["values", "path", "unique", "maxLength"],
+  remove: ["values", "path"],
+  update: ["value"]
+};
+function atomicOperation(verb, store, key, operand, options = {}) {
+  const [field, ...known] = atomics[verb];
+  checkOptions(options, [...known, "initial"]);
+  const { maxLength, ...rest } = copy(options);
+  return { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ...rest };
+}
+function refuseComputed(op) {
+  if (op && `${op.do}` in atomics) throw badRequest(`${op.key} cannot be read after an atomic operation on it`);
 }
 var Attempt = class {
   constructor(api, store) {
@@ -529,6 +555,7 @@ var Attempt = class {
   }
   async get(key) {
     const write = this.operations.findLast((op) => op.key === key || deletesPrefixOf(op, key));
+    refuseComputed(write);
     return structuredClone(write ? write.value : (await this.stored(key))?.value);
   }
   async entries(prefix) {
@@ -536,6 +563,7 @@ var Attempt = class {
     const writes = [...this.operations];
     const values = new Map((await this.lists.get(prefix)).items.map((entry) => [entry.key, entry.value]));
     for (const op of writes) {
+      if (`${op.key}`.startsWith(prefix)) refuseComputed(op);
       if (op.do === "put" && `${op.key}`.startsWith(prefix)) values.set(`${op.key}`, op.value);
       if (op.do !== "delete") continue;
       for (const key of values.keys()) if (op.key === key || deletesPrefixOf(op, key)) values.delete(key);
@@ -544,19 +572,31 @@ var Attempt = class {
   }
   set(key, value, options = {}) {
     checkOptions(options, ["ttl"]);
-    this.add(putOperation(this.store, key, value, options));
+    this.push(putOperation(this.store, key, value, options));
   }
   delete(key) {
-    this.add({ do: "delete", store: this.store, key });
+    this.push({ do: "delete", store: this.store, key });
   }
   deletePrefix(prefix) {
-    this.add({ do: "delete", store: this.store, prefix });
+    this.push({ do: "delete", store: this.store, prefix });
+  }
+  add(key, by, options) {
+    this.push(atomicOperation("add", this.store, key, by, options));
+  }
+  append(key, items, options) {
+    this.push(atomicOperation("append", this.store, key, items, options));
+  }
+  remove(key, items, options) {
+    this.push(atomicOperation("remove", this.store, key, items, options));
+  }
+  update(key, fields, options) {
+    this.push(atomicOperation("update", this.store, key, fields, options));
   }
   send(topic, data) {
-    this.add({ do: "send", topic, data: copy(data) });
+    this.push({ do: "send", topic, data: copy(data) });
   }
   /** Adds an operation in the format of the protocol. */
-  add(operation) {
+  push(operation) {
     if (this.over) throw badRequest("the transaction is over; await everything inside the transaction's function");
     this.operations.push(operation);
   }
@@ -600,7 +640,10 @@ async function transact(api, store, work) {
     }
     if (outcome && await attempt.commit(true)) return outcome.result;
     if (Date.now() >= deadline) {
-      throw new ConclaveError5("conflict", `others changed what the transaction read, ${conflicts + 1} times in a row`);
+      throw new ConclaveError5(
+        "conflict",
+        `others changed what the transaction read, ${conflicts + 1} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
+      );
     }
     await sleep(backoff(Math.min(conflicts, 5)));
   }
@@ -637,6 +680,23 @@ var _ServerStore = class _ServerStore {
   async delete(key) {
     await __privateGet(this, _api).commit([{ do: "delete", store: __privateGet(this, _name), key }]);
   }
+  /** Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`. */
+  async add(key, by, options) {
+    const results = await __privateGet(this, _api).apply([atomicOperation("add", __privateGet(this, _name), key, by, options)]);
+    return results?.[0]?.value ?? Number.NaN;
+  }
+  /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
+  async append(key, items, options) {
+    await __privateGet(this, _api).apply([atomicOperation("append", __privateGet(this, _name), key, items, options)]);
+  }
+  /** Removes all items from a list that equal one of these. */
+  async remove(key, items, options) {
+    await __privateGet(this, _api).apply([atomicOperation("remove", __privateGet(this, _name), key, items, options)]);
+  }
+  /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
+  async update(key, fields, options) {
+    await __privateGet(this, _api).apply([atomicOperation("update", __privateGet(this, _name), key, fields, options)]);
+  }
   /**
    * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
    * faster. It returns `DELETE` to delete the key. An existing entry keeps its TTL and its binding.
@@ -653,7 +713,7 @@ var _ServerStore = class _ServerStore {
       if (value === void 0) throw badRequest("the function of change must return the new value, or DELETE");
       if (value === DELETE) return void tx.delete(key);
       if (!entry) tx.set(key, value);
-      else tx.add({ do: "patch", store: __privateGet(this, _name), key, ops: [{ op: "replace", path: "", value: copy(value) }] });
+      else tx.push({ do: "patch", store: __privateGet(this, _name), key, ops: [{ op: "replace", path: "", value: copy(value) }] });
       return value;
     });
   }

@@ -1,4 +1,4 @@
-import { DELETE, type Entry, type KeyOf, type LockOf, type PrefixOf } from '../client/index.js';
+import { type AddOptions, type AmountFor, type AppendOptions, DELETE, type Entry, type FieldAt, type ItemsFor, type KeyOf, type LockOf, type Path, type PathOption, type PrefixOf, type TxOperations, type UpdateFor } from '../client/index.js';
 import { type LockOptions } from './lock.js';
 import { type ServerTx, type SetOptions, type Under } from './transaction.js';
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
@@ -23,6 +23,22 @@ export declare class ServerStore<S extends object = Record<string, any>> {
     set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions): Promise<void>;
     /** Deletes a key, if it exists. */
     delete(key: KeyOf<S>): Promise<void>;
+    /** Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`. */
+    add<K extends KeyOf<S>, P extends Path = []>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: AddOptions<P> & {
+        initial?: S[K];
+    }): Promise<number>;
+    /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
+    append<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: AppendOptions<P> & {
+        initial?: S[K];
+    }): Promise<void>;
+    /** Removes all items from a list that equal one of these. */
+    remove<K extends KeyOf<S>, P extends Path = []>(key: K, items: ItemsFor<FieldAt<S[K], P>>, options?: PathOption<P> & {
+        initial?: S[K];
+    }): Promise<void>;
+    /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
+    update<K extends KeyOf<S>>(key: K, fields: UpdateFor<S[K]>, options?: {
+        initial?: S[K];
+    }): Promise<void>;
     /**
      * Replaces a value with the result of a function, and returns it. The function runs again if somebody else was
      * faster. It returns `DELETE` to delete the key. An existing entry keeps its TTL and its binding.
@@ -34,7 +50,7 @@ export declare class ServerStore<S extends object = Record<string, any>> {
      * throws, nothing is written. If the conflicts last for the whole timeout, the call rejects with `conflict`.
      * If the session that it has read ends, the call rejects with `session_ended`.
      */
-    transact<T>(work: (tx: ServerTx<S>) => T | Promise<T>): Promise<T>;
+    transact<T>(work: (tx: ServerTx<S> & TxOperations<S>) => T | Promise<T>): Promise<T>;
     /**
      * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
      * any key are applied only while the lock is held. Rejects with `lock_timeout` if the wait ends first, and with

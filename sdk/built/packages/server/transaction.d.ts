@@ -1,4 +1,4 @@
-import { type Entry, type KeyOf, type MessageOf, type PrefixOf, type TopicOf } from '../client/index.js';
+import { type Entry, type KeyOf, type MessageOf, type PrefixOf, type TopicOf, type TxOperations } from '../client/index.js';
 import type { Clause, RoomApi } from './api.js';
 /** How an entry is written. */
 export interface SetOptions {
@@ -28,8 +28,15 @@ export interface ServerTx<S> {
     send<T extends TopicOf<S>>(topic: T, data: MessageOf<S, T>): void;
 }
 export declare function putOperation(store: string, key: string, value: unknown, options: SetOptions): Clause;
+declare const atomics: {
+    readonly add: readonly ["by", "path", "min", "max"];
+    readonly append: readonly ["values", "path", "unique", "maxLength"];
+    readonly remove: readonly ["values", "path"];
+    readonly update: readonly ["value"];
+};
+export declare function atomicOperation(verb: keyof typeof atomics, store: string, key: string, operand: unknown, options?: object): Clause;
 /** One run of a transaction's function: what it has read, and what it wants to write. */
-export declare class Attempt implements ServerTx<Record<string, any>> {
+export declare class Attempt implements ServerTx<Record<string, any>>, TxOperations<Record<string, any>> {
     private readonly api;
     private readonly store;
     private readonly keys;
@@ -44,11 +51,16 @@ export declare class Attempt implements ServerTx<Record<string, any>> {
     set(key: string, value: unknown, options?: SetOptions): void;
     delete(key: string): void;
     deletePrefix(prefix: string): void;
+    add(key: string, by: unknown, options?: object): void;
+    append(key: string, items: unknown, options?: object): void;
+    remove(key: string, items: unknown, options?: object): void;
+    update(key: string, fields: unknown, options?: object): void;
     send(topic: string, data: unknown): void;
     /** Adds an operation in the format of the protocol. */
-    add(operation: Clause): void;
+    push(operation: Clause): void;
     /** Reports whether everything that was read is unchanged. If so, and with `write`, the writes are applied. */
     commit(write: boolean): Promise<boolean>;
 }
 /** Runs a function until its reads are still current at its commit, or the backend's timeout has passed. */
 export declare function transact<T>(api: RoomApi, store: string, work: (tx: Attempt) => T | Promise<T>): Promise<T>;
+export {};

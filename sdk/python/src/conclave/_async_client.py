@@ -15,7 +15,7 @@ from ._credentials import Token
 from ._draft import Draft
 from ._http_async import AsyncTransport
 from ._model import Entry, KeptMessage, Peer, Tally, to_entry
-from ._operations import WriteOptions, item_list
+from ._operations import WriteOptions, at_field, item_list
 from ._remote import Reads, Remote
 from ._transaction import AsyncTransaction
 
@@ -71,19 +71,47 @@ class AsyncStore:
         return await self._remote.compute("update", key, options, value=value)
 
     async def append(
-        self, key: str, items: Iterable[object], *, unique: bool = False, **options: Unpack[WriteOptions]
+        self,
+        key: str,
+        items: Iterable[object],
+        *,
+        unique: bool = False,
+        max_length: int | None = None,
+        path: Sequence[str] | None = None,
+        initial: object = None,
+        **options: Unpack[WriteOptions],
     ) -> Any:
         """Append items to a list, with `unique` only those that it lacks. Return the list."""
-        fields = present(values=item_list(items), unique=unique or None)
-        return await self._remote.compute("append", key, options, **fields)
+        fields = present(values=item_list(items), unique=unique or None, max_length=max_length)
+        return await self._remote.compute("append", key, options, **fields, **at_field(path, initial))
 
-    async def remove(self, key: str, items: Iterable[object], **options: Unpack[WriteOptions]) -> Any:
+    async def remove(
+        self,
+        key: str,
+        items: Iterable[object],
+        *,
+        path: Sequence[str] | None = None,
+        initial: object = None,
+        **options: Unpack[WriteOptions],
+    ) -> Any:
         """Remove every occurrence of the items from a list. Return the list."""
-        return await self._remote.compute("remove", key, options, values=item_list(items))
+        fields = {"values": item_list(items)}
+        return await self._remote.compute("remove", key, options, **fields, **at_field(path, initial))
 
-    async def add(self, key: str, amount: float = 1, **options: Unpack[WriteOptions]) -> Any:
+    async def add(
+        self,
+        key: str,
+        amount: float = 1,
+        *,
+        min: float | None = None,
+        max: float | None = None,
+        path: Sequence[str] | None = None,
+        initial: object = None,
+        **options: Unpack[WriteOptions],
+    ) -> Any:
         """Add to a number, and return the sum. An absent key counts as 0. See `Store.add`."""
-        return await self._remote.compute("add", key, options, by=amount)
+        fields = {"by": amount, **present(min=min, max=max)}
+        return await self._remote.compute("add", key, options, **fields, **at_field(path, initial))
 
     async def change(
         self, key: str, function: Callable[[Any], object], default: Any = None, **options: Unpack[WriteOptions]

@@ -29,6 +29,7 @@ class Write:
     guards: tuple[Lock, ...] = ()  # it is applied only while these locks are held
     leads: bool = False  # it must be the first of its batch
     sent: bool = False  # the servers may have applied it
+    overdue: Callable[[], None] | None = None  # ends it, if its timeout has passed during this attempt
     refusal: ConclaveError | None = None  # of the last attempt
 
     @cached_property

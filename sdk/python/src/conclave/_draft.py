@@ -71,6 +71,8 @@ class Draft:
                 self.keys[place] = entry["rev"] if entry else 0
             return clone(entry["value"]) if entry else ABSENT
         if last.do not in ("put", "delete"):
+            if any(op is last for op in self.operations):
+                raise bad_request(f"the key {place[1]!r} cannot be read after an atomic operation on it")
             self.undecided = True  # in case the function catches the exception
             raise UndecidedError
         value = loads(last.text).get("value", ABSENT)

@@ -85,6 +85,16 @@ def describe(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}".removesuffix(": ")
 
 
+def is_stale(error: ConclaveError) -> bool:
+    """Report whether a write was refused because what it has read has changed."""
+    return (error.code, error.retry) == ("conflict", "never") and error.details.get("reason") != "bound"
+
+
+def contention(what: str, details: Mapping[str, Any] | None = None) -> ConclaveError:
+    remedies = "use an atomic operation such as add, or a lock, whose queue is fair"
+    return ConclaveError("conflict", f"others kept changing {what}; {remedies}", "safe", details)
+
+
 def is_hidden_conflict(error: ConclaveError) -> bool:
     """Report a conflict with an entry that the caller may not read. The local copy will never have it."""
     return error.code == "conflict" and bool(error.details.get("exists")) and error.details.get("rev") == 0

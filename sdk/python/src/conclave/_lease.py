@@ -41,6 +41,10 @@ class Lease:
         """Report whether the response to a request that was sent at this time says enough about the present."""
         return now() - sent_at < self._term / 2
 
+    def is_recent(self, sent_at: float) -> bool:
+        """Report whether the grant of an acquire that was first sent at this time needs no confirmation (L3)."""
+        return now() - sent_at <= self._term / 3
+
     def hold(self, name: Hashable, probe: Object, on_response: Callable[[Object], None]) -> None:
         """Keep the lease alive with a linearizable read, until `drop`."""
         self._probes[name] = probe, on_response

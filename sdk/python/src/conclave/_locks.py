@@ -139,7 +139,8 @@ class Lock:
             request = core.connection.request(dumps(self._body("acquire", wait_ms=round(wait * 1000))), "peer")
             try:
                 self.fence = (await _result(request.response, deadline))["fence"]
-                if await self._confirm(sent_at, request.waited, deadline):
+                old_wait = request.waited and (request.repeats > 0 or not core.lease.is_recent(sent_at))
+                if await self._confirm(sent_at, old_wait, deadline):
                     return
             except ConclaveError as error:
                 # A wait without a limit continues as the new peer after an outage, and any wait after a day.
@@ -153,10 +154,10 @@ class Lock:
                     core.locks.abandon(self.place, request)
             self.fence = 0
 
-    async def _confirm(self, sent_at: float, waited: bool, deadline: float) -> bool:
+    async def _confirm(self, sent_at: float, old_wait: bool, deadline: float) -> bool:
         """Report whether the grant is still current. The response to an old request does not say that."""
         core = self._core
-        unsure = waited or self.fence not in core.replica.holders.get(self.place, ())
+        unsure = old_wait or self.fence not in core.replica.holders.get(self.place, ())
         while unsure or not core.lease.covers(sent_at):
             sent_at, unsure = now(), False
             do = "validate" if self._visible else "renew"

@@ -76,6 +76,13 @@ def item_list(items: Iterable[object]) -> list[object]:
     return list(items)
 
 
+def at_field(path: Sequence[str] | None, initial: object) -> Object:
+    """Return the fields that say where an atomic operation computes, and what an absent key counts as."""
+    if path is not None and (isinstance(path, (str, bytes)) or not isinstance(path, Sequence)):
+        raise bad_request(f"path: must be a list of field names, not {type(path).__name__}")
+    return present(path=list(path) if path else None, initial=initial)
+
+
 def message(topic: str, data: object, to: Mapping[str, Sequence[str]] | None, ephemeral: bool) -> Object:
     return {"topic": topic, "data": data, **present(to=to, ephemeral=ephemeral or None)}
 

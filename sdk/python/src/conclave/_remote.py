@@ -11,14 +11,14 @@ from typing import Any, TypeVar
 from ._arguments import millis, present, seconds, segment
 from ._change import DELETE, KEEP, changed, returned
 from ._draft import Draft, Operation, fence_conditions
-from ._errors import ConclaveError, bad_request, lock_lost
+from ._errors import ConclaveError, bad_request, contention, is_stale, lock_lost
 from ._http import Target, Transport
 from ._http_blocking import finish
 from ._http_lock import HttpLock, held_in
 from ._json import Object, check_size, dumps
 from ._model import KeptMessage, Peer, Place, Tally, to_kept, to_peer
 from ._operations import WriteOptions, computed, message, operation, was_held
-from ._time import backoff, now
+from ._time import OVERTIME, backoff, now
 
 T = TypeVar("T")
 
@@ -188,21 +188,25 @@ class Remote:
         self, attempt: Callable[[Callable[[], float]], Awaitable[T]], timeout: float | None, what: str
     ) -> T:
         deadline, conflicts = now() + self._timeout(timeout), itertools.count()
+        overtime = 0.0
 
         def left() -> float:
+            if now() >= deadline and overtime:
+                raise contention(what)
             if now() >= deadline:
                 raise ConclaveError("conflict", f"{what} could not be changed before the timeout", "safe")
-            return max(0, deadline - now())
+            return max(0, deadline - now()) + overtime
 
         while True:
             try:
                 return await attempt(left)
             except ConclaveError as error:
-                if error.code != "conflict" or error.retry != "never":
+                if not is_stale(error):
                     raise
+                overtime = OVERTIME
                 pause = backoff(next(conflicts), 0.005, 0.3)
                 if now() + pause >= deadline:
-                    raise ConclaveError("conflict", f"others kept changing {what}", "safe") from error
+                    raise contention(what) from error
                 await self.transport.sleep(pause)
 
     def _timeout(self, timeout: float | None) -> float:

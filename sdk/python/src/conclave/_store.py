@@ -15,7 +15,7 @@ from ._errors import bad_request
 from ._json import Object, clone, dumps, same
 from ._locks import Lock
 from ._model import Change, Entry, Place, Tally, to_entry
-from ._operations import WriteOptions, computed, conditional, item_list, message, operation, was_held
+from ._operations import WriteOptions, at_field, computed, conditional, item_list, message, operation, was_held
 from ._scope import Scope
 from ._streams import Stream
 from ._transaction import Transaction, not_async
@@ -122,21 +122,53 @@ class Store:
         return await self._compute("update", key, options, value=value)
 
     async def append(
-        self, key: str, items: Iterable[object], *, unique: bool = False, **options: Unpack[WriteOptions]
+        self,
+        key: str,
+        items: Iterable[object],
+        *,
+        unique: bool = False,
+        max_length: int | None = None,
+        path: Sequence[str] | None = None,
+        initial: object = None,
+        **options: Unpack[WriteOptions],
     ) -> Any:
         """Append items to a list, with `unique` only those that it lacks. Return the list."""
-        return await self._compute("append", key, options, values=item_list(items), **present(unique=unique or None))
+        fields = present(values=item_list(items), unique=unique or None, max_length=max_length)
+        return await self._compute("append", key, options, **fields, **at_field(path, initial))
 
-    async def remove(self, key: str, items: Iterable[object], **options: Unpack[WriteOptions]) -> Any:
+    async def remove(
+        self,
+        key: str,
+        items: Iterable[object],
+        *,
+        path: Sequence[str] | None = None,
+        initial: object = None,
+        **options: Unpack[WriteOptions],
+    ) -> Any:
         """Remove every occurrence of the items from a list. Return the list."""
-        return await self._compute("remove", key, options, values=item_list(items))
+        fields = {"values": item_list(items)}
+        return await self._compute("remove", key, options, **fields, **at_field(path, initial))
 
-    async def add(self, key: str, amount: float = 1, **options: Unpack[WriteOptions]) -> Any:
-        """Add to a number, and return the sum. An absent key counts as 0.
+    async def add(
+        self,
+        key: str,
+        amount: float = 1,
+        *,
+        min: float | None = None,
+        max: float | None = None,
+        path: Sequence[str] | None = None,
+        initial: object = None,
+        **options: Unpack[WriteOptions],
+    ) -> Any:
+        """Add to a number, and return the sum. An absent key counts as `initial`, or else as 0.
+
+        `path` names a field in nested dicts. A sum beyond `min` or `max` raises `conflict` with the reason `bound`, and
+        so does a list that `append` would make longer than `max_length`.
 
         If a response is lost and servers before 0.5.0 have not kept the sum, this raises `unknown_result`.
         """
-        return await self._compute("add", key, options, by=amount)
+        fields = {"by": amount, **present(min=min, max=max)}
+        return await self._compute("add", key, options, **fields, **at_field(path, initial))
 
     async def change(
         self, key: str, function: Callable[[Any], object], default: Any = None, **options: Unpack[WriteOptions]

@@ -19,6 +19,9 @@ elif sys.platform == "darwin":
 else:
     now = time.monotonic
 
+# How long after its timeout a write that conflicts have held up waits for the response to its last attempt.
+OVERTIME = 2.0
+
 
 def backoff(failures: int, first: float, longest: float) -> float:
     """Return a random pause, whose mean doubles with each failure from `first` up to `longest`."""

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import copy
 import inspect
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._arguments import present, segment
 from ._draft import ABSENT, Draft
 from ._errors import bad_request
 from ._model import Place
-from ._operations import message, operation
+from ._operations import at_field, item_list, message, operation
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -41,6 +41,50 @@ class _Writes:
         place = self._place(key)
         self._draft.write(operation("delete", place, {}, self._fences.get(place), {}))
 
+    def add(
+        self,
+        key: str,
+        amount: float = 1,
+        *,
+        min: float | None = None,
+        max: float | None = None,
+        path: Sequence[str] | None = None,
+        initial: object = None,
+    ) -> None:
+        """Add to a number, like `Store.add`, without depending on the key. It cannot be read afterwards."""
+        fields = {"by": amount, **present(min=min, max=max)}
+        self._compute("add", key, **fields, **at_field(path, initial))
+
+    def append(
+        self,
+        key: str,
+        items: Iterable[object],
+        *,
+        unique: bool = False,
+        max_length: int | None = None,
+        path: Sequence[str] | None = None,
+        initial: object = None,
+    ) -> None:
+        """Append items to a list. See `add`."""
+        fields = present(values=item_list(items), unique=unique or None, max_length=max_length)
+        self._compute("append", key, **fields, **at_field(path, initial))
+
+    def remove(
+        self,
+        key: str,
+        items: Iterable[object],
+        *,
+        path: Sequence[str] | None = None,
+        initial: object = None,
+    ) -> None:
+        """Remove every occurrence of the items from a list. See `add`."""
+        fields = {"values": item_list(items)}
+        self._compute("remove", key, **fields, **at_field(path, initial))
+
+    def update(self, key: str, fields: object) -> None:
+        """Set some fields of a dict, and keep the others. See `add`."""
+        self._compute("update", key, value=fields)
+
     def delete_prefix(self, prefix: str) -> None:
         """Delete all keys that start with `prefix`."""
         if not isinstance(prefix, str):
@@ -51,6 +95,10 @@ class _Writes:
     def send(self, topic: str, data: object, *, to: Mapping[str, Sequence[str]] | None = None) -> None:
         """Send a message if the transaction commits."""
         self._draft.write({"do": "send", **message(topic, data, to, ephemeral=False)})
+
+    def _compute(self, do: str, key: str, **fields: object) -> None:
+        place = self._place(key)
+        self._draft.write(operation(do, place, {}, self._fences.get(place), fields))
 
     def _place(self, key: str) -> Place:
         segment("key", key)

@@ -6,13 +6,23 @@ One request is in flight at a time, so no write overtakes another. What has queu
 from __future__ import annotations
 
 import asyncio
+import math
 from collections import OrderedDict
 from typing import TYPE_CHECKING
 
 from ._batch import Batch, Write
-from ._errors import ConclaveError, is_hidden_conflict, lock_lost, maybe_applied, retry_after, unavailable
+from ._errors import (
+    ConclaveError,
+    contention,
+    is_hidden_conflict,
+    is_stale,
+    lock_lost,
+    maybe_applied,
+    retry_after,
+    unavailable,
+)
 from ._json import Object
-from ._time import backoff, now
+from ._time import OVERTIME, backoff, now
 
 if TYPE_CHECKING:
     from ._core import Core
@@ -25,6 +35,7 @@ class Writer:
         self._queue: OrderedDict[Write, None] = OrderedDict()
         self._awaited: set[Write] = set()
         self._in_flight = False
+        self._conflict_at = -math.inf
         self.task = asyncio.create_task(self._run(), name="conclave writer")
 
     @property
@@ -51,11 +62,18 @@ class Writer:
             self._awaited.discard(write)
 
     def _expire(self, write: Write, timeout: float) -> None:
+        if write.sent and not write.overdue and self._core.ready and now() - self._conflict_at < timeout:
+            write.overdue = lambda: self._expire(write, timeout)
+            timer = asyncio.get_running_loop().call_later(OVERTIME, write.overdue)
+            write.result.add_done_callback(lambda _: timer.cancel())
+            return
         if write.sent:
             message = f"no response within {timeout:g} s; the write may still be applied"
             error = ConclaveError("unknown_outcome", message, "unknown")
         else:
             cause = self._core.connection.error or write.refusal or unavailable("it was waiting for its turn")
+            if is_stale(cause):
+                cause = contention("what it has read", cause.details)
             message = f"the write was not applied within {timeout:g} s: {cause.message}"
             error = ConclaveError(cause.code, message, "safe", cause.details)
         self._settle(write, error)
@@ -68,6 +86,8 @@ class Writer:
             if core.closed:
                 return
             refusal = await self._attempt()
+            for end in [write.overdue for write in self._queue if write.overdue]:
+                end()
             failures = failures + 1 if refusal else 0
             if refusal and (refusal.retry == "safe" or failures > 2):
                 await asyncio.sleep(retry_after(refusal) + backoff(failures, 0.005, 0.3))
@@ -99,7 +119,9 @@ class Writer:
     def _conclude(self, write: Write, outcome: Object | ConclaveError, repeated: bool = False) -> None:
         """Give a write its outcome, or leave it in the queue if its function has to run again."""
         if isinstance(outcome, ConclaveError):
-            stale = (outcome.code, outcome.retry) == ("conflict", "never") and not is_hidden_conflict(outcome)
+            stale = is_stale(outcome) and not is_hidden_conflict(outcome)
+            if write.rebuilds and stale:
+                self._conflict_at = now()
             if outcome.retry == "safe" or (write.rebuilds and stale):
                 write.sent, write.refusal = False, outcome
             else:
@@ -107,6 +129,7 @@ class Writer:
         elif outcome.get("applied", True):
             self._settle(write, {**(outcome.get("results") or [outcome])[0], "repeated": repeated})
         elif write.rebuilds:
+            self._conflict_at = now()
             write.refusal = ConclaveError("conflict", "others kept changing what the function has read")
         else:
             self._settle(write, lock_lost(write.guards[-1].place[1], "the servers have refused its fence"))

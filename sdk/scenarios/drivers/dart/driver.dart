@@ -113,6 +113,13 @@ class Client {
         });
       case 'scale':
         return written(store.change<double>(key, (old) => old! * (call['factor'] as num)));
+      case 'buy':
+        await store.addWith(key, 1, path: ['tries'], max: 4, initial: {'stock': 2});
+        await store.transact(
+          (tx) => tx
+            ..add(key, -1, path: ['stock'], min: 0)
+            ..append(key, ['x'], path: ['sold'], maxLength: call['count'] as int),
+        );
       case 'count':
         final prefix = call['prefix'] as String;
         await store.transact(

@@ -76,6 +76,8 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		return room.mirror.LoadOlder(ctx, c.Topic, c.Count)
 	case "delete_message":
 		return room.deleteMessage(ctx, c)
+	case "buy":
+		return room.buy(ctx, c)
 	case "count":
 		return room.countAndClear(ctx, c)
 	case "lock":

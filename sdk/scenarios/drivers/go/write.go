@@ -122,3 +122,16 @@ func (m *membership) countAndClear(ctx context.Context, c call) error {
 	})
 	return err
 }
+
+// buy counts an attempt, and then takes one item of a stock.
+func (m *membership) buy(ctx context.Context, c call) error {
+	_, err := m.Add(ctx, c.Key, 1, client.Path("tries"), client.Max(4), client.Initial(fields{"stock": 2}))
+	if err != nil {
+		return err
+	}
+	_, err = client.Transact(ctx, m.Room, func(tx *client.Tx) error {
+		return errors.Join(tx.Add(c.Key, -1, client.Path("stock"), client.Min(0)),
+			tx.Append(c.Key, []string{"x"}, client.Path("sold"), client.MaxLength(c.Count)))
+	})
+	return err
+}

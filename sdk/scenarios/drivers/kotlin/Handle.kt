@@ -5,6 +5,7 @@ import conclave.HeldLock
 import conclave.LockLost
 import conclave.Status
 import conclave.Watch
+import conclave.add
 import conclave.append
 import conclave.change
 import conclave.entries
@@ -84,6 +85,14 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
             "delete_message" -> {
                 val message = room.kept<JsonElement>(topic).value.first { it.data == call.value }
                 room.deleteMessage(topic, message.id)
+            }
+
+            "buy" -> {
+                room.add(key, 1, max = 4, path = listOf("tries"), initial = fields("stock" to 2))
+                room.transact { tx ->
+                    tx.add(key, -1, min = 0, path = listOf("stock"))
+                    tx.append(key, "x", maxLength = call.long("count")?.toInt(), path = listOf("sold"))
+                }
             }
 
             "count" -> room.transact { tx ->

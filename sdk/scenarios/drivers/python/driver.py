@@ -174,6 +174,14 @@ class Client:
         await self.room.change(c["key"], lambda old: old * c["factor"])
         return await self.read(c)
 
+    async def buy(self, c: Fields) -> None:
+        def buy(tx: conclave.Transaction) -> None:
+            tx.add(c["key"], -1, path=["stock"], min=0)
+            tx.append(c["key"], ["x"], path=["sold"], max_length=c["count"])
+
+        await self.room.add(c["key"], 1, path=["tries"], max=4, initial={"stock": 2})
+        await self.room.transact(buy)
+
     async def count(self, c: Fields) -> None:
         def count(tx: conclave.Transaction) -> None:
             tx.set(c["key"], len(tx.to_dict(c["prefix"])))

@@ -85,6 +85,13 @@ final class Client {
     case "delete_message":
       let data = try value(of: call)
       try await room.deleteMessage(topic, id: room.kept(topic).first { $0.data == data }?.id ?? "")
+    case "buy":
+      let most = call["count"]?.int
+      try await room.add(key, 1, options: .init(path: ["tries"], initial: ["stock": 2], max: 4))
+      try await room.transact { transaction in
+        try transaction.add(key, -1, options: .init(path: ["stock"], min: 0))
+        try transaction.append(key, ["x"], options: .init(path: ["sold"], maxLength: most))
+      }
     case "count":
       let prefix = call["prefix"]?.string ?? ""
       try await room.transact { transaction in

@@ -74,7 +74,6 @@ class Client {
     return { value: text(this.store(c).get(c.key)) }
   }
 
-  /** This client has no methods for the server's operations. It derives them from what a function does to a draft. */
   private change(c: Call, change: (old: any) => unknown) {
     return this.written(c, options => this.store(c).change(c.key, change, options))
   }
@@ -88,11 +87,12 @@ class Client {
     }
     const { servers, name } = c
     const begun = performance.now()
-    this.room = await joinRoom(c.room, {
+    this.room = await joinRoom<Record<string, any>>(c.room, {
       servers,
       name,
       token,
       timeout: 120_000,
+      defaults: { sale: { stock: 2 } },
       watch: { keys: c.keys, peers: c.peer_count ? 'count' : undefined, interval: c.interval_ms, messages: c.kept_last },
       WebSocket: WebSocket as unknown as WebSocketClass,
     })
@@ -166,11 +166,25 @@ class Client {
         if (!c.field) return (old ?? 0) + c.plus
         return { ...old, [c.field]: (old?.[c.field] ?? 0) + c.plus }
       }),
-    update: c => this.change(c, old => Object.assign(old ?? {}, parse(c.value))),
-    append: c => this.change(c, old => [...(old ?? []), ...parse(c.value)]),
-    remove: c => this.change(c, old => (old ?? []).filter((item: unknown) => !parse(c.value).includes(item))),
-    add: c => this.change(c, old => (old ?? 0) + parse(c.value)),
-    scale: c => this.change(c, old => old * c.factor),
+    update: c => this.written(c, options => this.store(c).update(c.key, parse(c.value), options)),
+    append: c => this.written(c, options => this.store(c).append(c.key, parse(c.value), options)),
+    remove: c => this.written(c, options => this.store(c).remove(c.key, parse(c.value), options)),
+    add: async c => {
+      const store = this.store(c)
+      if (!store.add) return this.change(c, old => (old ?? 0) + parse(c.value)) // a released client
+      const sum = await store.add(c.key, parse(c.value), { deadline: c.deadline_ms ?? 120_000 })
+      return { value: text(store.get(c.key)), sum: Number.isNaN(sum) ? undefined : sum }
+    },
+    buy: async c => {
+      await this.room.add(c.key, 1, { path: ['tries'], max: 4, deadline: 120_000 })
+      await this.room.transact(
+        (_, tx) => {
+          tx.add(c.key, -1, { path: ['stock'], min: 0 })
+          tx.append(c.key, ['x'], { path: ['sold'], maxLength: c.count })
+        },
+        { deadline: 120_000 },
+      )
+    },
     count: c =>
       this.room.transact(
         (state, tx) => {

@@ -137,6 +137,15 @@ public class ConclaveStore: @unchecked Sendable {
     try await write("append", key, [("values", JSONValue(items.map(coders.encode)))], timeout, isolation)
   }
 
+  /// Appends items to an array or a field, up to a greatest length.
+  public func append(
+    _ key: String, _ items: [some Encodable], options: AtomicOptions, timeout: TimeInterval? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let values: (String, JSONValue?) = ("values", try JSONValue(items.map(coders.encode)))
+    try await write("append", key, [values] + options.fields, timeout, isolation)
+  }
+
   /// Removes all items that equal one of these from an array, as far as their type can see. If the key is not watched,
   /// they must be equal as JSON.
   public func remove(
@@ -154,7 +163,17 @@ public class ConclaveStore: @unchecked Sendable {
   public func add<Number: Numeric & Codable>(
     _ key: String, _ amount: Number, timeout: TimeInterval? = nil, isolation: isolated (any Actor)? = #isolation
   ) async throws -> JSONValue {
-    let result = try await write("add", key, [("by", JSONValue(encoding: amount))], timeout, isolation)
+    try await add(key, amount, options: AtomicOptions(), timeout: timeout, isolation: isolation)
+  }
+
+  /// Adds to a number or a field within bounds, and returns the sum.
+  @discardableResult
+  public func add<Number: Numeric & Codable>(
+    _ key: String, _ amount: Number, options: AtomicOptions, timeout: TimeInterval? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> JSONValue {
+    let by: (String, JSONValue?) = ("by", try JSONValue(encoding: amount))
+    let result = try await write("add", key, [by] + options.fields, timeout, isolation)
     guard result["value"] == nil && result["repeated"] == true else { return result["value"] ?? .null }
     let message = "key \(key): the amount was added, but the sum is unknown because the response was lost"
     throw ConclaveError(.unknownResult, message, details: ["key": JSONValue(key)])

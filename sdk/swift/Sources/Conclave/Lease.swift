@@ -28,6 +28,9 @@ final class Lease {
   /// Reports whether a request that was sent at this time says enough about the present.
   func covers(sentAt: TimeInterval) -> Bool { now() - sentAt < term / 2 }
 
+  /// Reports whether the grant of an acquire that was first sent at this time needs no confirmation (L3).
+  func isRecent(sentAt: TimeInterval) -> Bool { now() - sentAt <= term / 3 }
+
   /// The servers have served a request of this peer, which was sent at this time or later.
   func confirm(sentAt: TimeInterval) {
     guard !hasEnded, sentAt > confirmedAt, core.replica.peers[core.peerID]?.isConnected != false else { return }

@@ -122,12 +122,13 @@ final class Locks {
     var hasWaited = false
     let body = turn.place.request("acquire", [("wait_ms", JSONValue(Int(wait * 1000)))])
     let request = Requests.Request(body, .ofPeer) { [self] result in
+      let isOldWait = hasWaited && (turn.acquire?.repeats != 0 || !core.lease.isRecent(sentAt: sentAt))
       turn.acquire = nil
       switch result {
       case .success(let result):
         let fence = result["fence"]?.int ?? 0
         let isShown = core.replica.holders[turn.place]?[fence] != nil
-        granted(turn, fence: fence, confirmedAt: isShown && !hasWaited ? sentAt : -.infinity)
+        granted(turn, fence: fence, confirmedAt: isShown && !isOldWait ? sentAt : -.infinity)
       case .failure(let error):
         if turn.outlasts(error) { return acquire(turn) }
         // The response was lost, and the grant ended before the request was repeated.

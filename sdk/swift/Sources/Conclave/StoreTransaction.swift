@@ -14,6 +14,10 @@ public struct StoreTransaction {
   private var written: [Name: JSONValue] = [:]
   private var order: [Name] = []
   private var moves: Moves
+  /// The atomic operations, which follow all other writes.
+  private var atomics: [(key: Name, request: JSONValue)] = []
+  /// The error of a call that cannot throw.
+  private var misuse: ConclaveError?
 
   init(store: String, batch: Batch, fences: [Place: Int], options: ConclaveRoom.Options) {
     (self.store, self.batch, self.fences, self.options) = (store, batch, fences, options)
@@ -31,6 +35,7 @@ public struct StoreTransaction {
 
   /// Returns a key's value, or `nil` if the key is absent.
   public mutating func value<Value: Decodable>(_ key: String, as type: Value.Type = Value.self) throws -> Value? {
+    if let error = refusal(where: { $0 == Name(key) }) { throw error }
     if !isOverwritten(Name(key)) {
       try options.watch.check(place(Name(key)))
       read.insert(Name(key))
@@ -44,6 +49,7 @@ public struct StoreTransaction {
     _ prefix: String, as type: Value.Type = JSONValue.self
   ) throws -> [(key: String, value: Value)] {
     try options.watch.check(place(Name(prefix + "*")))
+    if let error = refusal(where: { $0.starts(with: Name(prefix)) }) { throw error }
     listed.insert(Name(prefix))
     try batch.checkUnwritten(place(Name(prefix)))
     let stored = entries(under: Name(prefix)).sorted { ($0.value.createdRev, $0.key) < ($1.value.createdRev, $1.key) }
@@ -58,6 +64,7 @@ public struct StoreTransaction {
   /// see is kept, as in `change`.
   public mutating func set(_ key: String, _ value: some Encodable, ttl: TimeInterval? = nil) throws {
     let name = Name(key)
+    if let error = refusal(where: { $0 == name }) { throw error }
     let stored = try read.contains(name) || listed.contains(where: name.starts) ? current(name) : nil
     let new = try options.coders.encode(value, replacing: stored, key: key)
     write("put", name, [("value", new), ("ttl_ms", try JSONValue(ttl: ttl))])
@@ -66,12 +73,14 @@ public struct StoreTransaction {
 
   /// Deletes a key. It is no error if the key is absent.
   public mutating func delete(_ key: String) {
+    if let error = refusal(where: { $0 == Name(key) }) { misuse = error }
     write("delete", Name(key), [])
     moves.delete { $0 == Name(key) }
   }
 
   /// Deletes all keys under a prefix. Keys that the closure sets afterwards are kept.
   public mutating func deletePrefix(_ prefix: String) {
+    if let error = refusal(where: { $0.starts(with: Name(prefix)) }) { misuse = error }
     order.removeAll { $0.starts(with: Name(prefix)) }
     written = written.filter { !$0.key.starts(with: Name(prefix)) }
     moves.delete { $0.starts(with: Name(prefix)) }
@@ -80,6 +89,7 @@ public struct StoreTransaction {
 
   /// Returns the request, or `nil` if the closure has neither read nor written.
   mutating func finish() throws -> JSONValue? {
+    if let misuse { throw misuse }
     for (key, value) in try moves.restore(order: order, isOverwritten: isOverwritten) {
       write("put", key, [("value", value), ("ttl_ms", written[key]?["ttl_ms"])])
     }
@@ -100,8 +110,25 @@ public struct StoreTransaction {
         ("do", "delete"), ("store", JSONValue(store)), ("prefix", JSONValue(prefix.text)), ("fences", list),
       ])
     }
-    let (conditions, operations) = (lists + keys, deletions + order.compactMap { written[$0] })
+    let writes: [JSONValue] = order.compactMap { written[$0] } + atomics.map(\.request)
+    let (conditions, operations) = (lists + keys, deletions + writes)
     return conditions.isEmpty && operations.isEmpty ? nil : .transaction(if: conditions, then: operations)
+  }
+
+  mutating func compute(
+    _ verb: String, _ key: String, _ field: String, _ operand: some Encodable, _ more: AtomicOptions
+  ) throws {
+    let at = place(Name(key))
+    let fields: [(String, JSONValue?)] = [
+      (field, try options.coders.encode(operand)), ("fence", fences[at].map { JSONValue($0) }),
+    ]
+    atomics.append((at.key, at.request(verb, fields + more.fields)))
+  }
+
+  /// Returns an error if one of these keys has had an atomic operation.
+  private func refusal(where matches: (Name) -> Bool) -> ConclaveError? {
+    guard let key = atomics.map(\.key).first(where: matches) else { return nil }
+    return ConclaveError(.badRequest, "key \(key.text) cannot be used after an atomic operation on it")
   }
 
   private mutating func write(_ verb: String, _ key: Name, _ fields: [(String, JSONValue?)]) {

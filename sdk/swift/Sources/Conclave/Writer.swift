@@ -28,6 +28,8 @@ final class Writer {
     fileprivate let timeout: TimeInterval
     fileprivate var attempts = 0
     fileprivate var conflicts = 0
+    /// Its timeout has passed during the attempt in flight.
+    fileprivate var isOverdue = false
     fileprivate var goesAlone: Bool
     fileprivate var lastRefusal: ConclaveError?
 
@@ -39,7 +41,7 @@ final class Writer {
       goesAlone = !traits.mayShare
     }
 
-    fileprivate var deadline: TimeInterval { begun + timeout }
+    fileprivate var deadline: TimeInterval { begun + timeout + (isOverdue ? Writer.overtime : 0) }
 
     /// What it means if its transaction is not applied.
     fileprivate var failedCondition: ConclaveError {
@@ -52,6 +54,10 @@ final class Writer {
       traits.maxConflicts.map { conflicts >= $0 || now() - begun > 0.75 * timeout } ?? false
     }
   }
+
+  /// How long after its timeout a write that conflicts have held up waits for the response to its last attempt.
+  private static let overtime: TimeInterval = 2
+  private static let remedies = "use an atomic operation such as add, or a lock, whose queue is fair"
 
   /// How many writes the server takes in one request.
   var maxWrites = 1
@@ -67,6 +73,7 @@ final class Writer {
   private var pause: Monitor.Timer?
   private var expiry: (at: TimeInterval, timer: Monitor.Timer)?
   private var isSending = false
+  private var conflictAt = -TimeInterval.infinity
   private var onDrained: (() -> Void)?
   private var refusal: ConclaveError?
 
@@ -209,16 +216,21 @@ final class Writer {
   /// Fails a write, unless it is to be tried again.
   private func refuse(_ write: Write, _ error: ConclaveError) {
     write.lastRefusal = error
-    if error.code == .conflict && error.retry == .never && write.traits.retriesConflicts && !error.isHiddenConflict {
+    let isStale = error.code == .conflict && error.retry == .never && error.reason != "bound"
+    if isStale && write.traits.retriesConflicts && !error.isHiddenConflict {
+      let contention = ConclaveError(.conflict, "\(error.message); \(Self.remedies)", retry: .safe)
+      write.lastRefusal = contention
+      conflictAt = now()
       write.conflicts += 1
       guard write.isOutOfAttempts else { return backOff(write, atLeast: 0) }
-      write.call.fail(ConclaveError(.conflict, error.message, retry: .safe))
+      write.call.fail(contention)
     } else if error.retry != .safe {
       write.call.fail(error)
     }
   }
 
   private func requeue(_ writes: [Write]) {
+    for write in writes where write.isOverdue { write.call.fail(timedOut(write)) }
     waiting.insert(contentsOf: writes.filter { !$0.call.isFinished }, at: waiting.startIndex)
   }
 
@@ -242,13 +254,21 @@ final class Writer {
     expiry = (deadline, core.after(deadline - now()) { [self] in expire() })
   }
 
+  private func timedOut(_ write: Write) -> ConclaveError {
+    let cause = write.lastRefusal ?? core.connection.lastError ?? .unavailable("earlier writes took too long")
+    return ConclaveError(cause.code, "the write timed out and was not applied: \(cause.message)", retry: .safe)
+  }
+
   private func expire() {
     expiry = nil
     let time = now()
     for write in inFlight + waiting where write.deadline <= time {
-      let cause = write.lastRefusal ?? core.connection.lastError ?? .unavailable("earlier writes took too long")
-      let message = "the write timed out and was not applied: \(cause.message)"
-      giveUp(write, because: "no server responded in time", unsent: ConclaveError(cause.code, message, retry: .safe))
+      let mayWait = !write.isOverdue && conflictAt >= write.begun && core.isConnected
+      if mayWait && inFlight.contains(where: { $0 === write }) {
+        write.isOverdue = true
+      } else {
+        giveUp(write, because: "no server responded in time", unsent: timedOut(write))
+      }
     }
     waiting.removeAll { $0.call.isFinished }
     watch(deadline: (inFlight + waiting).filter { !$0.call.isFinished }.map(\.deadline).min() ?? .infinity)

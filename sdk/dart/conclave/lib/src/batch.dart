@@ -36,6 +36,9 @@ final class Write extends LinkedListEntry<Write> {
   Timer? deadline;
   int conflicts = 0;
 
+  /// Whether its deadline has passed during the attempt in flight.
+  bool isOverdue = false;
+
   void finish({Json? ok, Object? error, StackTrace? trace}) {
     if (done.isCompleted) return;
     deadline?.cancel();

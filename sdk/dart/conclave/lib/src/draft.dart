@@ -69,7 +69,10 @@ final class Draft {
       }
       return entry == null ? null : (value: exactValue(entry));
     }
-    if (last.verb != 'put' && last.verb != 'delete') _postpone();
+    if (last.verb != 'put' && last.verb != 'delete') {
+      if (operations.contains(last)) throw badRequest('"${at.key}" cannot be read after an atomic operation on it');
+      _postpone();
+    }
     final found = last.verb == 'put' ? (value: (decodeJson(last.text) as Json)['value']) : null;
     if (!operations.contains(last)) _expected[at] = found == null ? {'absent': true} : {'value': found.value};
     return found;

@@ -41,6 +41,9 @@ final class Lease {
   /// Reports whether a request that was sent at this time says enough about the present.
   bool covers(int sentAt) => now() - sentAt < _term / 2;
 
+  /// Reports whether the grant of an acquire that was first sent at this time needs no confirmation (L3).
+  bool isRecent(int sentAt) => now() - sentAt <= _term / 3;
+
   /// Keeps the lease alive with [probe] until [drop]. [invalid] is called if a response says that the grant is over.
   void hold(Object holder, Json probe, [void Function()? invalid]) {
     if (_probes.isEmpty) _askedAt = _until - _term;

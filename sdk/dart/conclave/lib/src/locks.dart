@@ -205,7 +205,8 @@ final class _Waiter {
       final request = _acquire = _core.connection.requests.add(body, Delivery.peer);
       try {
         final fence = (await request.response)['fence'] as int;
-        final confirmedAt = request.waited || !_core.replica.hasGrant(_at, fence) ? null : sentAt;
+        final isOldWait = request.waited && (request.wasRepeated || !_core.lease.isRecent(sentAt));
+        final confirmedAt = isOldWait || !_core.replica.hasGrant(_at, fence) ? null : sentAt;
         if (await _isCurrent(fence, confirmedAt)) return fence;
       } on ConclaveException catch (e) {
         if (e.code == 'not_holder') continue; // the response was lost, and the grant ended before the repeat

@@ -41,6 +41,8 @@ final class Request {
   /// Whether the servers have queued this `acquire`.
   bool waited = false;
 
+  bool get wasRepeated => _repeats > 0;
+
   int? get id => _id;
 
   Future<Json> get response => _response.future;

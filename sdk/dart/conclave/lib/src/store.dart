@@ -1,5 +1,6 @@
 import 'dart:async';
 
+import 'atomic.dart';
 import 'batch.dart';
 import 'claim.dart';
 import 'core.dart';
@@ -200,6 +201,52 @@ class ConclaveStore {
     final write = keyWrite(verb, _at(key), _scope.fences, ttl);
     return _scope.write({...write, ...fields}, timeout);
   }
+}
+
+/// Atomic operations with bounds and fields.
+///
+/// `path` names a field in nested objects, and `initial` is what an absent key counts as. A result beyond a bound fails
+/// with `conflict` and the reason `bound`. A path or a bound needs the `read` permission.
+extension ConclaveBounds on ConclaveStore {
+  /// Like [add], with more options.
+  Future<void> addWith(
+    String key,
+    num amount, {
+    num? min,
+    num? max,
+    List<String>? path,
+    Object? initial,
+    Duration? ttl,
+    Duration? timeout,
+  }) => _write('add', key, {'by': amount, ...atomicOptions(path, initial, min: min, max: max)}, timeout, ttl);
+
+  /// Like [append], with more options.
+  Future<void> appendWith(
+    String key,
+    List<Object?> items, {
+    bool unique = false,
+    int? maxLength,
+    List<String>? path,
+    Object? initial,
+    Duration? ttl,
+    Duration? timeout,
+  }) => _write(
+    'append',
+    key,
+    {'values': items, ...atomicOptions(path, initial, maxLength: maxLength, unique: unique)},
+    timeout,
+    ttl,
+  );
+
+  /// Like [remove], with more options.
+  Future<void> removeWith(
+    String key,
+    List<Object?> items, {
+    List<String>? path,
+    Object? initial,
+    Duration? ttl,
+    Duration? timeout,
+  }) => _write('remove', key, {'values': items, ...atomicOptions(path, initial)}, timeout, ttl);
 }
 
 /// A store whose writes, to any key, are applied only while a lock is held. Otherwise they fail with `stale_fence`.

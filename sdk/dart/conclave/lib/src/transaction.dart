@@ -1,4 +1,6 @@
+import 'atomic.dart';
 import 'draft.dart';
+import 'json.dart';
 import 'replica.dart';
 import 'scope.dart';
 
@@ -48,6 +50,34 @@ interface class ConclaveTransaction {
   /// Sends a message if the transaction commits. See `ConclaveRoom.send`.
   void send(String topic, Object? data, {List<String>? to, bool echo = false}) =>
       _draft.write(messageWrite(topic, data, to, echo));
+}
+
+/// The atomic operations of a transaction. They make it depend on nothing, and their keys cannot be read afterwards.
+extension ConclaveOperations on ConclaveTransaction {
+  /// See `ConclaveBounds.addWith`.
+  void add(String key, num amount, {num? min, num? max, List<String>? path, Object? initial}) =>
+      _compute('add', key, {'by': amount, ...atomicOptions(path, initial, min: min, max: max)});
+
+  /// See `ConclaveBounds.appendWith`.
+  void append(
+    String key,
+    List<Object?> items, {
+    bool unique = false,
+    int? maxLength,
+    List<String>? path,
+    Object? initial,
+  }) =>
+      _compute('append', key, {'values': items, ...atomicOptions(path, initial, maxLength: maxLength, unique: unique)});
+
+  /// See `ConclaveBounds.removeWith`.
+  void remove(String key, List<Object?> items, {List<String>? path, Object? initial}) =>
+      _compute('remove', key, {'values': items, ...atomicOptions(path, initial)});
+
+  /// See `ConclaveStore.update`.
+  void update(String key, Map<String, Object?> fields) => _compute('update', key, {'value': fields});
+
+  void _compute(String verb, String key, Json fields) =>
+      _draft.write({...keyWrite(verb, _at(key), _fences), ...fields});
 }
 
 ConclaveTransaction newTransaction(Draft draft, String store, Map<Place, int> fences) =>

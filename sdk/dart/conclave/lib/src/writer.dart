@@ -13,6 +13,14 @@ import 'replica.dart';
 import 'requests.dart';
 import 'watch.dart';
 
+/// How long after its deadline a write that conflicts have held up waits for the response to its last attempt.
+const _overtime = 2000;
+const _contention = ConclaveException(
+  'conflict',
+  'others kept changing what it has read; use an atomic operation such as add, or a lock, whose queue is fair',
+  retry: ConclaveRetry.safe,
+);
+
 /// The queue of a room's writes.
 ///
 /// One request is in flight at a time, so no write overtakes another. What has queued behind it is sent together.
@@ -41,6 +49,7 @@ final class Writer {
   ConclaveException? _dropped;
   Completer<void>? _sleep;
   bool _running = false;
+  int _conflicts = 0;
 
   /// Why no more writes are accepted.
   ConclaveException? refusal;
@@ -50,7 +59,13 @@ final class Writer {
 
   Future<Json> add(Write write, Duration? timeout) {
     if (refusal case final error?) return Future.error(error);
-    if (timeout != null) write.deadline = after(timeout.inMilliseconds, () => _expire(write));
+    final conflictsBefore = _conflicts;
+    void due() {
+      write.isOverdue = write.list == null && _conflicts > conflictsBefore && _connection.isConnected;
+      write.isOverdue ? write.deadline = after(_overtime, () => _expire(write)) : _expire(write);
+    }
+
+    if (timeout != null) write.deadline = after(timeout.inMilliseconds, due);
     _waiting.add(write);
     if (!_running) unawaited(_zone.run(_run));
     return write.done.future;
@@ -69,8 +84,8 @@ final class Writer {
     write.finish(
       error: write.list == null
           ? const ConclaveException('unknown_outcome', '$late, and may be applied', retry: ConclaveRetry.unknown)
-          : write.conflicts > 3
-          ? const ConclaveException('conflict', 'others kept changing what it has read', retry: ConclaveRetry.safe)
+          : write.conflicts > (_connection.isConnected ? 0 : 3)
+          ? _contention
           : unavailable('$late, and was not applied: $cause'),
     );
   }
@@ -117,6 +132,7 @@ final class Writer {
     _flight = [];
     for (final write in flight.reversed.where((write) => !write.done.isCompleted)) {
       _dropped == null ? _waiting.addFirst(write) : write.finish(error: _dropped);
+      if (write.isOverdue) _expire(write);
     }
     if (pause != null || !first.done.isCompleted) await _pause(pause ?? backoff(first.conflicts, base: 1, limit: 500));
   }
@@ -136,6 +152,7 @@ final class Writer {
     if (ok['applied'] != false) {
       write.finish(ok: ok);
     } else if (write.conditional) {
+      _conflicts++;
       write.conflicts++;
     } else {
       write.finish(error: const ConclaveException('stale_fence', 'the servers have refused the fence of the lock'));
@@ -144,7 +161,8 @@ final class Writer {
 
   /// Fails a write, unless it is to be tried again.
   void _refused(Write write, ConclaveException e) {
-    if (e.code == 'conflict' && e.retry == ConclaveRetry.never && write.conditional) {
+    if (e.code == 'conflict' && e.retry == ConclaveRetry.never && write.conditional && e.details['reason'] != 'bound') {
+      _conflicts++;
       write.conflicts++;
     } else if (e.retry != ConclaveRetry.safe) {
       write.finish(error: e);

@@ -58,7 +58,8 @@ internal class Batch(val state: State, private var lengthLeft: Long) {
 
     /** Returns all items that a list may have after the writes so far, whichever of them are applied. */
     fun possibleItems(place: Place): List<JsonElement> {
-        val written = operations.filter { it.affects(place) }.map { it["value"] ?: it["values"] }
+        val written = operations.filter { it.affects(place) }
+            .flatMap { listOf(it["value"], it["values"], it["initial"]) }
         return (listOf(state[place]?.value) + written).filterIsInstance<JsonArray>().flatten()
     }
 

@@ -27,6 +27,9 @@ internal class Lease(private val core: Core) {
     /** Reports whether a request that was sent at this time says enough about the present. */
     fun covers(sentAt: Long) = Clock.now() - sentAt < term / 2
 
+    /** Reports whether the grant of an acquire that was first sent at this time needs no confirmation (L3). */
+    fun isRecent(sentAt: Long) = Clock.now() - sentAt <= term / 3
+
     /** The servers have served a request of this peer that was sent at this time or later. */
     fun confirm(sentAt: Long) {
         val state = core.state.value

@@ -229,7 +229,8 @@ internal class Locks(private val core: Core) {
             return delay(e.pauseMillis + backoff(1))
         }
         grant.fence = fence
-        var isUnsure = request.hasWaited || core.replica.grants[grant.place] != fence
+        val isOldWait = request.hasWaited && (request.repeats > 0 || !core.lease.isRecent(sentAt))
+        var isUnsure = isOldWait || core.replica.grants[grant.place] != fence
         // The response to an old request does not say how old the grant is.
         while (grant.granted.isActive && (isUnsure || !core.lease.covers(sentAt))) {
             sentAt = Clock.now()

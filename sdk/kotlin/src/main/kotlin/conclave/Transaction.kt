@@ -54,10 +54,15 @@ internal class Draft(
     /** The last operation on each key. */
     private val written = LinkedHashMap<String, JsonObject>()
 
+    /** The atomic operations, which follow all other writes. */
+    private val atomics = mutableListOf<JsonObject>()
+    val values get() = core.values
+
     @Volatile private var isOver = false
 
     override fun <T> get(key: String, serializer: KSerializer<T>): T? {
         checkOpen()
+        checkNotComputed { it == key }
         if (!isOverwritten(key)) read += core.watch.checkKey(Place(store, key)).key
         return core.values.decode(key, serializer, current(key)).also { noteRead(key, serializer, it) }
     }
@@ -65,6 +70,7 @@ internal class Draft(
     override fun <T> entries(prefix: String, serializer: KSerializer<T>): Map<String, T> {
         checkOpen()
         core.watch.checkKey(Place(store, "$prefix*"))
+        checkNotComputed { it.startsWith(prefix) }
         batch.checkUnwritten(Place(store, prefix))
         listed += prefix
         val keys = under(prefix).sortedWith(oldestFirst).map { it.key } + written.keys.filter { it.startsWith(prefix) }
@@ -86,9 +92,16 @@ internal class Draft(
 
     override fun deletePrefix(prefix: String) {
         checkOpen()
+        checkNotComputed { it.startsWith(prefix) }
         written.keys.removeAll { it.startsWith(prefix) }
         moves.delete { it.startsWith(prefix) }
         cleared += prefix
+    }
+
+    fun compute(verb: String, key: String, vararg more: Pair<String, Any?>) {
+        checkOpen()
+        val place = Place(store, key)
+        atomics += place.request(verb, "fence" to fences[place], *more)
     }
 
     /** Runs the block. Whoever keeps the draft beyond that gets an error. */
@@ -114,12 +127,13 @@ internal class Draft(
             val held = fences.filterKeys { it.store == store && it.key.startsWith(prefix) }.mapKeys { it.key.key }
             fields("do" to "delete", "store" to store, "prefix" to prefix, "fences" to held.ifEmpty { null })
         }
-        val (conditions, operations) = lists + keys to deletions + written.values
+        val (conditions, operations) = lists + keys to deletions + written.values + atomics
         return if (conditions.isEmpty() && operations.isEmpty()) null else transaction(conditions, operations)
     }
 
     private fun write(verb: String, key: String, vararg more: Pair<String, Any?>) {
         checkOpen()
+        checkNotComputed { it == key }
         val place = Place(store, key)
         written[key] = place.request(verb, "fence" to fences[place], *more)
     }
@@ -134,6 +148,11 @@ internal class Draft(
 
     private fun current(key: String): JsonElement? =
         if (isOverwritten(key)) written[key]?.get("value") else batch.value(Place(store, key))
+
+    private fun checkNotComputed(matches: (String) -> Boolean) {
+        val key = atomics.mapNotNull { it.string("key") }.find(matches) ?: return
+        throw badRequest("\"$key\" cannot be used after an atomic operation on it")
+    }
 
     private fun checkOpen() {
         if (isOver) throw badRequest("the transaction is over: use it only inside its block")

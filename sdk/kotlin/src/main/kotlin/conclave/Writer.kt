@@ -13,6 +13,10 @@ import kotlinx.serialization.json.JsonObject
 import kotlin.random.Random
 import kotlin.time.Duration
 
+/** How long after its timeout a write that conflicts have held up waits for the response to its last attempt. */
+private const val OVERTIME = 2_000L
+private const val REMEDIES = "use an atomic operation such as add, or a lock, whose queue is fair"
+
 /**
  * A call in the queue of writes.
  *
@@ -44,6 +48,9 @@ internal class Write(
     var refusal: ConclaveException? = null
     var conflicts = 0
 
+    /** Its timeout has passed during the attempt in flight. */
+    var isOverdue = false
+
     /** It gives up before its deadline, at which a request would be in flight and its outcome unknown. */
     val isOutOfAttempts
         get() = maxConflicts != null && (conflicts >= maxConflicts || age > timeout.inWholeMilliseconds * 0.75)
@@ -57,6 +64,7 @@ internal class Writer(private val core: Core) {
     private val queue = ArrayDeque<Write>()
     private val arrivals = Channel<Unit>(Channel.CONFLATED)
     private var attempts = 0
+    private var allConflicts = 0L
 
     /** How many writes the server takes in one request. */
     var maxWrites = 1
@@ -72,7 +80,15 @@ internal class Writer(private val core: Core) {
         queue += write
         arrivals.trySend(Unit)
         if (write.timeout.isInfinite()) return
-        val timer = core.later(write.timeout.inWholeMilliseconds) { expire(write) }
+        val conflictsBefore = allConflicts
+        unlessDone(write, write.timeout.inWholeMilliseconds) {
+            write.isOverdue = write.isSent && allConflicts > conflictsBefore && core.isReady
+            if (write.isOverdue) unlessDone(write, OVERTIME) { expire(write) } else expire(write)
+        }
+    }
+
+    private fun unlessDone(write: Write, millis: Long, action: () -> Unit) {
+        val timer = core.later(millis) { action() }
         write.done.invokeOnCompletion { timer.cancel() }
     }
 
@@ -161,6 +177,8 @@ internal class Writer(private val core: Core) {
                 if (isUnreadable) write.mayShare = false else refused(write, e)
             }
             if (e.retry == Retry.SAFE) return delay(e.pauseMillis + 1 + backoff(minOf(attempts++, 4)))
+        } finally {
+            writes.filter { it.isOverdue && !it.isSent }.forEach(::expire)
         }
         val conflicts = writes.find { it.done.isActive }?.conflicts ?: 0
         if (conflicts > 2) delay(Random.nextLong(5L shl minOf(conflicts, 7)))
@@ -180,10 +198,14 @@ internal class Writer(private val core: Core) {
     /** Fails a write, or leaves it in the queue for another attempt. */
     private fun refused(write: Write, error: ConclaveException) {
         write.refusal = error
-        if (error.code == "conflict" && error.retry == Retry.NEVER && write.isConditional && !error.isHiddenConflict) {
+        val isStale = error.code == "conflict" && error.retry == Retry.NEVER && error.reason != "bound"
+        if (isStale && write.isConditional && !error.isHiddenConflict) {
+            val contention = ConclaveException(error.code, "${error.message}; $REMEDIES", Retry.SAFE)
+            write.refusal = contention
+            allConflicts++
             write.conflicts++
             if (!write.isOutOfAttempts) return
-            write.done.completeExceptionally(ConclaveException(error.code, error.message, Retry.SAFE))
+            write.done.completeExceptionally(contention)
         } else if (error.retry != Retry.SAFE) {
             write.done.completeExceptionally(error)
         }

@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest'
+import type { BaseOptions, Room } from '../src/index.js'
+import { patient, stage, until } from './people.js'
+
+const { enter } = stage()
+const bound = { code: 'conflict', retry: 'never', details: { reason: 'bound' } }
+const join = async (defaults = {}) => (await enter({ defaults } as BaseOptions))[0]
+const crowd = (size: number, defaults = {}) => Promise.all(Array.from({ length: size }, () => join(defaults)))
+
+test('everybody gets their own sum, which starts from the default and is shown at once', async () => {
+  const rooms = await crowd(5, { n: 10 })
+  const sums = rooms.flatMap(room => [room.add('n', 1, patient), room.add('n', 1, patient)])
+  expect(rooms[0]!.get('n')).toBe(12)
+  expect((await Promise.all(sums)).sort()).toEqual([11, 12, 13, 14, 15, 16, 17, 18, 19, 20])
+})
+
+test('operations keep their order with other writes, and predict what the servers compute', async () => {
+  const room = await join({ o: { list: [1], keep: true } })
+  const writes = [
+    room.append('o', [1, 2, 2, 3], { path: ['list'], unique: true, ...patient }),
+    room.remove('o', [1], { path: ['list'], ...patient }),
+    room.add('o', 2, { path: ['a', 'n'], ...patient }),
+    room.change('o', o => void (o.a.n *= 10), patient),
+    room.update('o', { more: null }, patient),
+    room.add('n', 1, patient),
+    room.set('n', 7, patient),
+    room.add('n', 1, patient),
+  ]
+  const want = { o: { list: [2, 3], keep: true, a: { n: 20 }, more: null }, n: 8 }
+  expect(room.getState()).toEqual(want)
+  expect((await Promise.all(writes)).filter(Boolean)).toEqual([2, 1, 8])
+  expect({ o: await room.read('o'), n: await room.read('n') }).toEqual(want)
+})
+
+test('a bound refuses only the calls beyond it', async () => {
+  const room = await join()
+  const sums = [1, 1, 1, 1, -1, 1].map(by => room.add('n', by, { max: 2, ...patient }).catch(e => e.details.reason))
+  expect(await Promise.all(sums)).toEqual([1, 2, 'bound', 'bound', 1, 2])
+  await expect(room.append('l', [1, 2], { maxLength: 1, ...patient })).rejects.toMatchObject(bound)
+  await expect(room.append('n', [1], patient)).rejects.toMatchObject({ code: 'wrong_type' })
+  await expect(room.add('n', 1, { max: Number.NaN })).rejects.toMatchObject({ code: 'bad_request' })
+  expect(await room.fenced('n', ({ store }) => store.add('n', 1, patient))).toBe(3)
+})
+
+test('a sale gives out exactly its stock, and no function runs twice', async () => {
+  const rooms = await crowd(12, { stock: 5 })
+  let runs = 0
+  const buy = (room: Room, i: number) =>
+    room.transact(
+      (state, tx) => {
+        runs++
+        tx.add('stock', -1, { min: 0 })
+        state[`ticket/${i}`] = true
+      },
+      { optimistic: false, ...patient },
+    )
+  const refusals = (await Promise.all(rooms.map((room, i) => buy(room, i).catch(e => e)))).filter(Boolean)
+  expect(refusals).toMatchObject(Array(7).fill(bound))
+  expect(runs).toBe(12)
+  expect((await join()).entries('ticket/')).toHaveLength(5)
+  const reads = rooms[0]!.transact((state, tx) => {
+    tx.add('stock', 1)
+    return state.stock
+  })
+  await expect(reads).rejects.toMatchObject({ code: 'bad_request' })
+})
+
+test('reading an absent field depends only on that field', async () => {
+  await (await join()).set('poll', {}, patient)
+  const rooms = await crowd(6)
+  let runs = 0
+  const vote = (room: Room, field: string) =>
+    room.change(
+      'poll',
+      poll => {
+        runs++
+        poll[field] = (poll[field] ?? 0) + 1
+      },
+      { optimistic: false, ...patient },
+    )
+  await Promise.all(rooms.map((room, i) => vote(room, `p${i}`)))
+  expect(runs).toBe(6)
+  await Promise.all(rooms.map(room => vote(room, 'all')))
+  expect((await rooms[0]!.read('poll')).all).toBe(6)
+})
+
+test('an entry says when it expires', async () => {
+  const room = await join()
+  await room.set('timer', 1, { ttl: 600_000, ...patient })
+  await until(() => room.entries('timer')[0]?.expires_at)
+  const { at, expires_at } = room.entries('timer')[0]!
+  expect(Date.parse(expires_at!) - Date.parse(at!)).toBe(600_000)
+})
