@@ -2502,7 +2502,14 @@ components:
               fence: {$ref: "#/components/schemas/Fence"}
               ttl_ms: {type: integer, format: int64, minimum: 1, maximum: 31536000000}
               bind: {oneOf: [{type: boolean, const: true}, {$ref: "#/components/schemas/ID"}], description: "A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission."}
-            do: {type: string, enum: [put, update]}
+            do: {const: put}
+            value: {$ref: "#/components/schemas/Value"}
+          required: [do, key, value]
+          additionalProperties: false
+        - type: object
+          properties: &update
+            <<: *keyOperation
+            do: {const: update}
             value: {$ref: "#/components/schemas/Value"}
             initial: {$ref: "#/components/schemas/Initial"}
           required: [do, key, value]
@@ -3191,7 +3198,7 @@ components:
       description: Appends to an array, merges into an object, or replaces any other value.
       type: object
       properties:
-        <<: *put
+        <<: *update
         id: {$ref: "#/components/schemas/RequestID"}
         do: {const: update}
       required: [id, do, key, value]

@@ -56,11 +56,8 @@ func (o *Object) computeOptions(kind fsm.OpKind) *fsm.ComputeOptions {
 	if kind == fsm.OpAppend {
 		x.MaxLength = o.Counter("max_length", 0)
 	}
-	if kind == fsm.OpAdd && o.Has("min") {
-		x.Min = o.numberText("min")
-	}
-	if kind == fsm.OpAdd && o.Has("max") {
-		x.Max = o.numberText("max")
+	if kind == fsm.OpAdd {
+		x.Min, x.Max = o.asNumber("min", o.Raw("min")), o.asNumber("max", o.Raw("max"))
 	}
 	if x.Initial == nil && x.Path == nil && x.MaxLength == nil && x.Min == nil && x.Max == nil {
 		return nil
@@ -105,8 +102,10 @@ func (o *Object) items(name string) []byte {
 }
 
 // numberText takes a number, which is required, with all its digits.
-func (o *Object) numberText(name string) []byte {
-	raw := o.required(name)
+func (o *Object) numberText(name string) []byte { return o.asNumber(name, o.required(name)) }
+
+// asNumber refuses a field that is there and is no number.
+func (o *Object) asNumber(name string, raw []byte) []byte {
 	if raw != nil && raw[0] != '-' && (raw[0] < '0' || raw[0] > '9') {
 		o.Refuse(name, "must be a number")
 	}

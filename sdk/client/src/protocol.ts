@@ -154,7 +154,6 @@ export interface components {
             /** @constant */
             do: "put";
             value: components["schemas"]["Value"];
-            initial?: components["schemas"]["Initial"];
             id: components["schemas"]["RequestID"];
         };
         /** @description Conditions on an entry. All that are given must hold. */
@@ -172,8 +171,6 @@ export interface components {
          * @description A fencing token. It is the revision at which the lock was granted, or one of the following numbers if several locks are granted together.
          */
         Fence: number;
-        /** @description The value that an absent key counts as, for `add`, `append`, `remove` and `update`. */
-        Initial: unknown;
         /** @description Appends to an array, merges into an object, or replaces any other value. */
         UpdateRequest: {
             store?: components["schemas"]["Store"];
@@ -190,6 +187,8 @@ export interface components {
             initial?: components["schemas"]["Initial"];
             id: components["schemas"]["RequestID"];
         };
+        /** @description The value that an absent key counts as, for `add`, `append`, `remove` and `update`. */
+        Initial: unknown;
         /** @description Appends items to an array. */
         AppendRequest: {
             store?: components["schemas"]["Store"];
@@ -370,8 +369,20 @@ export interface components {
             ttl_ms?: number;
             /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
             bind?: true | components["schemas"]["ID"];
-            /** @enum {string} */
-            do: "put" | "update";
+            /** @constant */
+            do: "put";
+            value: components["schemas"]["Value"];
+        } | {
+            store?: components["schemas"]["Store"];
+            key: components["schemas"]["Key"];
+            if?: components["schemas"]["If"];
+            fence?: components["schemas"]["Fence"];
+            /** Format: int64 */
+            ttl_ms?: number;
+            /** @description A peer's id, or true for the calling peer. Another user's peer needs the `peers` permission. */
+            bind?: true | components["schemas"]["ID"];
+            /** @constant */
+            do: "update";
             value: components["schemas"]["Value"];
             initial?: components["schemas"]["Initial"];
         } | {

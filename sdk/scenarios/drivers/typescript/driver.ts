@@ -166,6 +166,7 @@ class Client {
         if (!c.field) return (old ?? 0) + c.plus
         return { ...old, [c.field]: (old?.[c.field] ?? 0) + c.plus }
       }),
+    scale: c => this.change(c, old => old * c.factor),
     update: c => this.written(c, options => this.store(c).update(c.key, parse(c.value), options)),
     append: c => this.written(c, options => this.store(c).append(c.key, parse(c.value), options)),
     remove: c => this.written(c, options => this.store(c).remove(c.key, parse(c.value), options)),
