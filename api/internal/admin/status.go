@@ -45,9 +45,10 @@ const problemsShared = time.Second
 
 // sharedProblems is the last list of problems.
 type sharedProblems struct {
-	turn  chan struct{} // holds one while the fields below are used
-	until time.Duration
-	lines []string
+	turn   chan struct{} // holds one while the fields below are used
+	until  time.Duration
+	lines  []string
+	losses map[string]loss // by webhook
 }
 
 // Problems returns what puts the service or data at risk now. Advice, an upgrade under way and a slow moment do not.
@@ -61,6 +62,7 @@ func (s *Handlers) Problems(ctx context.Context) ([]string, error) {
 	}
 	if s.cfg.Clock() >= p.until {
 		st := s.status(context.WithoutCancel(ctx), false) // others get this result, too
+		p.noteLosses(s.node.View())
 		out := wireCluster(st)
 		out.Warnings, out.Webhooks, out.Upgrade = s.warnings(st), s.webhookProblems(false), nil
 		for i := range out.Members {

@@ -102,12 +102,27 @@ func policiesOf(v *fsm.View, rooms string) (all []fsm.PolicyInfo) {
 // WebhookProblems says which webhooks need an operator, and why.
 func (s *Handlers) WebhookProblems() []wire.WebhookProblem { return s.webhookProblems(true) }
 
-// losesResults reports whether a webhook has just dropped a delivery. Evicting the state of a successful one is no loss.
-func losesResults(w *fsm.Webhook, now int64) bool {
-	return now-w.Counts.DroppedAt < losingFor.Milliseconds() && (w.Counts.Evicted == 0 || !w.Last.OK())
+// loss is how many of a webhook's results were never delivered, and the latest time at which the last one can have been
+// dropped. The state has only one time, which evicting the state of a successful delivery also sets.
+type loss struct {
+	count uint64
+	at    int64
 }
 
-// webhookProblems without advice has only what delays or loses results now.
+// noteLosses brings the losses up to date. The caller has the turn.
+func (p *sharedProblems) noteLosses(v *fsm.View) {
+	losses := map[string]loss{}
+	for _, w := range v.Webhooks() {
+		n, last := w.Counts, p.losses[w.Name]
+		if count := n.Full + n.TooLarge + n.Expired + n.Gone; count != last.count {
+			last = loss{count, n.DroppedAt}
+		}
+		losses[w.Name] = last
+	}
+	p.losses = losses
+}
+
+// webhookProblems without advice has only what delays or loses results now, and needs the turn of s.problems.
 func (s *Handlers) webhookProblems(advice bool) (all []wire.WebhookProblem) {
 	now := s.cfg.Wall()
 	v := s.node.View()
@@ -133,7 +148,7 @@ func (s *Handlers) webhookProblems(advice bool) (all []wire.WebhookProblem) {
 				"they are sent with state_url", w.Settings.BodyLimit())
 		}
 		if n := w.Counts; n.DroppedAt != 0 && now-n.DroppedAt < droppedUpTo.Milliseconds() &&
-			(advice || losesResults(w, now)) {
+			(advice || now-s.problems.losses[w.Name].at < losingFor.Milliseconds()) {
 			say("it has dropped results, the last at %s. In all: %d because it was full, %d too large, %d too old, "+
 				"%d rejected with 410, %d whose state_url ended early", protocol.FormatTime(n.DroppedAt), n.Full,
 				n.TooLarge,
