@@ -208,3 +208,20 @@ func TestDrill_cannot_affect_production(t *testing.T) {
 	empty.start()
 	empty.warns("nothing was restored")
 }
+
+func TestObjectStorage_another_URL_is_not_silently_a_directory(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	_, n := one(t, "--timeout", "200ms")
+	n.start()
+	n.ready()
+	n.stop()
+	mistake := []string{"--backup-dir", filepath.Join(t.TempDir(), "gs://bucket/rooms")} // as from a config file
+	n.args = append(n.args, mistake...)
+	n.start()
+	n.warns("looks like a URL")
+	_, empty := one(t, mistake...)
+	if empty.start(); empty.wait() != cli.ExitUsage {
+		t.Errorf("a new node: %s", empty.log.String())
+	}
+}

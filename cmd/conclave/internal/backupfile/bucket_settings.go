@@ -15,6 +15,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"conclave/access/usertext"
 	"conclave/cmd/conclave/cli"
 )
 
@@ -34,9 +35,9 @@ func openBucket(location string) (Store, error) {
 			"belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
 	query, err := url.ParseQuery(u.RawQuery)
-	address := cmp.Or(query.Get("endpoint"), os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"),
+	address := cmp.Or(query.Get("endpoint"), variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL"),
 		"https://s3.amazonaws.com")
-	region := cmp.Or(query.Get("region"), os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
+	region := cmp.Or(query.Get("region"), variable("AWS_REGION"), variable("AWS_DEFAULT_REGION"))
 	query.Del("endpoint")
 	query.Del("region")
 	if err != nil || len(query) > 0 {
@@ -48,6 +49,9 @@ func openBucket(location string) (Store, error) {
 	}
 	return &bucket{client, *u}, nil
 }
+
+// variable leaves out what env files add to a value: a shell keeps a carriage return, and kubectl keeps quotes.
+func variable(name string) string { return usertext.Unquote(os.Getenv(name)) }
 
 func newClient(address, region string) (*minio.Client, error) {
 	if !strings.Contains(address, "://") {
@@ -80,14 +84,17 @@ func newClient(address, region string) (*minio.Client, error) {
 // findCredentials asks the instance's metadata service only if it is told to. Elsewhere, that address is silent or
 // somebody else's, and a forgotten variable would look like a store that hangs.
 func findCredentials() (*credentials.Credentials, error) {
-	for _, keys := range []*credentials.Credentials{credentials.NewEnvAWS(), credentials.NewFileAWSCredentials("", "")} {
-		if v, err := keys.GetWithContext(nil); err == nil && v.AccessKeyID != "" && v.SecretAccessKey != "" {
-			return keys, nil
-		}
+	id := cmp.Or(variable("AWS_ACCESS_KEY_ID"), variable("AWS_ACCESS_KEY"))
+	if secret := cmp.Or(variable("AWS_SECRET_ACCESS_KEY"), variable("AWS_SECRET_KEY")); id != "" && secret != "" {
+		return credentials.NewStaticV4(id, secret, variable("AWS_SESSION_TOKEN")), nil
+	}
+	keys := credentials.NewFileAWSCredentials("", "")
+	if v, err := keys.GetWithContext(nil); err == nil && v.AccessKeyID != "" && v.SecretAccessKey != "" {
+		return keys, nil
 	}
 	const metadata = "AWS_EC2_METADATA_DISABLED"
-	if os.Getenv(metadata) == "false" || os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" ||
-		os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "" {
+	if variable(metadata) == "false" || variable("AWS_WEB_IDENTITY_TOKEN_FILE") != "" ||
+		variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "" {
 		return credentials.NewIAM(""), nil
 	}
 	return nil, fmt.Errorf("%w: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "+

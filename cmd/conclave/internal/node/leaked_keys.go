@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode"
 
 	"conclave/access/usertext"
 	"conclave/cmd/conclave/cli"
@@ -22,9 +24,15 @@ func (o *serveOptions) leakedKeys() (ids []string, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	for line := range strings.Lines(string(text)) {
-		if id, _, _ := strings.Cut(line, "#"); strings.TrimSpace(id) != "" {
-			ids = append(ids, usertext.Unquote(id))
+	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		id := usertext.Unquote(line)
+		// Revoking a misread id would leave the real key valid, in silence.
+		if strings.ContainsFunc(id, unicode.IsControl) || id == usertext.Trim(line) && strings.ContainsAny(id, " ,;") {
+			err = cmp.Or(err, fmt.Errorf("line %d of %s is not one key id: write one on each line, in quotes if it has a "+
+				"space or a comma, and save the whole file as UTF-8", i+1, cli.LeakedKeysFile))
+		} else if id != "" {
+			ids = append(ids, id)
 		}
 	}
 	return ids, err
@@ -34,7 +42,7 @@ func (o *serveOptions) leakedKeys() (ids []string, err error) {
 func (c *checker) revokeLeakedKeys(ctx context.Context) string {
 	ids, err := c.o.leakedKeys()
 	if ids = slices.DeleteFunc(ids, c.node.View().KeyLeaked); len(ids) > 0 {
-		err = c.revoke(ctx, ids)
+		err = cmp.Or(c.revoke(ctx, ids), err)
 	}
 	if err != nil && ctx.Err() == nil {
 		return fmt.Sprintf("the keys in %s are not revoked: %v", cli.LeakedKeysFile, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"regexp"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -70,7 +71,22 @@ func (o *backupOptions) checkPath() error {
 	if backupfile.IsURL(o.dir) {
 		return nil
 	}
+	if mistake := o.mistakenURL(); mistake != "" {
+		return cli.Usagef("%s", mistake)
+	}
 	return cli.CheckPath("backup-dir", o.dir)
+}
+
+// urlInPath matches a URL's scheme, also in a path that was made absolute. A drive letter is too short.
+var urlInPath = regexp.MustCompile(`(?i)(^|[/\\])[a-z][a-z0-9]+:[/\\]`)
+
+// mistakenURL returns a warning if backups that were meant to leave the machine would stay on it, and otherwise "".
+func (o *backupOptions) mistakenURL() string {
+	if backupfile.IsURL(o.dir) || !urlInPath.MatchString(o.dir) {
+		return ""
+	}
+	return "--backup-dir looks like a URL, but names a local directory: for object storage, write s3://BUCKET/PREFIX, " +
+		"with ?endpoint=URL for another store than Amazon's"
 }
 
 func (o *backupOptions) beforeStart(ctx context.Context, logger *slog.Logger) {
@@ -94,7 +110,7 @@ func (o *backupOptions) run(ctx context.Context, node *cluster.Node, w *warnings
 		return node.View()
 	}
 	o.Run(ctx, current, func(failure string, advice ...string) {
-		w.set(logger, "backups", failure)
+		w.set(logger, "backups", failure, o.mistakenURL())
 		w.advise(logger, "backups", advice...)
 	}, logger)
 }

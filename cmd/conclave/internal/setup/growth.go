@@ -52,6 +52,9 @@ func (d *directory) planCopies(hosts []string, all members, out, caKey string) (
 	}
 	shared := maps.Clone(d.files) // a Compose file has nothing that is specific to a machine
 	delete(shared, appEnvFile)
+	if _, err := shared.readCredentials(); err != nil {
+		return nil, err
+	}
 	p := &plan{
 		Growth: true, Compose: shared[composeFile] != nil, Hosts: all.hosts(), from: d,
 		AppEnv: "CONCLAVE_SERVER=" + strings.Join(all.urls, ",") + "\n",

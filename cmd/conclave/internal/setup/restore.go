@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -42,13 +43,47 @@ func (f files) addCredentials(store string) error {
 	return nil
 }
 
-// useCredentials gives this process the variables of the nodes.
-func (f files) useCredentials() error {
+// variableLine matches a variable as people write it for a shell or for Compose.
+var variableLine = regexp.MustCompile(`^(?:export\s+)?(AWS_\w+)\s*=\s*('[^']*'|"[^"]*"|.*?)(?:\s+#.*)?$`)
+
+// readCredentials returns the variables of backups.env. It rewrites them in the one form that systemd, Compose and a
+// shell all read alike, so that new machines get the values that were verified here.
+func (f files) readCredentials() (map[string]string, error) {
 	text, err := f.text(backupsEnv)
-	for line := range strings.Lines(string(text)) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok && strings.HasPrefix(name, "AWS_") {
-			err = errors.Join(err, os.Setenv(strings.TrimSpace(name), usertext.Unquote(value)))
+	if err != nil || len(text) == 0 {
+		return nil, err
+	}
+	variables := map[string]string{}
+	lines := strings.Split(strings.ReplaceAll(string(text), "\r", "\n"), "\n")
+	for i, line := range lines {
+		if strings.ContainsRune(line, 0) {
+			return nil, fmt.Errorf("%s: line %d is in UTF-16: save the whole file as UTF-8", backupsEnv, i+1)
 		}
+		if m := variableLine.FindStringSubmatch(usertext.Trim(line)); m != nil {
+			value := usertext.Unquote(m[2])
+			if variables[m[1]] = value; !strings.Contains(value, "'") {
+				lines[i] = m[1] + "='" + value + "'"
+			}
+		}
+	}
+	f[backupsEnv] = []byte(strings.Join(lines, "\n"))
+	return variables, nil
+}
+
+// useCredentials gives this process the variables of the nodes. Those of the operator's own account must neither spoil
+// their key nor take precedence over their endpoint.
+func (f files) useCredentials() error {
+	variables, err := f.readCredentials()
+	for name, rival := range map[string]string{
+		"AWS_ACCESS_KEY_ID": "AWS_SESSION_TOKEN", "AWS_ENDPOINT_URL": "AWS_ENDPOINT_URL_S3",
+		"AWS_DEFAULT_REGION": "AWS_REGION",
+	} {
+		if variables[name] != "" {
+			err = errors.Join(err, os.Unsetenv(rival))
+		}
+	}
+	for name, value := range variables {
+		err = errors.Join(err, os.Setenv(name, value))
 	}
 	return err
 }
