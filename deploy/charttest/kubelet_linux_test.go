@@ -35,6 +35,7 @@ func startKubelet(t *testing.T) *kubelet {
 		name := fmt.Sprint("conclave-", i)
 		k.logs[name] = openLog(t, name)
 	}
+	k.logs["conclave-recover"] = openLog(t, "conclave-recover")
 	var workers sync.WaitGroup
 	t.Cleanup(workers.Wait)
 	workers.Go(func() {

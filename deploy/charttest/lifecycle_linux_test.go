@@ -31,17 +31,12 @@ const (
 func TestChart_from_install_to_uninstall(t *testing.T) {
 	tier.Long(t)
 	need(t, "helm", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "ip")
-	if os.Getenv(isolated) == "" {
-		t.Skip("network namespaces need root")
-	}
-	repo, _ := filepath.Abs("../..")
-	binary := cmp.Or(os.Getenv("CONCLAVE"), filepath.Join(repo, "bin/conclave"))
-	t.Chdir(t.TempDir())
-	run(t, fmt.Sprintf("ln -s %q repo; test -x %q; ln -s %[2]q conclave", repo, binary))
+	enterWorkspace(t)
 	startControlPlane(t)
 	k := startKubelet(t)
 	createSecrets(t)
 	applyOverRelease(t)
+	reuseValuesOfRelease(t)
 
 	t.Log("== install, at first without a keys file")
 	run(t, `kubectl get secret conclave-access -o yaml > access.yaml
@@ -101,7 +96,19 @@ func TestChart_from_install_to_uninstall(t *testing.T) {
 	run(t, install)
 	awaitRollout(t, 3)
 	eventually(t, "the data is still there", prints(t, asClient+"get kept answer"+withToken, "4242"))
+	t.Run("disasters", surviveDisasters)
 	uninstall(t)
+}
+
+// enterWorkspace changes to a new directory with links to the repository and the binary.
+func enterWorkspace(t *testing.T) {
+	if os.Getenv(isolated) == "" {
+		t.Skip("network namespaces need root")
+	}
+	repo, _ := filepath.Abs("../..")
+	binary := cmp.Or(os.Getenv("CONCLAVE"), filepath.Join(repo, "bin/conclave"))
+	t.Chdir(t.TempDir())
+	run(t, fmt.Sprintf("ln -s %q repo; test -x %q; ln -s %[2]q conclave", repo, binary))
 }
 
 // runManual runs the commands with which the manual creates the namespace and the secrets.
@@ -143,6 +150,20 @@ func applyOverRelease(t *testing.T) {
 		t.Error("the old preStop hook is still there")
 	}
 	run(t, "helm install conclave repo/deploy/helm -n old --take-ownership --force-conflicts --set replicas=0")
+}
+
+// reuseValuesOfRelease upgrades the chart of 0.5.0, whose values lack all that was added since.
+func reuseValuesOfRelease(t *testing.T) {
+	out := run(t, `mkdir released
+		git -C repo -c safe.directory='*' archive "$(repo/.ci/commit-of 0.5.0)" deploy/helm | tar -xC released
+		helm install conclave released/deploy/helm -n reused --create-namespace --set replicas=0
+		helm upgrade conclave repo/deploy/helm -n reused --reuse-values
+		helm upgrade conclave repo/deploy/helm -n reused --reuse-values --set backups.url=s3://my-bucket
+		helm get manifest conclave -n reused`)
+	if !strings.Contains(out, "/data/node}") || !strings.Contains(out, "conclave-backups") ||
+		strings.Contains(out, "KEEP_DAILY") {
+		t.Errorf("want the old directory and retention with the bucket's secret, got: %s", out)
+	}
 }
 
 // awaitRollout waits until there are n pods, and all of them are ready and up to date.

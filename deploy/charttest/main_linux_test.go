@@ -1,4 +1,5 @@
-// Package charttest tests the Helm chart against a real Kubernetes control plane. `make test-kubernetes` runs it.
+// Package charttest tests the Helm chart against a real Kubernetes control plane, and the manual's steps for Compose.
+// `make test-kubernetes` runs it.
 package charttest
 
 import (
@@ -22,8 +23,17 @@ const isolated = "CHARTTEST_ISOLATED"
 // TestMain runs the tests again in private network, mount and process namespaces. There is no route out of them, so
 // no real cluster can be reached, and every process ends with the tests.
 func TestMain(m *testing.M) {
+	if filepath.Base(os.Args[0]) == "docker" {
+		if err := compose(strings.Join(os.Args[1:], " ")); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	home, _ := os.UserHomeDir()
-	os.Setenv("PATH", filepath.Join(home, ".cache/conclave/kubernetes/bin")+":"+os.Getenv("PATH"))
+	for _, tools := range []string{"kubernetes", "weed"} {
+		os.Setenv("PATH", filepath.Join(home, ".cache/conclave", tools, "bin")+":"+os.Getenv("PATH"))
+	}
 	os.Setenv("KUBECONFIG", os.DevNull)
 	if os.Getenv(isolated) != "" || os.Geteuid() != 0 {
 		m.Run()
@@ -45,7 +55,7 @@ func need(t *testing.T, programs ...string) {
 	t.Helper()
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("%s is missing: run .ci/toolchains kubernetes", program)
+			t.Skipf("%s is missing: run .ci/toolchains kubernetes seaweedfs", program)
 		}
 	}
 }

@@ -16,12 +16,14 @@ import (
 type pod struct {
 	Metadata struct{ Name, UID, DeletionTimestamp string }
 	Spec     struct {
+		RestartPolicy                 string
 		NodeName                      string
 		TerminationGracePeriodSeconds int
 		Containers                    []container
 		Volumes                       []struct {
-			Name   string
-			Secret struct{ SecretName string }
+			Name                  string
+			Secret                struct{ SecretName string }
+			PersistentVolumeClaim struct{ ClaimName string }
 		}
 	}
 	ip string
@@ -34,7 +36,8 @@ type container struct {
 		Name, Value string
 		ValueFrom   struct{ FieldRef struct{ FieldPath string } }
 	}
-	Ports []struct {
+	EnvFrom []struct{ SecretRef struct{ Name string } }
+	Ports   []struct {
 		Name          string
 		ContainerPort int
 	}
@@ -58,7 +61,11 @@ func (k *kubelet) runPod(wanted context.Context, p *pod) {
 	}
 	for ; wanted.Err() == nil; pause(wanted, 2*time.Second) {
 		if p.report(wanted, false) == nil && !strings.HasSuffix(p.Spec.Containers[0].Image, ":fails-on-"+name) {
-			fmt.Fprintln(k.logs[name], "the container has ended:", k.runContainer(wanted, p))
+			err := k.runContainer(wanted, p)
+			fmt.Fprintln(k.logs[name], "the container has ended:", err)
+			if p.Spec.RestartPolicy == "Never" {
+				p.finish(wanted, err)
+			}
 		}
 	}
 	if _, err := try(k.t, "ip link delete "+p.ip); err != nil && ctx.Err() == nil {
@@ -69,6 +76,20 @@ func (k *kubelet) runPod(wanted context.Context, p *pod) {
 		err := call(ctx, "DELETE", inNamespace+"/pods/"+name, options, nil)
 		if err == nil || strings.Contains(err.Error(), "404 Not Found") || strings.Contains(err.Error(), "409 Conflict") {
 			return
+		}
+	}
+}
+
+// finish reports the result of a pod that runs once, until the pod is deleted.
+func (p *pod) finish(wanted context.Context, result error) {
+	status := map[string]string{"phase": "Succeeded"}
+	if result != nil {
+		status["phase"] = "Failed"
+	}
+	for ; wanted.Err() == nil; pause(wanted, time.Second) {
+		path := inNamespace + "/pods/" + p.Metadata.Name + "/status"
+		if call(wanted, "PATCH", path, map[string]any{"status": status}, nil) == nil {
+			<-wanted.Done()
 		}
 	}
 }
@@ -113,6 +134,20 @@ func (k *kubelet) runContainer(wanted context.Context, p *pod) error {
 // directory outlives the pod, as its persistent volume does.
 func (p *pod) prepare(ctx context.Context) (env []string, err error) {
 	root, c := filepath.Join("volumes", p.Metadata.Name), p.Spec.Containers[0]
+	for _, volume := range p.Spec.Volumes {
+		if owner, ok := strings.CutPrefix(volume.PersistentVolumeClaim.ClaimName, "data-"); ok {
+			root = filepath.Join("volumes", owner)
+		}
+	}
+	for _, from := range c.EnvFrom {
+		var secret struct{ Data map[string][]byte }
+		if err := call(ctx, "GET", inNamespace+"/secrets/"+from.SecretRef.Name, nil, &secret); err != nil {
+			return nil, err
+		}
+		for name, value := range secret.Data {
+			env = append(env, name+"="+string(value))
+		}
+	}
 	for _, mount := range c.VolumeMounts {
 		if err := os.MkdirAll(root+mount.MountPath, 0o700); err != nil {
 			return nil, err

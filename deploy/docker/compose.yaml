@@ -31,6 +31,7 @@ x-env: &env
   CONCLAVE_POLICY: /access/policy.yaml
   CONCLAVE_TLS: "off"
   CONCLAVE_PEER_TLS: "off"
+  CONCLAVE_RESTORE: # from the shell, if it is set there
 
 services:
   n1:

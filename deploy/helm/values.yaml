@@ -6,7 +6,7 @@ enabled: true
 fullnameOverride: ""
 
 image:
-  # Build deploy/docker/Dockerfile and push it to your registry. The chart needs version 0.5.0 or later.
+  # Build deploy/docker/Dockerfile and push it to your registry. The chart needs version 0.6.0 or later.
   repository: conclave
   # The default is the chart's appVersion.
   tag: ""
@@ -30,8 +30,9 @@ auth:
 tls:
   # A secret with the output of `conclave cert new`: ca.crt, and POD.pem for each pod. The default is NAME-certs.
   existingSecret: ""
-  # The oldest TLS version that clients may use.
-  minVersion: "1.3"
+  # The oldest TLS version that clients may use. The default is "1.3", or "1.2" with httpRoute, because Envoy Gateway
+  # before July 2026 speaks only that version to backends.
+  minVersion: ""
   certManager:
     # Let cert-manager 1.15 or later issue and renew the certificates, instead of using an existing secret.
     enabled: false
@@ -91,13 +92,32 @@ httpRoute:
   # A config map with the ca.crt that verifies the nodes. The default is NAME-ca.
   caConfigMap: ""
 
-# Each node writes scheduled backups. Copy them out of the cluster.
+# Each node writes scheduled backups. Without a url, copy them out of the cluster.
 backups:
   enabled: true
   every: 1h
   keep: 24
+  # Also keep the last backup of this number of days and weeks.
+  keepDaily: 7
+  keepWeekly: 4
+  # Write them to object storage: s3://BUCKET/PREFIX, optionally with ?endpoint=URL&region=NAME.
+  url: ""
+  # A secret with the AWS_* variables. The default is NAME-backups, which a pod with a cloud role does not need.
+  existingSecret: ""
   # A claim that all pods can mount (ReadWriteMany). By default, each node uses its data volume.
   existingClaim: ""
+  # The backup from which empty nodes bootstrap: an s3:// URL, or a path in the pods. See docs/backups.md.
+  restore: ""
+
+# Where each node keeps its data, under /data. A restore uses a new directory, so the old data stays. It can change only
+# while replicas is 0. Keep the value for good: without it, a new installation would return to the old data.
+dataDirectory: node
+
+# Only for `helm template`: a pod that runs `conclave recover` on a stopped pod's volume. See docs/lost-majority.md.
+recover:
+  pod: ""
+  # Without this, it only reports what the volume has.
+  confirm: false
 
 serviceAccount:
   create: false

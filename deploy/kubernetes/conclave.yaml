@@ -157,6 +157,8 @@ spec:
             - {name: CONCLAVE_BACKUP_DIR, value: /data/backups}
             - {name: CONCLAVE_BACKUP_EVERY, value: 1h}
             - {name: CONCLAVE_BACKUP_KEEP, value: "24"}
+            - {name: CONCLAVE_BACKUP_KEEP_DAILY, value: "7"}
+            - {name: CONCLAVE_BACKUP_KEEP_WEEKLY, value: "4"}
           ports:
             - {name: https, containerPort: 7400}
             - {name: peer, containerPort: 7500}

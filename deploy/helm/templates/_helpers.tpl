@@ -9,6 +9,15 @@
 app.kubernetes.io/name: {{ include "conclave.name" . }}
 {{- end -}}
 
+{{- define "conclave.image" -}}
+"{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}"
+{{- end -}}
+
+{{/* With --reuse-values, the values that an earlier chart did not have are missing. */}}
+{{- define "conclave.data" -}}
+/data/{{ .Values.dataDirectory | default "node" }}
+{{- end -}}
+
 {{- define "conclave.accessSecret" -}}
 {{- .Values.auth.existingSecret | default (printf "%s-access" (include "conclave.name" .)) -}}
 {{- end -}}
@@ -65,6 +74,20 @@ true
 {{- end -}}
 {{- if and .Release.IsInstall (le (mul 2 .Values.bootstrapExpect) $replicas) -}}
 {{- fail "bootstrapExpect is no majority of replicas, so the pods could start several clusters: set it to replicas, which does not affect a cluster that has data" -}}
+{{- end -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "conclave.name" .) -}}
+{{- if and ($live.spec).replicas (not (contains "CONCLAVE_DATA" (toJson .Values.extraEnv))) -}}
+{{- range (first $live.spec.template.spec.containers).env -}}
+{{- if and (eq .name "CONCLAVE_DATA") (ne .value (include "conclave.data" $)) -}}
+{{- fail (printf "the nodes' data is in %s: keep that dataDirectory, or first set replicas=0" .value) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- if and .Values.backups.url .Values.backups.enabled (or .Values.backups.existingClaim (not (include "conclave.backups" .))) -}}
+{{- fail "backups have one destination: with backups.url, unset backups.existingClaim and CONCLAVE_BACKUP_DIR in extraEnv" -}}
+{{- end -}}
+{{- if and (hasPrefix "/data/" (.Values.backups.restore | default "")) (gt $replicas 1) -}}
+{{- fail "each pod has other backups under /data: restore with replicas=1,bootstrapExpect=1, then unset backups.restore" -}}
 {{- end -}}
 {{- if and .Values.service.externalTrafficPolicy (eq .Values.service.type "ClusterIP") -}}
 {{- fail "service.externalTrafficPolicy needs a service.type of LoadBalancer or NodePort" -}}

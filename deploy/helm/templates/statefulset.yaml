@@ -56,7 +56,7 @@ spec:
       {{- end }}
       containers:
         - name: conclave
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}"
+          image: {{ include "conclave.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [serve]
           env:
@@ -64,7 +64,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-            - {name: CONCLAVE_DATA, value: /data/node}
+            - {name: CONCLAVE_DATA, value: {{ include "conclave.data" . }}}
             - {name: CONCLAVE_HTTP, value: "0.0.0.0:7400"}
             - {name: CONCLAVE_HTTP_ADVERTISE, value: "$(CONCLAVE_ID).{{ $name }}-peers.$(NAMESPACE).svc:7400"}
             - {name: CONCLAVE_PEER, value: "0.0.0.0:7500"}
@@ -80,7 +80,7 @@ spec:
             # Nodes trust only the cluster's own CA, and not the issuers above it.
             - {name: CONCLAVE_PEER_CA, value: "/certs/peer-ca.crt{{ if .Values.tls.certManager.alsoTrustSecret }},/certs/other-ca.crt{{ end }}"}
             {{- end }}
-            - {name: CONCLAVE_TLS_MIN, value: "{{ .Values.tls.minVersion }}"}
+            - {name: CONCLAVE_TLS_MIN, value: "{{ .Values.tls.minVersion | default (.Values.httpRoute.enabled | ternary "1.2" "1.3") }}"}
             {{- if .Values.auth.enabled }}
             # A node does not start without these files.
             - {name: CONCLAVE_AUTH, value: jwt}
@@ -105,13 +105,32 @@ spec:
             # The time in which the service and load balancers notice that the pod is leaving.
             - {name: CONCLAVE_DRAIN_DELAY, value: {{ int .Values.drainDelaySeconds }}s}
             {{- if include "conclave.backups" . }}
+            {{- with .Values.backups.url }}
+            - {name: CONCLAVE_BACKUP_DIR, value: {{ quote . }}}
+            {{- else }}
             - {name: CONCLAVE_BACKUP_DIR, value: {{ .Values.backups.existingClaim | empty | ternary "/data/backups" "/backups" }}}
+            {{- end }}
             - {name: CONCLAVE_BACKUP_EVERY, value: {{ .Values.backups.every }}}
             - {name: CONCLAVE_BACKUP_KEEP, value: "{{ int .Values.backups.keep }}"}
+            {{- with .Values.backups.keepDaily }}
+            - {name: CONCLAVE_BACKUP_KEEP_DAILY, value: "{{ int . }}"}
+            {{- end }}
+            {{- with .Values.backups.keepWeekly }}
+            - {name: CONCLAVE_BACKUP_KEEP_WEEKLY, value: "{{ int . }}"}
+            {{- end }}
+            {{- end }}
+            {{- with .Values.backups.restore }}
+            - {name: CONCLAVE_RESTORE, value: {{ quote . }}}
             {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+          {{- if or .Values.backups.url .Values.backups.restore .Values.backups.existingSecret }}
+          envFrom:
+            - secretRef:
+                name: {{ .Values.backups.existingSecret | default (printf "%s-backups" $name) | quote }}
+                optional: {{ empty .Values.backups.existingSecret }}
+          {{- end }}
           ports:
             - {name: https, containerPort: 7400}
             - {name: peer, containerPort: 7500}
