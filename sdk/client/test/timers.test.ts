@@ -81,6 +81,31 @@ test('a healthy connection keeps a lock, and a silent one loses it within the gr
   expect(signal.aborted).toBe(true)
 })
 
+test.each([
+  { seconds: 1, reads: true, states: ['acquired'], confirms: false },
+  { seconds: 1, reads: true, states: ['acquired', 'broken'], confirms: true },
+  { seconds: 12, reads: true, states: ['acquired'], confirms: false },
+  { seconds: 5, reads: false, states: ['acquired'], confirms: true },
+])('a grant is confirmed only if it may be old or over: %j', async ({ seconds, reads, states, confirms }) => {
+  await open().ready
+  let acquire = 0
+  let hasConfirmed = false
+  const respond = socket.send.bind(socket)
+  socket.send = text => {
+    const { id, do: verb, fence } = JSON.parse(text)
+    hasConfirmed ||= verb === 'validate' && fence === 7
+    if (verb === 'acquire') socket.say({ id: (acquire = id), waiting: { position: 1 } })
+    else if (fence === 1 && !reads) socket.say({ id, error: { code: 'unavailable', retry: 'safe' } })
+    else respond(text)
+  }
+  const held = room.lock('stage', () => hasConfirmed)
+  await pass(seconds)
+  const event = { type: 'lock', rev: 7, store: 'default', key: 'stage', owner: 'p1', fence: 7 }
+  socket.say({ rev: 7, events: states.map(state => ({ ...event, state })) })
+  socket.say({ id: acquire, ok: { fence: 7 } })
+  expect(await held).toBe(confirms)
+})
+
 const servers = 'http://n1,http://n2,http://n3'
 
 test('a join that begins with a silent node takes a second longer', async () => {
