@@ -1,14 +1,17 @@
 // Everybody acts once within a second, at a round trip of 150 ms to three nodes. In sdk:
 //   npx vite-node client/test/hot-key.bench.ts [PART OF A ROW'S NAME]
+import { performance } from 'node:perf_hooks'
 import WebSocket from 'ws'
 import { Cluster, sleep } from '../../test/cluster.js'
 import { joinRoom, type Room, type WebSocketClass } from '../src/index.js'
 
 const oneWay = 75
 let received = 0
+let attempts = 0
 
 class DistantSocket extends WebSocket {
   override send(text: string) {
+    if (text.includes('"do":"txn"')) attempts++
     setTimeout(() => this.readyState === this.OPEN && super.send(text), oneWay)
   }
 
@@ -76,7 +79,8 @@ async function measure(servers: string[], id: string, { name, people, act, count
   const rooms: Room[] = []
   while (rooms.length < people)
     rooms.push(...(await Promise.all(Array.from({ length: Math.min(100, people - rooms.length) }, join))))
-  received = 0
+  received = attempts = 0
+  const loop = performance.eventLoopUtilization()
   const outcomes: Record<string, number> = {}
   const begun = performance.now()
   await Promise.all(
@@ -90,6 +94,8 @@ async function measure(servers: string[], id: string, { name, people, act, count
     }),
   )
   const figures = [((performance.now() - begun) / 1000).toFixed(2), (received / people / 1000).toFixed(1)]
+  // All clients share one thread. Near 100 %, the time is that of this process and not of the protocol.
+  figures.push(`${attempts}`, (100 * performance.eventLoopUtilization(loop).utilization).toFixed(0))
   const judge = await join()
   console.log(`| ${[name, people, count(judge), JSON.stringify(outcomes), ...figures].join(' | ')} |`)
   if (count(judge) !== outcomes.ok) process.exitCode = 1
@@ -98,7 +104,8 @@ async function measure(servers: string[], id: string, { name, people, act, count
 
 const cluster = await Cluster.start(['--address-share', '100'])
 try {
-  console.log('| act | people | counted | outcomes | last outcome, s | kB each |\n| --- | --- | --- | --- | --- | --- |')
+  console.log('| act | people | counted | outcomes | last outcome, s | kB each | requests | clients busy, % |')
+  console.log(`|${' --- |'.repeat(8)}`)
   for (const [i, row] of rows.entries())
     if (row.name.includes(process.argv[2] ?? '')) await measure(cluster.servers, `hot-${i}`, row)
 } finally {
