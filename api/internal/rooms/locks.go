@@ -144,7 +144,12 @@ func (s *Handlers) awaitGrant(
 	look := time.NewTicker(s.hub.Pace.Ping / 4)
 	defer look.Stop()
 	for {
+		_, linkChanged := s.svc.CutOff()
+		if s.hub.Leaderless(time.Now()) {
+			return 0, true, errLeaderless
+		}
 		select {
+		case <-linkChanged:
 		case g := <-ended:
 			if g.Refusal != nil {
 				return 0, false, g.Refusal
@@ -163,6 +168,9 @@ func (s *Handlers) awaitGrant(
 		}
 	}
 }
+
+// errLeaderless ends a wait whose end this node would not learn of. The node cannot cancel it at present either.
+var errLeaderless = wire.Errorf(wire.UnknownOutcome, "this node has lost touch with the leader; wait at another node")
 
 // errRequestEnded is the error of a request whose client is gone. Nobody reads it.
 var errRequestEnded = wire.Errorf(wire.UnknownOutcome, "the client ended the request")

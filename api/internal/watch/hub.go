@@ -166,6 +166,13 @@ func (h *Hub) observe(p *fsm.Published) {
 	}
 }
 
+// Leaderless reports whether clients that wait for news from the log should move to another node.
+func (h *Hub) Leaderless(now time.Time) bool {
+	cutOff, _ := h.svc.CutOff()
+	since := h.node.NoLeaderSince()
+	return cutOff || !since.IsZero() && now.Sub(since) >= h.Pace.Leaderless
+}
+
 // moveIfCutOff sends all watchers to other nodes as soon as this one is cut off from the leader. Those that arrive
 // later are sent on with the next tick.
 func (h *Hub) moveIfCutOff() {

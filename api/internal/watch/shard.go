@@ -97,11 +97,7 @@ func (h *Hub) run(s *shard) {
 		case <-gathered:
 			arrived, gathered = s.ephemeral.signal, nil
 		case now := <-ticker.C:
-			t := TickInfo{Now: now}
-			t.Leaderless, _ = h.svc.CutOff()
-			if since := h.node.NoLeaderSince(); !since.IsZero() && !t.Leaderless {
-				t.Leaderless = now.Sub(since) >= h.Pace.Leaderless
-			}
+			t := TickInfo{Now: now, Leaderless: h.Leaderless(now)}
 			s.each(func(w Watcher) { w.Tick(t) })
 			if h.cfg.Exposed() != "" {
 				s.each(Watcher.Drain)
