@@ -154,7 +154,7 @@ func underLock(
 	var lost error
 	lose := func(why error) {
 		if lost == nil && why != nil {
-			lost = fmt.Errorf("lock on %s lost: %w", key, why)
+			lost = lossOf(key, why)
 			report(stderr, lost, o.asJSON) // now, so that it comes before what the job says when it is stopped
 		}
 	}

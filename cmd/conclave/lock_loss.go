@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -57,6 +58,16 @@ func (o *lockOptions) awaitLoss(ctx context.Context, h *client.HTTP, room string
 	}
 }
 
+// lossOf returns the error that tells the user of a loss. Of a refusal only the message is shown, so that has to say it.
+func lossOf(key string, why error) error {
+	if no, refused := errors.AsType[*wire.Error](why); refused {
+		shown := *no
+		shown.Message = fmt.Sprintf("lock on %s lost: %s", key, no.Message)
+		return errors.Join(&shown, why)
+	}
+	return fmt.Errorf("lock on %s lost: %w", key, why)
+}
+
 // lossIn returns the loss that the error of a renewal or release shows, nil if it shows none. Only the job itself knows
 // a random owner, so it was the job that released such a lock.
 func (o *lockOptions) lossIn(err error) error {
@@ -66,7 +77,7 @@ func (o *lockOptions) lossIn(err error) error {
 		return err
 	case !refused:
 	case no.Code == wire.NoSession:
-		return wire.Errorf(no.Code, "the lock is lost, because the room's session has ended")
+		return wire.Errorf(no.Code, "the room's session has ended")
 	case no.Code == wire.NotHolder && (no.Details["reason"] != client.LockReleased || o.owner != ""):
 		return err
 	}
