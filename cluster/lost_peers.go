@@ -99,10 +99,11 @@ func (l *leadership) isSilent(node string) bool {
 	return how == ReachTimeout || how == ReachError
 }
 
-// nodeAlive reports whether a node of that name is alive, with any data folder.
+// nodeAlive reports whether a node of that name is alive, with any data folder. One that has stepped aside counts as
+// dead: it has closed its sockets, but submits no commands, so it cannot detach their peers itself.
 func (l *leadership) nodeAlive(node string) bool {
 	for _, v := range l.health.all() {
-		if nameOf(v) == node && v.Quiet < deadAfter*l.n.timeout {
+		if nameOf(v) == node && !v.Deserted(l.n.timeout) {
 			return true
 		}
 	}

@@ -64,6 +64,7 @@ type Raft struct {
 // Open reads the log, and puts the layers around the stores. It must be the first to observe the machine.
 func Open(cfg Config) (*Raft, error) {
 	r := &Raft{cfg: cfg, watchdog: newWatchdog(cfg.DiskLimit, cfg.Fatal), stopped: make(chan struct{})}
+	r.watchdog.stalls.timeout = cfg.Timeout
 	r.watchdog.wrote = cfg.DiskWrote
 	r.Stable = r.watchdog.stableStore(cfg.Stable)
 	covered, err := SnapshotIndex(cfg.Snapshots)
@@ -142,7 +143,7 @@ func (r *Raft) DropLogUpTo(index uint64) { r.log.dropUpTo(index) }
 // DiskLatency returns how long a write takes.
 func (r *Raft) DiskLatency() time.Duration { return r.watchdog.writeTime() }
 
-// DiskTimes returns the median time of the last five writes, the age of the oldest one in progress, and for how long
+// DiskTimes returns how long a write usually waits, the age of the oldest one in progress, and for how long
 // there has been none.
 func (r *Raft) DiskTimes() (typical, pending, idle time.Duration) { return r.watchdog.times() }
 

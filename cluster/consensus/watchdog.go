@@ -30,6 +30,7 @@ type watchdog struct {
 	recent  [5]time.Duration     // of the last writes, the newest first
 	writing map[uint64]diskWrite // those under way
 	next    uint64
+	stalls  stalls
 }
 
 type diskWrite struct {
@@ -51,7 +52,7 @@ func (w *watchdog) writeTime() time.Duration {
 	return max(w.latency, w.longest())
 }
 
-// times returns the median of the recent writes, the age of the oldest one under way, and for how long there has been
+// times returns how long a write usually waits, the age of the oldest one under way, and for how long there has been
 // none.
 func (w *watchdog) times() (typical, pending, idle time.Duration) {
 	w.mu.Lock()
@@ -61,7 +62,7 @@ func (w *watchdog) times() (typical, pending, idle time.Duration) {
 	if pending = w.longest(); pending == 0 {
 		idle = time.Since(w.ended)
 	}
-	return sorted[len(sorted)/2], pending, idle
+	return max(sorted[len(sorted)/2], w.stalls.wait(time.Now())), pending, idle
 }
 
 // longest returns the age of the oldest write under way for which raft waits, 0 if there is none. The caller holds mu.
@@ -116,6 +117,7 @@ func (w *watchdog) run(what string, background bool, f func() error) error {
 		w.latency += (took - w.latency) / 8
 		copy(w.recent[1:], w.recent[:])
 		w.recent[0], w.ended = took, time.Now()
+		w.stalls.add(w.ended, took)
 	}
 	if err == nil {
 		err = w.failed // the write took too long: it must not count as done

@@ -355,3 +355,50 @@ func TestLimp_ASnapshotInTransitIsNoStall(t *testing.T) {
 		}
 	})
 }
+
+// A node that has stepped aside submits no commands, so it cannot detach the peers whose sockets it has closed.
+func TestG5_PeersOfANodeThatStepsAside(t *testing.T) {
+	inBubble(t, ordinary(215), func(t *testing.T, c *Cluster, h *History) {
+		c.settled()
+		sick, well := c.Followers()[0], c.Followers()[1]
+		goes := c.NewClient(h, "goes").On(sick).join(t, sick, 0, fsm.Open{Grace: 2000})
+		stays := c.NewClient(h, "stays").On(well).join(t, well, 0, fsm.Open{Grace: 2000})
+		throttle(700*time.Millisecond)(c, sick)
+		defer c.keepWriting()()
+		c.Await("the node to step aside", func() bool { return c.isCutOff(sick) })
+		if time.Sleep(2 * time.Second); c.state(goes) != "attached" {
+			t.Error("its peer had no time to move")
+		}
+		if time.Sleep(6 * time.Second); c.state(goes) != "left" || c.state(stays) != "attached" {
+			t.Errorf("its peer is %s, and that of another node %s", c.state(goes), c.state(stays))
+		}
+	})
+}
+
+// A volume that is throttled in bursts completes most writes quickly, and yet is blocked most of the time.
+func TestLimp_ADiskThatStallsInBursts(t *testing.T) {
+	for disks, want := range map[int]uint64{1: 1, 3: 0} {
+		inBubble(t, ordinary(216), func(t *testing.T, c *Cluster, _ *History) {
+			leader := c.settled()
+			term, stop := c.term(leader), c.keepWriting()
+			var volumes sync.WaitGroup
+			for i := range disks {
+				volumes.Go(func() {
+					disk := c.Server((leader + i) % 3).Disk
+					time.Sleep(time.Duration(i) * 300 * time.Millisecond)
+					for range 15 {
+						disk.Hang()
+						time.Sleep(900 * time.Millisecond)
+						disk.Work()
+						time.Sleep(100 * time.Millisecond)
+					}
+				})
+			}
+			volumes.Wait()
+			took := stop()
+			if got := c.term(c.Leader()) - term; got != want || disks == 1 && took > 6*time.Second {
+				t.Errorf("%d disks: got %d elections, want %d; writes were slow for %v", disks, got, want, took)
+			}
+		})
+	}
+}

@@ -42,6 +42,7 @@ type record struct {
 	at          time.Time // zero if it has not reported
 	lag         uint64
 	behindSince time.Time // zero unless its latest report was a timeout behind
+	served      time.Time // of its latest report that did not say that it had stepped aside, or of its first
 	ended       bool
 	notAt       string // an address at which it has not responded
 }
@@ -64,6 +65,9 @@ func NewTracker(now time.Time, self string, applied uint64, timeout time.Duratio
 func (t *Tracker) Hear(now time.Time, id string, r Report, own uint64) {
 	t.update(id, func(m *record) {
 		m.report, m.at, m.lag, m.ended = r, now, own-min(own, r.Applied), false
+		if m.served.IsZero() || !r.Aside && !r.LosesPackets {
+			m.served = now
+		}
 		switch {
 		case r.Applied >= t.overdue(now, own):
 			m.behindSince = time.Time{}
@@ -130,7 +134,7 @@ func (t *Tracker) Judge(now time.Time, o Observation) Verdicts {
 // judgeAlone returns the part of a verdict that needs no comparison with other members.
 func (t *Tracker) judgeAlone(now time.Time, member Member) Verdict {
 	m := t.records[member.ID]
-	v := Verdict{Member: member, Report: m.report, Heard: m.at, Lag: m.lag}
+	v := Verdict{Member: member, Report: m.report, Heard: m.at, Lag: m.lag, AsideFor: m.at.Sub(m.served)}
 	if m.at.IsZero() {
 		v.Heard = t.start
 	}

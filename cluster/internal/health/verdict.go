@@ -51,7 +51,7 @@ type Report struct {
 	Stopping bool
 
 	Disk    time.Duration // the moving average of its writes, or Pending if that is longer
-	Typical time.Duration // the median of its last writes, which ignores a single slow one
+	Typical time.Duration // what a write usually waits for; a single slow one does not count
 	Pending time.Duration // the age of its oldest write in progress
 	Idle    time.Duration // for how long it has had nothing to write
 
@@ -71,6 +71,8 @@ type Verdict struct {
 	Quiet  time.Duration // the time since Heard
 	Lag    uint64        // how many entries it lacked then
 
+	AsideFor time.Duration // for how long it had taken no clients then
+
 	Condition Condition
 	Reason    string // for operators; set from StaysBehind to Misplaced, and if the cause of a silence is known
 	StepAside bool   // its clients are better served by the other members
@@ -78,6 +80,11 @@ type Verdict struct {
 
 // Responds reports whether the member's process is known to run.
 func (v Verdict) Responds() bool { return v.Condition < Unknown }
+
+// Deserted reports whether the member has served no clients for DeadAfter timeouts, and is not about to do so again.
+func (v Verdict) Deserted(timeout time.Duration) bool {
+	return v.Quiet >= DeadAfter*timeout || v.AsideFor >= DeadAfter*timeout && (v.StepAside || v.Report.LosesPackets)
+}
 
 // Healthy reports whether the member makes progress, apart from a short delay.
 func (v Verdict) Healthy() bool { return v.Condition <= Behind }
