@@ -402,3 +402,20 @@ func TestLimp_ADiskThatStallsInBursts(t *testing.T) {
 		})
 	}
 }
+
+// Nothing commits under a stalled leader, so it must not wait long even if all others have yielded before.
+func TestLimp_RepeatedStallsEndSoon(t *testing.T) {
+	inBubble(t, ordinary(217), func(t *testing.T, c *Cluster, _ *History) {
+		for round := range 7 {
+			sick := c.settled()
+			loseLarge(c, sick)
+			for began := time.Now(); !c.writesLarge((sick + 1) % 3); time.Sleep(time.Second) {
+				if time.Since(began) > 15*time.Second {
+					t.Fatalf("writes still fail in round %d", round)
+				}
+			}
+			c.Net.Heal()
+			time.Sleep(3 * time.Second)
+		}
+	})
+}

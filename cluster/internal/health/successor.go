@@ -42,7 +42,8 @@ func (all Verdicts) Relief(leader string, lasted, timeout time.Duration) (Verdic
 	}
 	able = able.where(func(v Verdict) bool {
 		canWin := own.Condition != Stalled || v.logged() == best.logged() // a stalled leader cannot send the rest
-		return canWin && !v.Report.LosesPackets && !v.Report.Stopping && lasted >= patience(v.Report.Yields, timeout)
+		due := lasted >= patience(own.Condition, v.Report.Yields, timeout)
+		return canWin && due && !v.Report.LosesPackets && !v.Report.Stopping
 	})
 	if len(able) == 0 {
 		return Verdict{}, false
@@ -52,8 +53,11 @@ func (all Verdicts) Relief(leader string, lasted, timeout time.Duration) (Verdic
 
 // patience returns how long a leader must be sick before it hands over to a voter. It is at least the time between two
 // reports. It grows steeply if that voter has lately yielded itself: the cause may be the leader's work, and then
-// leadership would circle.
-func patience(yields int, timeout time.Duration) time.Duration {
+// leadership would circle. Under a stalled leader it grows only once, because no write succeeds meanwhile.
+func patience(has Condition, yields int, timeout time.Duration) time.Duration {
+	if has == Stalled {
+		yields = min(yields, 1)
+	}
 	return timeout / 2 << (4 * min(max(yields, 0), 3))
 }
 
