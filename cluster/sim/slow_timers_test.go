@@ -12,6 +12,7 @@ func TestG5_ANewLeadersFirstPassKeepsARenewal(t *testing.T) {
 	opts.Configure = func(cfg *cluster.Config) { cfg.SlowTimers = 2 * time.Second }
 	inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {
 		const ttl = 5 * time.Second
+		c.settled() // a transfer needs a voter that has reported
 		ada := c.NewClient(h, "ada")
 		ada.caller.Owner = "ada"
 		fence := ada.hold(t, ttl)
