@@ -1,5 +1,5 @@
 # A classroom. Only the student who has the pen may change the board.
-reserve: 10%   # students cannot fill the room; needs 0.5.0
+reserve: 10%   # students cannot fill the room
 roles:
   teacher: {all: true}
   student:

@@ -1,5 +1,5 @@
 # A meeting. The host may do everything. Guests read, chat, and raise their own hand.
-reserve: 10%   # guests cannot fill the room; needs 0.5.0
+reserve: 10%   # guests cannot fill the room
 roles:
   host: {all: true}
   guest:

@@ -1,5 +1,5 @@
 # Moderation. Everybody sees who is muted; only moderators change it; muted users cannot write to the chat.
-reserve: 10%   # guests cannot fill the room; needs 0.5.0
+reserve: 10%   # guests cannot fill the room
 roles:
   moderator: {all: true}
   guest:

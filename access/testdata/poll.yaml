@@ -1,5 +1,5 @@
 # A secret poll. One final vote per user, only while the poll is open.
-reserve: 10%   # guests cannot fill the room; needs 0.5.0
+reserve: 10%   # guests cannot fill the room
 roles:
   host: {all: true}
   guest:

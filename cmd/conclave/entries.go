@@ -32,6 +32,8 @@ func newGet() *cobra.Command {
 		Short: "Read a key, or list a store",
 		Long: `Read a key of a room, or the whole store if KEY is omitted. Reads are linearizable on
 every node, unless you pass --stale.`,
+		Example: `  conclave get demo
+  conclave get demo seat --raw`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			read := []client.ReadOption{client.InStore(store), client.MinRev(minRev)}

@@ -26,6 +26,8 @@ func newLocks() *cobra.Command {
 		Long: `Show the holders of a lock, or of all locks in a room, followed by the waiters in queue
 order. UNTIL is when a lease expires unless it is renewed. With --break, the holders of
 KEY lose the lock, and the next waiter acquires it.`,
+		Example: `  conclave locks jobs
+  conclave locks jobs report --break`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			key, err := optionalKey(args)

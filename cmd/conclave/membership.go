@@ -111,7 +111,8 @@ and is promoted once it has caught up. A node started with --join does this by i
 If the id belongs to an unreachable member, the new node waits, because the member may
 come back. --replace replaces the member immediately. In that case you can omit the
 address if only one such node is waiting.`,
-		Args: cobra.RangeArgs(1, 2),
+		Example: `  conclave cluster join n4 n4.internal:7500`,
+		Args:    cobra.RangeArgs(1, 2),
 	}
 	ifConfig := configFlag(cmd)
 	replica := cmd.Flags().Bool("replica", false, "do not promote it to a voter")
@@ -140,7 +141,8 @@ func newRemove(conn *cli.Connection) *cobra.Command {
 		Short: "Remove a member",
 		Long: `Remove a member. If it is the leader, leadership is transferred first. Without --force,
 the removal is refused if the remaining healthy voters could not form a majority.`,
-		Args: cobra.ExactArgs(1),
+		Example: `  conclave cluster remove n4`,
+		Args:    cobra.ExactArgs(1),
 	}
 	ifConfig := configFlag(cmd)
 	force := cmd.Flags().Bool("force", false, "remove it even if the other members cannot form a majority")

@@ -170,9 +170,10 @@ func newRoomList(conn *cli.Connection) *cobra.Command {
 	var prefix, order string
 	var lasting bool
 	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List the rooms with a live session",
-		Args:  cobra.NoArgs,
+		Use:     "list",
+		Short:   "List the rooms with a live session",
+		Example: `  conclave room list`,
+		Args:    cobra.NoArgs,
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, _ []string) error {
 			if order != "" {
 				if lasting {
@@ -243,9 +244,10 @@ func listRoomsBy(cmd *cobra.Command, h *client.HTTP, conn *cli.Connection, order
 func newRoomEnd(conn *cli.Connection) *cobra.Command {
 	var session string
 	cmd := &cobra.Command{
-		Use:   "end ROOM",
-		Short: "End a room's session now, with its peers, entries and locks",
-		Args:  cobra.ExactArgs(1),
+		Use:     "end ROOM",
+		Short:   "End a room's session now, with its peers, entries and locks",
+		Example: `  conclave room end demo`,
+		Args:    cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			if err := h.EndRoom(cmd.Context(), args[0], client.InSession(session)); err != nil {
 				return err

@@ -65,6 +65,9 @@ Exit codes:
     3  no node could serve the request, or its outcome is unknown
     4  serve: the data directory cannot be used as it is
   124  a wait timed out`,
+		Example: `  conclave dev                                     # three nodes on this machine
+  conclave put demo seat '"ada"' --if-absent       # compare-and-set
+  conclave lock jobs report --lasting -- ./report  # run a command under a lock`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
@@ -81,6 +84,7 @@ Exit codes:
 		PersistentPostRun: cli.WarnOfDoubts,
 	}
 	root.PersistentFlags().String("config", "", "a YAML `file` that sets flags by name")
+	groupHelp(root)
 	addVersionFlag(root)
 	root.AddCommand(
 		newNew(), dev.Command(), setup.Command(), node.ServeCommand(), node.RecoverCommand(), node.DrillCommand(),

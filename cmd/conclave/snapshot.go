@@ -47,6 +47,8 @@ it ends in .backup and so names one.
 
 Anyone who has the file can read all entries. It contains no locks, tokens or pending
 webhook deliveries.`,
+		Example: `  conclave snapshot save rooms.backup
+  conclave snapshot save s3://my-bucket/rooms`,
 		Args: cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			// With a signal the unfinished file is deleted.

@@ -23,7 +23,8 @@ func newStatus(conn *cli.Connection) *cobra.Command {
 		Long: `Show the members and the leader, how far each member lags, and whether it is safe to
 stop now. Without a leader, the command reports which nodes are down and what to do, and
 exits with 3. It warns if the servers in --server belong to different clusters.`,
-		Args: cobra.NoArgs,
+		Example: `  conclave cluster status --server n1.internal,n2.internal`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			defer checkCells(cmd.Context(), conn, cellsLimit)(cmd.ErrOrStderr())
 			status, err := askCluster(cmd.Context(), conn)

@@ -71,9 +71,6 @@ func problemsOf(text string) (problems []string) {
 	for _, warning := range document.Warnings {
 		problems = append(problems, warning.Text)
 	}
-	if line := policy.AppRule(); line != "" && !strings.Contains(text, "0.5.0") {
-		problems = append(problems, "no comment says that "+line+" needs 0.5.0")
-	}
 	var parsed struct{ Roles map[string]map[string]any }
 	if err := json.Unmarshal(document.JSON, &parsed); err != nil {
 		return []string{err.Error()}

@@ -63,6 +63,8 @@ prints the new leader, and restarts the dead node after --restart.
 
 For tests, --nodes 1 --http-port 0 --peer-port 0 --ready-json starts one node on free
 ports within a second, and prints its address as a line of JSON.`,
+		Example: `  conclave dev
+  conclave dev --data my-data --static my-page`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := context.WithCancel(cmd.Context())

@@ -3,7 +3,10 @@ package dev
 import (
 	"context"
 	"fmt"
+	"net"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -205,9 +208,28 @@ func (d *devWatcher) printGuide() {
 		}
 		b.WriteString(".\n")
 	}
+	if d.auth == nil {
+		d.suggestJoin(&b)
+	}
 	d.describeLAN(&b)
 	b.WriteString("Ctrl-C stops all nodes.\n")
 	d.out.print("%s", b.String())
+}
+
+// suggestJoin prints the command that adds a node. Its ports follow those of the nodes and of the page.
+func (d *devWatcher) suggestJoin(b *strings.Builder) {
+	var peers []string
+	for _, n := range d.nodes {
+		peers = append(peers, n.peer)
+	}
+	after := func(addr string) string {
+		_, port, _ := net.SplitHostPort(addr) // dev has made the address
+		first, _ := strconv.Atoi(port)
+		return fmt.Sprint("127.0.0.1:", first+Nodes+1)
+	}
+	id := fmt.Sprint("n", len(d.nodes)+1)
+	fmt.Fprintf(b, "\nTo add a node:\n\n  %s serve --id %s --data \"%s\" --http %s --peer %s --join %s\n\n", cli.CommandName(),
+		id, filepath.Join(d.data, id), after(d.nodes[0].http), after(peers[0]), strings.Join(peers, ","))
 }
 
 // servers returns the value of --server.

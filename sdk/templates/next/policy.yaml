@@ -1,7 +1,7 @@
 # What each role may do. The nodes enforce this, so a guest gains nothing by tampering with the page.
 # Whatever is not listed is denied. `npm run dev` applies this file each time you save it.
 keep: {chat: 100}   # late joiners see the last 100 messages
-reserve: 10%   # guests cannot fill the room; needs 0.5.0
+reserve: 10%   # guests cannot fill the room
 roles:
   host: {all: true}
   guest:

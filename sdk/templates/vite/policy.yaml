@@ -1,6 +1,6 @@
 # What each role may do. The servers check it, so a changed page gains nothing. What is not listed is denied.
 # `npm run dev` applies this file each time you save it.
-reserve: 10%   # guests cannot fill the room; needs 0.5.0
+reserve: 10%   # guests cannot fill the room
 roles:
   host: {all: true}
   guest:

@@ -44,6 +44,7 @@ func (c *checker) run(ctx context.Context) {
 		w.set(c.log, "disk", c.o.backups.DiskProblem(), c.o.backups.Overdue())
 		w.set(c.log, "another cluster", c.node.SplitBrain())
 		w.set(c.log, "lost data", c.o.backups.lostDataProblem(c.node.View()))
+		w.set(c.log, "join", c.wrongJoinPort(ctx))
 		w.advise(c.log, "clients", c.front.ClientWarnings()...)
 		if len(c.node.WhyNotReady()) == 0 { // otherwise it may not know the members
 			risk, advice := c.membershipProblems(ctx)

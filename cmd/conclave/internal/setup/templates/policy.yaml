@@ -1,5 +1,5 @@
 # What each role may do. Anything that is not listed is denied. After you edit this file, run `conclave apply`.
-reserve: 10%   # guests cannot fill the room; needs 0.5.0
+reserve: 10%   # guests cannot fill the room
 roles:
   host: {all: true}
   guest:
