@@ -42,7 +42,7 @@ build archives: export GOFLAGS := $(OWN_FLAGS)
 
 .PHONY: build test quick test-go test-go-norace test-e2e test-hostile test-console test-typescript scenarios
 .PHONY: scenarios-distant ci test-all test-long test-race test-processes test-hostile-sample test-typescript-core
-.PHONY: test-only-go test-kubernetes manifest
+.PHONY: test-generated test-only-go test-kubernetes manifest
 .PHONY: sdk sdk-build race-build bench-build bin/conclave
 .PHONY: livekit livekit-server soak sim faults upgrade bench bench-peers bench-network bench-clients fuzz lint lint-new apidiff
 .PHONY: lint-platforms version archives release dev clean
@@ -66,7 +66,7 @@ ci: ## what .ci/run runs once it has installed the tools
 
 test-all: ## everything, before a release; `.ci/run test-all` also installs the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test-go test-e2e test-typescript test-go-norace test-only-go \
-	  livekit lint-platforms test-kubernetes test-console $(ALWAYS) -- test-hostile
+	  livekit lint-platforms test-kubernetes test-console test-generated $(ALWAYS) -- test-hostile
 
 # make lint runs vet.
 GO_TEST   = go test -vet=off -timeout 30m $(TESTFLAGS)
@@ -125,6 +125,9 @@ test-only-go: ## as an ordinary user who has only Go; needs root on Debian
 
 test-kubernetes: bin/conclave ## the Helm chart on a real control plane; needs root and .ci/toolchains kubernetes
 	CONCLAVE=$(CURDIR)/bin/conclave $(GO_TEST) -count=1 ./deploy/charttest
+
+test-generated: bin/conclave ## clients that are generated from openapi.yaml
+	CONCLAVE=$(CURDIR)/bin/conclave api/testdata/generated/check
 
 manifest: ## generates deploy/kubernetes/conclave.yaml from the Helm chart
 	go test -count=1 -v -run TestManifest ./deploy/charttest -update

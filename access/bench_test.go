@@ -28,7 +28,7 @@ func BenchmarkMay(b *testing.B) {
 		key  string
 	}{
 		{"default", nil, ada, "hand/ada"},
-		{"plain", example(b, "meeting"), ada, "hand/ada"},
+		{"plain", example(b, "meeting"), access.Who{Peer: "p1", Role: "guest"}, "hand/p1"},
 		{"variable", example(b, "classroom"), student, "group/red/notes"},
 		{"condition", example(b, "classroom"), student, "board"},
 		{"20_lines", long, ada, "part19/ada/x"},

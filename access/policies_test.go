@@ -90,12 +90,12 @@ func TestPolicy_a_meeting(t *testing.T) {
 	ada := access.Who{User: "ada", Peer: "p1", Role: "guest"}
 	check{
 		who:    ada,
-		can:    "join, peers, read agenda, read docs:intro, create hand/ada, change hand/ada, delete hand/ada, send chat, receive chat",
-		cannot: "create hand/bob, delete hand/bob, create hand/ada/x, create docs:hand/ada, change agenda, send control, receive control, lock hand/ada, open, end, observe, remove_peer, set_role host",
+		can:    "join, peers, read agenda, read docs:intro, create hand/p1, change hand/p1, delete hand/p1, send chat, receive chat",
+		cannot: "create hand/bob, delete hand/bob, create hand/p1/x, create docs:hand/p1, change agenda, send control, receive control, lock hand/p1, open, end, observe, remove_peer, set_role host",
 	}.run(t, p)
 	check{
 		who:    access.Who{User: "eve", Role: "host"},
-		can:    "join, observe, peers, open, end, remove_peer, set_role guest, read x, create docs:x, delete hand/ada, lock x, break x, send control, receive chat",
+		can:    "join, observe, peers, open, end, remove_peer, set_role guest, read x, create docs:x, delete hand/p1, lock x, break x, send control, receive chat",
 		cannot: "set_role server, set_role operator",
 	}.run(t, p)
 	// A role that the policy does not have, and a caller without any, have no rights.
@@ -103,7 +103,7 @@ func TestPolicy_a_meeting(t *testing.T) {
 	check{who: access.Who{}, cannot: "join, observe, read agenda, create hand/"}.run(t, p)
 	// A user whose name would reach into the keys of others has none of his own.
 	for _, user := range []string{"", "bob/x", "*", "b*"} {
-		check{who: access.Who{User: user, Role: "guest"}, can: "join, read agenda", cannot: "create hand/" + user + ", create hand/bob"}.run(t, p)
+		check{who: access.Who{User: user, Role: "guest"}, can: "join, read poll/x", cannot: "read vote/" + user + ", read vote/bob"}.run(t, example(t, "poll"))
 	}
 }
 

@@ -2292,6 +2292,7 @@ components:
         lasting: {type: boolean}
         silence_ms: {type: integer, format: int64, description: The inactivity timeout of a persistent room. It is absent if the session never expires.}
         silent_since: {$ref: "#/components/schemas/Time"}
+        ends_at: {type: string, format: date-time, description: "In a `GET` of a room without peers and locks: when its session ends, unless somebody uses it."}
         counts:
           type: object
           properties:

@@ -382,3 +382,17 @@ func TestG10_NothingOfAnEndedSessionLivesOn(t *testing.T) {
 		t.Error("the end is remembered for ever")
 	}
 }
+
+// A deleted key begins at version 1 again, so a stale writer may expect a higher version than there is.
+func TestG3_OnlyTheExactVersionMatches(t *testing.T) {
+	w := newWorld(t)
+	ada := w.joined("r")
+	w.must(single("r", ada, putOp("k", "0")))
+	for _, version := range []uint64{0, 2, 1} {
+		op := putOp("k", "1")
+		op.If = &If{Version: &version}
+		if results, _ := w.do(single("r", ada, op)); (results[0].Refusal == nil) != (version == 1) {
+			t.Errorf("version %d: got %+v", version, results[0].Refusal)
+		}
+	}
+}

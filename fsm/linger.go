@@ -50,3 +50,16 @@ func (s *Session) RefuseLease(now, ttl int64) *Refusal {
 		"make it persistent with --lasting, or ?lasting=true on a write"
 	return no
 }
+
+// EndsAt returns when a session ends unless somebody uses it, in Unix ms, for display. It is 0 if a peer or a lock keeps
+// the session, or if it never expires.
+func (v *View) EndsAt(s *Session) int64 {
+	switch offset := v.Wall() - v.Now(); {
+	case s.locks.len() > 0:
+	case s.emptySince != 0:
+		return s.emptyUntil + offset
+	case !s.joined && s.Idle > 0:
+		return s.idleUntil + offset
+	}
+	return 0
+}

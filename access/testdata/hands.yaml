@@ -2,4 +2,4 @@
 reserve: 10%   # guests cannot fill the room
 roles:
   host: {all: true}
-  guest: {join: true, read: hand/*, write: hand/$peer}
+  guest: {join: true, peers: true, read: [hand/*, speaker], write: hand/$peer}

@@ -6,6 +6,6 @@ roles:
     join: true
     peers: true
     read: true
-    write: hand/$user
+    write: hand/$peer
     send: [chat, ~presence]
     receive: [chat, mute, ~presence]

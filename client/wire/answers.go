@@ -32,6 +32,7 @@ type Room struct {
 	LingerMs  int64      `json:"linger_ms"`
 	IdleMs    int64      `json:"idle_timeout_ms,omitempty"`
 	Counts    RoomCounts `json:"counts"`
+	EndsAt    string     `json:"ends_at,omitempty"` // of an empty room, unless somebody uses it
 	LastingRoom
 }
 

@@ -99,6 +99,7 @@ export interface RoomInfo {
   started_at: string
   profile: string
   lasting?: boolean
+  ends_at?: string
   limits: { peers: number; session_bytes: number; keys_per_store: number; locks: number }
   counts: { peers: number; bytes: number; locks: number }
 }

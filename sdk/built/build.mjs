@@ -17,5 +17,8 @@ for (const name of ['client', 'react', 'livekit', 'compat', 'server', 'testing']
   // As peers, the packages share the app's one client with every package manager. The path keeps npm from looking for
   // the name in a registry.
   for (const other in dependencies) (pkg.peerDependencies ??= {})[other] = other.replace('@conclave/', 'file:../')
+  // A tarball has no sibling directories, so it names their version.
+  const setPeers = ranges => `npm pkg set ${Object.keys(dependencies).map(other => `peerDependencies.${other}=${ranges[other]}`).join(' ')}`
+  if (dependencies) pkg.scripts = { prepack: setPeers(dependencies), postpack: setPeers(pkg.peerDependencies) }
   writeFileSync(`packages/${name}/package.json`, `${JSON.stringify(pkg, null, 2)}\n`)
 }

@@ -18,20 +18,24 @@ func (s *Handlers) GetRoom(c *gin.Context, in *web.Input) error {
 	if err != nil {
 		return err
 	}
-	return web.Answer(c, http.StatusOK, x.View.Rev(), encodeRoom(x.Session, x.View.Rev(), x.Counts()))
+	room := wireRoom(x.Session, x.View.Rev(), x.Counts())
+	if at := x.View.EndsAt(x.Session); at != 0 && x.SeesPeer("") { // it tells that nobody is there
+		room.EndsAt = protocol.FormatTime(at)
+	}
+	return web.Answer(c, http.StatusOK, x.View.Rev(), protocol.Marshal(room))
 }
 
-func encodeRoom(sess *fsm.Session, rev uint64, n fsm.Counts) []byte {
+func wireRoom(sess *fsm.Session, rev uint64, n fsm.Counts) wire.Room {
 	idle := sess.Idle
 	if sess.Lasting {
 		idle = 0 // it is shown as the silence
 	}
-	return protocol.Marshal(wire.Room{
+	return wire.Room{
 		Room: sess.Room, Session: sess.ID, StartedAt: protocol.FormatTime(sess.StartedAt), Rev: rev,
 		Profile: sess.Profile, Limits: wire.Limits(sess.Limits),
 		GraceMs: sess.Grace, LingerMs: sess.Linger, IdleMs: idle, Counts: wire.RoomCounts(n),
 		LastingRoom: protocol.LastingOf(sess),
-	})
+	}
 }
 
 // PutRoom answers PUT /v1/rooms/{room}: it opens a session, optionally with initial entries. If the room
@@ -66,9 +70,9 @@ func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
 	status := http.StatusOK
 	switch {
 	case r.Created && live: // answer with the session as it was opened, so that a repeat gets the same answer
-		return web.Answer(c, http.StatusCreated, r.Rev, encodeRoom(sess, r.Rev, initialCounts(cmd.Txn)))
+		return web.Answer(c, http.StatusCreated, r.Rev, protocol.Marshal(wireRoom(sess, r.Rev, initialCounts(cmd.Txn))))
 	case live:
-		return web.Answer(c, status, v.Rev(), encodeRoom(sess, v.Rev(), sess.Counts()))
+		return web.Answer(c, status, v.Rev(), protocol.Marshal(wireRoom(sess, v.Rev(), sess.Counts())))
 	case r.Created:
 		status = http.StatusCreated
 	}

@@ -78,5 +78,5 @@ roles:
     join: true
     peers: true
     read: true
-    write: hand/$user
+    write: hand/$peer
 `

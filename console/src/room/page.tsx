@@ -11,7 +11,7 @@ import { signalOf, useSignal } from '../signal.js'
 import { ActButton } from '../ui/acts.js'
 import { Choice, Meter, ReadFailure } from '../ui/parts.js'
 import { Text } from '../ui/text.js'
-import { Ago } from '../ui/time.js'
+import { Ago, In } from '../ui/time.js'
 import { SendMessage } from './acts.js'
 import { Connection } from './connection.js'
 import { useNodeIsReady } from './ready.js'
@@ -136,6 +136,11 @@ function Head({ name, seen, info }: { name: string; seen: Seen; info?: RoomInfo 
                 profile <Text>{info.profile}</Text>
               </span>
               {info.lasting && <span>persistent</span>}
+              {info.ends_at && (
+                <span>
+                  deleted <In at={info.ends_at} /> unless somebody joins
+                </span>
+              )}
               <span>session {info.session}</span>
             </>
           )}

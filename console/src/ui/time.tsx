@@ -12,6 +12,15 @@ export function useNow(): number {
   return now()
 }
 
+/** How soon something will be, such as "in 3 min". */
+export function In({ at }: { at: string }) {
+  return (
+    <time dateTime={at} title={moment(at)}>
+      in {span(Math.max(0, Date.parse(at) - useNow()))}
+    </time>
+  )
+}
+
 /** How long ago something was, such as "3 min ago". */
 export function Ago({ at }: { at: string }) {
   return (

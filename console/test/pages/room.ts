@@ -263,3 +263,12 @@ test('a room lists its kept messages, and an operator finds one and deletes it',
   await expectAccessible(page)
   await stage.api('DELETE', '/v1/rooms/chat')
 })
+
+test('an empty room says when it will be deleted', async () => {
+  const ada = await stage.join('emptied', 'Ada')
+  const page = await open('rooms/emptied')
+  await sees(page.locator('.facts'), /profile standard\s*session/)
+  await ada.leave()
+  await sees(page.locator('.facts'), /deleted in [45] min/)
+  await stage.api('DELETE', '/v1/rooms/emptied')
+})

@@ -71,3 +71,20 @@ test.each([false, true])('the packages install from the program, as copies: %s',
   await install(app, '--legacy-peer-deps', `--install-links=${copies}`, ...packages)
   await expectToWork(app, '@conclave')
 })
+
+test.each(['a fresh clone', 'the program'])('the packages install as tarballs from %s', async source => {
+  const app = emptyApp(`tarballs of ${source}`)
+  const names = ['client', 'server', 'testing', 'compat', 'react']
+  if (source === 'the program') await run(app, binary(), 'new', 'sdk', '--template', 'packages')
+  else {
+    for (const path of ['prepack.mjs', 'built/packages', ...names.map(name => `${name}/package.json`)]) {
+      cpSync(join(root, 'sdk', path), join(app, 'sdk', path), { recursive: true })
+    }
+  }
+  const pack = (name: string) => run(join(app, 'sdk', name), 'npm', 'pack', '--silent', '--pack-destination', app)
+  const tarballs = (await Promise.all(names.map(pack))).map(({ stdout }) => `./${stdout.trim()}`)
+  rmSync(join(app, 'sdk'), { recursive: true })
+  await install(app, ...tarballs.slice(0, 2))
+  await install(app, '--legacy-peer-deps', ...tarballs.slice(2)) // React would come from a registry
+  await expectToWork(app, '@conclave')
+})

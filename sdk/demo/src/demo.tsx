@@ -40,8 +40,15 @@ function Demo() {
     return () => clearInterval(timer)
   }, [])
   const servers = list.map(n => n.url)
+  const home = (list.find(n => n.up) ?? list[0])?.url
   return (
     <main>
+      <nav>
+        <img src={document.querySelector<HTMLLinkElement>('link[rel=icon]')?.href} alt="" width={28} height={28} />
+        <strong>Conclave</strong>
+        {home && <a href={`${home}/console/`}>Console</a>}
+        {home && <a href={`${home}/docs/`}>Manual</a>}
+      </nav>
       <header className="top">
         <div>
           <h1>One room, two people, {list.length === 1 ? 'one server' : 'three servers'}</h1>
@@ -62,11 +69,11 @@ function Demo() {
       </header>
       {servers.length > 0 && (
         <>
-          <People nodes={list} />
           <div className="proofs">
             <Race servers={servers} />
             {list.length > 1 && <Kill nodes={list} />}
           </div>
+          <People nodes={list} />
           <NextStep server={servers[0]!} />
         </>
       )}

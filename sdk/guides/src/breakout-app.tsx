@@ -1,21 +1,33 @@
 'use client'
 import { createRoomHooks } from '@conclave/react'
-import { options, groups, movePeer, type State } from './breakout'
+import { options, groupOf, groups, moveUser, type State } from './breakout'
 
-const { RoomProvider, useRoom, useSelect, useSelf } = createRoomHooks<State>()
+const main = createRoomHooks<State>()
+const side = createRoomHooks()
+type Props = { me?: string; token?: string }
 
-function Breakout() {
-  const room = useRoom()
-  const [self] = useSelf()
-  const state = useSelect(state => state)
-  const mine = groups.find(group => self && state[`breakout/${group}`].includes(self.peer))
-  return groups.map(group => (
-    <button type="button" key={group} onClick={() => self && movePeer(room, self.peer, mine, group)}>
-      {group}: {state[`breakout/${group}`].length}
-    </button>
-  ))
+function Group() {
+  return <p>{side.usePeers().length} in {side.useRoom().name}</p>
 }
 
-export default function App() {
-  return <RoomProvider room="standup" name="Ada" {...options}><Breakout /></RoomProvider>
+function Breakout({ me = 'ada', token }: Props) {
+  const room = main.useRoom()
+  const state = main.useSelect(state => state)
+  const mine = groupOf(state, me)
+  return (
+    <>
+      {groups.map(group => ( // show these buttons to hosts, for each user
+        <button type="button" key={group} onClick={() => moveUser(room, me, mine, group)}>
+          {group}: {state[`breakout/${group}`].length}
+        </button>
+      ))}
+      {mine && (
+        <side.RoomProvider room={`standup:${mine}`} servers={options.servers} token={token}><Group /></side.RoomProvider>
+      )}
+    </>
+  )
+}
+
+export default function App(props: Props) {
+  return <main.RoomProvider room="standup" token={props.token} {...options}><Breakout {...props} /></main.RoomProvider>
 }

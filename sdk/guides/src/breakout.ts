@@ -4,6 +4,7 @@ import { joinRoom, type Room } from '@conclave/client'
 export const groups = ['red', 'blue'] as const
 type Group = (typeof groups)[number]
 
+// The lists have users, because somebody who rejoins is a new peer.
 export interface State {
   'breakout/red': string[]
   'breakout/blue': string[]
@@ -12,10 +13,12 @@ export interface State {
 export const options = { servers: 'http://127.0.0.1:7400', defaults: { 'breakout/red': [], 'breakout/blue': [] } }
 export const join = (name: string) => joinRoom<State>('standup', { ...options, name })
 
-export const movePeer = (room: Room<State>, peer: string, from: Group | undefined, to: Group) =>
+export const groupOf = (state: Record<keyof State, readonly string[]>, user: string) =>
+  groups.find(group => state[`breakout/${group}`].includes(user))
+
+export const moveUser = (room: Room<State>, user: string, from: Group | undefined, to: Group) =>
   room.transact(state => {
-    const now = groups.find(group => state[`breakout/${group}`].includes(peer))
-    if (now !== from) throw new Error(`somebody else has moved ${peer}`)
-    if (from) state[`breakout/${from}`] = state[`breakout/${from}`].filter(other => other !== peer)
-    state[`breakout/${to}`].push(peer)
+    if (groupOf(state, user) !== from) throw new Error(`somebody else has moved ${user}`)
+    if (from) state[`breakout/${from}`] = state[`breakout/${from}`].filter(other => other !== user)
+    state[`breakout/${to}`].push(user)
   })

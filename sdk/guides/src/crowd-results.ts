@@ -6,6 +6,7 @@ import type { Show } from './crowd.js'
 export async function pollResult(backend: Backend, request: Request, secret: string) {
   const event = await backend.receiveWebhook<Show>(request, { secret })
   if (event.type !== 'key.ended' || event.test) return undefined
+  if (event.data.ended?.[0]?.reason === 'changed') return undefined // the poll was only extended
   const state = event.data.stores?.default
   if (!state) throw new Error(`the result of ${event.data.room} was too large for the outbox`)
   const votes = Object.keys(state).filter(key => key.startsWith('vote/'))

@@ -19,22 +19,35 @@ const shortId = () => crypto.randomUUID().slice(0, 8)
 
 export const ask = (room: Room<Show>, me: string, text: string) => room.set(`ask/${me}/${shortId()}`, text)
 
-export const upvote = (room: Room<Show>, me: string, id: string, on: boolean) =>
-  on ? room.set(`up/${me}/${id}`, true) : room.delete(`up/${me}/${id}`)
+export async function upvote(room: Room<Show>, me: string, id: string, on: boolean) {
+  // Upvotes of deleted questions would count towards max_keys.
+  const unused = room.entries(`up/${me}/`).filter(({ key }) => !room.get(`q/${key.split('/').pop()}`))
+  await Promise.all(unused.map(({ key }) => room.delete(key)))
+  await (on ? room.set(`up/${me}/${id}`, true) : room.delete(`up/${me}/${id}`))
+}
 
 export const vote = (room: Room<Show>, me: string, id: string) => room.set(`vote/${me}/${id}`, true)
 
-// The rest is for the host.
-export const publish = (room: Room<Show>, key: `ask/${string}`) =>
-  room.transact(state => {
-    if (state[key]) state[`q/${shortId()}`] = state[key]
+// The rest is for the host. A transaction may run several times, so ids are made outside of it.
+export function publish(room: Room<Show>, key: `ask/${string}`) {
+  const id = shortId()
+  return room.transact(state => {
+    if (state[key]) state[`q/${id}`] = state[key]
     delete state[key]
   })
+}
 
-export const startPoll = (room: Room<Show>, kind: 'single' | 'multiple', choices: string[], ttl = 60_000) =>
-  room.transact((state, tx) => {
-    tx.deletePrefix('vote/')
-    tx.deletePrefix('choice/')
-    for (const text of choices) state[`choice/${shortId()}`] = text // new ids, so a late vote is refused
+export function startPoll(room: Room<Show>, kind: 'single' | 'multiple', choices: string[], ttl = 60_000) {
+  const id = shortId() // so a late vote for the last poll is refused
+  return room.transact((state, tx) => {
+    for (const prefix of ['poll', 'vote/', 'choice/'] as const) tx.deletePrefix(prefix)
+    for (const [i, text] of choices.entries()) state[`choice/${id}-${100 + i}`] = text // listed in the keys' order
     tx.set('poll', kind, { ttl })
+  })
+}
+
+export const extendPoll = (room: Room<Show>, ms: number) =>
+  room.transact((state, tx) => {
+    const end = room.entries('poll')[0]?.expires_at
+    if (state.poll && end) tx.set('poll', state.poll, { ttl: Math.round(Date.parse(end) - room.time + ms) })
   })

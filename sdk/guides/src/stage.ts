@@ -14,3 +14,6 @@ export const onStage = (room: Room<State>, act: (signal: AbortSignal) => Promise
     await act(signal) // aborts if the stage is lost
     await store.delete('stage')
   })
+
+// For a moderator. The holder's signal aborts, and the next in line gets the stage.
+export const clearStage = (room: Room<State>) => room.breakLock('stage')

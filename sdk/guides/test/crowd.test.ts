@@ -12,7 +12,7 @@ import { startConclave, type TestConclave } from '@conclave/testing'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { binary } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
-import { ask, options, publish, type Show, startPoll, upvote, vote } from '../src/crowd.js'
+import { ask, extendPoll, options, publish, type Show, startPoll, upvote, vote } from '../src/crowd.js'
 import { pollResult } from '../src/crowd-results.js'
 
 const page = readFileSync(join(import.meta.dirname, '../../../docs/guides/crowd.md'), 'utf8')
@@ -106,6 +106,10 @@ test('the backend gets the result of a poll that was replaced, closed, or has re
   await Promise.all([vote(ada, 'ada', idOf('tea')), vote(ada, 'ada', idOf('milk')), vote(bob, 'bob', idOf('tea'))])
   await expect(ada.read(`vote/bob/${idOf('tea')}`)).rejects.toMatchObject({ code: 'forbidden' })
   expect(votes.tally?.total ?? 0).toBe(0)
+  const deadline = () => Date.parse(host.entries('poll')[0]!.expires_at!)
+  const before = deadline()
+  await extendPoll(host, 10_000)
+  expect(deadline() - before).toBeGreaterThan(5000)
   await host.delete('poll')
   await until(() => votes.tally?.total === 3)
 
@@ -113,4 +117,18 @@ test('the backend gets the result of a poll that was replaced, closed, or has re
   await until(() => results.size === 3)
   await expect(vote(ada, 'ada', idOf('yes'))).rejects.toMatchObject({ code: 'forbidden' })
   expect([...results.values()]).toEqual([{ pizza: 0, soup: 1 }, { tea: 2, milk: 1 }, { yes: 0 }])
+})
+
+test('choices keep their order, and the upvotes of deleted questions are given back', async () => {
+  const [host, ada] = [await enter('order', 'host'), await enter('order', 'ada')]
+  const numbers = Array.from({ length: 21 }, (_, i) => `${i}`)
+  await startPoll(host, 'single', numbers)
+  await Promise.all(numbers.map(id => host.set(`q/${id}`, 'Why?')))
+  await until(() => ada.entries('q/').length === 21)
+  expect(ada.entries('choice/').map(choice => choice.value)).toEqual(numbers)
+  for (const id of numbers.slice(1)) await upvote(ada, 'ada', id, true)
+  await expect(upvote(ada, 'ada', '0', true)).rejects.toMatchObject(tooMany)
+  await host.delete('q/7')
+  await until(() => !ada.get('q/7'))
+  await upvote(ada, 'ada', '0', true)
 })

@@ -2,7 +2,7 @@ import { joinRoom, type Room } from '@conclave/client'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Cluster, sleep } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
-import { movePeer } from '../src/breakout.js'
+import { moveUser } from '../src/breakout.js'
 import { lead, showSlide } from '../src/election.js'
 import { callFirstHand, raiseHand } from '../src/hands.js'
 import { pinMessage, unpinMessage } from '../src/pinned.js'
@@ -84,7 +84,7 @@ test('nobody is lost between two breakout rooms', async () => {
     s['breakout/blue'] = []
   })
   await allSee(r => r.get('breakout/red'))
-  await Promise.all(rooms.map((r, i) => movePeer(r, 'abc'[i]!, 'red', 'blue')))
+  await Promise.all(rooms.map((r, i) => moveUser(r, 'abc'[i]!, 'red', 'blue')))
   await allSee(r => r.get('breakout/blue').length === 3 && r.get('breakout/red').length === 0)
 })
 

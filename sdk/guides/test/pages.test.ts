@@ -36,7 +36,7 @@ test('the servers accept the signed token, if the file of the secret ends with a
 
 /** For each component: the texts that a person clicks one after the other. Each must appear. */
 const clicks = {
-  breakout: ['red: 0', 'blue: 0', 'red: 0', 'red: 1'],
+  breakout: ['red: 0', '1 in standup:red', 'blue: 0', '1 in standup:blue', 'red: 0', 'red: 1'],
   chat: ['Send', 'Ada: Hello', 'Delete'],
   crowd: ['Why? (0)', 'Why? (1)', 'Why? (0)', 'Older', 'Message 0', 'Applaud', 'Bravo!'],
   election: ['Lead', 'Next', 'Slide 2'],
