@@ -25,8 +25,8 @@ var policySteps = map[string]string{
 		eve/host   put "key":"title","value":"x"                   yes
 		ada/guest  get "key":"title"                               yes
 		ada/guest  put "key":"title","value":"y"                   no
-		ada/guest  put "key":"hand/ada","value":1                  yes
-		ada/guest  put "key":"hand/eve","value":1                  no
+		ada/guest  put "key":"hand/PEER","value":1                 yes
+		ada/guest  put "key":"hand/OTHER","value":1                no
 		ada/guest  delete "prefix":"hand/"                         yes
 		ada/guest  send "topic":"chat","data":1                    yes
 		ada/guest  send "topic":"mute","data":1                    no

@@ -32,7 +32,8 @@ func testRooms_openShowEnd(t *testing.T) {
 	if diff := cmp.Diff(want, opened.body); diff != "" {
 		t.Error(diff)
 	}
-	if got := s.do("GET", "/v1/rooms/r", "").want(200); got.body != want || got.header.Get("Conclave-Rev") != fmt.Sprint(rev) {
+	shown := want[:len(want)-1] + `,"ends_at":"2026-07-01T12:01:00.000Z"}`
+	if got := s.do("GET", "/v1/rooms/r", "").want(200); got.body != shown || got.header.Get("Conclave-Rev") != fmt.Sprint(rev) {
 		t.Errorf("got %s %v", got.body, got.header)
 	}
 	if again := s.do("PUT", "/v1/rooms/r", `{"profile":"large","stores":{"default":{"spotlight":"other"}}}`).want(200); again.body != want {

@@ -86,8 +86,9 @@ func (t *RestoreTurn) Try(ctx context.Context, addrs []string) (cluster string, 
 	if reasons != nil {
 		return "", errors.Join(reasons...)
 	}
-	if len(waiting) > 0 && len(empty) < t.expect { // a name in DNS may not have all its addresses yet
-		return "", fmt.Errorf("only %d of the %d nodes of --bootstrap-expect respond", len(empty), t.expect)
+	// A name in DNS may not have all its addresses yet, and may even lead only here.
+	if least := cmp.Or(t.expect, 2); len(waiting) > 0 && len(empty) < least {
+		return "", fmt.Errorf("only %d of %d nodes respond: start the others, or set --bootstrap-expect", len(empty), least)
 	}
 	return "", t.collectVotes(ctx, waiting)
 }

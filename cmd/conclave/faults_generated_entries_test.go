@@ -61,6 +61,11 @@ var verbLoads = map[string]loadEntry{
 	"txn": {request: func(i int) string {
 		return `"then":[` + joined(128, func(j int) string { return fmt.Sprintf(`{"do":"put","key":"t%d","value":%d}`, j, i) }) + `]`
 	}},
+	"writes": {request: func(i int) string {
+		return `"writes":[` + joined(128, func(j int) string {
+			return fmt.Sprintf(`{"do":"update","key":"object","value":{"m0":%d}}`, 128*i+j)
+		}) + `]`
+	}},
 	"watch":   {request: always(`"watch":[{}],"kept":true`)},
 	"unwatch": {request: func(i int) string { return fmt.Sprintf(`"watch":%d`, i+1) }, hello: mostPatterns},
 	"tally":   {request: nestedTally},

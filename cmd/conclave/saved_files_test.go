@@ -108,7 +108,7 @@ func TestRun_names_the_cause_of_a_local_mistake(t *testing.T) {
 		{"snapshot save file/backup", "", "not a directory"},
 		{"debug absent/report", "", "there is no directory absent"},
 		{"snapshot inspect file", "\x1f\x8b\x08", "gzip file: unpack it"},
-		{"snapshot inspect .", "", "is a directory"},
+		{"snapshot inspect .", "", "has no complete backup"},
 		{"recover --data file", "", "file"},
 		{"cert new --nodes n1 --out ~/certs", "", "only a shell replaces ~"},
 	} {

@@ -18,7 +18,8 @@ import (
 
 const (
 	checkEvery   = 2 * time.Second
-	resolveEvery = time.Minute // the names in --join, unless they or the members change
+	readyEvery   = checkEvery / 10 // a node that becomes ready is checked at once
+	resolveEvery = time.Minute     // the names in --join, unless they or the members change
 )
 
 // checker keeps the warnings about what would stop the node's next start, or needs an operator soon. Only run uses it.
@@ -46,16 +47,22 @@ func (c *checker) run(ctx context.Context) {
 		w.set(c.log, "lost data", c.o.backups.lostDataProblem(c.node.View()))
 		w.set(c.log, "join", c.wrongJoinPort(ctx))
 		w.advise(c.log, "clients", c.front.ClientWarnings()...)
-		if len(c.node.WhyNotReady()) == 0 { // otherwise it may not know the members
+		ready := len(c.node.WhyNotReady()) == 0
+		if ready { // otherwise it may not know the members
 			risk, advice := c.membershipProblems(ctx)
 			ignored, left := c.ignoredRestore(ctx)
 			w.set(c.log, "members", risk, ignored, c.revokeLeakedKeys(ctx))
 			w.advise(c.log, "members", append(advice, left)...)
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(checkEvery):
+		for range checkEvery / readyEvery {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(readyEvery):
+			}
+			if !ready && len(c.node.WhyNotReady()) == 0 {
+				break
+			}
 		}
 	}
 }
