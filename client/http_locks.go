@@ -99,7 +99,7 @@ func (h *HTTP) acquireConfirmed(ctx context.Context, room, key string, o lockOpt
 			return nil, sent, err
 		}
 		// The lease began with the grant, which may be as old as the request.
-		if time.Since(sent) <= o.ttl/3 {
+		if requestAge(sent) <= o.ttl/3 {
 			return g, sent, nil
 		}
 		sent = time.Now()

@@ -190,7 +190,7 @@ func (r *Room) confirmed(
 	r.mu.Unlock()
 	k := &roomKeeper{r: r, bound: bound, delay: o.delay}
 	probe := &Lock{store: name.store, key: name.key, fence: fence, lease: lease}
-	if inDoubt || time.Since(sent) > lease/3 {
+	if inDoubt || requestAge(sent) > lease/3 {
 		sent = time.Now()
 		if err := k.confirm(ctx, probe); err != nil {
 			if !saysLost(err) {
