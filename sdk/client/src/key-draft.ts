@@ -38,12 +38,14 @@ export class KeyDraft {
   private atomics: Obj[] = []
   /** The expected value after the atomic operations of earlier functions. */
   private predicted?: { value: unknown }
-  /** A function has used a predicted value. The result can be shown, but not sent. */
+  /** How earlier functions have written the key. */
+  private writtenBefore?: KeyDraft['written']
+  /** A function has assumed the outcome of an earlier one. The result can be shown, but not sent. */
   isGuess = false
 
   constructor(
     readonly place: Place,
-    readonly entry: Entry | undefined,
+    public entry: Entry | undefined,
     private readonly absent: unknown,
   ) {}
 
@@ -71,6 +73,11 @@ export class KeyDraft {
 
   get(): unknown {
     this.adoptPrediction()
+    if (this.written === 'deleted' && this.writtenBefore === 'deleted' && this.absent !== undefined) {
+      // This function starts from the default, as it would after the response to the delete.
+      this.written = this.writtenBefore = this.entry = this.draft = undefined
+      this.isGuess = true
+    }
     const { entry, old } = this
     if (!this.written) {
       if (entry && isObject(old)) return (this.draft ??= new Draft(old)).proxy
@@ -115,8 +122,11 @@ export class KeyDraft {
     this.value = undefined
   }
 
-  /** The function is over: see `Assigned`. */
-  settle() {
+  /** The function is over: see `Assigned`. With `hasOperations`, it has also made operations that are never merged. */
+  settle(hasOperations: boolean) {
+    // A policy may allow only the creation. Merged with it, a second write would pass, and its operations too.
+    this.isGuess ||= hasOperations && !this.entry && this.writtenBefore === 'set'
+    this.writtenBefore = this.written
     this.draft?.settle()
     this.value?.settle()
     if (this.atomics.length) this.predicted = { value: this.result() }

@@ -112,8 +112,9 @@ export class Transaction {
     this.before.clear()
     Transaction.running = true
     try {
+      const { length } = this.others
       const result = call(this)
-      for (const id of this.touched) this.keys.get(id)!.settle()
+      for (const id of this.touched) this.keys.get(id)!.settle(this.others.length > length)
       this.noteCreated()
       return result
     } finally {
@@ -134,9 +135,9 @@ export class Transaction {
     this.others.push(op)
   }
 
-  /** The last function has used the predicted result of an earlier one's atomic operation. */
+  /** A function needs the outcome of an earlier one, so they cannot be sent together. */
   get hasGuessed() {
-    return [...this.touched].some(id => this.keys.get(id)!.isGuess)
+    return [...this.keys.values()].some(k => k.isGuess)
   }
 
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */

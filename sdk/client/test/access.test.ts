@@ -210,3 +210,22 @@ test('the README starts a server with the .env file of a LiveKit app, and its to
     process.kill(-shell.pid!, 'SIGKILL')
   }
 })
+
+test('a double click takes from the stock once if the policy allows one ticket', async () => {
+  const room = 'sale'
+  const set = await fetch(`${cluster.servers[0]}/v1/policy?rooms=${room}`, {
+    method: 'PUT',
+    headers: { Authorization: `Bearer ${operator()}` },
+    body: JSON.stringify({ roles: { guest: { join: true, read: true, write: 'sold', create: 'ticket/$user' } } }),
+  })
+  expect(set.status).toBe(200)
+  const ada = await enter(room, await sign('ada', { room }))
+  const buy = () =>
+    ada.transact((state, tx) => {
+      tx.add('sold', 1, { max: 100 })
+      state['ticket/ada'] = true
+    })
+  expect(await Promise.all([buy(), buy().catch(e => e.code)])).toEqual([undefined, 'forbidden'])
+  expect(await ada.read('sold')).toBe(1)
+  await ada.leave()
+})

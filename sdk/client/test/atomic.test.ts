@@ -91,3 +91,24 @@ test('an entry says when it expires', async () => {
   const { at, expires_at } = room.entries('timer')[0]!
   expect(Date.parse(expires_at!) - Date.parse(at!)).toBe(600_000)
 })
+
+test('an operation is applied once if the next write lists its key', async () => {
+  const room = await join()
+  const sum = room.add('sold/a', 1, patient)
+  const listed = room.transact((_, tx) => tx.entries('sold/').map(item => item.value), patient)
+  expect([await sum, await listed, await room.read('sold/a')]).toEqual([1, [1], 1])
+})
+
+test('a change that waits behind a delete starts from the default', async () => {
+  const room = await join({ n: 10, list: [1] })
+  await room.set('n', 3, patient)
+  const writes = [
+    room.delete('n', patient),
+    room.delete('list', patient),
+    room.change('n', n => n + 1, patient),
+    room.change('list', list => void list.push(2), patient),
+  ]
+  expect(room.getState()).toEqual({ n: 11, list: [1, 2] })
+  await Promise.all(writes)
+  expect([await room.read('n'), await room.read('list')]).toEqual([11, [1, 2]])
+})

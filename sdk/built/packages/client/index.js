@@ -189,60 +189,60 @@ var Liveness = class {
   constructor(watched) {
     this.Ja = watched;
     /** The servers send a frame at least so often. */
-    this.ob = 0;
-    this.pb = 0;
+    this.qb = 0;
+    this.rb = 0;
     /** Finite from a ping until the next frame. */
-    this.I = Infinity;
+    this.H = Infinity;
     this.V = Infinity;
     /** Without a connection, no time is early enough to set the timer. */
     this.ia = -Infinity;
-    this.bc = 0;
-    this.cc = -Infinity;
+    this.dc = 0;
+    this.ec = -Infinity;
   }
   /** Reports whether frames have kept arriving. */
-  get rb() {
-    return now() - this.pb < 1.25 * this.ob;
+  get tb() {
+    return now() - this.rb < 1.25 * this.qb;
   }
-  get dc() {
-    return now() < this.cc + movesForgotten ? this.bc : 0;
+  get fc() {
+    return now() < this.ec + movesForgotten ? this.dc : 0;
   }
   /** It doubles with each move, because a large frame on a slow link looks like silence on every socket. */
-  get sb() {
-    return Math.min(maxPatience, Math.max(minPatience, 4 * this.Ja.W()) * 2 ** this.dc);
+  get ub() {
+    return Math.min(maxPatience, Math.max(minPatience, 4 * this.Ja.W()) * 2 ** this.fc);
   }
-  tb(pingEvery) {
-    this.ob = pingEvery;
+  vb(pingEvery) {
+    this.qb = pingEvery;
     this.ia = Infinity;
-    this.ec();
+    this.gc();
   }
-  ub() {
-    this.fc();
+  wb() {
+    this.hc();
     this.ia = -Infinity;
     clearTimeout(this.n);
   }
-  fc() {
-    this.pb = now();
-    this.I = this.V = Infinity;
-    this.qb?.();
-    this.qb = void 0;
+  hc() {
+    this.rb = now();
+    this.H = this.V = Infinity;
+    this.sb?.();
+    this.sb = void 0;
   }
   /** A request has been sent. */
-  ec() {
-    this.Ka(now() + this.sb);
+  gc() {
+    this.Ka(now() + this.ub);
   }
   /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
   ja(timeout2) {
-    const leavesAt = now() + this.Ja.vb();
-    if (this.I === Infinity) {
-      this.V = leavesAt + this.sb;
-      this.Ja.jd();
+    const leavesAt = now() + this.Ja.xb();
+    if (this.H === Infinity) {
+      this.V = leavesAt + this.ub;
+      this.Ja.kd();
     }
-    this.I = Math.min(this.I, leavesAt + timeout2);
-    this.Ka(Math.min(this.V, this.I));
+    this.H = Math.min(this.H, leavesAt + timeout2);
+    this.Ka(Math.min(this.V, this.H));
   }
-  kd() {
-    this.bc = this.dc + 1;
-    this.cc = now();
+  ld() {
+    this.dc = this.fc + 1;
+    this.ec = now();
   }
   Ka(time) {
     if (time >= this.ia) return;
@@ -251,16 +251,16 @@ var Liveness = class {
     this.n = setTimeout(() => this.t(), Math.ceil(time - now()));
   }
   t() {
-    const { pb: heardAt, Ja: watched } = this;
+    const { rb: heardAt, Ja: watched } = this;
     const time = now();
     this.ia = Infinity;
-    if (time >= this.I) return watched.giveUp();
+    if (time >= this.H) return watched.giveUp();
     if (time >= this.V) {
       this.V = Infinity;
-      this.qb = watched.ld();
+      this.sb = watched.md();
     }
-    if (this.I < Infinity) return this.Ka(Math.min(this.V, this.I));
-    const pingAt = Math.min(Math.max(heardAt, watched.wb()) + this.sb, heardAt + this.ob + 1e3);
+    if (this.H < Infinity) return this.Ka(Math.min(this.V, this.H));
+    const pingAt = Math.min(Math.max(heardAt, watched.yb()) + this.ub, heardAt + this.qb + 1e3);
     if (time >= pingAt) this.ja(pingTimeout);
     else this.Ka(pingAt);
   }
@@ -361,13 +361,13 @@ var fastest = 512;
 var Requests = class {
   constructor(line) {
     this.z = line;
-    this.gc = 0;
+    this.ic = 0;
     /** How fast the last transaction has reached the server. */
     this.La = slowest;
     this.u = /* @__PURE__ */ new Set();
   }
-  xb() {
-    return ++this.gc;
+  zb() {
+    return ++this.ic;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
@@ -386,11 +386,11 @@ var Requests = class {
     });
   }
   /** Sends something that is lost if there is no connection. */
-  yb(body) {
-    if (this.z.Na()) this.A(JSON.stringify({ id: this.xb(), ...body }), (e) => this.z.o(e));
+  Ab(body) {
+    if (this.z.Na()) this.A(JSON.stringify({ id: this.zb(), ...body }), (e) => this.z.o(e));
   }
   /** Sends all open requests over a new socket. */
-  md() {
+  nd() {
     this.Ma = void 0;
     this.La = slowest;
     for (const r of [...this.u]) this.ka(r);
@@ -398,7 +398,7 @@ var Requests = class {
   ka(r) {
     if (r.l) r.l.repeats++;
     else {
-      const id = this.xb();
+      const id = this.zb();
       r.l = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
       r.numbered?.(id);
     }
@@ -411,7 +411,7 @@ var Requests = class {
     else this.z.send(text);
   }
   /** Takes a frame that has an id. */
-  nd(frame) {
+  od(frame) {
     var _a;
     const r = [...this.u].find((r2) => r2.l?.id === frame.id);
     if (!r) {
@@ -423,8 +423,8 @@ var Requests = class {
       const e = fromWire(frame.error);
       this.la(r, e);
       if (e.code !== "unavailable" || r.once || !this.z.Na()) return;
-      this[_a = "Ma"] ?? (this[_a] = this.gc);
-      if (frame.id > this.Ma) this.z.hc(e, 0);
+      this[_a = "Ma"] ?? (this[_a] = this.ic);
+      if (frame.id > this.Ma) this.z.jc(e, 0);
     } else {
       if (!r.once) this.Ma = void 0;
       if (r.body.do === "txn")
@@ -437,7 +437,7 @@ var Requests = class {
     const { repeats } = r.l;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.z.hc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.z.jc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
       r.l = void 0;
       r.E = Infinity;
@@ -449,15 +449,15 @@ var Requests = class {
     r.reject(repeats && r.body.do === "txn" && isShutOut ? mayBeApplied(e) : e);
   }
   /** Returns when the oldest request that should have a response was sent. */
-  wb() {
+  yb() {
     return [...this.u].reduce((oldest, r) => Math.min(oldest, r.E), Infinity);
   }
   /** Returns how long a transaction of several writes may be: what the link carries in two seconds. */
-  zb() {
+  Bb() {
     return 2e3 * this.La;
   }
   /** Returns for how long a ping may have to wait behind the requests, even if the link has become half as fast. */
-  vb() {
+  xb() {
     const length = [...this.u].reduce((sum, r) => sum + (r.l && r.E < Infinity ? r.l.text.length : 0), 0);
     return Math.min(3e4, Math.floor(length / Math.max(slowest, this.La / 2)));
   }
@@ -478,9 +478,9 @@ var Tokens = class {
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
     this.na = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.Ab = false;
+    this.Cb = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.ic = false;
+    this.kc = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
@@ -490,29 +490,29 @@ var Tokens = class {
     if (typeof source === "function") {
       if (resumes && !this.na) return void 0;
       try {
-        token = await (this.O = Promise.race(this.O ? [this.O, source()] : [source()]));
+        token = await (this.P = Promise.race(this.P ? [this.P, source()] : [source()]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.O = void 0;
+        this.P = void 0;
       }
-      this[_a = "ic"] || (this[_a] = token != null);
+      this[_a = "kc"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  od() {
-    this.na = this.Ab = false;
+  pd() {
+    this.na = this.Cb = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
   la(e) {
     if (typeof this.Oa !== "function") return e;
-    if (this.na && this.ic && /^(missing|malformed)$/.test(String(e.details.reason))) {
+    if (this.na && this.kc && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.Ab) return e;
-    this.Ab = this.na;
+    if (this.Cb) return e;
+    this.Cb = this.na;
     this.na = true;
   }
 };
@@ -536,7 +536,7 @@ var firstHelloTimeout = 5e3;
 var Connection = class {
   constructor(options, handler) {
     this.options = options;
-    this.K = handler;
+    this.J = handler;
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
@@ -549,65 +549,65 @@ var Connection = class {
     /** The attempts since a socket has last opened. */
     this.Ra = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.jc = true;
-    this.kc = now();
-    this.Bb = /* @__PURE__ */ new Set();
+    this.lc = true;
+    this.mc = now();
+    this.Db = /* @__PURE__ */ new Set();
     this.Ta = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.vd = () => {
+    this.wd = () => {
       if (this.status === "connected") this.ra(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       const { status } = this;
-      if (status === "connected") this.J.ja(pingTimeout2);
-      else if (status === "reconnecting" ? !this.P && !this.Qa : status === "connecting" && this.wd)
-        this.Db();
+      if (status === "connected") this.I.ja(pingTimeout2);
+      else if (status === "reconnecting" ? !this.Q && !this.Qa : status === "connecting" && this.xd)
+        this.Fb();
     };
     this.oa = new Tokens(options.token);
     this.r = new Requests({
       Na: () => this.status === "connected",
       send: (text) => this.send(text),
-      hc: (e, pause) => this.Ta || this.retry(e, pause),
+      jc: (e, pause) => this.Ta || this.retry(e, pause),
       ma: (f, ms) => this.ma(f, ms),
       o: (e) => handler.o(e)
     });
-    this.J = new Liveness({
+    this.I = new Liveness({
       W: () => this.W,
-      wb: () => this.r.wb(),
-      vb: () => this.r.vb(),
-      jd: () => this.mc(0),
-      ld: () => this.race(this.X + 1, (socket) => this.pd(socket)),
+      yb: () => this.r.yb(),
+      xb: () => this.r.xb(),
+      kd: () => this.oc(0),
+      md: () => this.race(this.X + 1, (socket) => this.qd(socket)),
       giveUp: () => this.ra()
     });
     this.X = Math.floor(Math.random() * options.servers.length);
-    this.lc = setInterval(() => this.t(), 1e3);
+    this.nc = setInterval(() => this.t(), 1e3);
     queueMicrotask(() => void this.Ua());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
-      return Promise.reject(this.Q ?? roomLeft);
+      return Promise.reject(this.R ?? roomLeft);
     return this.r.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  yb(body) {
-    this.r.yb(body);
+  Ab(body) {
+    this.r.Ab(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get rb() {
-    return this.status === "connected" && this.J.rb;
+  get tb() {
+    return this.status === "connected" && this.I.tb;
   }
   send(text) {
-    const { P: socket } = this;
-    this.J.ec();
+    const { Q: socket } = this;
+    this.I.gc();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.P === socket && this.ra());
+      queueMicrotask(() => this.Q === socket && this.ra());
     }
   }
-  nc(server) {
+  pc(server) {
     const { room, servers } = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
@@ -616,11 +616,11 @@ var Connection = class {
     if (this.status === "closed") return;
     const { options } = this;
     const { servers } = options;
-    if (opened) this.oc(opened);
+    if (opened) this.qc(opened);
     else this.X++;
-    const url = this.nc(this.X);
-    this.f = new AbortController();
-    const { signal } = this.f;
+    const url = this.pc(this.X);
+    this.g = new AbortController();
+    const { signal } = this.g;
     let found = { answers: true, error: unreachable(servers) };
     if (this.Ra >= 3) {
       const stop = new AbortController();
@@ -631,7 +631,7 @@ var Connection = class {
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
     const tries = ++this.Ra;
-    if (!found.answers && this.jc && tries !== 7 && tries % 16) return this.retry(found.error);
+    if (!found.answers && this.lc && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
       this.Ra--;
@@ -646,13 +646,13 @@ var Connection = class {
     if (signal.aborted) return;
     this.resume ?? (this.resume = options.recall?.(token));
     options.recall = void 0;
-    if (opened) return this.pc(token);
+    if (opened) return this.rc(token);
     this.after(helloTimeout, () => this.retry(found.error));
     const endRace = this.race(
       this.X,
       (socket) => {
-        this.oc(socket);
-        this.pc(token);
+        this.qc(socket);
+        this.rc(token);
       },
       (e) => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error)
     );
@@ -662,7 +662,7 @@ var Connection = class {
   race(first, won, failed2 = (_) => {
   }) {
     const { servers, WebSocket } = this.options;
-    const open = (index) => new WebSocket(this.nc(first + index).replace(/^http/, "ws"));
+    const open = (index) => new WebSocket(this.pc(first + index).replace(/^http/, "ws"));
     const opened = (socket, index) => {
       this.X = first + index;
       won(socket);
@@ -670,33 +670,33 @@ var Connection = class {
     return race(servers.length, open, opened, failed2);
   }
   /** Goes on with a socket that has opened while the present one was silent. */
-  pd(socket) {
+  qd(socket) {
     if (this.Ta) return socket.close(givenUp);
-    this.J.kd();
+    this.I.ld();
     this.p();
     void this.Ua(socket);
-    this.qc(unavailable("the server has stopped responding"));
+    this.sc(unavailable("the server has stopped responding"));
   }
-  pc(token) {
+  rc(token) {
     const { options, client, resume } = this;
     this.after(this.qa ? helloTimeout : firstHelloTimeout, () => this.ra());
     this.Ra = 0;
-    this.hello ?? (this.hello = { id: this.r.xb(), ...resume && { resume: { ...resume, rev: this.K.rev() } } });
+    this.hello ?? (this.hello = { id: this.r.zb(), ...resume && { resume: { ...resume, rev: this.J.rev() } } });
     this.pa = now();
     this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
   }
-  oc(socket) {
-    this.P = socket;
-    const isCurrent = () => this.P === socket;
+  qc(socket) {
+    this.Q = socket;
+    const isCurrent = () => this.Q === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.K.Cb();
-      this.J.fc();
+      this.J.Eb();
+      this.I.hc();
       try {
         const frame = parse(String(e.data));
-        if (frame.id === void 0) this.K.qd(frame);
-        else if (frame.id === this.hello?.id) this.rd(frame);
-        else this.r.nd(frame);
+        if (frame.id === void 0) this.J.rd(frame);
+        else if (frame.id === this.hello?.id) this.sd(frame);
+        else this.r.od(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
@@ -708,11 +708,11 @@ var Connection = class {
     clearTimeout(this.Sa);
     this.Sa = setTimeout(f, ms);
   }
-  rd(frame) {
+  sd(frame) {
     clearTimeout(this.Sa);
-    if (frame.error) return this.sd(fromWire(frame.error));
+    if (frame.error) return this.td(fromWire(frame.error));
     this.hello = void 0;
-    this.oa.od();
+    this.oa.pd();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
@@ -720,17 +720,17 @@ var Connection = class {
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.J.tb(ok.ping_ms ?? 2e4);
+    this.I.vb(ok.ping_ms ?? 2e4);
     this.qa = 0;
-    this.Q = void 0;
+    this.R = void 0;
     this.status = "connected";
-    this.r.md();
-    this.rc(ok.now, this.pa, 5);
-    this.K.td(ok, anew);
-    this.K.status("connected");
+    this.r.nd();
+    this.tc(ok.now, this.pa, 5);
+    this.J.ud(ok, anew);
+    this.J.status("connected");
   }
   /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
-  rc(time, sentAt, more) {
+  tc(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
@@ -738,26 +738,26 @@ var Connection = class {
       this.W = took;
       this.Pa = most - took / 2;
     }
-    if (more && this.W > 250) this.mc(more - 1);
+    if (more && this.W > 250) this.oc(more - 1);
   }
-  mc(more) {
+  oc(more) {
     const sentAt = now();
     this.request({ do: "ping" }, { once: true }).then(
-      (ok) => this.rc(ok.now, sentAt, more),
+      (ok) => this.tc(ok.now, sentAt, more),
       () => void 0
     );
   }
-  sd(e) {
+  td(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
       this.r.p(() => true, sessionEnded);
-      this.K.ud(sessionEnded);
-      return this.Db();
+      this.J.vd(sessionEnded);
+      return this.Fb();
     }
     const error = e.code === "unauthenticated" ? this.oa.la(e) : e;
-    if (!error) return this.Db();
+    if (!error) return this.Fb();
     const mayBeBack = e.details.action === "call" && !resume && this.qa < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
@@ -780,47 +780,47 @@ var Connection = class {
     if (this.status === "closed") return;
     const pause = this.qa++ ? Math.min(3300, 50 * 2 ** this.qa) * (0.5 + Math.random()) : Math.random() * 50;
     this.after(Math.max(pause, atLeast), () => void this.Ua());
-    this.qc(e);
+    this.sc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  qc(e) {
-    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.Q?.message;
-    this.Q = e;
+  sc(e) {
+    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.R?.message;
+    this.R = e;
     if (this.status === "connected") this.status = "reconnecting";
     this.r.p((r) => r.once, unavailable(e.message));
-    if (isNew) this.K.status(this.status, e);
+    if (isNew) this.J.status(this.status, e);
   }
   p(code = givenUp) {
-    const { P: socket } = this;
-    this.P = void 0;
-    this.J.ub();
+    const { Q: socket } = this;
+    this.Q = void 0;
+    this.I.wb();
     this.Qa?.();
     this.Qa = void 0;
-    this.f?.abort();
+    this.g?.abort();
     clearTimeout(this.Sa);
     socket?.close(code);
   }
-  Db() {
+  Fb() {
     this.p();
     void this.Ua();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get wd() {
-    return !!this.f?.signal.aborted;
+  get xd() {
+    return !!this.g?.signal.aborted;
   }
   t() {
     const time = now();
-    const slept2 = time > this.kc + sleepGap;
-    this.kc = time;
+    const slept2 = time > this.mc + sleepGap;
+    this.mc = time;
     if (slept2 && this.status === "connected") this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
   ma(f, ms) {
     const timer = setTimeout(() => {
-      this.Bb.delete(timer);
+      this.Db.delete(timer);
       f();
     }, ms);
-    this.Bb.add(timer);
+    this.Db.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
@@ -835,12 +835,12 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.lc);
-    this.Bb.forEach(clearTimeout);
+    clearInterval(this.nc);
+    this.Db.forEach(clearTimeout);
     this.p(1e3);
-    this.Q = error;
+    this.R = error;
     this.r.p(() => true, error ?? roomLeft);
-    this.K.status("closed", error);
+    this.J.status("closed", error);
   }
 };
 var closeCodes = {
@@ -865,7 +865,7 @@ var Emitter = class {
       if (!set.size && this.sa.get(topic) === set) this.sa.delete(topic);
     };
   }
-  g(topic, ...args) {
+  h(topic, ...args) {
     for (const f of [...this.sa.get(topic) ?? []]) {
       try {
         f(...args);
@@ -883,13 +883,13 @@ var Lease = class {
   constructor(connection, changed, isDetached) {
     this.d = connection;
     this.x = changed;
-    this.zd = isDetached;
+    this.Ad = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
     this.Y = false;
     this.grace = 15e3;
     this.s = 0;
     this.Va = -Infinity;
-    this.Eb = -Infinity;
+    this.Gb = -Infinity;
     this.ta = Infinity;
     this.Z = /* @__PURE__ */ new Map();
     this.B = false;
@@ -900,21 +900,21 @@ var Lease = class {
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
   get _() {
-    return this.Y || now() >= this.s && !this.xd;
+    return this.Y || now() >= this.s && !this.yd;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get xd() {
-    return this.Eb <= this.Va && this.d.rb;
+  get yd() {
+    return this.Gb <= this.Va && this.d.tb;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  yd(sentAt) {
+  zd(sentAt) {
     return now() - sentAt < this.ua / 2;
   }
   /** How long after its `acquire` a grant needs no confirmation, even if it had to wait. */
-  get sc() {
+  get uc() {
     return this.ua / 3;
   }
   Wa(name, probe2) {
@@ -926,20 +926,20 @@ var Lease = class {
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
   Xa(sentAt) {
-    if (this.B || sentAt <= this.Va || this.zd()) return;
+    if (this.B || sentAt <= this.Va || this.Ad()) return;
     this.Va = sentAt;
     this.s = Math.max(this.s, sentAt + this.ua);
-    this.Fb(this.Y && now() >= this.s);
+    this.Hb(this.Y && now() >= this.s);
     this.t();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  tb(helloSentAt, grace = this.grace) {
+  vb(helloSentAt, grace = this.grace) {
     this.grace = grace;
     if (!this.Y || !this.Z.size) this.Xa(helloSentAt);
-    this.tc();
+    this.vc();
     this.t();
   }
-  ub() {
+  wb() {
     this.s = Math.min(this.s, now() + this.grace);
     this.t();
   }
@@ -948,11 +948,11 @@ var Lease = class {
     var _a;
     this[_a = "B"] || (this[_a] = forGood);
     this.s = 0;
-    this.Fb(true);
+    this.Hb(true);
     this.t();
   }
   /** Frames arrive on time even where timers do not. */
-  Cb() {
+  Eb() {
     if (now() >= this.ta) this.t();
   }
   t() {
@@ -960,17 +960,17 @@ var Lease = class {
     this.ta = Infinity;
     if (this.B || !this.Z.size) return;
     const time = now();
-    if (this._) this.Fb(true);
+    if (this._) this.Hb(true);
     else if (time >= this.s) this.s = time + Math.min(2e3, this.ua);
-    const askAt = () => Math.max(this.Eb, this.Va) + this.ua / 3;
-    if (time >= askAt()) this.tc();
+    const askAt = () => Math.max(this.Gb, this.Va) + this.ua / 3;
+    if (time >= askAt()) this.vc();
     this.ta = Math.min(this.Y ? Infinity : this.s, askAt() > time ? askAt() : Infinity);
     clearTimeout(this.n);
     if (this.ta < Infinity && !this.B) this.n = setTimeout(() => this.t(), this.ta - time);
   }
-  tc() {
+  vc() {
     if (this.d.status !== "connected" || !this.Z.size) return;
-    const sentAt = this.Eb = now();
+    const sentAt = this.Gb = now();
     for (const probe2 of this.Z.values()) {
       this.ja(probe2.body, { once: true }).then(
         (valid) => {
@@ -1001,7 +1001,7 @@ var Lease = class {
       return false;
     }
   }
-  Fb(lapsed) {
+  Hb(lapsed) {
     if (lapsed === this.Y) return;
     this.Y = lapsed;
     this.x();
@@ -1034,14 +1034,14 @@ var Replica = class {
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
-    this.L = /* @__PURE__ */ new Map();
+    this.K = /* @__PURE__ */ new Map();
     /** The topics whose lists may lack older messages. */
-    this.R = /* @__PURE__ */ new Map();
+    this.S = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.uc = (a, b) => {
+    this.wc = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1053,7 +1053,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.L, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.K, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -1063,26 +1063,26 @@ var Replica = class {
     }
   }
   /** Notes which topics of a complete snapshot the servers may have cut to their last messages. */
-  Ad(last2) {
-    for (const [topic, list] of this.L) if (list.length === last2) this.R.set(topic, { before: list[0].id });
+  Bd(last2) {
+    for (const [topic, list] of this.K) if (list.length === last2) this.S.set(topic, { before: list[0].id });
   }
-  Gb(e) {
+  Ib(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.Bd(at, e);
+        return this.Cd(at, e);
       case "message":
-        return void (e.id && this.L.set(e.topic, [...this.Ya(e.topic), keptMessage(e)]));
+        return void (e.id && this.K.set(e.topic, [...this.Ya(e.topic), keptMessage(e)]));
       case "message_deleted":
-        this.R.get(e.topic)?.deleted?.add(e.id);
-        return void this.L.set(e.topic, this.Ya(e.topic).filter((m) => m.id !== e.id));
+        this.S.get(e.topic)?.deleted?.add(e.id);
+        return void this.K.set(e.topic, this.Ya(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.Cd(at, e);
+        return this.Dd(at, e);
       case "session":
-        this.L.clear();
-        this.R.clear();
+        this.K.clear();
+        this.S.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
         if (e.state === "left") this.peers.delete(e.peer.peer);
@@ -1090,7 +1090,7 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  Bd(at, e) {
+  Cd(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
@@ -1098,9 +1098,9 @@ var Replica = class {
     this.entries.set(at, e);
   }
   Ya(topic) {
-    return this.L.get(topic) ?? none;
+    return this.K.get(topic) ?? none;
   }
-  Cd(at, e) {
+  Dd(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -1173,15 +1173,15 @@ var Draft = class _Draft {
   constructor(base) {
     this.i = base;
     /** What was assigned; `undefined` if the member was deleted. */
-    this.h = /* @__PURE__ */ new Map();
+    this.f = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
     /** The members that the function has found absent. */
     this.Za = /* @__PURE__ */ new Set();
     this.va = /* @__PURE__ */ new Map();
-    this.Ib = /* @__PURE__ */ new Map();
+    this.Kb = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    this.vc = false;
-    this.Hb = new Proxy(
+    this.xc = false;
+    this.Jb = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -1198,18 +1198,18 @@ var Draft = class _Draft {
     );
   }
   get(k, onlyOwn) {
-    if (this.h.has(k)) return this.h.get(k)?.value;
+    if (this.f.has(k)) return this.f.get(k)?.value;
     if (!has(this.i, k)) {
       if (!onlyOwn && k in Object.prototype) return Object.prototype[k];
       this.Za.add(k);
       return void 0;
     }
     const v = this.i[k];
-    if (isObject(v)) return getOrMake(this.va, k, () => new _Draft(v)).Hb;
+    if (isObject(v)) return getOrMake(this.va, k, () => new _Draft(v)).Jb;
     refuseInexact(this.i, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.Ib, k, () => {
+    return getOrMake(this.Kb, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -1217,63 +1217,63 @@ var Draft = class _Draft {
   set(k, v) {
     if (typeof k === "symbol") throw badRequest("a key cannot be a symbol");
     if (v === void 0) return this.delete(k);
-    this.h.set(k, new Assigned(v, k));
+    this.f.set(k, new Assigned(v, k));
     return true;
   }
   delete(k) {
     if (typeof k === "symbol") return true;
-    if (has(this.i, k)) this.h.set(k, void 0);
+    if (has(this.i, k)) this.f.set(k, void 0);
     else {
-      this.h.delete(k);
+      this.f.delete(k);
       this.Za.add(k);
     }
     return true;
   }
   keys() {
     refuseInexact(this.i);
-    this.vc = true;
-    const all = /* @__PURE__ */ new Set([...Object.keys(this.i), ...this.h.keys()]);
-    return [...all].filter((k) => !this.h.has(k) || this.h.get(k));
+    this.xc = true;
+    const all = /* @__PURE__ */ new Set([...Object.keys(this.i), ...this.f.keys()]);
+    return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  Jb() {
-    const all = new Map([...this.h].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.Ib) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
+  Lb() {
+    const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
+    for (const [k, { value }] of this.Kb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
   F() {
-    for (const part of [this.va, this.Ib, this.h]) part.forEach((v) => v?.F());
+    for (const part of [this.va, this.Kb, this.f]) part.forEach((v) => v?.F());
   }
   get x() {
-    return this.Jb().size > 0 || [...this.va].some(([k, d]) => !this.h.has(k) && d.x);
+    return this.Lb().size > 0 || [...this.va].some(([k, d]) => !this.f.has(k) && d.x);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
     if (!this.x) return this.i;
     const result = { ...this.i };
     for (const [k, d] of this.va) put(result, k, d.value());
-    for (const [k, v] of this.Jb()) {
+    for (const [k, v] of this.Lb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  wc(patch, path, tested = false) {
+  yc(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
         patch.wa = true;
       else patch.xa.push({ op: "test", path: path2, value });
     };
-    if (this.vc || this.Za.size > patch.xc) {
+    if (this.xc || this.Za.size > patch.zc) {
       if (path) test(path, this.i);
       else patch.wa = true;
       tested = true;
     }
     for (const k of tested ? [] : this.Za) {
-      patch.xc--;
+      patch.zc--;
       patch.xa.push({ op: "absent", path: pointer(path, k) });
     }
     for (const k of this.read) test(pointer(path, k), this.i[k]);
@@ -1281,11 +1281,11 @@ var Draft = class _Draft {
       const { length } = patch.writes;
       const size = () => patch.xa.length + patch.writes.length + Number(patch.wa);
       const before2 = size();
-      d.wc(patch, pointer(path, k), tested);
+      d.yc(patch, pointer(path, k), tested);
       if (size() === before2) test(pointer(path, k), this.i[k]);
-      if (this.h.has(k)) patch.writes.length = length;
+      if (this.f.has(k)) patch.writes.length = length;
     }
-    for (const [k, v] of this.Jb()) {
+    for (const [k, v] of this.Lb()) {
       const at = pointer(path, k);
       patch.writes.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
     }
@@ -1316,15 +1316,15 @@ var KeyDraft = class {
     this._a = false;
     /** The atomic operations of the running function. They apply after all other writes of the transaction. */
     this.za = [];
-    /** A function has used a predicted value. The result can be shown, but not sent. */
-    this.yc = false;
+    /** A function has assumed the outcome of an earlier one. The result can be shown, but not sent. */
+    this.ab = false;
   }
   /** The value before the transaction. */
-  get zc() {
+  get Ac() {
     return this.entry ? this.entry.value : this.absent;
   }
   /** Notes an atomic operation, and returns it as it is sent. */
-  Ac(own) {
+  Bc(own) {
     const op = { initial: initialFor(own, this.absent), ...own, ...this.m, fence: this.fence };
     this.za.push(op);
     return op;
@@ -1335,15 +1335,19 @@ var KeyDraft = class {
     if (!this.$) return;
     const { value } = this.$;
     this.$ = void 0;
-    this.yc = true;
+    this.ab = true;
     if (value !== void 0) this.assign(value);
   }
   get() {
     var _a;
     this.M();
-    const { entry, zc: old } = this;
-    if (!this.h) {
-      if (entry && isObject(old)) return (this[_a = "S"] ?? (this[_a] = new Draft(old))).Hb;
+    if (this.f === "deleted" && this.$a === "deleted" && this.absent !== void 0) {
+      this.f = this.$a = this.entry = this.L = void 0;
+      this.ab = true;
+    }
+    const { entry, Ac: old } = this;
+    if (!this.f) {
+      if (entry && isObject(old)) return (this[_a = "L"] ?? (this[_a] = new Draft(old))).Jb;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
@@ -1352,9 +1356,9 @@ var KeyDraft = class {
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  Dd() {
+  Ed() {
     this.M();
-    if (this.entry && !this.h) this._a = true;
+    if (this.entry && !this.f) this._a = true;
     return this.exists;
   }
   set(value, options) {
@@ -1363,7 +1367,7 @@ var KeyDraft = class {
       if (this.exists) throw keyExists(this.m.key);
       this.read = true;
     }
-    this.h = "set";
+    this.f = "set";
     this.value = new Assigned(value, this.m.key);
     this.options = options;
   }
@@ -1371,18 +1375,21 @@ var KeyDraft = class {
   assign(value, dependOnAll = false) {
     this.M();
     this.read || (this.read = dependOnAll);
-    if (this.h !== "set") this.h = this.entry && this.h !== "deleted" ? "changed" : "set";
+    if (this.f !== "set") this.f = this.entry && this.f !== "deleted" ? "changed" : "set";
     this.value = new Assigned(value, this.m.key);
   }
   delete(dependOnAll = false) {
     this.M();
     this.read || (this.read = dependOnAll);
-    this.h = "deleted";
+    this.f = "deleted";
     this.value = void 0;
   }
-  /** The function is over: see `Assigned`. */
-  F() {
-    this.S?.F();
+  /** The function is over: see `Assigned`. With `hasOperations`, it has also made operations that are never merged. */
+  F(hasOperations) {
+    var _a;
+    this[_a = "ab"] || (this[_a] = hasOperations && !this.entry && this.$a === "set");
+    this.$a = this.f;
+    this.L?.F();
     this.value?.F();
     if (this.za.length) this.$ = { value: this.G() };
     this.za = [];
@@ -1391,20 +1398,20 @@ var KeyDraft = class {
     return this.G() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  Kb(peer, self = peer) {
+  Mb(peer, self = peer) {
     this.M();
     this.read = true;
-    const bound = this.h === "set" ? this.options.bind : this.entry?.bound_to;
+    const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get Bc() {
-    if (this.h) return false;
-    return this.S ? this.S.x : !!this.value && !equal(this.value.value, this.zc);
+  get Cc() {
+    if (this.f) return false;
+    return this.L ? this.L.x : !!this.value && !equal(this.value.value, this.Ac);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
   G() {
-    let value = this.$ ? this.$.value : this.Ed();
+    let value = this.$ ? this.$.value : this.Fd();
     for (const op of this.za) {
       const next = predict(op, value === void 0 ? op.initial : value);
       if (next !== void 0) value = next;
@@ -1412,18 +1419,18 @@ var KeyDraft = class {
     return value;
   }
   /** The value before the atomic operations. */
-  Ed() {
-    if (this.S && !this.h) return this.S.value();
-    const value = this.h || this.Bc ? this.value?.value : this.entry?.value;
+  Fd() {
+    if (this.L && !this.f) return this.L.value();
+    const value = this.f || this.Cc ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  Lb(ifs, then, peeks, absentLeft) {
-    const { entry, S: draft, options, fence, h: written, Bc: changedInPlace } = this;
+  Nb(ifs, then, peeks, absentLeft) {
+    const { entry, L: draft, options, fence, f: written, Cc: changedInPlace } = this;
     const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { xa: [], writes: [], wa: this.read || this.ya, xc: absentLeft };
-    draft?.wc(patch, "", patch.wa);
+    const patch = { xa: [], writes: [], wa: this.read || this.ya, zc: absentLeft };
+    draft?.yc(patch, "", patch.wa);
     if (!written && !changedInPlace) {
       if (this.read || draft) ifs.push({ ...this.m, ...unchanged });
       else if (this._a && !this.ya) ifs.push({ ...this.m, exists: true });
@@ -1462,55 +1469,55 @@ var _Transaction = class _Transaction {
     this.i = base;
     this.keys = /* @__PURE__ */ new Map();
     /** The keys that were used by the last function. */
-    this.H = /* @__PURE__ */ new Set();
+    this.N = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.$a = /* @__PURE__ */ new Map();
+    this.bb = /* @__PURE__ */ new Map();
     /** The prefixes that the functions have deleted, each with its operation. */
-    this.ab = /* @__PURE__ */ new Map();
+    this.cb = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
     this.before = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.Fd = /* @__PURE__ */ new Map();
+    this.Gd = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.Cc = false;
+    this.Dc = false;
     /** How many keys were read through the room, for which `encode` had no condition left. */
-    this.Dc = 0;
+    this.Ec = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.H.has(id)) this.before.set(id, this.bb(at));
-    this.H.add(id);
+    if (!this.N.has(id)) this.before.set(id, this.db(at));
+    this.N.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.i.entry(at), this.i.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  bb(at) {
+  db(at) {
     const id = placeId(at);
-    return this.H.has(id) ? this.before.get(id) : this.Ec(at);
+    return this.N.has(id) ? this.before.get(id) : this.Fc(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  Ec(at) {
+  Fc(at) {
     const key = this.keys.get(placeId(at));
     return key ? key.G() : this.i.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  Fc(at) {
+  Gc(at) {
     const key = this.key(at);
     key.M();
     key.ya = true;
-    return freeze(this.bb(at));
+    return freeze(this.db(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  Gd(at) {
+  Hd(at) {
     for (const [id, k] of this.keys) if (id.startsWith(placeId(at))) k.M();
     const entries = this.i.entriesUnder(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.$a.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.bb.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
@@ -1519,40 +1526,41 @@ var _Transaction = class _Transaction {
     for (const { key } of this.i.entriesUnder(at)) this.key({ store: store2, key });
     for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.m).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.ab.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.cb.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
   aa(call) {
-    this.H.clear();
+    this.N.clear();
     this.before.clear();
     _Transaction.w = true;
     try {
+      const { length } = this.others;
       const result = call(this);
-      for (const id of this.H) this.keys.get(id).F();
-      this.Hd();
+      for (const id of this.N) this.keys.get(id).F(this.others.length > length);
+      this.Id();
       return result;
     } finally {
       _Transaction.w = false;
     }
   }
-  Hd() {
+  Id() {
     var _a;
-    const { Fd: created } = this;
-    const made = [...this.H].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
+    const { Gd: created } = this;
+    const made = [...this.N].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "Cc"] || (this[_a] = keys.some((k) => k.entry || k.m.key < (created.get(k.m.store) ?? "")));
+    this[_a = "Dc"] || (this[_a] = keys.some((k) => k.entry || k.m.key < (created.get(k.m.store) ?? "")));
     for (const { m: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that follows the drafts' writes: an atomic one, a message, or the release of a lock. */
   add(op) {
     this.others.push(op);
   }
-  /** The last function has used the predicted result of an earlier one's atomic operation. */
-  get Gc() {
-    return [...this.H].some((id) => this.keys.get(id).yc);
+  /** A function needs the outcome of an earlier one, so they cannot be sent together. */
+  get Hc() {
+    return [...this.keys.values()].some((k) => k.ab);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  Id() {
+  Jd() {
     const { i: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
@@ -1568,19 +1576,19 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.$a.size + this.ab.size;
+    return this.keys.size + this.others.length + this.bb.size + this.cb.size;
   }
-  Lb() {
-    const ifs = [...this.$a.values()];
-    const then = [...this.ab.values()];
+  Nb() {
+    const ifs = [...this.bb.values()];
+    const then = [...this.cb.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.$a) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.bb) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.Lb(ownIfs, ops, ownPeeks, this.i.features?.includes("absent_fields") ? maxAbsentTests : 0);
+      k.Nb(ownIfs, ops, ownPeeks, this.i.features?.includes("absent_fields") ? maxAbsentTests : 0);
       for (const op of ops) {
-        if (isUnder(this.ab)) {
+        if (isUnder(this.cb)) {
           if (op.if) ownIfs.push({ ...k.m, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
@@ -1589,7 +1597,7 @@ var _Transaction = class _Transaction {
       }
     }
     ifs.push(...peeks.splice(0, maxConditions - ifs.length));
-    this.Dc = peeks.length;
+    this.Ec = peeks.length;
     then.push(...this.others);
     return ifs.length ? { if: ifs, then } : { then };
   }
@@ -1602,21 +1610,21 @@ var Transaction = _Transaction;
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.Hc = false;
+    this.Ic = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.Hc = true;
+    this.Ic = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.Hc || report(e));
+      setTimeout(() => answer.Ic || report(e));
     });
     return answer;
   }
@@ -1634,29 +1642,29 @@ var Writer = class {
     this.D = link;
     this.waiting = [];
     /** They end together, when the last answer is there. */
-    this.cb = [];
+    this.eb = [];
     this.Aa = false;
     this.T = false;
     /** So many calls are sent one by one, because one of them was refused. */
     this.ba = 0;
     this.Ba = 0;
-    this.eb = 0;
-    this.Ic = [];
+    this.gb = 0;
+    this.Jc = [];
     this.j = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get Jc() {
+  get Kc() {
     return this.T;
   }
   /** Reports whether any write has no answer yet. */
-  get O() {
+  get P() {
     return this.T || this.waiting.length > 0;
   }
   get l() {
-    return this.cb.flatMap((f) => f.Ca);
+    return this.eb.flatMap((f) => f.Ca);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  Kc(place) {
+  Lc(place) {
     return this.j.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}, traits) {
@@ -1667,17 +1675,17 @@ var Writer = class {
         const call = {
           ...traits,
           aa: run,
-          Lc: 0,
+          Mc: 0,
           optimistic,
           U: false,
           s: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.n = setTimeout(() => this.Mb(), deadline);
-        if (!this.O) this.eb = 0;
+        if (deadline < 2 ** 31) call.n = setTimeout(() => this.Ob(), deadline);
+        if (!this.P) this.gb = 0;
         this.waiting.push(call);
-        if (optimistic) this.Nb(call);
+        if (optimistic) this.Pb(call);
         if (!call.U) this.da();
       },
       (e) => this.D.o(e)
@@ -1693,44 +1701,44 @@ var Writer = class {
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  Nb(call) {
+  Pb(call) {
     try {
       this.aa(this.j, call);
     } catch (e) {
       this.y([call], e);
       return this.fa();
     }
-    this.D.x(this.j.H);
+    this.D.x(this.j.N);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
   fa() {
     const before2 = this.j;
-    this.j = this.Mc([...this.l, ...this.waiting].filter((c) => c.optimistic)).Da;
+    this.j = this.Nc([...this.l, ...this.waiting].filter((c) => c.optimistic)).Da;
     this.D.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  Mc(calls, enough = Infinity, base = this.i) {
+  Nc(calls, enough = Infinity, base = this.i) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       const uses = [];
       try {
-        const splits = enough < Infinity && this.eb < maxSplits;
-        const mustSplit = () => splits && tx.Cc || enough < Infinity && tx.Gc;
+        const splits = enough < Infinity && this.gb < maxSplits;
+        const mustSplit = () => splits && tx.Dc || enough < Infinity && tx.Hc;
         while (results.length < calls.length && tx.size < enough && !mustSplit()) {
           const before2 = tx.others.length;
           results.push(this.aa(tx, calls[results.length]));
-          uses.push([...tx.H, ...tx.others.slice(before2)]);
+          uses.push([...tx.N, ...tx.others.slice(before2)]);
         }
         calls.length = results.length;
-        if (!mustSplit() || calls.length < 2) return { Da: tx, results, Nc: uses };
-        this.eb++;
+        if (!mustSplit() || calls.length < 2) return { Da: tx, results, Oc: uses };
+        this.gb++;
         calls.pop();
       } catch (e) {
-        if (enough < Infinity && tx.Gc) {
+        if (enough < Infinity && tx.Hc) {
           calls.length = results.length;
           continue;
         }
@@ -1741,26 +1749,26 @@ var Writer = class {
   }
   /** Sends what waits, if nothing is under way. */
   da() {
-    if (!this.D.Ob() || !this.waiting.length) return;
-    if (this.Aa) return queueMicrotask(() => this.Pb(this.Aa));
+    if (!this.D.Qb() || !this.waiting.length) return;
+    if (this.Aa) return queueMicrotask(() => this.Rb(this.Aa));
     if (this.T || this.ca) return;
     this.T = true;
-    queueMicrotask(() => this.cb.length || this.Oc());
+    queueMicrotask(() => this.eb.length || this.Pc());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  Pb(on) {
+  Rb(on) {
     this.Aa = on;
-    while (on && this.D.Ob() && this.waiting.length) void this.Oc();
-    this.fb();
+    while (on && this.D.Qb() && this.waiting.length) void this.Pc();
+    this.hb();
     this.da();
   }
-  async Oc() {
-    const { cb: flights } = this;
-    const base = flights[flights.length - 1]?.Da.Id();
-    let calls = this.waiting.slice(0, this.ba > flights.length ? 1 : this.db);
+  async Pc() {
+    const { eb: flights } = this;
+    const base = flights[flights.length - 1]?.Da.Jd();
+    let calls = this.waiting.slice(0, this.ba > flights.length ? 1 : this.fb);
     const guards = calls[0]?.guards;
     const otherAt = calls.findIndex((c) => c.guards !== guards);
     if (otherAt > 0) calls.length = otherAt;
@@ -1769,16 +1777,16 @@ var Writer = class {
     let body;
     let flight;
     for (; ; ) {
-      flight = { Ca: calls, ...this.Mc(calls, maxOperations, base) };
-      body = flight.Da.Lb();
+      flight = { Ca: calls, ...this.Nc(calls, maxOperations, base) };
+      body = flight.Da.Nb();
       const size = flight.Da.size + (guards?.length ?? 0);
       const isDivisible = !this.Aa && 2 * body.then.length > calls.length;
-      const fits = (isDivisible && this.D.zb?.() || maxBytes) / JSON.stringify(body).length;
+      const fits = (isDivisible && this.D.Bb?.() || maxBytes) / JSON.stringify(body).length;
       if (calls.length < 2 || size <= maxConditions && fits >= 1) break;
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > maxConditions ? 0.5 : 0.9)));
     }
     this.T = true;
-    flight.Pc = body.then;
+    flight.Qc = body.then;
     flights.push(flight);
     const sent = new Set(calls);
     this.waiting = this.waiting.filter((c) => !sent.has(c));
@@ -1796,20 +1804,20 @@ var Writer = class {
         }
         for (const [i, c] of calls.entries())
           if (c.Ea)
-            flight.results[i] = answer.results[body.then.indexOf(flight.Nc[i][1])]?.value;
-        if (flight.Da.Dc)
+            flight.results[i] = answer.results[body.then.indexOf(flight.Oc[i][1])]?.value;
+        if (flight.Da.Ec)
           this.D.o(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.Qb = true;
-    if (flights.every((f) => f.Qb)) this.Jd();
+    flight.Sb = true;
+    if (flights.every((f) => f.Sb)) this.Kd();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  Jd() {
-    const flights = this.cb.splice(0);
-    if (flights.some((f) => !f.error)) this.db = void 0;
+  Kd() {
+    const flights = this.eb.splice(0);
+    if (flights.some((f) => !f.error)) this.fb = void 0;
     for (const { Ca: calls, results } of flights.filter((f) => !f.error)) {
       this.Ba = 0;
       this.ba = Math.max(0, this.ba - 1);
@@ -1823,10 +1831,10 @@ var Writer = class {
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
     this.T = false;
-    this.D.Qb();
-    if (this.waiting.some((c) => c.Qc)) this.Mb();
+    this.D.Sb();
+    if (this.waiting.some((c) => c.Rc)) this.Ob();
     this.da();
-    this.fb();
+    this.hb();
   }
   la(flight, e) {
     const open = flight.Ca.filter((c) => !c.U);
@@ -1836,10 +1844,10 @@ var Writer = class {
       this.waiting.unshift(...open);
       this.Ba++;
       if (isStale) {
-        for (const c of open) if (!c.overwrites && !c.Ea) c.Lc++;
-        for (const c of this.waiting) c.Qc = true;
+        for (const c of open) if (!c.overwrites && !c.Ea) c.Mc++;
+        for (const c of this.waiting) c.Rc = true;
         const atomics = open.findIndex((c) => !c.Ea);
-        if (atomics > 0) this.db = atomics;
+        if (atomics > 0) this.fb = atomics;
       }
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
       const more = this.Ba > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Ba) : 0;
@@ -1852,9 +1860,9 @@ var Writer = class {
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.waiting.unshift(...open);
       const bad = condemned(flight, e).filter((c) => !c.U);
-      if (bad.length) this.db = Math.min(open.length - bad.length, waryCompany) || void 0;
+      if (bad.length) this.fb = Math.min(open.length - bad.length, waryCompany) || void 0;
       else this.ba = open.length;
-      this.eb = maxSplits;
+      this.gb = maxSplits;
       this.y(bad, e);
     } else {
       this.ba = Math.max(0, this.ba - 1);
@@ -1870,17 +1878,17 @@ var Writer = class {
   y(calls, e) {
     for (const c of calls) this.F(c, () => c.reject(e));
     this.waiting = this.waiting.filter((c) => !c.U);
-    this.fb();
+    this.hb();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  Mb() {
+  Ob() {
     const due = (c) => performance.now() + 5 >= c.s;
-    const isHealthy = this.D.Ob();
+    const isHealthy = this.D.Qb();
     const isGivenUp = (c) => {
       const left = c.s + overtime - performance.now();
-      if (c.U || !c.Qc || !isHealthy || left <= 5) return true;
+      if (c.U || !c.Rc || !isHealthy || left <= 5) return true;
       clearTimeout(c.n);
-      c.n = setTimeout(() => this.Mb(), left);
+      c.n = setTimeout(() => this.Ob(), left);
       return false;
     };
     this.y(
@@ -1890,7 +1898,7 @@ var Writer = class {
     const waiting = this.waiting.filter(due);
     if (!waiting.length) return;
     this.y(
-      waiting.filter((c) => c.Lc > (isHealthy ? 0 : 3)),
+      waiting.filter((c) => c.Mc > (isHealthy ? 0 : 3)),
       new ConclaveError(
         "conflict",
         "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair",
@@ -1915,19 +1923,19 @@ var Writer = class {
     this.fa();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  Kd() {
+  Ld() {
     return new Promise((done) => {
-      this.Ic.push(done);
-      this.fb();
+      this.Jc.push(done);
+      this.hb();
     });
   }
-  fb() {
-    if ((this.Aa || !this.T) && !this.waiting.length) this.Ic.splice(0).forEach((done) => done());
+  hb() {
+    if ((this.Aa || !this.T) && !this.waiting.length) this.Jc.splice(0).forEach((done) => done());
   }
 };
-var isAtomicRefusal = ({ Pc: operations }, { code, details }) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({ Qc: operations }, { code, details }) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 function condemned(flight, e) {
-  const { Ca: calls, Nc: uses, Pc: operations } = flight;
+  const { Ca: calls, Oc: uses, Qc: operations } = flight;
   const { code, details } = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
@@ -1956,25 +1964,25 @@ var Core = class extends Emitter {
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this.gb = /* @__PURE__ */ new Map();
+    this.ib = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.hb = 0;
+    this.jb = 0;
     /** What the unanswered writes show. */
     this.j = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
     this.Fa = /* @__PURE__ */ new Map();
-    this.Sc = 0;
+    this.Tc = 0;
     /** Frames that wait for the answer of the transaction under way. */
     this.Ga = [];
-    this.ib = false;
+    this.kb = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    this.N = false;
+    this.O = false;
     this.detail = {};
     this.e = new Writer(this, {
-      zb: () => this.d.r.zb(),
+      Bb: () => this.d.r.Bb(),
       send: async (body) => {
         try {
           const sentAt = now();
@@ -1984,31 +1992,31 @@ var Core = class extends Emitter {
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
           if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field))
-            throw this.jb(e, "bounds");
-          throw lists ? this.jb(e, "prefix_conditions") : e;
+            throw this.lb(e, "bounds");
+          throw lists ? this.lb(e, "prefix_conditions") : e;
         } finally {
-          if (!this.N) {
+          if (!this.O) {
             await new Promise((done) => {
               const stop = this.c("complete", () => done(stop()));
             });
           }
         }
       },
-      Ob: () => this.d?.status === "connected" && this.N,
+      Qb: () => this.d?.status === "connected" && this.O,
       o: (e) => this.o(e),
       x: (places) => this.update(() => {
-        for (const p of places) this.Nb(p);
+        for (const p of places) this.Pb(p);
       }),
-      Qb: () => this.update(() => {
-        this.ib = false;
-        this.Tc();
+      Sb: () => this.update(() => {
+        this.kb = false;
+        this.Uc();
         this.e.fa();
       })
     });
     this.d = new Connection(options, this);
     this.k = new Lease(
       this.d,
-      () => this.g("lease"),
+      () => this.h("lease"),
       () => this.b.peers.get(this.self)?.state === "detached"
     );
   }
@@ -2024,35 +2032,35 @@ var Core = class extends Emitter {
     return this.j.has(place) ? this.j.get(place) : this.b.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  Uc(peer) {
+  Vc(peer) {
     const self = this.b.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  Nb(place) {
-    this.Sb(place);
-    const written = this.e.Kc(place);
+  Pb(place) {
+    this.Ub(place);
+    const written = this.e.Lc(place);
     if (written) this.j.set(place, written.G());
     else this.j.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  Sb(place) {
+  Ub(place) {
     if (!this.Fa.has(place)) this.Fa.set(place, [this.value(place), this.b.entries.get(place)]);
-    this.Vc(place);
+    this.Wc(place);
   }
-  Vc(place) {
+  Wc(place) {
     const store2 = storeOf(place);
-    this.gb.set(store2, (this.gb.get(store2) ?? 0) + 1);
+    this.ib.set(store2, (this.ib.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.Sc++;
+    this.Tc++;
     try {
       change();
     } finally {
-      if (!--this.Sc) this.Ld();
+      if (!--this.Tc) this.Md();
     }
   }
-  Ld() {
+  Md() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
     for (const [place, [old, entry]] of this.Fa) {
@@ -2065,119 +2073,119 @@ var Core = class extends Emitter {
       freeze(value);
       if (value !== old) changed.push(place);
       else if (entry?.rev !== this.b.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Vc(place);
+      this.Wc(place);
     }
     const touched = [...this.Fa.keys()];
     this.Fa.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of changed) this.g(`key ${p}`);
-    for (const p of touched) this.g(`entry ${p}`);
-    for (const s of stores) this.g(`store ${s}`);
-    for (const s of rewritten) if (!stores.has(s)) this.g(`metadata ${s}`);
+    for (const p of changed) this.h(`key ${p}`);
+    for (const p of touched) this.h(`entry ${p}`);
+    for (const s of stores) this.h(`store ${s}`);
+    for (const s of rewritten) if (!stores.has(s)) this.h(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Wc(what) {
+  Xc(what) {
     if (this.d.status !== "connected") return Promise.resolve();
     let stop;
     const disconnected = new Promise((done) => stop = this.c("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  jb(e, feature) {
-    return e.code === "bad_request" && !this.features.includes(feature) ? this.kb(feature) : e;
+  lb(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this.mb(feature) : e;
   }
   /** The error for a feature that the node lacks. */
-  kb(feature) {
+  mb(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   o(e) {
-    if (this.sa.has("error")) this.g("error", e);
+    if (this.sa.has("error")) this.h("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.N ? this.Rb : void 0;
+    return this.O ? this.Tb : void 0;
   }
-  td(ok, anew) {
+  ud(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.Rc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ga.messages;
-    this.hb++;
+    this.Sc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ga.messages;
+    this.jb++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.o(this.kb("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.o(this.mb("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.o(this.kb("lasting, grace and linger"));
+      this.o(this.mb("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
-      this.g("locks lost");
+      this.h("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.N = false;
+      this.O = false;
       this.Ga.push({ reset: "reconnected" });
     }
-    this.ib = this.e.Jc;
-    this.k.tb(this.d.pa, ok.grace_ms);
+    this.kb = this.e.Kc;
+    this.k.vb(this.d.pa, ok.grace_ms);
   }
-  Cb() {
-    this.k.Cb();
+  Eb() {
+    this.k.Eb();
   }
-  ud(e) {
+  vd(e) {
     this.detail.newSession = true;
     this.k.end();
     this.e.p(e);
-    this.N = false;
+    this.O = false;
     this.Ga = [];
-    this.ib = false;
+    this.kb = false;
   }
   status(status, error) {
     if (status === "closed" || !this.d.resume?.peer) this.k.end(status === "closed");
-    else if (status === "reconnecting") this.k.ub();
+    else if (status === "reconnecting") this.k.wb();
     if (status === "closed") this.e.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
-    this.g("status", status, { ...detail, ...error && { error } });
+    this.h("status", status, { ...detail, ...error && { error } });
     this.e.da();
   }
-  qd(frame) {
-    if (frame.tally) return this.g("tally", frame);
+  rd(frame) {
+    if (frame.tally) return this.h("tally", frame);
     if (frame.peer_count !== void 0) {
       if (frame.peer_count === null && this.peerCount !== null)
         this.o(new ConclaveError("forbidden", "peerCount needs the right peers"));
       this.peerCount = frame.peer_count;
-      return this.g("peers");
+      return this.h("peers");
     }
-    for (const e of frame.events ?? []) if (e.type === "lock") this.g("lock received", e);
+    for (const e of frame.events ?? []) if (e.type === "lock") this.h("lock received", e);
     this.Ga.push(frame);
-    if (frame.reset) this.N = false;
+    if (frame.reset) this.O = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.Rb = frame.rev;
-      if (frame.snapshot) this.N = true;
+      this.Tb = frame.rev;
+      if (frame.snapshot) this.O = true;
     }
-    this.update(() => this.Tc());
-    if (frame.snapshot && this.N) {
-      this.g("complete");
+    this.update(() => this.Uc());
+    if (frame.snapshot && this.O) {
+      this.h("complete");
       this.e.da();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  Md(frame) {
-    if (!this.e.Jc) return false;
-    return this.ib || this.watch.Xc || // somebody else's later write may stand for this client's
+  Nd(frame) {
+    if (!this.e.Kc) return false;
+    return this.kb || this.watch.Yc || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  Tc() {
+  Uc() {
     let frame;
     let below = false;
-    while ((frame = this.Ga[0]) && !this.Md(frame)) {
+    while ((frame = this.Ga[0]) && !this.Nd(frame)) {
       this.Ga.shift();
-      below = this.Gb(frame) || below;
+      below = this.Ib(frame) || below;
     }
     if (below) this.e.fa();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  Gb(frame) {
+  Ib(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -2185,14 +2193,14 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Sb(at);
+      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Ub(at);
       this.b = next;
-      next.Ad(this.Rc);
-      this.hb++;
-      this.g("replaced", frame.rev);
-      this.g("peers");
-      this.g("locks");
-      this.g("snapshot");
+      next.Bd(this.Sc);
+      this.jb++;
+      this.h("replaced", frame.rev);
+      this.h("peers");
+      this.h("locks");
+      this.h("snapshot");
       return true;
     } else if (frame.ephemeral) {
       for (const m of frame.ephemeral) this.message(m);
@@ -2204,26 +2212,26 @@ var Core = class extends Emitter {
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
         before2 = this.b.entries.get(at);
-        this.Sb(at);
-        below || (below = !!this.e.Kc(at));
+        this.Ub(at);
+        below || (below = !!this.e.Lc(at));
       }
-      if (e.type === "peer") this.hb++;
-      this.b.Gb(e);
+      if (e.type === "peer") this.jb++;
+      this.b.Ib(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
       if (e.type === "message" && (!e.id || e.echo || !this.self || e.from.peer !== this.self)) this.message(e);
-      if ("topic" in e && e.id) this.g(`kept ${e.topic}`);
-      if (e.type === "session") this.g("session");
-      if (e.type === "peer") this.g("peers", e.state);
-      if (e.type === "lock") this.g("locks", e);
-      if (e.type !== "message_deleted") this.g("event", e, entriesBefore[i]);
+      if ("topic" in e && e.id) this.h(`kept ${e.topic}`);
+      if (e.type === "session") this.h("session");
+      if (e.type === "peer") this.h("peers", e.state);
+      if (e.type === "lock") this.h("locks", e);
+      if (e.type !== "message_deleted") this.h("event", e, entriesBefore[i]);
     }
     return below;
   }
   message(m) {
     const peer = m.from.peer && this.b.peers.get(m.from.peer);
-    this.g(`message ${m.topic}`, m.data, {
+    this.h(`message ${m.topic}`, m.data, {
       ...m.from,
       ...peer && { name: peer.name, data: peer.data }
     });
@@ -2243,10 +2251,10 @@ var Locks = class {
     this.a = core;
     this.Ha = /* @__PURE__ */ new Map();
     this.ha = /* @__PURE__ */ new Map();
-    core.c("locks lost", () => this.Yc(notInRoom));
+    core.c("locks lost", () => this.Zc(notInRoom));
     core.c("lease", () => {
       const { status } = core.d;
-      if (core.k._) this.Yc(status === "closed" || core.e.B ? notInRoom : unconfirmed);
+      if (core.k._) this.Zc(status === "closed" || core.e.B ? notInRoom : unconfirmed);
     });
     core.c("lock received", (e) => {
       const held = this.ha.get(placeId(e));
@@ -2254,25 +2262,25 @@ var Locks = class {
     });
     core.c("replaced", (rev) => {
       for (const [place, held] of this.ha) {
-        if (held.visible && held.fence <= rev && !this.Zc(place, held.fence)) held.lose(gone);
+        if (held.visible && held.fence <= rev && !this._c(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.b.locks.keys()) this.Tb(place);
+      for (const place of core.b.locks.keys()) this.Vb(place);
     });
-    core.c("locks", (e) => e && this.Tb(placeId(e)));
+    core.c("locks", (e) => e && this.Vb(placeId(e)));
   }
-  Zc(place, fence) {
+  _c(place, fence) {
     return !!this.a.b.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  Yc(why) {
+  Zc(why) {
     for (const h of this.ha.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  Tb(place) {
+  Vb(place) {
     const { b: replica, self } = this.a;
     const stray = !this.Ha.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this._c(place, this.release(place, stray.fence));
+    if (stray) void this.$c(place, this.release(place, stray.fence));
   }
-  async _c(place, turn) {
+  async $c(place, turn) {
     this.Ha.set(place, turn);
     await turn;
     if (this.Ha.get(place) === turn) this.Ha.delete(place);
@@ -2282,13 +2290,13 @@ var Locks = class {
     return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch((e) => void (e.code === "not_holder" && wasLost?.()));
   }
   /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
-  async $c(at, work, { wait = Infinity, signal }, lends) {
+  async ad(at, work, { wait = Infinity, signal }, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.Ha.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this._c(
+    const turnOver = this.$c(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -2303,12 +2311,12 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= longest2 && !signal && connection.status !== "closed";
-        if (queued) connection.ma(() => queued && this.Nd(at), suspiciousWait);
+        if (queued) connection.ma(() => queued && this.Od(at), suspiciousWait);
         await Promise.race([before2, aborted]);
         queued = false;
       }
       clearTimeout(timer);
-      if (writer.O && !signal?.aborted) {
+      if (writer.P && !signal?.aborted) {
         await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
       }
       const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
@@ -2324,7 +2332,7 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.Tb(place));
+      void turnOver.then(() => this.Vb(place));
       throw e;
     } finally {
       clearTimeout(timer);
@@ -2333,7 +2341,7 @@ var Locks = class {
     return this.Wa(at, grant, stop, work, release, lends);
   }
   /** JavaScript cannot tell whether the function that holds a lock awaits another call for it, or only came first. */
-  Nd(at) {
+  Od(at) {
     if (!this.ha.has(placeId(at))) return;
     console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
@@ -2355,7 +2363,7 @@ var Locks = class {
         () => void 0
       );
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, lease.sc * 0.75));
+    const waiting = () => probes ?? (probes = setInterval(probe2, lease.uc * 0.75));
     const stop = this.a.c("lock received", (e) => {
       if (endsGrant(e) && placeId(e) === placeId(at)) endedFence = Math.max(endedFence, e.fence);
     });
@@ -2367,9 +2375,9 @@ var Locks = class {
       stop();
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection.pa || now() - sentAt > lease.sc);
-    let unsure = isOldWait || endedFence >= fence || !this.Zc(placeId(at), fence);
-    while (unsure || !lease.yd(sentAt)) {
+    const isOldWait = !!probes && (helloSentAt !== connection.pa || now() - sentAt > lease.uc);
+    let unsure = isOldWait || endedFence >= fence || !this._c(placeId(at), fence);
+    while (unsure || !lease.zd(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
       if (!await lease.ja({ do: "validate", ...at, fence }, options, () => visible = false)) return void 0;
@@ -2413,9 +2421,9 @@ var Locks = class {
     } catch (e) {
       throw !lends && guard.ea || e;
     } finally {
-      guard.Od = true;
+      guard.Pd = true;
       core.fences.delete(place);
-      await core.Wc(release().then(endTurn));
+      await core.Xc(release().then(endTurn));
     }
     if (!lends && guard.ea) throw guard.ea;
     return result;
@@ -2425,7 +2433,7 @@ var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over")
 
 // src/older.ts
 async function loadOlder(core, topic, limit = core.watch.ga.messages) {
-  const older = core.b.R.get(topic);
+  const older = core.b.S.get(topic);
   if (older) await (older.loading ?? (older.loading = loadPage(core, topic, older, limit)));
 }
 async function loadPage(core, topic, older, limit = 50) {
@@ -2437,12 +2445,12 @@ async function loadPage(core, topic, older, limit = 50) {
   });
   older.loading = older.deleted = void 0;
   const { b: replica } = core;
-  if (replica.R.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.S.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter((m) => !deleted.has(m.id));
-  replica.L.set(topic, [...page, ...replica.Ya(topic)]);
+  replica.K.set(topic, [...page, ...replica.Ya(topic)]);
   if (next) older.before = next;
-  else replica.R.delete(topic);
-  core.g(`kept ${topic}`);
+  else replica.S.delete(topic);
+  core.h(`kept ${topic}`);
 }
 
 // src/options.ts
@@ -2512,24 +2520,24 @@ function watchPage(room, core, self) {
     if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.B);
   };
   const hide = () => {
-    writer.Pb(true);
+    writer.Rb(true);
     save();
   };
   const back = () => {
-    writer.Pb(false);
+    writer.Rb(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.jc = false;
+    if (e.effectiveDirective === "connect-src") connection.lc = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.vd, { signal });
+  addEventListener("offline", connection.wd, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2549,7 +2557,7 @@ var Presence = class {
     /** Who needs the own value: everybody, or only these peers. */
     this.Ia = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.lb = false;
+    this.nb = false;
     core.c(`message ${presenceTopic}`, (data, { peer }) => {
       if (!peer || !core.b.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
@@ -2576,11 +2584,11 @@ var Presence = class {
     return this.list ?? (this.list = this.j());
   }
   j() {
-    return new Map([...this.values].filter(([peer]) => this.a.Uc(this.a.b.peers.get(peer))));
+    return new Map([...this.values].filter(([peer]) => this.a.Vc(this.a.b.peers.get(peer))));
   }
   x() {
     this.list = void 0;
-    this.a.g("presence");
+    this.a.h("presence");
   }
   set(value) {
     const own = copy(value, "presence");
@@ -2589,7 +2597,7 @@ var Presence = class {
     this.send("all");
   }
   retry() {
-    if (this.lb) this.send("all");
+    if (this.nb) this.send("all");
   }
   send(to, pause = this.E + interval - now()) {
     var _a;
@@ -2604,13 +2612,13 @@ var Presence = class {
     const to = audience === "all" ? void 0 : { peers: audience };
     const body = { do: "send", topic: presenceTopic, data: this.C, to, ephemeral: true };
     core.d.request(body, { once: true }).then(
-      () => this.lb = false,
+      () => this.nb = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
         if (core.d.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.lb) core.o(e);
-        this[_a = "lb"] || (this[_a] = e.code === "forbidden");
+        if (e.code !== "forbidden" || !this.nb) core.o(e);
+        this[_a = "nb"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
@@ -2629,29 +2637,29 @@ var Claim = class {
   constructor(core, at, attempt) {
     this.a = core;
     this.at = at;
-    this.f = attempt;
-    this.Ub = free;
-    this.ad = false;
+    this.g = attempt;
+    this.Wb = free;
+    this.bd = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.bd(this.a.entry(this.at));
+      const holder = this.cd(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
       const now2 = mine && this.a.k._ ? free : { mine, holder };
-      if (!equal(now2, this.Ub)) this.Ub = now2;
-      return this.Ub;
+      if (!equal(now2, this.Wb)) this.Wb = now2;
+      return this.Wb;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
      * no error. `value` is stored under the key. Default: the token's user, or `true`.
      */
-    this.take = (value) => this.f(async () => {
+    this.take = (value) => this.g(async () => {
       const isEvent = typeof value?.preventDefault === "function";
       const own = value === void 0 || isEvent ? void 0 : copy(value, this.at.key);
       const taken = await this.A((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Kb(self.peer);
-        const holder = this.bd(key.entry);
+        const mine = key.Mb(self.peer);
+        const holder = this.cd(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
         else if (!mine) key.set(key.exists ? key.G() : self.user ?? true, { bind: true });
@@ -2664,9 +2672,9 @@ var Claim = class {
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
-    this.release = () => this.f(
+    this.release = () => this.g(
       () => this.A((key) => {
-        if (key.Kb(this.a.self)) key.delete();
+        if (key.Mb(this.a.self)) key.delete();
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
       })
@@ -2676,7 +2684,7 @@ var Claim = class {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.Pd();
+        this.Qd();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
@@ -2705,12 +2713,12 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  Pd() {
-    if (this.ad || !this.self) return;
-    this.ad = true;
+  Qd() {
+    if (this.bd || !this.self) return;
+    this.bd = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.A((key) => key.Kb(holder.peer, this.a.self) && key.set(key.G(), { bind: true }));
+    void this.A((key) => key.Mb(holder.peer, this.a.self) && key.set(key.G(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   A(run) {
@@ -2720,7 +2728,7 @@ var Claim = class {
   get self() {
     return this.a.b.peers.get(this.a.self ?? "");
   }
-  bd(entry) {
+  cd(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
@@ -2746,7 +2754,7 @@ function watchTally(core, scope, listener) {
       id = void 0;
       if (!stops.length || connection.status !== "connected") return;
       if (e.retry !== "never") return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
-      core.o(scope.by === "item" ? core.jb(e, "app_rules") : e);
+      core.o(scope.by === "item" ? core.lb(e, "app_rules") : e);
       if (isShown && stops.length) show();
     });
   };
@@ -2780,7 +2788,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.Vb(draft.m);
+    core.watch.Xb(draft.m);
     return draft;
   };
   const under = (prefix) => {
@@ -2789,10 +2797,10 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.Gd(under(prefix));
+    tx.Hd(under(prefix));
     return freeze(list(prefix));
   };
-  const atomic = (verb) => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Ac(operation(verb, operand, options)));
+  const atomic = (verb) => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Bc(operation(verb, operand, options)));
   const state = new Proxy(
     {},
     {
@@ -2849,17 +2857,17 @@ var Store = class _Store {
     this.q = storeName;
     this.defaults = defaults;
     this.guards = guards;
-    this.Wb = /* @__PURE__ */ new Map();
-    this.Qd = /* @__PURE__ */ new Map();
+    this.Yb = /* @__PURE__ */ new Map();
+    this.Rd = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.Vb(placeOf(this.q, key));
+    return this.a.watch.Xb(placeOf(this.q, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
     const { w: running } = this.a.e;
-    const value = running ? running.Fc(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const value = running ? running.Gc(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2867,7 +2875,7 @@ var Store = class _Store {
    * includes every write that was acknowledged before the call. Unlike `get`, it also works for unwatched keys.
    */
   read(key) {
-    return this.f(async () => {
+    return this.g(async () => {
       const at = placeOf(this.q, key);
       const found = await askInOrder(this.a, { do: "get", ...at }).catch((e) => {
         if (e.code !== "no_session") throw e;
@@ -2881,12 +2889,12 @@ var Store = class _Store {
    */
   getState() {
     const { w: running } = this.a.e;
-    const version = this.a.gb.get(this.q) ?? 0;
+    const version = this.a.ib.get(this.q) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.cd(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.dd(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2903,10 +2911,10 @@ var Store = class _Store {
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
     if (this.a.e.w) {
-      return this.list(prefix).map((item2) => this.cd(item2, "value", item2.key));
+      return this.list(prefix).map((item2) => this.dd(item2, "value", item2.key));
     }
-    const version = this.a.gb.get(this.q) ?? 0;
-    const old = this.Wb.get(prefix);
+    const version = this.a.ib.get(this.q) ?? 0;
+    const old = this.Yb.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2914,31 +2922,31 @@ var Store = class _Store {
       return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.Wb.set(prefix, { version, items: same ? old.items : items });
+    this.Yb.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
     const { a: core, q: store2 } = this;
-    core.watch.Vb({ store: store2, key: `${prefix}*` });
-    const { entries, uc: byAge } = core.b;
+    core.watch.Xb({ store: store2, key: `${prefix}*` });
+    const { entries, wc: byAge } = core.b;
     const { w: running } = core.e;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at, expires_at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.Ec({ store: store2, key }) : running?.bb({ store: store2, key });
+      const pending = withOwnWrites ? running?.Fc({ store: store2, key }) : running?.db({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at, ...expires_at && { expires_at } };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  cd(holder, field, key) {
+  dd(holder, field, key) {
     const { e: writer } = this.a;
     const tx = writer.w;
     const at = { store: this.q, key };
-    const value = tx.bb(at);
+    const value = tx.db(at);
     const get = () => {
-      if (writer.w === tx) tx.Fc(at);
+      if (writer.w === tx) tx.Gc(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2946,7 +2954,7 @@ var Store = class _Store {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.dd(`key ${place}`, () => listener(this.get(key)));
+    return this.ed(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2954,8 +2962,8 @@ var Store = class _Store {
    */
   subscribeAll(listener) {
     const stops = [
-      this.dd(`store ${this.q}`, listener),
-      this.a.c(`metadata ${this.q}`, () => this.Wb.size && listener())
+      this.ed(`store ${this.q}`, listener),
+      this.a.c(`metadata ${this.q}`, () => this.Yb.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -2972,7 +2980,7 @@ var Store = class _Store {
   onTally(prefix, listener, options) {
     return watchTally(this.a, { store: this.q, prefix, by: options?.by }, listener);
   }
-  dd(topic, listener) {
+  ed(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
@@ -2987,11 +2995,11 @@ var Store = class _Store {
   }
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
   set(key, value, options = {}) {
-    return this.f(async () => {
+    return this.g(async () => {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const run = (tx) => options.absent && tx.Dd() || tx.set(own, options);
+      const run = (tx) => options.absent && tx.Ed() || tx.set(own, options);
       const taken = await this.A(key, run, options, !options.absent);
       if (taken) throw keyExists(key);
     });
@@ -3032,50 +3040,50 @@ var Store = class _Store {
    * once without a conflict. Resolves to this call's own sum, or to `NaN` if the caller may not read the key.
    */
   add(key, by, options) {
-    return this.mb("add", key, by, options);
+    return this.ob("add", key, by, options);
   }
   /** Appends items to a list, starting from the key's default or `[]`. Like `add`, it is computed by the servers. */
   append(key, items, options) {
-    return this.mb("append", key, items, options);
+    return this.ob("append", key, items, options);
   }
   /** Removes all items from a list that equal one of these. Like `add`, it is computed by the servers. */
   remove(key, items, options) {
-    return this.mb("remove", key, items, options);
+    return this.ob("remove", key, items, options);
   }
   /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
   update(key, fields, options) {
-    return this.mb("update", key, fields, options);
+    return this.ob("update", key, fields, options);
   }
-  mb(verb, key, operand, options) {
-    return this.f(async () => {
+  ob(verb, key, operand, options) {
+    return this.g(async () => {
       const at = placeOf(this.q, key);
       const op = operation(verb, operand, options);
-      const fence = this.Xb().get(placeId(at));
-      const run = (tx) => tx.add(tx.key(at, fence).Ac(op));
+      const fence = this.Zb().get(placeId(at));
+      const run = (tx) => tx.add(tx.key(at, fence).Bc(op));
       const value = await this.a.e.call(run, options, { guards: this.guards, Ea: true });
       return verb === "add" ? value ?? Number.NaN : void 0;
     });
   }
   A(key, run, options, isBlind) {
-    return this.f(() => {
+    return this.g(() => {
       const at = placeOf(this.q, key);
       const place = placeId(at);
-      const fence = this.Xb().get(place);
+      const fence = this.Zb().get(place);
       const traits = { guards: this.guards, overwrites: isBlind ? place : void 0 };
       return this.a.e.call((tx) => run(tx.key(at, fence)), options, traits);
     });
   }
   /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
-  Xb() {
+  Zb() {
     const fences = new Map(this.a.fences);
-    for (const { at, fence, ea: loss, Od: hasEnded } of this.guards ?? []) {
+    for (const { at, fence, ea: loss, Pd: hasEnded } of this.guards ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
     return fences;
   }
   /** Every promise that the app gets is an Answer. What is thrown at once becomes its error. */
-  f(make) {
+  g(make) {
     return Answer.of(
       (resolve, reject) => void make().then(resolve, reject),
       (e) => this.a.o(e)
@@ -3088,8 +3096,8 @@ var Store = class _Store {
    * or `ttl`.
    */
   transact(change, options) {
-    return this.f(() => {
-      const fences = this.Xb();
+    return this.g(() => {
+      const fences = this.Zb();
       const run = (tx) => {
         const list = (prefix) => this.list(prefix, true);
         const [state, more] = txArguments(this.a, tx, this.q, this.defaults ?? {}, fences, list);
@@ -3102,7 +3110,7 @@ var Store = class _Store {
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
     if (this.guards) throw badRequest("the handle of a lock has no claims; use the room");
-    return getOrMake(this.Qd, key, () => new Claim(this.a, this.at(key), (make) => this.f(make)));
+    return getOrMake(this.Rd, key, () => new Claim(this.a, this.at(key), (make) => this.g(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
@@ -3120,18 +3128,18 @@ var Store = class _Store {
       const storeNamed = (name) => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards);
       return work({ ...lock, store: store2, storeNamed });
     };
-    return this.f(() => locks.$c(this.ed(key), run, options, false));
+    return this.g(() => locks.ad(this.fd(key), run, options, false));
   }
   /**
    * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
    * those of unrelated code, and writes of other keys do not.
    */
   lock(key, work, options = {}) {
-    return this.f(() => this.locks.$c(this.ed(key), (lock) => work(lock), options, true));
+    return this.g(() => this.locks.ad(this.fd(key), (lock) => work(lock), options, true));
   }
   /** Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. */
   breakLock(key) {
-    return this.f(async () => {
+    return this.g(async () => {
       if (this.guards) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
         await askAsWrite(this.a, { do: "release", ...placeOf(this.q, key), break: true });
@@ -3142,7 +3150,7 @@ var Store = class _Store {
       }
     });
   }
-  ed(key) {
+  fd(key) {
     const at = this.at(key);
     const isHeld = this.guards?.some((g) => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -3177,8 +3185,8 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.Yb = patterns;
-    this.Xc = !!interval2;
+    this._b = patterns;
+    this.Yc = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
@@ -3190,21 +3198,21 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  Vb(at) {
-    if (!this.Yb || matches(this.Yb[at.store], at.key)) return at;
+  Xb(at) {
+    if (!this._b || matches(this._b[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  nb(topic) {
+  pb(topic) {
     if (!matches(this.ga.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  fd() {
+  gd() {
     if (this.ga.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Rd() {
-    this.fd();
-    this.nb(presenceTopic);
+  Sd() {
+    this.gd();
+    this.pb(presenceTopic);
   }
 };
 
@@ -3232,7 +3240,7 @@ var Room = class extends Store {
         hello: () => ({ ...self, ...lifetime, ...watch.hello }),
         recall: (token) => {
           const saved = savedFor(token);
-          if (saved && !equal(saved.self, self)) core.g("self differs");
+          if (saved && !equal(saved.self, self)) core.h("self differs");
           return saved?.resume;
         }
       },
@@ -3243,15 +3251,15 @@ var Room = class extends Store {
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
     this.C = self;
-    this.ac = copy({ name: options.name, ref, data });
-    this._b = new Presence(core);
+    this.cc = copy({ name: options.name, ref, data });
+    this.ac = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
       core.c("complete", () => resolve(this));
       core.c("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.$b = watchPage(name, core, self);
-    core.c("self differs", () => this.gd({ name: "", data: null, ...this.ac }).catch(() => void 0));
+    this.bc = watchPage(name, core, self);
+    core.c("self differs", () => this.hd({ name: "", data: null, ...this.cc }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
@@ -3259,7 +3267,7 @@ var Room = class extends Store {
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.d.Q;
+    return this.a.d.R;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
@@ -3267,7 +3275,7 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.Rb ?? 0;
+    return this.a.Tb ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
@@ -3291,24 +3299,24 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.hd().peers;
+    return this.jd().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.fd();
-    return this.hd().others;
+    this.a.watch.gd();
+    return this.jd().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
     return this.a.peerCount ?? this.a.b.peers.size;
   }
-  hd() {
-    const { hb: version, b: replica } = this.a;
-    if (this.Zb?.version !== version) {
+  jd() {
+    const { jb: version, b: replica } = this.a;
+    if (this.$b?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.Zb = { version, peers, others: peers.filter((p) => this.a.Uc(p)) };
+      this.$b = { version, peers, others: peers.filter((p) => this.a.Vc(p)) };
     }
-    return this.Zb;
+    return this.$b;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -3328,7 +3336,7 @@ var Room = class extends Store {
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, uc: byAge } = this.a.b;
+    const { entries, wc: byAge } = this.a.b;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
@@ -3341,11 +3349,11 @@ var Room = class extends Store {
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.f(() => this.gd(self));
+    return this.g(() => this.hd(self));
   }
-  async gd(self) {
+  async hd(self) {
     const own = copy(self, "self");
-    Object.assign(this.ac, own);
+    Object.assign(this.cc, own);
     await ask(this.a, { ...own, do: "set_self" });
     Object.assign(this.C, own);
   }
@@ -3354,7 +3362,7 @@ var Room = class extends Store {
    * entries. Returns the role that it has now. Nobody needs a new token to stay.
    */
   auth(token) {
-    return this.f(async () => {
+    return this.g(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
       const { oa: tokens2 } = this.a.d;
@@ -3368,7 +3376,7 @@ var Room = class extends Store {
    * which hosts have.
    */
   end() {
-    return this.f(async () => {
+    return this.g(async () => {
       await askAsWrite(this.a, { do: "end" }).catch((e) => {
         if (e.code !== "session_ended") throw e;
       });
@@ -3383,7 +3391,7 @@ var Room = class extends Store {
    * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer, options = {}) {
-    return this.f(() => askAsWrite(this.a, { bar: true, ...options, do: "remove_peer", peer }));
+    return this.g(() => askAsWrite(this.a, { bar: true, ...options, do: "remove_peer", peer }));
   }
   /**
    * Gives a peer another role, which applies immediately. It needs the `set_role` permission, which hosts have.
@@ -3391,20 +3399,20 @@ var Room = class extends Store {
    * @param peer - The peer's id, such as `room.others[0].peer`.
    */
   setRole(peer, role) {
-    return this.f(() => askAsWrite(this.a, { do: "set_role", peer, role }));
+    return this.g(() => askAsWrite(this.a, { do: "set_role", peer, role }));
   }
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
   send(topic, data, options = {}) {
     const { to, echo, ephemeral, ...rest } = options;
-    return this.f(async () => {
+    return this.g(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.d.yb({ ...op, ephemeral });
+      if (ephemeral) this.a.d.Ab({ ...op, ephemeral });
       else await this.a.e.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    this.a.watch.nb(topic);
+    this.a.watch.pb(topic);
     return this.a.c(`message ${topic}`, listener);
   }
   /**
@@ -3412,16 +3420,16 @@ var Room = class extends Store {
    * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
    */
   messages(topic) {
-    this.a.watch.nb(topic);
+    this.a.watch.pb(topic);
     return this.a.b.Ya(topic);
   }
   /** The topics for which `messages` has at least one message. */
   keptTopics() {
-    return [...this.a.b.L].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [...this.a.b.K].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
   hasOlder(topic) {
-    return this.a.b.R.has(topic);
+    return this.a.b.S.has(topic);
   }
   /**
    * Adds older messages to the start of `messages(topic)`, if there are any. After a long outage, the list has only the
@@ -3430,14 +3438,14 @@ var Room = class extends Store {
    * @param limit - How many to fetch, at most 1,000. Default: `watch.messages`.
    */
   loadOlder(topic, limit) {
-    return this.f(() => loadOlder(this.a, topic, limit));
+    return this.g(() => loadOlder(this.a, topic, limit));
   }
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
     const { a: core } = this;
-    core.watch.nb(topic);
+    core.watch.pb(topic);
     const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.c(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.o(core.kb("kept_messages"));
+    const check = () => core.features.includes("kept_messages") || core.o(core.mb("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -3446,21 +3454,21 @@ var Room = class extends Store {
    * `delete_message` for the topic, which hosts have, and others may have for their own messages.
    */
   deleteMessage(topic, id, options) {
-    return this.f(async () => {
+    return this.g(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
       await this.a.e.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.jb(e, "kept_messages");
+        throw this.a.lb(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this._b.set(value);
+    this.ac.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.Rd();
-    return this._b.others;
+    this.a.watch.Sd();
+    return this.ac.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
@@ -3469,15 +3477,15 @@ var Room = class extends Store {
   /** @internal Stops trying to join. */
   giveUp() {
     const { d: connection } = this.a;
-    connection.close(connection.Q ?? unreachable(connection.options.servers));
-    this.$b();
+    connection.close(connection.R ?? unreachable(connection.options.servers));
+    this.bc();
   }
   /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
   async leave() {
     this.a.e.B = roomLeft;
-    await this.a.Wc(this.a.e.Kd());
+    await this.a.Xc(this.a.e.Ld());
     this.a.k.end(true);
-    this.$b();
+    this.bc();
     await this.a.d.leave();
   }
 };
