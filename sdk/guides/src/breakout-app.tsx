@@ -7,7 +7,7 @@ const side = createRoomHooks()
 type Props = { me?: string; token?: string }
 
 function Group() {
-  return <p>{side.usePeers().length} in {side.useRoom().name}</p>
+  return <p>{side.useOthers().length + 1} in {side.useRoom().name}</p>
 }
 
 function Breakout({ me = 'ada', token }: Props) {

@@ -12,7 +12,7 @@ export type Show = RoomType<{
 
 export const options = (me: string) => ({
   servers: 'http://127.0.0.1:7400',
-  watch: { keys: ['q/*', 'poll', 'choice/*', 'ask/*', `up/${me}/*`, `vote/${me}/*`], topics: ['chat'], messages: 50 },
+  watch: { keys: ['q/*', 'poll*', 'choice/*', 'ask/*', `up/${me}/*`, `vote/${me}/*`], topics: ['chat'], messages: 50 },
 }) satisfies RoomOptions<Show>
 
 const shortId = () => crypto.randomUUID().slice(0, 8)

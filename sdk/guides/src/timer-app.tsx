@@ -8,8 +8,8 @@ function Timer() {
   const room = useRoom()
   const [timer] = useEntries('timer')
   const length = timer?.value ?? 0
-  const left = useCountdown(timer?.at ? Date.parse(timer.at) + length : undefined)
-  if (timer?.at) return <p>{Math.min(left, length) / 1000} seconds left</p>
+  const left = useCountdown(timer?.expires_at ? Date.parse(timer.expires_at) : undefined)
+  if (timer?.expires_at) return <p>{Math.min(left, length) / 1000} seconds left</p>
   return <button type="button" onClick={() => startTimer(room, 300_000)}>Start</button>
 }
 

@@ -17,8 +17,8 @@ export const startTimer = async (room: Room<State>, ms: number) => {
 
 export const timeLeft = (room: Room<State>) => {
   const length = room.get('timer')
-  const started = room.entries('timer')[0]?.at
-  if (!length || !started) return length
-  const left = Date.parse(started) + length - room.time // the room's time may be some milliseconds wrong
+  const end = room.entries('timer')[0]?.expires_at
+  if (!length || !end) return length
+  const left = Date.parse(end) - room.time // the room's time may be some milliseconds wrong
   return Math.min(length, Math.max(0, left))
 }

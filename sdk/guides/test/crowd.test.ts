@@ -71,7 +71,7 @@ test('a question is private until it is published, and each user upvotes it once
 
   const id = question.key.slice('q/'.length)
   await expect(upvote(ada, 'ada', 'absent', true)).rejects.toMatchObject(refused('exists'))
-  await expect(upvote(ada, 'eve', id, true)).rejects.toMatchObject({ code: 'forbidden' })
+  await expect(ada.set(`up/eve/${id}`, true)).rejects.toMatchObject({ code: 'forbidden' })
   for (const tab of [ada, await enter('qa', 'ada')]) await upvote(tab, 'ada', id, true)
   await upvote(bob, 'bob', id, true)
   await until(() => ups.tally?.users === 2)

@@ -94,7 +94,7 @@ test('the timer', async () => {
   const { host, guest } = await under('timer')
   for (const room of [guest, guest, host]) await startTimer(room, 600_000)
   expect(timeLeft(guest)).toBeGreaterThan(0)
-  await forbidden(guest.delete('timer'))
+  await forbidden(guest.set('agenda', 1))
   await host.delete('timer')
 })
 
