@@ -419,3 +419,21 @@ func TestLimp_RepeatedStallsEndSoon(t *testing.T) {
 		}
 	})
 }
+
+// Under a leader whose disk hangs, the followers get nothing to write, so their disk times stay as they were.
+func TestLimp_AnOutdatedDiskTimeBlocksNoHandover(t *testing.T) {
+	inBubble(t, ordinary(218), func(t *testing.T, c *Cluster, _ *History) {
+		leader := c.settled()
+		recovered, stop := c.Server((leader+1)%3).Disk, c.keepWriting()
+		defer stop()
+		recovered.Throttle(900 * time.Millisecond)
+		time.Sleep(20 * time.Second)
+		hangDisk(c, leader)
+		defer c.Server(leader).Disk.Work()
+		recovered.Work()
+		time.Sleep(6 * time.Second)
+		if got := c.Node((leader + 2) % 3).OwnStatus().Leader; got == c.Server(leader).Name {
+			t.Errorf("%s still leads", got)
+		}
+	})
+}

@@ -212,6 +212,7 @@ func TestNames_AnAddressIsNotAName(t *testing.T) {
 			if why := c.ended(second); !strings.Contains(why, "responds at n4:7500") {
 				t.Errorf("the second n2 ended with %q", why)
 			}
+			c.Await("the leader to rule out a clone at the old address", func() bool { return c.at("n2")[0] != "n2:7500" })
 			c.wantAt("n2", "n4:7500")
 			c.Retire(second)
 		})

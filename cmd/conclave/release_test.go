@@ -124,7 +124,7 @@ func TestReleases_their_guides_and_command_lines_run(t *testing.T) {
 		}
 		n.ready()
 		pages, _ := filepath.Glob(filepath.Join(dir, "*.md"))
-		if len(pages) < 9 {
+		if len(pages) < 8 || len(pages) != len(sources)-1 { // each source file but main.go is a guide
 			t.Fatalf("found the pages %v", pages)
 		}
 		var guides sync.WaitGroup

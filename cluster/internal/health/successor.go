@@ -33,7 +33,11 @@ func (all Verdicts) Relief(leader string, lasted, timeout time.Duration) (Verdic
 	default:
 		return Verdict{}, false
 	}
-	if !all.isMajority(len(able)) { // the election and all later commits would still need this node
+	quorum := len(able)
+	if own.Condition == Stalled { // its snapshots do not arrive either, but those of a successor would
+		quorum += len(all.Voters().where(func(v Verdict) bool { return v.Restoring && v.Reachable }))
+	}
+	if len(able) == 0 || !all.isMajority(quorum) { // the election and all later commits would still need this node
 		return Verdict{}, false
 	}
 	best := slices.MinFunc(able, byLogAndDisk)
@@ -62,11 +66,14 @@ func patience(has Condition, yields int, timeout time.Duration) time.Duration {
 }
 
 // couldWrite returns the other voters that would write an entry quickly if it reached them. Under a stalled
-// leader, their disk times may be out of date. Then it is enough that their disks are idle.
+// leader, their disk times may be out of date. Then it is enough that their disks are idle. If the leader's disk hangs,
+// they must also have been much faster than it is now.
 func (all Verdicts) couldWrite(leader string, has Condition, timeout time.Duration) Verdicts {
 	return all.Without(leader).Voters().where(func(v Verdict) bool {
 		reported := v.Report.Addr != "" && v.Condition != Ended
-		fast := v.Report.diskTime() <= timeout/2 || has == Stalled && v.Report.Idle > timeout
+		takes := v.Report.diskTime()
+		outdated := has == Stalled || has == DiskHangs && takes*fasterDisk/2 < all.Of(leader).Report.Pending
+		fast := takes <= timeout/2 || outdated && v.Report.Idle > timeout
 		return reported && v.Reachable && !v.Restoring && fast
 	})
 }
