@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"conclave/client/wire"
 	"conclave/cluster"
@@ -209,15 +210,17 @@ func TestWrites_ARepeatGoesOnAfterAnUnknownOutcome(t *testing.T) {
 func TestWrites_CountAsOneWriteAndAreChargedForTheirWork(t *testing.T) {
 	memnet.Bubble(t, func(t *testing.T) {
 		s := newSocketServer(t, Config{})
-		// Time stands still. The burst is 200 writes, or 4 MiB of work.
+		// The burst is 200 writes, or 4 MiB of work. It is refilled in two seconds, of which a few ms may pass.
 		for size, want := range map[int][2]int{2: {199, 201}, 128: {16, 32}} {
 			c, items, n := s.join("r", ""), slices.Repeat([]string{`"do":"put","key":"k","value":1`}, size), 0
 			var f wsFrame
+			began := time.Now()
 			for ; n < 300; n++ {
 				if f = c.answer(c.sendWrites(items...).id); f.Error != nil {
 					break
 				}
 			}
+			want[1] += int(float64(want[1]) * time.Since(began).Seconds() / 2)
 			if n < want[0] || n > want[1] || f.Error.Code != wire.RateLimited {
 				t.Errorf("%d requests of %d writes passed before %v, want %v", n, size, f.Error, want)
 			}

@@ -30,12 +30,12 @@ func freePorts(t *testing.T, n int) int {
 	for range 1000 {
 		if p.next == p.end {
 			first := lowestPort + portsInBlock*rand.IntN(portBlocks)
-			if claim, err := net.Listen("tcp", loopbackAddr(first)); err == nil {
+			if claim, err := new(net.ListenConfig).Listen(t.Context(), "tcp", loopbackAddr(first)); err == nil {
 				p.claims, p.next, p.end, free = append(p.claims, claim), first+1, first+portsInBlock, 0
 			}
 			continue
 		}
-		l, err := net.Listen("tcp", loopbackAddr(p.next))
+		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", loopbackAddr(p.next))
 		if p.next++; err != nil {
 			free = 0
 			continue

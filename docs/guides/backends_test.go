@@ -19,7 +19,7 @@ import (
 func TestBackends(t *testing.T) {
 	tier.Long(t)
 	dir := t.TempDir()
-	if out, err := exec.Command("go", "build", "-o", dir, "conclave/cmd/conclave", "./backends").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", dir, "conclave/cmd/conclave", "./backends").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	th := newTheatre(t)

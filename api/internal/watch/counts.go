@@ -58,10 +58,9 @@ func (f *feed) count(scopes ...tally.Scope) (now *counts, ranked int) {
 	now = &counts{rev: f.rev, epoch: f.epoch, session: f.session, ring: f.ring}
 	now.tallies = make(map[tally.Scope]tallyResults, len(scopes))
 	for _, scope := range scopes {
-		switch t := f.tallies[scope]; {
-		case t.Counter == nil:
+		if t := f.tallies[scope]; t.Counter == nil {
 			now.tallies[scope] = tallyResults{suspended: true}
-		default:
+		} else {
 			ranked += t.Unranked()
 			now.tallies[scope] = tallyResults{exact: t.Result(f.rev), released: t.Released(f.rev)}
 			f.chargeTally(t)

@@ -161,7 +161,7 @@ func (o *serveOptions) askForCluster(ctx context.Context, certificates certifica
 		return "", nil
 	}
 	// This node does not serve its peer port yet, so it uses another one to ask the others.
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", err
 	}
