@@ -147,6 +147,14 @@ func (r *Raft) DiskLatency() time.Duration { return r.watchdog.writeTime() }
 // there has been none.
 func (r *Raft) DiskTimes() (typical, pending, idle time.Duration) { return r.watchdog.times() }
 
+// DiskHangs reports whether a write that is under way has taken longer than limit.
+//
+// Deprecated: Use DiskTimes.
+func (r *Raft) DiskHangs(limit time.Duration) bool {
+	_, pending, _ := r.DiskTimes()
+	return pending > limit
+}
+
 // DurableIndex returns the index up to which the log is on this node's disk.
 func (r *Raft) DurableIndex() uint64 { return min(r.LastIndex(), r.log.durableIndex()) }
 

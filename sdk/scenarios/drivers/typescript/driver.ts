@@ -74,6 +74,13 @@ class Client {
     return { value: text(this.store(c).get(c.key)) }
   }
 
+  /** Released clients have no atomic operations, and get a function with the same effect. */
+  private compute(c: Call, verb: 'update' | 'append' | 'remove', otherwise: (old: any) => unknown) {
+    const store = this.store(c)
+    if (!store[verb]) return this.change(c, otherwise)
+    return this.written(c, options => (store as any)[verb](c.key, parse(c.value), options))
+  }
+
   private change(c: Call, change: (old: any) => unknown) {
     return this.written(c, options => this.store(c).change(c.key, change, options))
   }
@@ -167,9 +174,9 @@ class Client {
         return { ...old, [c.field]: (old?.[c.field] ?? 0) + c.plus }
       }),
     scale: c => this.change(c, old => old * c.factor),
-    update: c => this.written(c, options => this.store(c).update(c.key, parse(c.value), options)),
-    append: c => this.written(c, options => this.store(c).append(c.key, parse(c.value), options)),
-    remove: c => this.written(c, options => this.store(c).remove(c.key, parse(c.value), options)),
+    update: c => this.compute(c, 'update', old => Object.assign(old ?? {}, parse(c.value))),
+    append: c => this.compute(c, 'append', old => [...(old ?? []), ...parse(c.value)]),
+    remove: c => this.compute(c, 'remove', old => old.filter((item: unknown) => !parse(c.value).includes(item))),
     add: async c => {
       const store = this.store(c)
       if (!store.add) return this.change(c, old => (old ?? 0) + parse(c.value)) // a released client
