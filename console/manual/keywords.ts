@@ -2,7 +2,7 @@
 export const keywords: Record<string, string> = {
   'source/index.html#conclave': 'what is Conclave, overview, introduction',
   'source/index.html#install-run-test': 'installation, download, build from source',
-  'source/index.html#limits-and-figures':
+  'source/index.html#comparison-and-limits':
     'alternatives, compare with Redis, Firebase, Supabase, Liveblocks, PartyKit, etcd',
   'source/index.html#the-manual': 'license, open source, price, free',
   'source/SECURITY.html#threat-model': 'security, cheating, malicious client, attacker',
