@@ -52,7 +52,8 @@ func (c *change) computeWithOptions(op *Operation, old []byte, depth int) ([]byt
 		return nil, badRequest("path", "the options do not fit the operation")
 	}
 	depth += len(x.Path)
-	if old == nil && x.Initial != nil {
+	fromInitial := old == nil && x.Initial != nil
+	if fromInitial {
 		own, ok := jsontext.Depth(x.Initial)
 		if !ok {
 			return nil, badRequest("initial", "initial is not JSON")
@@ -65,10 +66,15 @@ func (c *change) computeWithOptions(op *Operation, old []byte, depth int) ([]byt
 	case !c.work.spend(x.passes() * (len(old) + len(op.Value) + x.size())):
 		return nil, c.overWork()
 	}
-	return c.computeAt(op, old, x.Path)
+	value, no := c.computeAt(op, old, x.Path)
+	if value == nil && no == nil && !fromInitial {
+		return old, nil
+	}
+	return value, no
 }
 
 // computeAt runs an operation on a field of old, and returns old with the result. nil stands for an absent value.
+// It returns nil if OpRemove finds no such field.
 func (c *change) computeAt(op *Operation, old []byte, path []string) ([]byte, *Refusal) {
 	if len(path) == 0 {
 		value, no := verbs[op.Kind].compute(c, op, old)
@@ -91,7 +97,7 @@ func (c *change) computeAt(op *Operation, old []byte, path []string) ([]byte, *R
 	}
 	field, no := c.computeAt(op, before, path[1:])
 	if no != nil || field == nil {
-		return old, no
+		return nil, no
 	}
 	value := make([]byte, 0, len(object)-len(before)+len(field)+len(path[0])+len(`,"":`))
 	if found {

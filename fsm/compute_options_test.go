@@ -36,6 +36,9 @@ func drawOptions(t *rapid.T, kind OpKind) *ComputeOptions {
 // naiveWithOptions is naiveCompute for an operation with options.
 func naiveWithOptions(op Operation, old string, limit int) (string, Code) {
 	x := *op.Options
+	if old == "" && op.Kind == OpRemove && x.Initial != nil && naiveLacks(decodeNaive(string(x.Initial)), x.Path) {
+		return "", ""
+	}
 	old = cmp.Or(old, string(x.Initial))
 	if len(x.Path) > 0 {
 		o, ok := decodeNaive(cmp.Or(old, "{}")).(object)
@@ -65,6 +68,27 @@ func naiveWithOptions(op Operation, old string, limit int) (string, Code) {
 		return "", CodeConflict
 	}
 	return value, no
+}
+
+// naiveLacks reports whether a path leads to an object that lacks its next field.
+func naiveLacks(value any, path []string) bool {
+	o, ok := value.(object)
+	if !ok || len(path) == 0 {
+		return false
+	}
+	i := o.get(path[0])
+	return i < 0 || naiveLacks(o[i].value, path[1:])
+}
+
+func TestComputeOptions_RemoveFromAMissingFieldCreatesNothing(t *testing.T) {
+	for initial, want := range map[string]bool{`{}`: false, `{"a":{"c":[1]}}`: false, `{"a":{"b":[1]}}`: true} {
+		w := newWorld(t)
+		x := &ComputeOptions{Initial: []byte(initial), Path: []string{"a", "b"}}
+		r := w.must(single("r", w.joined("r"), Operation{Kind: OpRemove, Key: "k", Value: []byte("[1]"), Options: x}))
+		if got := r.Ops[0].Created; got != want {
+			t.Errorf("initial %s: created is %v, want %v", initial, got, want)
+		}
+	}
 }
 
 func TestComputeOptions_BoundsAreExactAndInclusive(t *testing.T) {
