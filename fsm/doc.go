@@ -11,12 +11,12 @@
 //   - command.go has the commands and log entries, result.go their results, event.go what watchers get. check.go checks
 //     the form of a command, size.go its size.
 //   - apply.go applies a log entry, node.go a batch, dispatch.go a command, change.go collects what the command
-//     changes. remembered.go keeps the answers, for repeated requests.
+//     changes. remembered*.go keep the answers, for repeated requests.
 //   - txn.go has the writes, edit.go those of several keys. compute.go computes values. message.go sends messages.
-//   - locking.go grants locks, with the rules of package lock. expiry.go decides what has expired: leases, waits,
-//     entries, peers and sessions. deadlines.go tells the leader when to ask.
+//   - locking.go grants locks, with the rules of package lock, and lock_queue.go hands them over. expiry.go decides what
+//     has expired: leases, waits, entries, peers and sessions. deadlines.go tells the leader when to ask.
 //   - lifecycle.go begins and ends sessions, peer.go has their peers. totals.go limits what all of them hold.
 //   - machine.go connects the state with raft. ring.go has the recent events of a session,
 //     idle_rings.go drops old ones.
-//   - view.go, session.go and state.go have the state. snapshot.go writes it, restore.go reads it.
+//   - view.go, session.go and state.go have the state. snapshot.go writes it, restore*.go read it.
 package fsm

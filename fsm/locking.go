@@ -1,9 +1,7 @@
 package fsm
 
 import (
-	"math"
 	"slices"
-	"strconv"
 
 	"conclave/access"
 	"conclave/lock"
@@ -192,99 +190,6 @@ func (c *change) endHolds(store, key string, holders []*lock.Holder, state strin
 	return true
 }
 
-// endWaits removes waiters from the line, answers them with the reason, and gives the lock to those who can
-// have it now. It changes nothing if waiters is empty.
-func (c *change) endWaits(store, key string, waiters []*lock.Waiter, reason string) {
-	if len(waiters) == 0 {
-		return
-	}
-	c.changed = true
-	c.handOver(store, key, c.ses.Lock(store, key).Drop(waiters...), func(int) {
-		for _, w := range waiters {
-			c.drop(store, key, w, waitOver(store, key, reason))
-			if reason == reasonGone || reason == "timeout" {
-				c.keepPlace(store, key, w)
-			}
-		}
-	})
-}
-
-// maxHandOver is how many waiters get a lock, or are dropped, at once. A thousand grants at once would take the state
-// machine long enough to delay all others.
-const maxHandOver = 64
-
-// handOver stores a lock that lost holders or waiters, after granting it to the next in line. emit emits the
-// events that led to this: it is called after the lock is stored, and before the events of the new grants.
-func (c *change) handOver(store, key string, l *lock.Lock, emit func(waiting int)) {
-	before := c.ses.Lock(store, key)
-	live := func(w *lock.Waiter) bool { return c.deny(store, key, w) == nil }
-	most := math.MaxInt
-	if c.has(lockQueueInTurns) {
-		most = maxHandOver
-	}
-	next, grants, skipped := l.HandOver(live, c.moment(store, key), most)
-	c.setLock(store, key, next)
-	if next != nil && next.NotBefore != 0 {
-		c.deadline(delayDeadline(store, key, next))
-	}
-	c.changed = c.changed || len(skipped) > 0
-	emit(next.Waiting())
-	for _, w := range skipped {
-		c.drop(store, key, w, c.deny(store, key, w))
-	}
-	for i := range grants {
-		w := grants[i].Waiter
-		// One grant ends all waits of its owner. They are next to each other in grants.
-		if i == 0 || grants[i-1].Fence != grants[i].Fence {
-			h := next.HolderWith(grants[i].Fence)
-			c.emitLock("acquired", store, key, h, next.Waiting())
-			c.leaseDeadline(store, key, h)
-			c.noteFence(store, key, grants[i].Fence)
-		} else {
-			c.countPlace(w.Owner, w.Address, -1)
-		}
-		c.answerWait(store, key, w, Result{
-			Rev: c.rev, Session: c.ses.ID, Fence: grants[i].Fence, Waiter: w.ID, Changed: true,
-		})
-	}
-	if next.Waiting() != before.Waiting() || before.Untold {
-		c.queueChanged(store, key)
-	}
-}
-
-const (
-	tellQueueEvery = 1000 // ms of cluster time between two events of a lock's queue
-	toldWaiters    = 10   // how many of those who wait such an event names
-)
-
-// queueChanged tells watchers that the queue of a lock has changed: at once, or together with other changes when
-// tellQueueEvery has passed since the last event.
-func (c *change) queueChanged(store, key string) {
-	switch l := c.ses.Lock(store, key); {
-	case !c.has(queuesHaveEvents):
-	case l == nil || l.ToldNext <= c.s.now:
-		c.tellQueue(store, key)
-	case !l.Untold:
-		l = l.Tell(true, l.ToldNext)
-		c.setLock(store, key, l)
-		c.deadline(queueDeadline(store, key, l))
-	}
-}
-
-func (c *change) tellQueue(store, key string) {
-	l := c.ses.Lock(store, key)
-	var next []string
-	for w := range l.Queue() {
-		if next = append(next, c.ses.ShowOwner(w.Owner)); len(next) == toldWaiters {
-			break
-		}
-	}
-	if l != nil {
-		c.setLock(store, key, l.Tell(false, c.s.now+tellQueueEvery))
-	}
-	c.emit(&Event{Type: EventLock, State: "queue", Store: store, Key: key, Waiting: l.Waiting(), Next: next})
-}
-
 // emitLock emits an event of a lock that was granted, or whose grant ended.
 func (c *change) emitLock(state, store, key string, h *lock.Holder, waiting int) {
 	e := &Event{
@@ -295,67 +200,6 @@ func (c *change) emitLock(state, store, key string, h *lock.Holder, waiting int)
 		e.Data = h.Data
 	}
 	c.emit(e)
-}
-
-// deny returns why a waiter cannot get the lock any more, nil if it can. Its peer must be in the session. If it has no
-// socket, the node that serves it must not have restarted. It must have the right now, too.
-func (c *change) deny(store, key string, w *lock.Waiter) *Refusal {
-	r, no := Rights{}, (*Refusal)(nil)
-	if w.Owner.Peer != "" {
-		p := c.ses.Peer(w.Owner.Peer)
-		if p == nil {
-			return waitOver(store, key, reasonGone)
-		}
-		r, no = c.s.peerRights(c.ses, p)
-	} else if w.Token != nil {
-		r, no = c.s.rights(c.room, c.ses, &Caller{User: w.User, Token: unpackToken(w.Token)})
-	}
-	if no == nil {
-		no = c.s.nameCondition(r.allow(access.Lock, store, key, asOf{c.ses}), &r, c.ses)
-	}
-	if no == nil {
-		no = c.ses.RefuseLease(c.s.now, w.TTL)
-	}
-	if no != nil || w.Node == "" {
-		return no
-	}
-	if n, _ := c.s.nodes.get(w.Node); n == nil || n.Incarnation != w.Incarnation {
-		return waitOver(store, key, reasonGone)
-	}
-	return nil
-}
-
-// A lock keeps the token of a waiter without a peer in this form, because package lock knows none.
-
-func packToken(t *Token) []byte {
-	data, err := encMode.Marshal(t)
-	if err != nil {
-		panic(err) // what was decoded does encode
-	}
-	return data
-}
-
-func unpackToken(data []byte) *Token {
-	t := new(Token)
-	if err := decMode.Unmarshal(data, t); err != nil {
-		return new(Token) // it has no rights
-	}
-	return t
-}
-
-// drop answers a waiter that is not in line any more and did not get the lock.
-func (c *change) drop(store, key string, w *lock.Waiter, no *Refusal) {
-	c.unindexLock(w.Owner, w.Address, store, key)
-	c.answerWait(store, key, w, Result{Rev: c.rev, Session: c.ses.ID, Waiter: w.ID, Refusal: no})
-}
-
-// answerWait answers a waiter. A repeated request gets the same answer from now on.
-func (c *change) answerWait(store, key string, w *lock.Waiter, r Result) {
-	c.out.WaitEnds = append(c.out.WaitEnds, WaitEnd{
-		Room: c.room, Session: c.ses.ID, Store: store, Key: key,
-		Waiter: w.ID, Rev: c.rev, Fence: r.Fence, Refusal: r.Refusal,
-	})
-	c.rememberWaitEnd(w, r)
 }
 
 // endPeerLocks ends the locks and waits of a peer: all of them when it leaves, or only those with OnDetach. If
@@ -452,78 +296,4 @@ func (c *change) undoAcquire(x *Cancel, owner lock.Owner) *Refusal {
 // stillHolds reports whether the caller still has the grant that an earlier copy of its request got.
 func (c *change) stillHolds(a *Acquire, fence uint64) bool {
 	return c.ses.Lock(a.Store, a.Key).Guards(c.caller.LockOwner(), fence)
-}
-
-// grantOver is the answer to a repeated acquire whose grant has ended: its fence would name a lock that the caller does
-// not hold.
-func grantOver(a *Acquire) *Refusal {
-	return &Refusal{
-		Code:    CodeNotHolder,
-		Message: "this request got the lock, but does not hold it any more; acquire it with a new request",
-		Details: Details{Store: a.Store, Key: a.Key},
-	}
-}
-
-// reasonGone is the reason of a wait that ended because nobody was there to be told: the connection had ended, or the
-// node that served it had. The client may repeat the request, which then asks again: see runsAgain.
-const reasonGone = "gone"
-
-// waitOver is the answer to an acquire that will not be granted any more.
-func waitOver(store, key, reason string) *Refusal {
-	return &Refusal{
-		Code: CodeLockTimeout, Message: "the wait for the lock is over",
-		Details: Details{Store: store, Key: key, Reason: reason},
-	}
-}
-
-// locked refuses a write or an acquire and names the oldest holder. The caller adds the time that is left: the
-// state does not have the renewals.
-func (s *Session) locked(store, key string, l *lock.Lock) *Refusal {
-	no := &Refusal{Code: CodeLocked, Message: "the key is locked", Details: Details{Store: store, Key: key}}
-	if h := l.Oldest(); h != nil {
-		no.Details.Owner, no.Details.Fence = s.ShowOwner(h.Owner), h.Fence
-	}
-	return no
-}
-
-// refuseAcquire refuses an acquire. If the caller holds the lock in another mode, the refusal names its own
-// grant: the caller would wait for itself.
-func (c *change) refuseAcquire(store, key string, l *lock.Lock, w *lock.Waiter) *Refusal {
-	no := c.ses.locked(store, key, l)
-	switch h := l.HolderFor(w.Owner, w.Instance); {
-	case h != nil:
-		no.Message, no.Details.Reason = "the caller holds the lock in a mode that does not cover this one", "mode"
-		no.Details.Owner, no.Details.Fence = c.ses.ShowOwner(h.Owner), h.Fence
-	case l.Delayed(c.s.now):
-		no.Message, no.Details.Reason = "a lease on the lock has expired, and its delay is not over", "delay"
-	case c.has(otherModesAreNamed) && l.Held() && !l.Shared && !w.Shared && l.Permits != max(w.Permits, 1):
-		no.Message, no.Details.Reason = "the lock is held with another number of permits", "permits"
-		if c.mayRead(store, key) {
-			no.Message = "the lock is held with permits = " + strconv.Itoa(l.Permits)
-		}
-		no.Message += "; all owners must ask for the same number"
-	}
-	return no
-}
-
-// currentFence returns the fence for the refusal of a wrong one: that of the caller's grant, otherwise that of
-// the newest grant, or 0 if nobody holds the lock.
-func (c *change) currentFence(l *lock.Lock) uint64 {
-	h := l.Holder(c.caller.LockOwner())
-	if h == nil {
-		h = l.Newest()
-	}
-	if h == nil {
-		return 0
-	}
-	return h.Fence
-}
-
-// staleFence refuses a wrong fence and names the current one, which is no secret. current is 0 if nobody holds
-// the lock.
-func staleFence(store, key string, current uint64) *Refusal {
-	return &Refusal{
-		Code: CodeStaleFence, Message: "the fence is not the caller's current grant",
-		Details: Details{Store: store, Key: key, Fence: current},
-	}
 }

@@ -1,0 +1,87 @@
+package fsm
+
+// idem is the memory of a request with an idempotency key. Immutable.
+type idem struct {
+	answer
+	hash    []byte
+	expires int64  // cluster time
+	payer   string // see Caller.payer
+}
+
+// payer names the caller whose share a request uses. The address comes first, because one client can make many peers:
+// together they have the share of their address.
+func (c *Caller) payer() string { return place(c.Address, c.Peer) }
+
+// expiryKey sorts idempotency keys by the time at which they expire.
+func expiryKey(m *idem, key string) string { return requestKey(uint64(m.expires)) + key }
+
+// roomForIdem refuses a payer that has no room for another idempotency key.
+func (c *change) roomForIdem(payer string) *Refusal {
+	// An address may use half as much as is free, and a caller as much as its address has left. So there is always
+	// something for others.
+	mem := &c.ses.remembered
+	address, _ := splitPlace(payer)
+	most := min(rememberedKeys-mem.idemBytes, c.spare(address)) / 2
+	for _, name := range [...]string{address, payer} {
+		used, _ := mem.shares.get(name)
+		if used >= most {
+			return overLimit("request_memory", most, used+1)
+		}
+		most -= used
+	}
+	return nil
+}
+
+// setIdem keeps an answer under an idempotency key.
+func (c *change) setIdem(key string, m *idem) {
+	mem := &c.write().remembered
+	old, replaced := mem.idems.write(c.s.gen).Set(key, m)
+	expiring := mem.expiring.write(c.s.gen)
+	if replaced {
+		c.pay(old.payer, -old.size(key))
+		expiring.Delete(expiryKey(old, key))
+	}
+	c.pay(m.payer, m.size(key))
+	expiring.Set(expiryKey(m, key), struct{}{})
+}
+
+// pay adds to the bytes of the idempotency keys of a caller, of its address, and of all.
+func (c *change) pay(payer string, bytes int) {
+	mem := &c.write().remembered
+	mem.idemBytes += bytes
+	address, _ := splitPlace(payer)
+	c.charge(charge{address, Totals{Bytes: bytes}})
+	for _, name := range [...]string{address, payer} {
+		addCount(&mem.shares, c.s.gen, name, bytes)
+	}
+}
+
+// size is about the memory that an idempotency key takes. It is in two trees.
+func (m *idem) size(key string) int {
+	return 190 + 2*len(key) + len(m.hash) + len(m.payer) + m.answer.size()
+}
+
+// dropExpiredIdems drops the idempotency keys whose time is over.
+func (c *change) dropExpiredIdems() {
+	var expired []string
+	later := requestKey(uint64(c.s.now) + 1)
+	c.ses.remembered.expiring.scan("", "", func(at string, _ struct{}) bool {
+		if at < later {
+			expired = append(expired, at)
+		}
+		return at < later
+	})
+	for _, at := range expired {
+		c.dropIdem(at[len(requestKey(0)):])
+	}
+}
+
+// dropIdem drops an idempotency key, if it is remembered.
+func (c *change) dropIdem(key string) {
+	if m, ok := c.ses.remembered.idems.get(key); ok {
+		mem := &c.write().remembered
+		mem.idems.write(c.s.gen).Delete(key)
+		mem.expiring.write(c.s.gen).Delete(expiryKey(m, key))
+		c.pay(m.payer, -m.size(key))
+	}
+}
