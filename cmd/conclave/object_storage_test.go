@@ -182,7 +182,7 @@ func TestDrill_cannot_affect_production(t *testing.T) {
 	copied.warns("")
 	(&testCluster{t, []*testNode{copied}}).says(0, "4242", "get", "r", "k")
 
-	// A server that responds much later than the other is not waited for, as can happen on a busy machine.
+	// On a busy machine, a server can seem to be silent.
 	mixed := []string{n.url(), copied.url()}
 	eventually(t, "a write to two clusters is refused", func() bool {
 		before := n.status().Rev

@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http/httptrace"
 	"net/url"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,43 +20,74 @@ import (
 )
 
 const (
-	censusLimit = 5 * time.Second        // for each server
-	censusGrace = 100 * time.Millisecond // for the other servers, once the one that is to be used has responded
+	censusLimit = 5 * time.Second // for each server
+
+	// silentAfter is how long one step of a request may take before its server counts as silent. A step is one round
+	// trip, and those between continents are shorter.
+	silentAfter = 400 * time.Millisecond
 )
 
-// census asks all servers of a list for their cluster at once. A command connects to a server only after that one has
-// been asked, so a server that it does not need cannot hold it up.
+// census asks all servers of a list for their cluster at once. A command waits for the server that it is about to use,
+// and for the others while their requests make progress.
 type census struct {
-	asked map[string]chan struct{} // by host and port; closed after the response and the grace
-	all   chan struct{}            // closed when all servers have responded or failed
+	inquiries []*inquiry
 
 	mu       sync.Mutex
 	clusters map[string][]string // their servers
 }
 
+// inquiry is the request to one server.
+type inquiry struct {
+	addr     string // host and port
+	done     chan struct{}
+	deadline atomic.Pointer[time.Time] // of its current step
+}
+
+func (q *inquiry) advance() { q.deadline.Store(new(time.Now().Add(silentAfter))) }
+
+// begin returns a context whose requests report their progress.
+func (q *inquiry) begin(ctx context.Context) context.Context {
+	q.advance()
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		DNSDone:      func(httptrace.DNSDoneInfo) { q.advance() },
+		ConnectDone:  func(string, string, error) { q.advance() },
+		WroteHeaders: q.advance,
+	})
+}
+
+// settle waits until the server has responded, has failed or is silent.
+func (q *inquiry) settle(ctx context.Context) {
+	for left := time.Until(*q.deadline.Load()); left > 0; left = time.Until(*q.deadline.Load()) {
+		select {
+		case <-time.After(left):
+		case <-q.done:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // takeCensus begins to ask. The servers are those of cfg, in the same order.
 func takeCensus(ctx context.Context, cfg client.Config, servers []*client.HTTP) (_ *census, stop func()) {
-	c := &census{asked: map[string]chan struct{}{}, all: make(chan struct{}), clusters: map[string][]string{}}
+	c := &census{clusters: map[string][]string{}}
 	ctx, cancel := context.WithTimeout(ctx, censusLimit)
 	var asking sync.WaitGroup
 	for i, h := range servers {
-		done := make(chan struct{})
-		c.asked[hostAndPort(cfg.Servers[i])] = done
+		q := &inquiry{addr: hostAndPort(cfg.Servers[i]), done: make(chan struct{})}
+		c.inquiries = append(c.inquiries, q)
+		traced := q.begin(ctx)
 		asking.Go(func() {
 			defer h.Close()
-			cluster := clusterOf(ctx, h)
-			if cluster == "" {
-				close(done)
-				return
+			defer close(q.done)
+			if cluster := clusterOf(traced, h); cluster != "" {
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				c.clusters[cluster] = append(c.clusters[cluster], usertext.URL(cfg.Servers[i]))
 			}
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.clusters[cluster] = append(c.clusters[cluster], usertext.URL(cfg.Servers[i]))
-			time.AfterFunc(censusGrace, func() { close(done) })
 		})
 	}
-	go func() { asking.Wait(); close(c.all) }()
-	return c, func() { cancel(); <-c.all }
+	return c, func() { cancel(); asking.Wait() }
 }
 
 func clusterOf(ctx context.Context, h *client.HTTP) string {
@@ -75,12 +108,18 @@ func hostAndPort(server string) string {
 	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme]))
 }
 
-// await waits until the server at an address has been asked, or all of them if the address is a proxy's.
+// await waits until the server at an address has been asked, and all others have settled. The address may be a proxy's.
 func (c *census) await(ctx context.Context, addr string) {
-	select {
-	case <-c.asked[addr]:
-	case <-c.all:
-	case <-ctx.Done():
+	for _, q := range c.inquiries {
+		if q.addr == addr {
+			select {
+			case <-q.done:
+			case <-ctx.Done():
+			}
+		}
+	}
+	for _, q := range c.inquiries {
+		q.settle(ctx)
 	}
 }
 
