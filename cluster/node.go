@@ -242,7 +242,9 @@ func (n *Node) raftConfig() consensus.Config {
 		SnapshotThreshold: cfg.SnapshotThreshold, TrailingLogs: cfg.TrailingLogs, SnapshotBytes: cfg.SnapshotBytes,
 		WriteFirst: cfg.WriteFirst, DiskWrote: cfg.DiskWrote, Fatal: n.fatal, Logger: n.log,
 		OneAtATime: n.playsEarlierRelease(),
-		Abstains:   func() bool { return !n.unique.Load() || n.removed.Load() },
+		Abstains: func() bool {
+			return !n.unique.Load() || n.removed.Load() || n.vitals.sickness.Abstains(time.Now(), n.timeout)
+		},
 	}
 	if cfg.Traced != nil {
 		c.Applying = func() { n.applying = time.Now() }

@@ -21,6 +21,7 @@ const deadAfter = health.DeadAfter
 type vitals struct {
 	n        *Node
 	lateness health.Lateness
+	sickness health.Sickness
 
 	mu      sync.Mutex
 	term    uint64 // the latest in which this node has led

@@ -14,11 +14,6 @@ import (
 
 // relieveSickLeader runs until the node closes.
 func (n *Node) relieveSickLeader() {
-	var (
-		term   uint64
-		was    health.Condition
-		lasted time.Duration // counted in checks, so that a pause of the process adds nothing
-	)
 	self, step := string(n.self.ServerID()), n.timeout/4
 	for n.sleep(step) {
 		h, ok := n.vitals.leading()
@@ -27,20 +22,21 @@ func (n *Node) relieveSickLeader() {
 		}
 		all := h.all()
 		own := all.Of(self)
-		if lasted += step; h.term != term || own.Condition != was {
-			if term, was, lasted = h.term, own.Condition, 0; own.Reason != "" {
-				n.log.Warn("this leader is unhealthy", "reason", own.Reason)
-			}
-		}
-		if !n.vitals.watchesProgress() && (was == health.SlowDisk || was == health.Stalled) {
+		if !n.vitals.watchesProgress() && (own.Condition == health.SlowDisk || own.Condition == health.Stalled) {
 			continue
+		}
+		lasted, changed := n.vitals.sickness.Observe(health.Check{
+			Now: time.Now(), Step: step, Term: h.term, Commit: n.raft.CommitIndex(), Has: own.Condition,
+		})
+		if changed && own.Reason != "" {
+			n.log.Warn("this leader is unhealthy", "reason", own.Reason)
 		}
 		if to, ok := all.Relief(self, lasted, n.timeout); ok {
 			if err := h.yield(own, to); err != nil {
 				n.log.Warn("transfer leadership", "error", err)
 				n.sleep(n.timeout)
 			}
-			lasted = 0
+			n.vitals.sickness.Tried()
 		}
 	}
 }

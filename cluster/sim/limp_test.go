@@ -437,3 +437,23 @@ func TestLimp_AnOutdatedDiskTimeBlocksNoHandover(t *testing.T) {
 		}
 	})
 }
+
+// A stalled leader has the longest log. If it loses its term before it has handed over, it must not win the next one.
+func TestLimp_AStalledLeaderIsNotElectedAgain(t *testing.T) {
+	inBubble(t, ordinary(219), func(t *testing.T, c *Cluster, _ *History) {
+		sick := c.settled()
+		followers := c.Followers()
+		c.Kill(followers[0]) // so it cannot hand over
+		loseLarge(c, sick)
+		defer c.keepWriting()()
+		time.Sleep(4 * time.Second)
+		term := c.term(sick)
+		c.Isolate(followers[1])
+		c.Await("the leader to step down", func() bool { return c.Node(sick).OwnStatus().Leader == "" })
+		c.Net.Heal()
+		if time.Sleep(3500 * time.Millisecond); c.term(sick) != term {
+			t.Error("it has stood for election at once")
+		}
+		c.Await("it to lead, since no other node can", func() bool { return c.writesLarge(sick) })
+	})
+}
