@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -100,6 +101,8 @@ func TestRecover_goes_on_with_the_node_that_is_left(t *testing.T) {
 	had := entriesOf(t, left.data)
 	if out, err := exec.Command(binary, "recover", "--data", left.data).CombinedOutput(); cli.ExitStatus(err) != cli.ExitUsage || !strings.Contains(string(out), "nothing was changed") {
 		t.Errorf("without --yes: %v: %s", err, out)
+	} else if !regexp.MustCompile(`ends at term [1-9]\d*, index [1-9]`).Match(out) {
+		t.Errorf("the survivors cannot be compared: %s", out)
 	}
 	out, err := exec.Command(binary, "recover", "--data", left.data, "--yes").CombinedOutput()
 	if err != nil {
