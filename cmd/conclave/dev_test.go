@@ -200,7 +200,7 @@ func TestDev_says_which_port_is_taken(t *testing.T) {
 	out, err := cmd.CombinedOutput()
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) || !strings.Contains(string(out), l.Addr().String()) ||
-		!strings.Contains(string(out), "--http-port") {
+		!strings.Contains(string(out), "--http-port and --peer-port") {
 		t.Errorf("got %v: %s", err, out)
 	}
 }

@@ -33,7 +33,7 @@ func (p *portPicker) pick(flag string, first, offset int) (string, error) {
 	}
 	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", LoopbackAddr(first+offset))
 	if err != nil {
-		return "", fmt.Errorf("%w (is another dev running? --%s sets other ports)", err, flag)
+		return "", fmt.Errorf("%w (is another dev running? Stop it, or set both --http-port and --peer-port)", err)
 	}
 	p.held = append(p.held, l)
 	return l.Addr().String(), nil
