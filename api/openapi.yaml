@@ -2383,8 +2383,7 @@ components:
     Computed:
       type: object
       description: >-
-        The response to a retry has no `value` if the entry has changed since the first response, except for an `add`
-        from rules 5 on.
+        The response to a retry has no `value` if the entry has changed since the first response, except for an `add`.
       properties:
         value: {$ref: "#/components/schemas/Value"}
         version: {$ref: "#/components/schemas/Rev"}
@@ -2637,7 +2636,7 @@ components:
           items:
             description: >-
               The operation's result, at the transaction's revision. If the entry has changed since the first response,
-              a retry gets `version`, but no `value` or `entry`. From rules 5 on, an `add` always has its sum.
+              a retry gets `version`, but no `value` or `entry`. An `add` always has its sum.
             type: object
             properties:
               version: {$ref: "#/components/schemas/Rev"}
@@ -3108,7 +3107,7 @@ components:
         - {const: 4102, title: removed, description: The peer was removed from the room.}
         - {const: 4103, title: session_ended, description: "The session has ended, and its last event was sent. Observers stay connected for the next session."}
         - {const: 4104, title: protocol, description: "The client sent a binary frame, a frame above 2 MiB (32 KiB before `hello`) or a frame without a readable `id`."}
-        - {const: 4105, title: replaced, description: "A newer connection has taken over the peer. A late `hello` of an older one causes 4003 (rules 5). If both have the same `client`, the server first waits a second, and closes with 4003 instead if the newer one is gone by then."}
+        - {const: 4105, title: replaced, description: "A newer connection has taken over the peer. A late `hello` of an older one causes 4003. If both have the same `client`, the server first waits a second, and closes with 4003 instead if the newer one is gone by then."}
 
     RequestID: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: Increases with each new request.}
     Resume:

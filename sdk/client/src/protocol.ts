@@ -1222,7 +1222,7 @@ export interface components {
             version: components["schemas"]["Rev"];
             rev: components["schemas"]["Rev"];
         };
-        /** @description The response to a retry has no `value` if the entry has changed since the first response, except for an `add` from rules 5 on. */
+        /** @description The response to a retry has no `value` if the entry has changed since the first response, except for an `add`. */
         Computed: {
             value?: components["schemas"]["Value"];
             version: components["schemas"]["Rev"];
