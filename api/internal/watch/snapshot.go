@@ -231,3 +231,49 @@ func (s *snapshot) end(more bool) error {
 	}
 	return s.out.Frame(s.rev, s.b)
 }
+
+// Reset tells the watcher to drop what it has, and sends a new snapshot.
+func (s *Stream) Reset(why protocol.Reset) error {
+	if err := s.SendReset(why); err != nil {
+		return err
+	}
+	v, session, ring := s.View()
+	if err := s.Rights.look(v, s.room, session); err != nil {
+		return err
+	}
+	s.Rights.shown()
+	s.Cursor, s.Session, s.resumedAt = v.Rev(), "", 0
+	s.setRing(ring)
+	if session != nil {
+		s.Session = session.ID
+	}
+	return s.Snapshot(v, session, s.Filters, 0)
+}
+
+// Snapshot sends what fs let through of v.
+func (s *Stream) Snapshot(v *fsm.View, session *fsm.Session, fs protocol.Filters, request uint64) error {
+	snap := snapshot{
+		session: session, sight: s.Rights.atView(), match: fs.Matcher(), request: request, rev: v.Rev(), out: s.out,
+		remote: s.remote, options: s.options, self: s.Self,
+	}
+	if session != nil {
+		snap.id = session.ID
+		s.holds.keep(v.Rev()+1, stateBytes(session)) // a ring that has dropped the next frame has turned over
+		defer s.holds.keep(0, 0)
+		done, err := s.reserve(snap.pageSize())
+		if err != nil {
+			return err
+		}
+		defer done()
+	}
+	if err := snap.send(); err != nil {
+		return err
+	}
+	s.presenceDue = false
+	return s.sendPresence(v, session, snap.match)
+}
+
+func (s *Stream) SendReset(why protocol.Reset) error {
+	s.metrics.Resets.WithLabelValues(string(why)).Inc()
+	return s.out.Frame(0, []byte(`{"reset":"`+why+`"}`))
+}
