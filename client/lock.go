@@ -21,8 +21,8 @@ var ErrExpired = errors.New("lock lease expired: not confirmed in time")
 // lease has passed, until Unlock.
 //
 // As long as Err returns nil, the servers keep the lock: its lease is counted on this process's
-// monotonic clock, from the moment when the last confirmed renewal was sent. But a process may be
-// paused between a call of Err and a write, and its clock may stop while the machine sleeps. What
+// clocks, from the moment when the last confirmed renewal was sent, and includes the time for which
+// the machine has slept. But a process may be paused between a call of Err and a write. What
 // protects the key is the fence, which the servers check on every write.
 type Lock struct {
 	store, key, owner string
@@ -91,7 +91,7 @@ func (l *Lock) Done() <-chan struct{} { return l.held.Done() }
 // lost. It checks the clock, so after a pause of the process it reports the loss even before Done
 // is closed.
 func (l *Lock) Err() error {
-	if l.held.Err() == nil && !time.Now().Before(l.expiry()) {
+	if l.held.Err() == nil && l.age() >= l.lease {
 		l.expire()
 	}
 	if l.held.Err() == nil {
@@ -158,20 +158,22 @@ func (l *Lock) expire() {
 	l.end(why)
 }
 
-func (l *Lock) expiry() time.Time {
+func (l *Lock) expiry() time.Time { return time.Now().Add(l.lease - l.age()) }
+
+// age returns how much of the lease has passed.
+func (l *Lock) age() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.confirmed.Add(l.lease)
+	return requestAge(l.confirmed)
 }
 
 // keep renews the lease until the lock is lost or released.
 func (l *Lock) keep() {
 	defer close(l.stopped)
-	for l.held.Err() == nil {
-		l.mu.Lock()
-		due := l.confirmed.Add(l.lease / 3)
-		l.mu.Unlock()
-		if sleep(l.held, time.Until(due)) == nil {
+	for l.Err() == nil {
+		if due := l.lease/3 - l.age(); due > 0 {
+			_ = sleep(l.held, min(due, clockCheck))
+		} else {
 			l.renew()
 		}
 	}
@@ -186,7 +188,14 @@ func (l *Lock) keep() {
 func (l *Lock) renew() {
 	expiry := l.expiry()
 	ctx, cancel := context.WithDeadline(l.held, expiry)
+	var clock sync.WaitGroup
+	defer clock.Wait()
 	defer cancel()
+	clock.Go(func() {
+		for sleep(ctx, clockCheck) == nil {
+			_ = l.Err() // ends a lock that has expired during sleep
+		}
+	})
 	for {
 		sent := time.Now()
 		attempt, done := context.WithTimeout(ctx, l.lease/3)

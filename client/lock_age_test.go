@@ -1,17 +1,22 @@
 package client
 
 import (
+	"context"
+	"errors"
 	"reflect"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
+// skew moves only the monotonic reading of a time, for which package time has no function.
+func skew(at time.Time, by time.Duration) time.Time {
+	*(*time.Duration)(reflect.ValueOf(&at).Elem().FieldByName("ext").Addr().UnsafePointer()) += by
+	return at
+}
+
 func TestRequestAge_survives_sleep_and_a_clock_that_is_set_back(t *testing.T) {
-	// Package time has no function that moves only the monotonic reading.
-	skew := func(at time.Time, by time.Duration) time.Time {
-		*(*time.Duration)(reflect.ValueOf(&at).Elem().FieldByName("ext").Addr().UnsafePointer()) += by
-		return at
-	}
 	for name, sent := range map[string]time.Time{
 		"sleep":    skew(time.Now().Add(-time.Hour), time.Hour),
 		"set back": skew(time.Now(), -time.Hour),
@@ -19,5 +24,38 @@ func TestRequestAge_survives_sleep_and_a_clock_that_is_set_back(t *testing.T) {
 		if age := requestAge(sent); age.Round(time.Hour) != time.Hour {
 			t.Errorf("%s: the age is %v, want an hour", name, age)
 		}
+	}
+}
+
+// silentKeeper stands for servers that never respond.
+type silentKeeper struct{ keeper }
+
+func (silentKeeper) confirm(ctx context.Context, _ *Lock) error { <-ctx.Done(); return ctx.Err() }
+func (silentKeeper) forget(*Lock)                               {}
+
+func TestLock_counts_sleep_towards_its_lease(t *testing.T) {
+	var group sync.WaitGroup
+	t.Cleanup(group.Wait)
+	beforeSleep := skew(time.Now().Add(-2*time.Hour), 2*time.Hour)
+	l := (&Lock{lease: time.Hour}).begin(t.Context(), &group, silentKeeper{}, beforeSleep)
+	if err := l.Err(); !errors.Is(err, ErrExpired) {
+		t.Errorf("got %v, want ErrExpired", err)
+	}
+}
+
+func TestLock_is_done_soon_after_the_machine_wakes(t *testing.T) {
+	for name, awake := range map[string]time.Duration{"between renewals": time.Second, "during a renewal": 21 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			l := (&Lock{lease: time.Minute}).begin(t.Context(), new(sync.WaitGroup), silentKeeper{}, time.Now())
+			time.Sleep(awake)
+			l.mu.Lock()
+			l.confirmed = l.confirmed.Add(-time.Hour) // an hour passes, but not for timers
+			l.mu.Unlock()
+			woke := time.Now()
+			<-l.Done()
+			if got := time.Since(woke); got > time.Second {
+				t.Errorf("%s: done after %v, want within a second", name, got)
+			}
+		})
 	}
 }
