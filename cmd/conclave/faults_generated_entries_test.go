@@ -98,6 +98,8 @@ var variantLoads = map[string]loadEntry{
 	"tally by item": {request: func(i int) string { return `"by":"item",` + nestedTally(i) }},
 	"add to a deep field": {request: always(`"key":"deep","by":1,"min":-1e60,"max":1e60,"path":[` + joined(16, always(`"a"`)) +
 		`],"initial":` + strings.Repeat(`{"a":`, 15) + `{"list":` + shuffled(0) + strings.Repeat("}", 16))},
+	"remove from a deep field": {request: always(`"key":"none","values":[1],"path":[` + joined(16, always(`"a"`)) +
+		`],"initial":` + strings.Repeat(`{"a":`, 15) + `{"list":` + shuffled(0) + strings.Repeat("}", 16))},
 	"append beyond its bound":  {request: always(`"key":"list","values":[-1],"unique":true,"max_length":12007`)},
 	"patch with absent fields": {request: always(`"key":"object","ops":[` + joined(1000, always(`{"op":"absent","path":"/x"}`)) + `]`)},
 }

@@ -10,12 +10,16 @@ import (
 	"time"
 
 	"conclave/client"
+	"conclave/client/wire"
 )
 
 const (
 	presence  = "~presence"
 	lockedKey = "open/stage"
 )
+
+// errTaken matches the refusal of a patch whose test has failed.
+var errTaken error = &wire.Error{Code: wire.Conflict, Details: map[string]any{"reason": "test"}}
 
 // everything selects all that a mirror can hold.
 var everything = []client.Filter{client.Keys("*"), client.Types(client.EventPeer), client.KeptMessages("*")}
@@ -117,6 +121,7 @@ func (p *person) act() {
 		_, err := p.room.Update(p.ctx, "doc/plan", map[string]int{p.user: p.rand.Int()})
 		p.failed(hall, "update", err)
 		p.pushBounds()
+		p.takeSeat()
 	case n < 10:
 		p.changePresence(1)
 	default:
@@ -138,8 +143,34 @@ func (p *person) pushBounds() {
 	if err == nil && bytes.Count(got.Value, []byte("x")) > 2 {
 		err = fmt.Errorf("the value is %s", got.Value)
 	}
+	if errors.Is(err, client.ErrBound) && p.rand.IntN(2) == 0 {
+		got, err = p.room.Remove(p.ctx, key, []string{"x"}, initial, client.Path("list"))
+		if err == nil && bytes.Contains(got.Value, []byte("x")) {
+			err = fmt.Errorf("after a remove, the value is %s", got.Value)
+		}
+	}
 	if !errors.Is(err, client.ErrBound) && !errors.Is(err, client.ErrForbidden) { // some policies hide the document
 		p.failed(hall, "bounds", err)
+	}
+}
+
+// takeSeat sets a field if it is absent, and notes that in a list. No fault may give a seat away twice.
+func (p *person) takeSeat() {
+	const key = "doc/seats"
+	seat := fmt.Sprint(p.rand.IntN(8))
+	got, err := p.room.Update(p.ctx, key, struct{}{}, client.Initial(map[string][]string{"taken": {}}))
+	if err == nil {
+		got, err = p.room.JSONPatch(p.ctx, key, []map[string]string{
+			{"op": "absent", "path": "/" + seat},
+			{"op": "add", "path": "/" + seat, "value": p.user},
+			{"op": "add", "path": "/taken/-", "value": "seat " + seat},
+		})
+	}
+	if err == nil && bytes.Count(got.Value, []byte("seat "+seat)) > 1 {
+		err = fmt.Errorf("the value is %s", got.Value)
+	}
+	if !errors.Is(err, errTaken) && !errors.Is(err, client.ErrForbidden) {
+		p.failed(hall, "seat", err)
 	}
 }
 
