@@ -37,7 +37,10 @@ export function internalNames(entry) {
     if (!node.name || !node.parent || ts.isComputedPropertyName(node.name)) return []
     if (ts.isObjectBindingPattern(node.parent))
       return inType(node.propertyName ?? node.name, checker.getTypeAtLocation(node.parent))
-    if (ts.isObjectLiteralExpression(node.parent)) return inType(node.name, checker.getContextualType(node.parent))
+    if (ts.isObjectLiteralExpression(node.parent)) {
+      const type = checker.getContextualType(node.parent)
+      return inType(node.name, type && checker.getAwaitedType(type)) // an async function may also return a promise
+    }
     if (ts.isClassElement(node) || ts.isTypeElement(node) || ts.isParameterPropertyDeclaration(node, node.parent))
       return [node.name.text, { declarations: [node] }]
     return []

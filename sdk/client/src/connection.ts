@@ -4,7 +4,7 @@ import { type Obj, parse } from './json.js'
 import { Liveness } from './liveness.js'
 import type { RequestOf, ResultOf, Schemas, Verb } from './protocol.js'
 import { givenUp, race } from './race.js'
-import { probe, unavailable, unreachable } from './reach.js'
+import { probe, unavailable, unreachable, type Finding } from './reach.js'
 import { type RequestOptions, Requests } from './requests.js'
 import { type Token, Tokens } from './token.js'
 import type { Frame, Reply, Welcome } from './wire.js'
@@ -23,6 +23,7 @@ export interface WebSocketLike {
 }
 export type WebSocketClass = new (url: string) => WebSocketLike
 
+/** @inMemory */
 export interface ConnectionOptions {
   room: string
   servers: string[]
@@ -162,7 +163,7 @@ export class Connection {
     const url = this.urlOf(this.server)
     this.attempt = new AbortController()
     const { signal } = this.attempt
-    let found = { answers: true, error: unreachable(servers) }
+    let found: Finding = { answers: true, error: unreachable(servers) }
     // Firefox delays sockets to an address that has failed, each time longer, up to a minute. It delays no requests.
     if (this.unopened >= 3) {
       const stop = new AbortController()

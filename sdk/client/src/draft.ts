@@ -1,8 +1,8 @@
 import { badRequest } from './errors.js'
-import { copy, equal, getOrMake, has, isInexact, isObject, type Obj, put } from './json.js'
+import { copy, equal, getOrMake, has, isInexact, isObject, type Obj, put, unround } from './json.js'
 
 /** One operation of a JSON patch. */
-export type PatchOp = { op: 'test' | 'add'; path: string; value: unknown } | { op: 'remove' | 'absent'; path: string }
+export type PatchOp = { op: 'test' | 'add' | 'remove' | 'absent'; path: string; value?: unknown }
 
 /** What a draft sends. @inMemory */
 export interface Patch {
@@ -20,31 +20,34 @@ export interface Patch {
  */
 export class Assigned {
   value: unknown
-  private before: unknown
+  private earlier: unknown
 
   constructor(
     private own: unknown,
     private readonly name: string,
   ) {
     this.value = copy(own, name)
-    this.before = copy(own, name)
+    this.earlier = copy(own, name)
   }
 
   /** The function is over: what it has changed counts, and what it still holds is cut off. */
   settle() {
     const own = copy(this.own, this.name)
-    const changed = !equal(own, this.before)
-    if (changed && !equal(this.value, this.before)) {
+    const changed = !equal(own, this.earlier)
+    if (changed && !equal(this.value, this.earlier)) {
       throw badRequest(`${this.name} was changed both in the draft and outside`)
     }
     this.value = changed ? own : copy(this.value, this.name)
-    this.own = this.before = 0
+    this.own = this.earlier = 0
   }
 }
 
-/** Refuses to write a number back that was rounded when it was read. */
-export function refuseInexact(o: unknown, member?: string) {
-  if (isInexact(o, member)) {
+/**
+ * Refuses to write a number back that was rounded when it was read. A member of which only the fraction was rounded
+ * passes, because `add` makes such sums. It keeps its digits unless the function changes it: see `unround`.
+ */
+export function refuseInexact(o: any, member?: string) {
+  if (isInexact(o, member) && !(Math.abs(o[member!]) < 2 ** 53)) {
     throw badRequest('a number with more digits than JavaScript can hold cannot be changed')
   }
 }
@@ -119,7 +122,6 @@ export class Draft {
   }
 
   private keys(): string[] {
-    refuseInexact(this.base)
     this.dependsOnAll = true
     const all = new Set([...Object.keys(this.base), ...this.written.keys()])
     return [...all].filter(k => !this.written.has(k) || this.written.get(k))
@@ -170,7 +172,7 @@ export class Draft {
       patch.absentLeft--
       patch.tests.push({ op: 'absent', path: pointer(path, k) })
     }
-    for (const k of this.read) test(pointer(path, k), this.base[k])
+    for (const k of this.read) test(pointer(path, k), unround(this.base[k], this.base, k))
     for (const [k, d] of this.drafts) {
       const { length } = patch.writes
       const size = () => patch.tests.length + patch.writes.length + Number(patch.dependsOnRevision)
@@ -182,7 +184,7 @@ export class Draft {
     }
     for (const [k, v] of this.changes()) {
       const at = pointer(path, k)
-      patch.writes.push(v === undefined ? { op: 'remove', path: at } : { op: 'add', path: at, value: v })
+      patch.writes.push({ op: v === undefined ? 'remove' : 'add', path: at, value: unround(v, this.base, k) })
     }
   }
 }

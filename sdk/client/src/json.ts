@@ -129,6 +129,20 @@ export function isInexact(o: unknown, member?: string): boolean {
  */
 export const exactNumber = (holder: object, member: string): string | undefined => inexact.get(holder)?.get(member)
 
+/**
+ * Prepares a new value of a member for `stringify`. A rounded number that is still in its place gets its digits back.
+ * Arrays are left as they are, since their items move.
+ */
+export function unround(value: unknown, holder: any, member: string): unknown {
+  const old = holder?.[member]
+  if (value === old && isInexact(holder, member)) return marker + exactNumber(holder, member)
+  if (!isObject(value) || !isInexact(old)) return value
+  return Object.fromEntries(Object.entries(value).map(([k, v]) => [k, unround(v, old, k)]))
+}
+
+/** Like `JSON.stringify`, with the digits of `unround`. */
+export const stringify = (value: object) => JSON.stringify(value).replace(RegExp(`"${marker}([-+.\\w]+)"`, 'g'), '$1')
+
 /** Parses an object in JSON, such as an HTTP response, and notes the numbers that it has to round. */
 export function parse(text: string): Obj {
   if (!/[\d.]{16}|\d[eE][+-]?\d/.test(text)) return JSON.parse(text)

@@ -1,7 +1,7 @@
 import { initialFor, predict } from './atomic.js'
 import { Assigned, Draft, type Patch, refuseInexact } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
-import { copy, equal, isObject, type Obj } from './json.js'
+import { copy, equal, isObject, type Obj, unround } from './json.js'
 import type { Entry } from './replica.js'
 import type { Place } from './transaction.js'
 import { warnOfShortTtl } from './ttl.js'
@@ -171,7 +171,7 @@ export class KeyDraft {
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
   encode(ifs: Obj[], then: Obj[], peeks: Obj[], absentLeft: number) {
     const { entry, draft, options, fence, written, changedInPlace } = this
-    const value = this.value?.value
+    const value = unround(this.value?.value, (this.read || draft) && entry, 'value')
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
     const patch: Patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked, absentLeft }
     draft?.addTo(patch, '', patch.dependsOnRevision)

@@ -3,7 +3,7 @@ import type { Connection } from './connection.js'
 import type { ConclaveError } from './errors.js'
 import type { RequestOf } from './protocol.js'
 
-/** A linearizable read that shows whether the servers still count something as this peer's. */
+/** A linearizable read that shows whether the servers still count something as this peer's. @inMemory */
 interface Probe {
   body: RequestOf<'validate' | 'locks'>
   /** Called if `validate` says that the grant is over. */

@@ -1,6 +1,7 @@
 import { now } from './clock.js'
 import type { Core } from './core.js'
 import { ConclaveError } from './errors.js'
+import type { RequestOptions } from './requests.js'
 import { type Place, placeId } from './transaction.js'
 import type { LockEvent } from './wire.js'
 
@@ -31,6 +32,7 @@ export interface Guard {
 
 type Work<T> = (lock: HeldLock, guard: Guard) => T | Promise<T>
 
+/** @inMemory */
 interface Grant {
   fence: number
   /** False if earlier servers leave the lock out of events and snapshots, because this peer may not read the key. */
@@ -162,7 +164,7 @@ export class Locks {
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   private async acquire(at: Place, wait_ms: number, signal: AbortSignal): Promise<Grant | undefined> {
     const { connection, lease } = this.core
-    const options = { ofPeer: true, stop: { signal, error: timeout } }
+    const options: RequestOptions = { ofPeer: true, stop: { signal, error: timeout } }
     let sentAt = now()
     let visible = true
     let endedFence = 0

@@ -13,7 +13,7 @@ export function serverList(given: unknown): string[] {
   return servers
 }
 
-/** What an ordinary request has found out. */
+/** What an ordinary request has found out. @inMemory */
 export interface Finding {
   /** A socket is worth a try. */
   answers: boolean

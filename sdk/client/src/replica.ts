@@ -80,7 +80,7 @@ const none: readonly KeptMessage[] = []
 export const keptMessage = ({ id, data, from, name, at }: MessageEvent): KeptMessage =>
   freeze({ id: id!, data, from: { ...from, name }, at })
 
-/** Where the next page of a topic's older messages ends. */
+/** Where the next page of a topic's older messages ends. @inMemory */
 export interface Older {
   before: string
   /** While that page is requested: its promise, and the ids of the messages that have been deleted since. */

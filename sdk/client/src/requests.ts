@@ -1,6 +1,6 @@
 import { now } from './clock.js'
 import { ConclaveError, fromWire } from './errors.js'
-import { byteLength, type Obj } from './json.js'
+import { byteLength, type Obj, stringify } from './json.js'
 import type { RequestOf } from './protocol.js'
 import type { Reply } from './wire.js'
 
@@ -77,7 +77,7 @@ export class Requests {
 
   /** Sends something that is lost if there is no connection. */
   cast(body: RequestOf) {
-    if (this.line.isConnected()) this.write(JSON.stringify({ id: this.nextId(), ...body }), e => this.line.report(e))
+    if (this.line.isConnected()) this.write(stringify({ id: this.nextId(), ...body }), e => this.line.report(e))
   }
 
   /** Sends all open requests over a new socket. */
@@ -91,7 +91,7 @@ export class Requests {
     if (r.sent) r.sent.repeats++
     else {
       const id = this.nextId()
-      r.sent = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 }
+      r.sent = { id, text: stringify({ id, ...r.body }), repeats: 0 }
       r.numbered?.(id)
     }
     r.sentAt = now()

@@ -25,7 +25,7 @@ import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
 import { type Tally, type TallyOptions, watchTally } from './tally.js'
 import { type Place, placeId, placeOf, type Transaction } from './transaction.js'
 import { type Tx, txArguments } from './tx.js'
-import type { CallOptions } from './writer.js'
+import type { CallOptions, Traits } from './writer.js'
 
 /** Return this from the function of `change` to delete the key. Returning `undefined` changes nothing. */
 export const DELETE: unique symbol = Symbol.for('conclave.delete')
@@ -303,7 +303,7 @@ export class Store<S extends object> {
       const at = placeOf(this.storeName, key)
       const place = placeId(at)
       const fence = this.heldFences().get(place)
-      const traits = { guards: this.guards, overwrites: isBlind ? place : undefined }
+      const traits: Traits = { guards: this.guards, overwrites: isBlind ? place : undefined }
       return this.core.writer.call(tx => run(tx.key(at, fence)), options, traits)
     })
   }

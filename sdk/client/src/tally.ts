@@ -1,6 +1,7 @@
 import type { Core } from './core.js'
 import type { ConclaveError } from './errors.js'
 import { freeze } from './json.js'
+import type { RequestOptions } from './requests.js'
 import type { Frame } from './wire.js'
 
 /** How a tally counts. */
@@ -47,7 +48,7 @@ export function watchTally(
   const start = () => {
     clearTimeout(timer)
     if (id || !stops.length || connection.status !== 'connected') return
-    const options = { once: true, numbered: (given: number) => (id = given) }
+    const options: RequestOptions = { once: true, numbered: (given: number) => (id = given) }
     connection.request({ ...scope, do: 'tally' }, options).catch((e: ConclaveError) => {
       id = undefined
       if (!stops.length || connection.status !== 'connected') return

@@ -22,7 +22,7 @@ export const maxConditions = 128
 /** Each test searches its object, and the servers limit the work and the steps of a patch. */
 const maxAbsentTests = 100
 
-/** What a transaction needs to know of the room. */
+/** What a transaction needs to know of the room. @inMemory */
 export interface Base {
   entry(at: Place): Entry | undefined
   /** What an absent key reads as. */
@@ -46,7 +46,7 @@ export class Transaction {
   /** The prefixes that the functions have deleted, each with its operation. */
   private readonly cleared = new Map<string, Obj>()
   /** The values that the touched keys had before the last function. */
-  private readonly before = new Map<string, unknown>()
+  private readonly earlier = new Map<string, unknown>()
   /** The greatest key that this transaction creates, by store. */
   private readonly created = new Map<string, string>()
   /**
@@ -61,7 +61,7 @@ export class Transaction {
 
   key(at: Place, fence?: number): KeyDraft {
     const id = placeId(at)
-    if (!this.touched.has(id)) this.before.set(id, this.valueBefore(at))
+    if (!this.touched.has(id)) this.earlier.set(id, this.valueBefore(at))
     this.touched.add(id)
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.base.entry(at), this.base.absent(at)))
     k.fence = fence ?? k.fence
@@ -71,7 +71,7 @@ export class Transaction {
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
   valueBefore(at: Place): unknown {
     const id = placeId(at)
-    return this.touched.has(id) ? this.before.get(id) : this.valueNow(at)
+    return this.touched.has(id) ? this.earlier.get(id) : this.valueNow(at)
   }
 
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
@@ -109,7 +109,7 @@ export class Transaction {
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
   run<T>(call: (tx: Transaction) => T): T {
     this.touched.clear()
-    this.before.clear()
+    this.earlier.clear()
     Transaction.running = true
     try {
       const { length } = this.others
@@ -124,7 +124,7 @@ export class Transaction {
 
   private noteCreated() {
     const { created } = this
-    const made = [...this.touched].filter(id => this.before.get(id) === undefined).map(id => this.keys.get(id)!)
+    const made = [...this.touched].filter(id => this.earlier.get(id) === undefined).map(id => this.keys.get(id)!)
     const keys = made.filter(k => k.exists)
     this.reorders ||= keys.some(k => k.entry || k.place.key < (created.get(k.place.store) ?? ''))
     for (const { place } of keys) if (place.key > (created.get(place.store) ?? '')) created.set(place.store, place.key)

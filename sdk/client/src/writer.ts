@@ -80,7 +80,7 @@ const overtime = 2_000
  * Only a page that goes cannot wait for answers: see `hurry`.
  */
 export class Writer {
-  private waiting: Call[] = []
+  private unsent: Call[] = []
   /** They end together, when the last answer is there. */
   private flights: Flight[] = []
   private hurried = false
@@ -114,7 +114,7 @@ export class Writer {
 
   /** Reports whether any write has no answer yet. */
   get pending() {
-    return this.busy || this.waiting.length > 0
+    return this.busy || this.unsent.length > 0
   }
 
   private get sent(): Call[] {
@@ -149,7 +149,7 @@ export class Writer {
         }
         if (deadline < 2 ** 31) call.timer = setTimeout(() => this.expire(), deadline)
         if (!this.pending) this.splits = 0
-        this.waiting.push(call)
+        this.unsent.push(call)
         if (optimistic) this.show(call)
         if (!call.settled) this.flush()
       },
@@ -181,7 +181,7 @@ export class Writer {
   /** Runs the unanswered writes again, because the state below them has changed. */
   refresh() {
     const before = this.shown
-    this.shown = this.runAll([...this.sent, ...this.waiting].filter(c => c.optimistic)).tx
+    this.shown = this.runAll([...this.sent, ...this.unsent].filter(c => c.optimistic)).tx
     this.link.changed(new Set([...before.keys.keys(), ...this.shown.keys.keys()]))
   }
 
@@ -219,7 +219,7 @@ export class Writer {
 
   /** Sends what waits, if nothing is under way. */
   flush() {
-    if (!this.link.isReady() || !this.waiting.length) return
+    if (!this.link.isReady() || !this.unsent.length) return
     if (this.hurried) return queueMicrotask(() => this.hurry(this.hurried))
     if (this.busy || this.pause) return
     this.busy = true
@@ -233,7 +233,7 @@ export class Writer {
    */
   hurry(on: boolean) {
     this.hurried = on
-    while (on && this.link.isReady() && this.waiting.length) void this.sendNext()
+    while (on && this.link.isReady() && this.unsent.length) void this.sendNext()
     this.checkIdle()
     this.flush()
   }
@@ -241,7 +241,7 @@ export class Writer {
   private async sendNext() {
     const { flights } = this
     const base = flights[flights.length - 1]?.tx.expected()
-    let calls = this.waiting.slice(0, this.alone > flights.length ? 1 : this.company)
+    let calls = this.unsent.slice(0, this.alone > flights.length ? 1 : this.company)
     const guards = calls[0]?.guards
     const otherAt = calls.findIndex(c => c.guards !== guards)
     if (otherAt > 0) calls.length = otherAt
@@ -263,7 +263,7 @@ export class Writer {
     flight.operations = body.then
     flights.push(flight)
     const sent = new Set(calls)
-    this.waiting = this.waiting.filter(c => !sent.has(c))
+    this.unsent = this.unsent.filter(c => !sent.has(c))
     try {
       if (requestAt === 0) await calls[0]!.request!()
       else if (body.then.length || body.if) {
@@ -310,7 +310,7 @@ export class Writer {
     }
     this.busy = false
     this.link.answered()
-    if (this.waiting.some(c => c.wasDelayed)) this.expire()
+    if (this.unsent.some(c => c.wasDelayed)) this.expire()
     this.flush()
     this.checkIdle()
   }
@@ -320,11 +320,11 @@ export class Writer {
     const isFinal = isAtomicRefusal(flight, e)
     const isStale = e.code === 'conflict' && !isHiddenConflict(e) && !isFinal
     if (isStale || e.retry === 'safe' || (e.code === 'wrong_type' && !isFinal && this.attempts < 3)) {
-      this.waiting.unshift(...open)
+      this.unsent.unshift(...open)
       this.attempts++
       if (isStale) {
         for (const c of open) if (!c.overwrites && !c.isAtomic) c.conflicts++
-        for (const c of this.waiting) c.wasDelayed = true
+        for (const c of this.unsent) c.wasDelayed = true
         // Atomic operations must not share the conflicts of a later call.
         const atomics = open.findIndex(c => !c.isAtomic)
         if (atomics > 0) this.company = atomics
@@ -338,7 +338,7 @@ export class Writer {
         this.flush()
       }, wait + more)
     } else if (open.length > 1 && e.retry === 'never' && e.code !== 'session_ended' && e.code !== 'unknown_outcome') {
-      this.waiting.unshift(...open)
+      this.unsent.unshift(...open)
       const bad = condemned(flight, e).filter(c => !c.settled)
       if (bad.length) this.company = Math.min(open.length - bad.length, waryCompany) || undefined
       else this.alone = open.length
@@ -359,7 +359,7 @@ export class Writer {
 
   private fail(calls: Call[], e: unknown) {
     for (const c of calls) this.settle(c, () => c.reject(e))
-    this.waiting = this.waiting.filter(c => !c.settled)
+    this.unsent = this.unsent.filter(c => !c.settled)
     this.checkIdle()
   }
 
@@ -378,7 +378,7 @@ export class Writer {
       this.sent.filter(due).filter(isGivenUp),
       new ConclaveError('unknown_outcome', 'no server has responded in time; the write may be applied', 'unknown'),
     )
-    const waiting = this.waiting.filter(due)
+    const waiting = this.unsent.filter(due)
     if (!waiting.length) return
     this.fail(
       waiting.filter(c => c.conflicts > (isHealthy ? 0 : 3)),
@@ -394,7 +394,7 @@ export class Writer {
 
   /** Rejects the writes that were not sent. */
   drop(e: ConclaveError) {
-    this.fail(this.waiting, e)
+    this.fail(this.unsent, e)
     this.refresh()
   }
 
@@ -404,7 +404,7 @@ export class Writer {
     clearTimeout(this.pause)
     this.pause = undefined
     this.fail(this.sent, e.code === 'session_ended' ? e : mayBeApplied(e))
-    this.fail(this.waiting, e)
+    this.fail(this.unsent, e)
     this.refresh()
   }
 
@@ -417,7 +417,7 @@ export class Writer {
   }
 
   private checkIdle() {
-    if ((this.hurried || !this.busy) && !this.waiting.length) this.idlers.splice(0).forEach(done => done())
+    if ((this.hurried || !this.busy) && !this.unsent.length) this.idlers.splice(0).forEach(done => done())
   }
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { BaseOptions, Room } from '../src/index.js'
+import { type BaseOptions, exactNumber, type Room } from '../src/index.js'
 import { patient, stage, until } from './people.js'
 
 const { enter } = stage()
@@ -30,6 +30,27 @@ test('operations keep their order with other writes, and predict what the server
   expect(room.getState()).toEqual(want)
   expect((await Promise.all(writes)).filter(Boolean)).toEqual([2, 1, 8])
   expect({ o: await room.read('o'), n: await room.read('n') }).toEqual(want)
+})
+
+test('change takes a long sum as the nearest double, and keeps the digits of those that it leaves alone', async () => {
+  const room = await join({ n: 100, o: { a: 100, in: { b: 100 } } })
+  await Promise.all([room.add('n', 1 / 3, patient), room.change('n', n => n * 3, patient)])
+  expect(room.get('n')).toBe(301)
+  for (const path of [['a'], ['in', 'b']]) await room.add('o', 1 / 3, { path, ...patient })
+  await room.change('o', o => void (o.a *= 3), patient)
+  await room.change('o', o => void (o.in = { ...o.in, c: 1 }), patient)
+  await room.change('o', o => ({ ...o, d: 2 }), patient)
+  await room.transact((state, tx) => tx.set('o', { ...state.o, e: 3 }, {}), patient)
+  expect(room.get('o')).toEqual({ a: 301, in: { b: 100 + 1 / 3, c: 1 }, d: 2, e: 3 })
+  expect(exactNumber(room.get('o').in, 'b')).toBe('100.3333333333333333')
+  await room.set('o', room.get('o'), patient)
+  expect(exactNumber(room.get('o').in, 'b')).toBeUndefined()
+})
+
+test('remove creates no entry if the default lacks the field', async () => {
+  const room = await join({ o: { other: 1 } })
+  await room.remove('o', [1], { path: ['list'], ...patient })
+  expect(room.allEntries()).toEqual([])
 })
 
 test('a bound refuses only the calls beyond it', async () => {

@@ -35,7 +35,7 @@ export async function withLock<T>(
 
   const grant = await acquire(api, path, owner, ttl, wait)
   const { fence } = grant
-  const lease = new Lease(key, ttl, () => grant.confirmedAt, grant.renew)
+  const lease = new Lease(key, ttl, () => grant.age(), grant.renew)
   const session = { room: api.room, endedHere: false }
   api.transport.grants.add(session)
   let result: T
@@ -70,12 +70,12 @@ async function acquire(api: RoomApi, path: string, owner: string, ttl: number, w
   for (let left = Math.min(wait, longestWait); ; ) {
     let grant: Grant | undefined
     try {
-      const sentAt = performance.now()
+      const age = stopwatch()
       const body = { owner, instance, ttl_ms: ttl, wait_ms: left }
       const { fence } = await api.call<{ fence: number }>({ method: 'POST', path, body, wait: left })
-      grant = new Grant(api, path, owner, ttl, fence, sentAt)
+      grant = new Grant(api, path, owner, ttl, fence, age)
       // The lease began at an unknown moment of the wait.
-      if (performance.now() - sentAt > ttl / 3) await grant.renew()
+      if (age() > ttl / 3) await grant.renew()
       return grant
     } catch (error) {
       await grant?.release()
@@ -94,6 +94,16 @@ async function acquire(api: RoomApi, path: string, owner: string, ttl: number, w
 const isTimeUp = (error: unknown) =>
   error instanceof ConclaveError && (error.code === 'lock_timeout' || error.retry !== 'never')
 
+/**
+ * Returns a function that gives the milliseconds since this call. The monotonic clock can stop while the machine
+ * sleeps, and the wall clock can be set back, so the longer of their readings counts.
+ */
+function stopwatch(): () => number {
+  const steady = performance.now()
+  const wall = Date.now()
+  return () => Math.max(performance.now() - steady, Date.now() - wall)
+}
+
 class Grant {
   constructor(
     private readonly api: RoomApi,
@@ -101,15 +111,15 @@ class Grant {
     private readonly owner: string,
     private readonly ttl: number,
     readonly fence: number,
-    /** When the last request was sent that has shown the lock to be held. */
-    public confirmedAt: number,
+    /** How long ago the last request was sent that has shown the lock to be held. */
+    public age: () => number,
   ) {}
 
   readonly renew = async () => {
     const { api, path, owner, ttl, fence } = this
-    const sentAt = performance.now()
+    const age = stopwatch()
     await api.call({ method: 'PUT', path, body: { fence, owner }, repeatable: true, timeout: ttl, moveOnAfter: ttl / 5 })
-    this.confirmedAt = sentAt
+    this.age = age
   }
 
   /** Returns the error of a release that fails. The lock then expires by itself. */
@@ -134,7 +144,7 @@ class Lease {
   constructor(
     private readonly key: string,
     private readonly ttl: number,
-    private readonly confirmedAt: () => number,
+    private readonly age: () => number,
     renew: () => Promise<void>,
   ) {
     this.renewals = setInterval(() => {
@@ -151,9 +161,9 @@ class Lease {
   /** Aborts the signal if the last confirmation is too old. A tenth of the TTL is a margin for late timers. */
   check() {
     clearTimeout(this.expiry)
-    const left = this.confirmedAt() + 0.9 * this.ttl - performance.now()
+    const left = 0.9 * this.ttl - this.age()
     if (left <= 0) this.lose(this.whyUnrenewed)
-    else this.expiry = setTimeout(() => this.check(), left)
+    else this.expiry = setTimeout(() => this.check(), Math.min(left, 1_000)) // timers stop during sleep
   }
 
   lose(reason: string) {

@@ -4,7 +4,6 @@ import {
   type AppendOptions,
   DELETE,
   type Entry,
-  exactNumber,
   type FieldAt,
   type ItemsFor,
   type KeyOf,
@@ -18,6 +17,7 @@ import {
 import type { RoomApi } from './api.js'
 import { badRequest, copy, hasCode, segment } from './input.js'
 import { type LockOptions, withLock } from './lock.js'
+import { hasFragileNumber, unround } from './numbers.js'
 import { atomicOperation, putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
 
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
@@ -109,16 +109,19 @@ export class ServerStore<S extends object = Record<string, any>> {
   ): Promise<S[K] | undefined> {
     return transact(this.#api, this.#name, async tx => {
       const entry = await tx.stored(key)
-      if (entry && hasRoundedNumber(entry)) {
+      if (entry && hasFragileNumber(entry)) {
         throw badRequest(
           `${JSON.stringify(key)} has a number that JavaScript would round; changing it would corrupt it`,
         )
       }
-      const value = change(entry?.value as S[K] | undefined)
+      const value = change(structuredClone(entry?.value) as S[K] | undefined)
       if (value === undefined) throw badRequest('the function of change must return the new value, or DELETE')
       if (value === DELETE) return void tx.delete(key)
       if (!entry) tx.set(key, value)
-      else tx.push({ do: 'patch', store: this.#name, key, ops: [{ op: 'replace', path: '', value: copy(value) }] })
+      else {
+        const ops = [{ op: 'replace', path: '', value: unround(copy(value), entry, 'value') }]
+        tx.push({ do: 'patch', store: this.#name, key, ops })
+      }
       return value
     })
   }
@@ -170,8 +173,3 @@ export class ServerStore<S extends object = Record<string, any>> {
     )
   }
 }
-
-const hasRoundedNumber = (holder: object): boolean =>
-  Object.entries(holder).some(([field, value]) =>
-    value && typeof value === 'object' ? hasRoundedNumber(value) : exactNumber(holder, field) !== undefined,
-  )

@@ -1,5 +1,6 @@
 import { ConclaveError, parseJSON } from '@conclave/client'
 import { badRequest, hasCode, toJSON } from './input.js'
+import { withDigits } from './numbers.js'
 import { Liveness } from './liveness.js'
 import { type Sequence, withSequence } from './sequences.js'
 
@@ -84,7 +85,7 @@ export class Transport {
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1_000))
     const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => (v === undefined ? [] : [[k, String(v)]]))
     const path = `${roomPath}${call.path ?? ''}${query.length ? `?${new URLSearchParams(query)}` : ''}`
-    let body = call.body && toJSON(call.body)
+    let body = call.body && withDigits(toJSON(call.body))
     const headers = new Headers(body ? { 'Content-Type': 'application/json' } : {})
     keys?.number(headers)
     if (call.session) headers.set('Conclave-Session', call.session)

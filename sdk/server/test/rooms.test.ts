@@ -1,6 +1,6 @@
-import { joinRoom } from '@conclave/client'
+import { exactNumber, joinRoom } from '@conclave/client'
 import { startConclave, type TestConclave } from '@conclave/testing'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import WebSocket from 'ws'
 import { binary, deadServer } from '../../test/cluster.js'
 import { type Backend, createBackend, DELETE, signToken } from '../src/index.js'
@@ -144,7 +144,28 @@ describe('a transaction', () => {
   })
 })
 
+test('change takes a long sum as the nearest double, and keeps the digits of those that it leaves alone', async () => {
+  const room = await open({ n: 100, o: { a: 100, in: { b: 100 } } })
+  await room.add('n', 1 / 3)
+  for (const path of [['a'], ['in', 'b']]) await room.add('o', 1 / 3, { path })
+  expect(await room.change('n', n => n * 3)).toBe(301)
+  await room.change('o', o => Object.assign(o, { a: o.a * 3, in: { ...o.in } }))
+  const o = await room.get('o')
+  expect([o.a, exactNumber(o.in, 'b')]).toEqual([301, '100.3333333333333333'])
+})
+
 describe('a lock', () => {
+  test('is lost if the machine sleeps beyond its TTL', async () => {
+    const room = await open()
+    const sleeper = async ({ signal }: { signal: AbortSignal }) => {
+      const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 600_000)
+      onTestFinished(() => clock.mockRestore())
+      await new Promise(resolve => signal.addEventListener('abort', resolve))
+      clock.mockRestore()
+    }
+    await expect(room.fenced('n', sleeper, { ttl: 600_000 })).rejects.toThrow('could not be renewed in time')
+  })
+
   test('makes holders take turns, and outlasts its TTL', async () => {
     const room = await open({ n: 0 })
     await room.lock(

@@ -114,6 +114,13 @@ function isInexact(o, member) {
   return !!members || Object.values(o).some((v) => isInexact(v));
 }
 var exactNumber = (holder, member) => inexact.get(holder)?.get(member);
+function unround(value, holder, member) {
+  const old = holder?.[member];
+  if (value === old && isInexact(holder, member)) return marker + exactNumber(holder, member);
+  if (!isObject(value) || !isInexact(old)) return value;
+  return Object.fromEntries(Object.entries(value).map(([k, v]) => [k, unround(v, old, k)]));
+}
+var stringify = (value) => JSON.stringify(value).replace(RegExp(`"${marker}([-+.\\w]+)"`, "g"), "$1");
 function parse(text) {
   if (!/[\d.]{16}|\d[eE][+-]?\d/.test(text)) return JSON.parse(text);
   let found = false;
@@ -150,7 +157,7 @@ async function ask(core, body) {
   const timer = setTimeout(() => stop.abort(), 1e4);
   const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
   try {
-    return await core.d.request(body, { stop: { signal: stop.signal, error } });
+    return await core.d.request(body, { ma: { signal: stop.signal, error } });
   } finally {
     clearTimeout(timer);
   }
@@ -187,82 +194,82 @@ var pingTimeout = 5e3;
 var movesForgotten = 6e4;
 var Liveness = class {
   constructor(watched) {
-    this.Ja = watched;
+    this.Oa = watched;
     /** The servers send a frame at least so often. */
-    this.qb = 0;
-    this.rb = 0;
+    this.wb = 0;
+    this.xb = 0;
     /** Finite from a ping until the next frame. */
-    this.H = Infinity;
-    this.V = Infinity;
+    this.K = Infinity;
+    this.Z = Infinity;
     /** Without a connection, no time is early enough to set the timer. */
-    this.ia = -Infinity;
-    this.dc = 0;
-    this.ec = -Infinity;
+    this.na = -Infinity;
+    this.lc = 0;
+    this.mc = -Infinity;
   }
   /** Reports whether frames have kept arriving. */
-  get tb() {
-    return now() - this.rb < 1.25 * this.qb;
+  get zb() {
+    return now() - this.xb < 1.25 * this.wb;
   }
-  get fc() {
-    return now() < this.ec + movesForgotten ? this.dc : 0;
+  get nc() {
+    return now() < this.mc + movesForgotten ? this.lc : 0;
   }
   /** It doubles with each move, because a large frame on a slow link looks like silence on every socket. */
-  get ub() {
-    return Math.min(maxPatience, Math.max(minPatience, 4 * this.Ja.W()) * 2 ** this.fc);
+  get Ab() {
+    return Math.min(maxPatience, Math.max(minPatience, 4 * this.Oa._()) * 2 ** this.nc);
   }
-  vb(pingEvery) {
-    this.qb = pingEvery;
-    this.ia = Infinity;
-    this.gc();
+  Bb(pingEvery) {
+    this.wb = pingEvery;
+    this.na = Infinity;
+    this.oc();
   }
-  wb() {
-    this.hc();
-    this.ia = -Infinity;
-    clearTimeout(this.n);
+  Cb() {
+    this.pc();
+    this.na = -Infinity;
+    clearTimeout(this.o);
   }
-  hc() {
-    this.rb = now();
-    this.H = this.V = Infinity;
-    this.sb?.();
-    this.sb = void 0;
+  pc() {
+    this.xb = now();
+    this.K = this.Z = Infinity;
+    this.yb?.();
+    this.yb = void 0;
   }
   /** A request has been sent. */
-  gc() {
-    this.Ka(now() + this.ub);
+  oc() {
+    this.Pa(now() + this.Ab);
   }
   /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
-  ja(timeout2) {
-    const leavesAt = now() + this.Ja.xb();
-    if (this.H === Infinity) {
-      this.V = leavesAt + this.ub;
-      this.Ja.kd();
+  oa(timeout2) {
+    const leavesAt = now() + this.Oa.Db();
+    if (this.K === Infinity) {
+      this.Z = leavesAt + this.Ab;
+      this.Oa.wd();
     }
-    this.H = Math.min(this.H, leavesAt + timeout2);
-    this.Ka(Math.min(this.V, this.H));
+    this.K = Math.min(this.K, leavesAt + timeout2);
+    this.Pa(Math.min(this.Z, this.K));
   }
-  ld() {
-    this.dc = this.fc + 1;
-    this.ec = now();
+  xd() {
+    this.lc = this.nc + 1;
+    this.mc = now();
   }
-  Ka(time) {
-    if (time >= this.ia) return;
-    clearTimeout(this.n);
-    this.ia = time;
-    this.n = setTimeout(() => this.t(), Math.ceil(time - now()));
+  Pa(time) {
+    if (time >= this.na) return;
+    clearTimeout(this.o);
+    this.na = time;
+    this.o = setTimeout(() => this.w(), Math.ceil(time - now()));
   }
-  t() {
-    const { rb: heardAt, Ja: watched } = this;
+  w() {
+    const { xb: heardAt, Oa: watched } = this;
     const time = now();
-    this.ia = Infinity;
-    if (time >= this.H) return watched.giveUp();
-    if (time >= this.V) {
-      this.V = Infinity;
-      this.sb = watched.md();
+    this.na = Infinity;
+    if (time >= this.K) return watched.giveUp();
+    if (time >= this.Z) {
+      this.Z = Infinity;
+      this.yb = watched.yd();
     }
-    if (this.H < Infinity) return this.Ka(Math.min(this.V, this.H));
-    const pingAt = Math.min(Math.max(heardAt, watched.yb()) + this.ub, heardAt + this.qb + 1e3);
-    if (time >= pingAt) this.ja(pingTimeout);
-    else this.Ka(pingAt);
+    if (this.K < Infinity) return this.Pa(Math.min(this.Z, this.K));
+    const pingAt = Math.min(Math.max(heardAt, watched.Eb()) + this.Ab, heardAt + this.wb + 1e3);
+    if (time >= pingAt) this.oa(pingTimeout);
+    else this.Pa(pingAt);
   }
 };
 
@@ -340,7 +347,7 @@ async function probe(url, servers, signal) {
   } catch (e) {
     const code = e?.cause?.code;
     const answers = url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code);
-    return { answers, error: unreachable(servers, await isDenied()) };
+    return { Fb: answers, error: unreachable(servers, await isDenied()) };
   }
   const problem = await answer.json().catch(() => void 0);
   const said = `${answer.status} ${problem?.detail ?? answer.statusText}`;
@@ -352,7 +359,7 @@ async function probe(url, servers, signal) {
   } else if (problem?.retry === "never" && problem.code !== "unauthenticated") {
     error = fromWire({ ...problem, message: problem.detail });
   }
-  return { answers: answer.status < 500, error };
+  return { Fb: answer.status < 500, error };
 }
 
 // src/requests.ts
@@ -360,110 +367,110 @@ var slowest = 8;
 var fastest = 512;
 var Requests = class {
   constructor(line) {
-    this.z = line;
-    this.ic = 0;
+    this.B = line;
+    this.qc = 0;
     /** How fast the last transaction has reached the server. */
-    this.La = slowest;
-    this.u = /* @__PURE__ */ new Set();
+    this.Qa = slowest;
+    this.x = /* @__PURE__ */ new Set();
   }
-  zb() {
-    return ++this.ic;
+  Gb() {
+    return ++this.qc;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
-      const r = { ...options, body, E: 0, resolve, reject };
-      const { stop } = options;
-      this.u.add(r);
-      if (this.z.Na()) this.ka(r);
+      const r = { ...options, S: body, G: 0, resolve, reject };
+      const { ma: stop } = options;
+      this.x.add(r);
+      if (this.B.Sa()) this.pa(r);
       const abandon = () => {
-        if (!this.u.delete(r)) return;
+        if (!this.x.delete(r)) return;
         reject(stop.error);
-        if (r.l && body.do === "acquire")
-          this.add({ do: "cancel", request: r.l.id }, { ofPeer: true }).catch(() => void 0);
+        if (r.m && body.do === "acquire")
+          this.add({ do: "cancel", request: r.m.id }, { rc: true }).catch(() => void 0);
       };
       stop?.signal.addEventListener("abort", abandon, { once: true });
     });
   }
   /** Sends something that is lost if there is no connection. */
-  Ab(body) {
-    if (this.z.Na()) this.A(JSON.stringify({ id: this.zb(), ...body }), (e) => this.z.o(e));
+  Hb(body) {
+    if (this.B.Sa()) this.C(stringify({ id: this.Gb(), ...body }), (e) => this.B.p(e));
   }
   /** Sends all open requests over a new socket. */
-  nd() {
-    this.Ma = void 0;
-    this.La = slowest;
-    for (const r of [...this.u]) this.ka(r);
+  zd() {
+    this.Ra = void 0;
+    this.Qa = slowest;
+    for (const r of [...this.x]) this.pa(r);
   }
-  ka(r) {
-    if (r.l) r.l.repeats++;
+  pa(r) {
+    if (r.m) r.m.repeats++;
     else {
-      const id = this.zb();
-      r.l = { id, text: JSON.stringify({ id, ...r.body }), repeats: 0 };
-      r.numbered?.(id);
+      const id = this.Gb();
+      r.m = { id, text: stringify({ id, ...r.S }), repeats: 0 };
+      r.Ad?.(id);
     }
-    r.E = now();
-    this.A(r.l.text, (e) => this.u.delete(r) && r.reject(e));
+    r.G = now();
+    this.C(r.m.text, (e) => this.x.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
-  A(text, refuse) {
+  C(text, refuse) {
     if (byteLength(text) > 2 << 20) refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB"));
-    else this.z.send(text);
+    else this.B.send(text);
   }
   /** Takes a frame that has an id. */
-  od(frame) {
+  Bd(frame) {
     var _a;
-    const r = [...this.u].find((r2) => r2.l?.id === frame.id);
+    const r = [...this.x].find((r2) => r2.m?.id === frame.id);
     if (!r) {
-      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.z.o(fromWire(frame.error));
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.B.p(fromWire(frame.error));
     } else if (frame.waiting) {
-      r.E = Infinity;
+      r.G = Infinity;
       r.waiting?.();
     } else if (frame.error) {
       const e = fromWire(frame.error);
-      this.la(r, e);
-      if (e.code !== "unavailable" || r.once || !this.z.Na()) return;
-      this[_a = "Ma"] ?? (this[_a] = this.ic);
-      if (frame.id > this.Ma) this.z.jc(e, 0);
+      this.qa(r, e);
+      if (e.code !== "unavailable" || r.once || !this.B.Sa()) return;
+      this[_a = "Ra"] ?? (this[_a] = this.qc);
+      if (frame.id > this.Ra) this.B.sc(e, 0);
     } else {
-      if (!r.once) this.Ma = void 0;
-      if (r.body.do === "txn")
-        this.La = Math.min(fastest, Math.max(slowest, r.l.text.length / (now() - r.E + 1)));
-      this.u.delete(r);
+      if (!r.once) this.Ra = void 0;
+      if (r.S.do === "txn")
+        this.Qa = Math.min(fastest, Math.max(slowest, r.m.text.length / (now() - r.G + 1)));
+      this.x.delete(r);
       r.resolve(frame.ok);
     }
   }
-  la(r, e) {
-    const { repeats } = r.l;
+  qa(r, e) {
+    const { repeats } = r.m;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.z.jc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
-    if (e.retry === "safe" && !r.once && r.body.do !== "txn") {
-      r.l = void 0;
-      r.E = Infinity;
-      const again = () => this.z.Na() && this.u.has(r) && !r.l && this.ka(r);
-      return this.z.ma(again, (50 + wait) * (1 + Math.random()));
+    if (undecided && !r.once) return this.B.sc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (e.retry === "safe" && !r.once && r.S.do !== "txn") {
+      r.m = void 0;
+      r.G = Infinity;
+      const again = () => this.B.Sa() && this.x.has(r) && !r.m && this.pa(r);
+      return this.B.ra(again, (50 + wait) * (1 + Math.random()));
     }
-    this.u.delete(r);
+    this.x.delete(r);
     const isShutOut = e.code === "forbidden" && (e.details.action === "join" || e.details.reason === "barred");
-    r.reject(repeats && r.body.do === "txn" && isShutOut ? mayBeApplied(e) : e);
+    r.reject(repeats && r.S.do === "txn" && isShutOut ? mayBeApplied(e) : e);
   }
   /** Returns when the oldest request that should have a response was sent. */
-  yb() {
-    return [...this.u].reduce((oldest, r) => Math.min(oldest, r.E), Infinity);
+  Eb() {
+    return [...this.x].reduce((oldest, r) => Math.min(oldest, r.G), Infinity);
   }
   /** Returns how long a transaction of several writes may be: what the link carries in two seconds. */
-  Bb() {
-    return 2e3 * this.La;
+  Ib() {
+    return 2e3 * this.Qa;
   }
   /** Returns for how long a ping may have to wait behind the requests, even if the link has become half as fast. */
-  xb() {
-    const length = [...this.u].reduce((sum, r) => sum + (r.l && r.E < Infinity ? r.l.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(slowest, this.La / 2)));
+  Db() {
+    const length = [...this.x].reduce((sum, r) => sum + (r.m && r.G < Infinity ? r.m.text.length : 0), 0);
+    return Math.min(3e4, Math.floor(length / Math.max(slowest, this.Qa / 2)));
   }
-  p(which, e) {
-    for (const r of this.u) {
-      if (which(r) && this.u.delete(r)) r.reject(e);
+  q(which, e) {
+    for (const r of this.x) {
+      if (which(r) && this.x.delete(r)) r.reject(e);
     }
   }
 };
@@ -474,46 +481,46 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.Oa = source;
+    this.Ta = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    this.na = true;
+    this.sa = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.Cb = false;
+    this.Jb = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.kc = false;
+    this.tc = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { Oa: source } = this;
+    const { Ta: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this.na) return void 0;
+      if (resumes && !this.sa) return void 0;
       try {
-        token = await (this.P = Promise.race(this.P ? [this.P, source()] : [source()]));
+        token = await (this.T = Promise.race(this.T ? [this.T, source()] : [source()]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.P = void 0;
+        this.T = void 0;
       }
-      this[_a = "kc"] || (this[_a] = token != null);
+      this[_a = "tc"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  pd() {
-    this.na = this.Cb = false;
+  Cd() {
+    this.sa = this.Jb = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  la(e) {
-    if (typeof this.Oa !== "function") return e;
-    if (this.na && this.kc && /^(missing|malformed)$/.test(String(e.details.reason))) {
+  qa(e) {
+    if (typeof this.Ta !== "function") return e;
+    if (this.sa && this.tc && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.Cb) return e;
-    this.Cb = this.na;
-    this.na = true;
+    if (this.Jb) return e;
+    this.Jb = this.sa;
+    this.sa = true;
   }
 };
 function tokenUser(token = "") {
@@ -536,93 +543,93 @@ var firstHelloTimeout = 5e3;
 var Connection = class {
   constructor(options, handler) {
     this.options = options;
-    this.J = handler;
+    this.M = handler;
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.pa = 0;
+    this.ua = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.Pa = Date.now() - now();
+    this.Ua = Date.now() - now();
     /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
-    this.W = Infinity;
-    this.qa = 0;
+    this._ = Infinity;
+    this.va = 0;
     /** The attempts since a socket has last opened. */
-    this.Ra = 0;
+    this.Wa = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.lc = true;
-    this.mc = now();
-    this.Db = /* @__PURE__ */ new Set();
-    this.Ta = false;
+    this.uc = true;
+    this.vc = now();
+    this.Kb = /* @__PURE__ */ new Set();
+    this.Ya = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.wd = () => {
-      if (this.status === "connected") this.ra(1006, "the browser is offline");
+    this.Kd = () => {
+      if (this.status === "connected") this.wa(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       const { status } = this;
-      if (status === "connected") this.I.ja(pingTimeout2);
-      else if (status === "reconnecting" ? !this.Q && !this.Qa : status === "connecting" && this.xd)
-        this.Fb();
+      if (status === "connected") this.L.oa(pingTimeout2);
+      else if (status === "reconnecting" ? !this.U && !this.Va : status === "connecting" && this.Ld)
+        this.Mb();
     };
-    this.oa = new Tokens(options.token);
-    this.r = new Requests({
-      Na: () => this.status === "connected",
+    this.ta = new Tokens(options.token);
+    this.t = new Requests({
+      Sa: () => this.status === "connected",
       send: (text) => this.send(text),
-      jc: (e, pause) => this.Ta || this.retry(e, pause),
-      ma: (f, ms) => this.ma(f, ms),
-      o: (e) => handler.o(e)
+      sc: (e, pause) => this.Ya || this.retry(e, pause),
+      ra: (f, ms) => this.ra(f, ms),
+      p: (e) => handler.p(e)
     });
-    this.I = new Liveness({
-      W: () => this.W,
-      yb: () => this.r.yb(),
-      xb: () => this.r.xb(),
-      kd: () => this.oc(0),
-      md: () => this.race(this.X + 1, (socket) => this.qd(socket)),
-      giveUp: () => this.ra()
+    this.L = new Liveness({
+      _: () => this._,
+      Eb: () => this.t.Eb(),
+      Db: () => this.t.Db(),
+      wd: () => this.xc(0),
+      yd: () => this.race(this.$ + 1, (socket) => this.Dd(socket)),
+      giveUp: () => this.wa()
     });
-    this.X = Math.floor(Math.random() * options.servers.length);
-    this.nc = setInterval(() => this.t(), 1e3);
-    queueMicrotask(() => void this.Ua());
+    this.$ = Math.floor(Math.random() * options.servers.length);
+    this.wc = setInterval(() => this.w(), 1e3);
+    queueMicrotask(() => void this.Za());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
-      return Promise.reject(this.R ?? roomLeft);
-    return this.r.add(body, options);
+      return Promise.reject(this.V ?? roomLeft);
+    return this.t.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  Ab(body) {
-    this.r.Ab(body);
+  Hb(body) {
+    this.t.Hb(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get tb() {
-    return this.status === "connected" && this.I.tb;
+  get zb() {
+    return this.status === "connected" && this.L.zb;
   }
   send(text) {
-    const { Q: socket } = this;
-    this.I.gc();
+    const { U: socket } = this;
+    this.L.oc();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.Q === socket && this.ra());
+      queueMicrotask(() => this.U === socket && this.wa());
     }
   }
-  pc(server) {
-    const { room, servers } = this.options;
+  yc(server) {
+    const { Ed: room, servers } = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   /** Makes an attempt with the next server, or with a socket that is already open. */
-  async Ua(opened) {
+  async Za(opened) {
     if (this.status === "closed") return;
     const { options } = this;
     const { servers } = options;
-    if (opened) this.qc(opened);
-    else this.X++;
-    const url = this.pc(this.X);
+    if (opened) this.zc(opened);
+    else this.$++;
+    const url = this.yc(this.$);
     this.g = new AbortController();
     const { signal } = this.g;
-    let found = { answers: true, error: unreachable(servers) };
-    if (this.Ra >= 3) {
+    let found = { Fb: true, error: unreachable(servers) };
+    if (this.Wa >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -630,140 +637,140 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.Ra;
-    if (!found.answers && this.lc && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.Wa;
+    if (!found.Fb && this.uc && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.Ra--;
+      this.Wa--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.oa.get(!!this.resume?.key);
+      token = await this.ta.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    this.resume ?? (this.resume = options.recall?.(token));
-    options.recall = void 0;
-    if (opened) return this.rc(token);
+    this.resume ?? (this.resume = options.Ac?.(token));
+    options.Ac = void 0;
+    if (opened) return this.Bc(token);
     this.after(helloTimeout, () => this.retry(found.error));
     const endRace = this.race(
-      this.X,
+      this.$,
       (socket) => {
-        this.qc(socket);
-        this.rc(token);
+        this.zc(socket);
+        this.Bc(token);
       },
       (e) => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error)
     );
-    if (!signal.aborted) this.Qa = endRace;
+    if (!signal.aborted) this.Va = endRace;
   }
   /** Opens a socket to this server or a later one, which becomes the present server. */
   race(first, won, failed2 = (_) => {
   }) {
     const { servers, WebSocket } = this.options;
-    const open = (index) => new WebSocket(this.pc(first + index).replace(/^http/, "ws"));
+    const open = (index) => new WebSocket(this.yc(first + index).replace(/^http/, "ws"));
     const opened = (socket, index) => {
-      this.X = first + index;
+      this.$ = first + index;
       won(socket);
     };
     return race(servers.length, open, opened, failed2);
   }
   /** Goes on with a socket that has opened while the present one was silent. */
-  qd(socket) {
-    if (this.Ta) return socket.close(givenUp);
-    this.I.ld();
-    this.p();
-    void this.Ua(socket);
-    this.sc(unavailable("the server has stopped responding"));
+  Dd(socket) {
+    if (this.Ya) return socket.close(givenUp);
+    this.L.xd();
+    this.q();
+    void this.Za(socket);
+    this.Cc(unavailable("the server has stopped responding"));
   }
-  rc(token) {
+  Bc(token) {
     const { options, client, resume } = this;
-    this.after(this.qa ? helloTimeout : firstHelloTimeout, () => this.ra());
-    this.Ra = 0;
-    this.hello ?? (this.hello = { id: this.r.zb(), ...resume && { resume: { ...resume, rev: this.J.rev() } } });
-    this.pa = now();
+    this.after(this.va ? helloTimeout : firstHelloTimeout, () => this.wa());
+    this.Wa = 0;
+    this.hello ?? (this.hello = { id: this.t.Gb(), ...resume && { resume: { ...resume, rev: this.M.rev() } } });
+    this.ua = now();
     this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
   }
-  qc(socket) {
-    this.Q = socket;
-    const isCurrent = () => this.Q === socket;
+  zc(socket) {
+    this.U = socket;
+    const isCurrent = () => this.U === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.J.Eb();
-      this.I.hc();
+      this.M.Lb();
+      this.L.pc();
       try {
         const frame = parse(String(e.data));
-        if (frame.id === void 0) this.J.rd(frame);
-        else if (frame.id === this.hello?.id) this.sd(frame);
-        else this.r.od(frame);
+        if (frame.id === void 0) this.M.Fd(frame);
+        else if (frame.id === this.hello?.id) this.Gd(frame);
+        else this.t.Bd(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
     };
-    socket.onclose = (e) => isCurrent() && this.ra(e.code, e.reason);
+    socket.onclose = (e) => isCurrent() && this.wa(e.code, e.reason);
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.Sa);
-    this.Sa = setTimeout(f, ms);
+    clearTimeout(this.Xa);
+    this.Xa = setTimeout(f, ms);
   }
-  sd(frame) {
-    clearTimeout(this.Sa);
-    if (frame.error) return this.td(fromWire(frame.error));
+  Gd(frame) {
+    clearTimeout(this.Xa);
+    if (frame.error) return this.Hd(fromWire(frame.error));
     this.hello = void 0;
-    this.oa.pd();
+    this.ta.Cd();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
-      this.r.p((r) => r.ofPeer, new ConclaveError("lock_timeout", "this peer was away for too long"));
+      this.t.q((r) => r.rc, new ConclaveError("lock_timeout", "this peer was away for too long"));
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.I.vb(ok.ping_ms ?? 2e4);
-    this.qa = 0;
-    this.R = void 0;
+    this.L.Bb(ok.ping_ms ?? 2e4);
+    this.va = 0;
+    this.V = void 0;
     this.status = "connected";
-    this.r.nd();
-    this.tc(ok.now, this.pa, 5);
-    this.J.ud(ok, anew);
-    this.J.status("connected");
+    this.t.zd();
+    this.Dc(ok.now, this.ua, 5);
+    this.M.Id(ok, anew);
+    this.M.status("connected");
   }
   /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
-  tc(time, sentAt, more) {
+  Dc(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    if (most - took > this.Pa || most < this.Pa || took < this.W) {
-      this.W = took;
-      this.Pa = most - took / 2;
+    if (most - took > this.Ua || most < this.Ua || took < this._) {
+      this._ = took;
+      this.Ua = most - took / 2;
     }
-    if (more && this.W > 250) this.oc(more - 1);
+    if (more && this._ > 250) this.xc(more - 1);
   }
-  oc(more) {
+  xc(more) {
     const sentAt = now();
     this.request({ do: "ping" }, { once: true }).then(
-      (ok) => this.tc(ok.now, sentAt, more),
+      (ok) => this.Dc(ok.now, sentAt, more),
       () => void 0
     );
   }
-  td(e) {
+  Hd(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
-      this.r.p(() => true, sessionEnded);
-      this.J.vd(sessionEnded);
-      return this.Fb();
+      this.t.q(() => true, sessionEnded);
+      this.M.Jd(sessionEnded);
+      return this.Mb();
     }
-    const error = e.code === "unauthenticated" ? this.oa.la(e) : e;
-    if (!error) return this.Fb();
-    const mayBeBack = e.details.action === "call" && !resume && this.qa < 7;
+    const error = e.code === "unauthenticated" ? this.ta.qa(e) : e;
+    if (!error) return this.Mb();
+    const mayBeBack = e.details.action === "call" && !resume && this.va < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  ra(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Ta) return;
+  wa(code = 1006, reason = "") {
+    if (this.status === "closed" || this.Ya) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -776,58 +783,58 @@ var Connection = class {
     this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
-    this.p();
+    this.q();
     if (this.status === "closed") return;
-    const pause = this.qa++ ? Math.min(3300, 50 * 2 ** this.qa) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Ua());
-    this.sc(e);
+    const pause = this.va++ ? Math.min(3300, 50 * 2 ** this.va) * (0.5 + Math.random()) : Math.random() * 50;
+    this.after(Math.max(pause, atLeast), () => void this.Za());
+    this.Cc(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  sc(e) {
-    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.R?.message;
-    this.R = e;
+  Cc(e) {
+    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.V?.message;
+    this.V = e;
     if (this.status === "connected") this.status = "reconnecting";
-    this.r.p((r) => r.once, unavailable(e.message));
-    if (isNew) this.J.status(this.status, e);
+    this.t.q((r) => r.once, unavailable(e.message));
+    if (isNew) this.M.status(this.status, e);
   }
-  p(code = givenUp) {
-    const { Q: socket } = this;
-    this.Q = void 0;
-    this.I.wb();
-    this.Qa?.();
-    this.Qa = void 0;
+  q(code = givenUp) {
+    const { U: socket } = this;
+    this.U = void 0;
+    this.L.Cb();
+    this.Va?.();
+    this.Va = void 0;
     this.g?.abort();
-    clearTimeout(this.Sa);
+    clearTimeout(this.Xa);
     socket?.close(code);
   }
-  Fb() {
-    this.p();
-    void this.Ua();
+  Mb() {
+    this.q();
+    void this.Za();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get xd() {
+  get Ld() {
     return !!this.g?.signal.aborted;
   }
-  t() {
+  w() {
     const time = now();
-    const slept2 = time > this.mc + sleepGap;
-    this.mc = time;
+    const slept2 = time > this.vc + sleepGap;
+    this.vc = time;
     if (slept2 && this.status === "connected") this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  ma(f, ms) {
+  ra(f, ms) {
     const timer = setTimeout(() => {
-      this.Db.delete(timer);
+      this.Kb.delete(timer);
       f();
     }, ms);
-    this.Db.add(timer);
+    this.Kb.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Ta = true;
+    this.Ya = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this.ma(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this.ra(done, 1e3))]);
     }
     this.close();
   }
@@ -835,12 +842,12 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.nc);
-    this.Db.forEach(clearTimeout);
-    this.p(1e3);
-    this.R = error;
-    this.r.p(() => true, error ?? roomLeft);
-    this.J.status("closed", error);
+    clearInterval(this.wc);
+    this.Kb.forEach(clearTimeout);
+    this.q(1e3);
+    this.V = error;
+    this.t.q(() => true, error ?? roomLeft);
+    this.M.status("closed", error);
   }
 };
 var closeCodes = {
@@ -855,18 +862,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    this.sa = /* @__PURE__ */ new Map();
+    this.xa = /* @__PURE__ */ new Map();
   }
   c(topic, f) {
-    const set = getOrMake(this.sa, topic, () => /* @__PURE__ */ new Set());
+    const set = getOrMake(this.xa, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.sa.get(topic) === set) this.sa.delete(topic);
+      if (!set.size && this.xa.get(topic) === set) this.xa.delete(topic);
     };
   }
   h(topic, ...args) {
-    for (const f of [...this.sa.get(topic) ?? []]) {
+    for (const f of [...this.xa.get(topic) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -882,100 +889,100 @@ var Emitter = class {
 var Lease = class {
   constructor(connection, changed, isDetached) {
     this.d = connection;
-    this.x = changed;
-    this.Ad = isDetached;
+    this.z = changed;
+    this.Od = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
-    this.Y = false;
+    this.aa = false;
     this.grace = 15e3;
-    this.s = 0;
-    this.Va = -Infinity;
-    this.Gb = -Infinity;
-    this.ta = Infinity;
-    this.Z = /* @__PURE__ */ new Map();
-    this.B = false;
+    this.u = 0;
+    this._a = -Infinity;
+    this.Nb = -Infinity;
+    this.ya = Infinity;
+    this.ba = /* @__PURE__ */ new Map();
+    this.D = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
-  get ua() {
+  get za() {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
-  get _() {
-    return this.Y || now() >= this.s && !this.yd;
+  get ca() {
+    return this.aa || now() >= this.u && !this.Md;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get yd() {
-    return this.Gb <= this.Va && this.d.tb;
+  get Md() {
+    return this.Nb <= this._a && this.d.zb;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  zd(sentAt) {
-    return now() - sentAt < this.ua / 2;
+  Nd(sentAt) {
+    return now() - sentAt < this.za / 2;
   }
   /** How long after its `acquire` a grant needs no confirmation, even if it had to wait. */
-  get uc() {
-    return this.ua / 3;
+  get Ec() {
+    return this.za / 3;
   }
-  Wa(name, probe2) {
-    this.Z.set(name, probe2);
-    this.t();
+  $a(name, probe2) {
+    this.ba.set(name, probe2);
+    this.w();
   }
-  p(name) {
-    if (this.Z.delete(name)) this.t();
+  q(name) {
+    if (this.ba.delete(name)) this.w();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  Xa(sentAt) {
-    if (this.B || sentAt <= this.Va || this.Ad()) return;
-    this.Va = sentAt;
-    this.s = Math.max(this.s, sentAt + this.ua);
-    this.Hb(this.Y && now() >= this.s);
-    this.t();
+  ab(sentAt) {
+    if (this.D || sentAt <= this._a || this.Od()) return;
+    this._a = sentAt;
+    this.u = Math.max(this.u, sentAt + this.za);
+    this.Ob(this.aa && now() >= this.u);
+    this.w();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  vb(helloSentAt, grace = this.grace) {
+  Bb(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.Y || !this.Z.size) this.Xa(helloSentAt);
-    this.vc();
-    this.t();
+    if (!this.aa || !this.ba.size) this.ab(helloSentAt);
+    this.Fc();
+    this.w();
   }
-  wb() {
-    this.s = Math.min(this.s, now() + this.grace);
-    this.t();
+  Cb() {
+    this.u = Math.min(this.u, now() + this.grace);
+    this.w();
   }
   /** Ends the lease now, because this client is no longer the peer that had it. With `forGood` it is never renewed. */
   end(forGood = false) {
     var _a;
-    this[_a = "B"] || (this[_a] = forGood);
-    this.s = 0;
-    this.Hb(true);
-    this.t();
+    this[_a = "D"] || (this[_a] = forGood);
+    this.u = 0;
+    this.Ob(true);
+    this.w();
   }
   /** Frames arrive on time even where timers do not. */
-  Eb() {
-    if (now() >= this.ta) this.t();
+  Lb() {
+    if (now() >= this.ya) this.w();
   }
-  t() {
-    clearTimeout(this.n);
-    this.ta = Infinity;
-    if (this.B || !this.Z.size) return;
+  w() {
+    clearTimeout(this.o);
+    this.ya = Infinity;
+    if (this.D || !this.ba.size) return;
     const time = now();
-    if (this._) this.Hb(true);
-    else if (time >= this.s) this.s = time + Math.min(2e3, this.ua);
-    const askAt = () => Math.max(this.Gb, this.Va) + this.ua / 3;
-    if (time >= askAt()) this.vc();
-    this.ta = Math.min(this.Y ? Infinity : this.s, askAt() > time ? askAt() : Infinity);
-    clearTimeout(this.n);
-    if (this.ta < Infinity && !this.B) this.n = setTimeout(() => this.t(), this.ta - time);
+    if (this.ca) this.Ob(true);
+    else if (time >= this.u) this.u = time + Math.min(2e3, this.za);
+    const askAt = () => Math.max(this.Nb, this._a) + this.za / 3;
+    if (time >= askAt()) this.Fc();
+    this.ya = Math.min(this.aa ? Infinity : this.u, askAt() > time ? askAt() : Infinity);
+    clearTimeout(this.o);
+    if (this.ya < Infinity && !this.D) this.o = setTimeout(() => this.w(), this.ya - time);
   }
-  vc() {
-    if (this.d.status !== "connected" || !this.Z.size) return;
-    const sentAt = this.Gb = now();
-    for (const probe2 of this.Z.values()) {
-      this.ja(probe2.body, { once: true }).then(
+  Fc() {
+    if (this.d.status !== "connected" || !this.ba.size) return;
+    const sentAt = this.Nb = now();
+    for (const probe2 of this.ba.values()) {
+      this.oa(probe2.S, { once: true }).then(
         (valid) => {
-          if (!valid) probe2.invalid?.();
-          this.Xa(sentAt);
+          if (!valid) probe2.Pd?.();
+          this.ab(sentAt);
         },
         () => void 0
         // only a response confirms the lease
@@ -986,7 +993,7 @@ var Lease = class {
    * Sends a probe, and resolves to false if its grant is over. Earlier servers validate a grant only for those who may
    * read its key. Then it calls `unreadable`, and asks with a renewal.
    */
-  async ja(body, options, unreadable) {
+  async oa(body, options, unreadable) {
     try {
       const ok = await this.d.request(body, options);
       return !("valid" in ok) || ok.valid;
@@ -1001,10 +1008,10 @@ var Lease = class {
       return false;
     }
   }
-  Hb(lapsed) {
-    if (lapsed === this.Y) return;
-    this.Y = lapsed;
-    this.x();
+  Ob(lapsed) {
+    if (lapsed === this.aa) return;
+    this.aa = lapsed;
+    this.z();
   }
 };
 
@@ -1034,14 +1041,14 @@ var Replica = class {
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
-    this.K = /* @__PURE__ */ new Map();
+    this.N = /* @__PURE__ */ new Map();
     /** The topics whose lists may lack older messages. */
-    this.S = /* @__PURE__ */ new Map();
+    this.W = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.wc = (a, b) => {
+    this.Gc = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1053,7 +1060,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.K, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.N, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -1063,26 +1070,26 @@ var Replica = class {
     }
   }
   /** Notes which topics of a complete snapshot the servers may have cut to their last messages. */
-  Bd(last2) {
-    for (const [topic, list] of this.K) if (list.length === last2) this.S.set(topic, { before: list[0].id });
+  Qd(last2) {
+    for (const [topic, list] of this.N) if (list.length === last2) this.W.set(topic, { before: list[0].id });
   }
-  Ib(e) {
+  Pb(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.Cd(at, e);
+        return this.Rd(at, e);
       case "message":
-        return void (e.id && this.K.set(e.topic, [...this.Ya(e.topic), keptMessage(e)]));
+        return void (e.id && this.N.set(e.topic, [...this.bb(e.topic), keptMessage(e)]));
       case "message_deleted":
-        this.S.get(e.topic)?.deleted?.add(e.id);
-        return void this.K.set(e.topic, this.Ya(e.topic).filter((m) => m.id !== e.id));
+        this.W.get(e.topic)?.Qb?.add(e.id);
+        return void this.N.set(e.topic, this.bb(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.Dd(at, e);
+        return this.Sd(at, e);
       case "session":
-        this.K.clear();
-        this.S.clear();
+        this.N.clear();
+        this.W.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
         if (e.state === "left") this.peers.delete(e.peer.peer);
@@ -1090,17 +1097,17 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  Cd(at, e) {
+  Rd(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
     }
     this.entries.set(at, e);
   }
-  Ya(topic) {
-    return this.K.get(topic) ?? none;
+  bb(topic) {
+    return this.N.get(topic) ?? none;
   }
-  Dd(at, e) {
+  Sd(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -1148,24 +1155,24 @@ function predict(op, old, path = op.path ?? []) {
 // src/draft.ts
 var Assigned = class {
   constructor(own, name) {
-    this.C = own;
+    this.E = own;
     this.name = name;
     this.value = copy(own, name);
-    this.before = copy(own, name);
+    this.H = copy(own, name);
   }
   /** The function is over: what it has changed counts, and what it still holds is cut off. */
-  F() {
-    const own = copy(this.C, this.name);
-    const changed = !equal(own, this.before);
-    if (changed && !equal(this.value, this.before)) {
+  I() {
+    const own = copy(this.E, this.name);
+    const changed = !equal(own, this.H);
+    if (changed && !equal(this.value, this.H)) {
       throw badRequest(`${this.name} was changed both in the draft and outside`);
     }
     this.value = changed ? own : copy(this.value, this.name);
-    this.C = this.before = 0;
+    this.E = this.H = 0;
   }
 };
 function refuseInexact(o, member) {
-  if (isInexact(o, member)) {
+  if (isInexact(o, member) && !(Math.abs(o[member]) < 2 ** 53)) {
     throw badRequest("a number with more digits than JavaScript can hold cannot be changed");
   }
 }
@@ -1176,12 +1183,12 @@ var Draft = class _Draft {
     this.f = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
     /** The members that the function has found absent. */
-    this.Za = /* @__PURE__ */ new Set();
-    this.va = /* @__PURE__ */ new Map();
-    this.Kb = /* @__PURE__ */ new Map();
+    this.cb = /* @__PURE__ */ new Set();
+    this.Aa = /* @__PURE__ */ new Map();
+    this.Sb = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    this.xc = false;
-    this.Jb = new Proxy(
+    this.Hc = false;
+    this.Rb = new Proxy(
       {},
       {
         get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
@@ -1201,15 +1208,15 @@ var Draft = class _Draft {
     if (this.f.has(k)) return this.f.get(k)?.value;
     if (!has(this.i, k)) {
       if (!onlyOwn && k in Object.prototype) return Object.prototype[k];
-      this.Za.add(k);
+      this.cb.add(k);
       return void 0;
     }
     const v = this.i[k];
-    if (isObject(v)) return getOrMake(this.va, k, () => new _Draft(v)).Jb;
+    if (isObject(v)) return getOrMake(this.Aa, k, () => new _Draft(v)).Rb;
     refuseInexact(this.i, k);
     this.read.add(k);
     if (!Array.isArray(v)) return v;
-    return getOrMake(this.Kb, k, () => {
+    return getOrMake(this.Sb, k, () => {
       refuseInexact(v);
       return new Assigned(v, k);
     }).value;
@@ -1225,69 +1232,68 @@ var Draft = class _Draft {
     if (has(this.i, k)) this.f.set(k, void 0);
     else {
       this.f.delete(k);
-      this.Za.add(k);
+      this.cb.add(k);
     }
     return true;
   }
   keys() {
-    refuseInexact(this.i);
-    this.xc = true;
+    this.Hc = true;
     const all = /* @__PURE__ */ new Set([...Object.keys(this.i), ...this.f.keys()]);
     return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
   }
   /** Returns the members that were written, and those of arrays that were changed in place. */
-  Lb() {
+  Tb() {
     const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.Kb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
+    for (const [k, { value }] of this.Sb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
     return all;
   }
   /** The function is over: see `Assigned`. */
-  F() {
-    for (const part of [this.va, this.Kb, this.f]) part.forEach((v) => v?.F());
+  I() {
+    for (const part of [this.Aa, this.Sb, this.f]) part.forEach((v) => v?.I());
   }
-  get x() {
-    return this.Lb().size > 0 || [...this.va].some(([k, d]) => !this.f.has(k) && d.x);
+  get z() {
+    return this.Tb().size > 0 || [...this.Aa].some(([k, d]) => !this.f.has(k) && d.z);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
-    if (!this.x) return this.i;
+    if (!this.z) return this.i;
     const result = { ...this.i };
-    for (const [k, d] of this.va) put(result, k, d.value());
-    for (const [k, v] of this.Lb()) {
+    for (const [k, d] of this.Aa) put(result, k, d.value());
+    for (const [k, v] of this.Tb()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  yc(patch, path, tested = false) {
+  Ic(patch, path, tested = false) {
     const test = (path2, value) => {
       if (tested) return;
       if (isInexact(value))
-        patch.wa = true;
-      else patch.xa.push({ op: "test", path: path2, value });
+        patch.Ba = true;
+      else patch.Ca.push({ op: "test", path: path2, value });
     };
-    if (this.xc || this.Za.size > patch.zc) {
+    if (this.Hc || this.cb.size > patch.Jc) {
       if (path) test(path, this.i);
-      else patch.wa = true;
+      else patch.Ba = true;
       tested = true;
     }
-    for (const k of tested ? [] : this.Za) {
-      patch.zc--;
-      patch.xa.push({ op: "absent", path: pointer(path, k) });
+    for (const k of tested ? [] : this.cb) {
+      patch.Jc--;
+      patch.Ca.push({ op: "absent", path: pointer(path, k) });
     }
-    for (const k of this.read) test(pointer(path, k), this.i[k]);
-    for (const [k, d] of this.va) {
+    for (const k of this.read) test(pointer(path, k), unround(this.i[k], this.i, k));
+    for (const [k, d] of this.Aa) {
       const { length } = patch.writes;
-      const size = () => patch.xa.length + patch.writes.length + Number(patch.wa);
+      const size = () => patch.Ca.length + patch.writes.length + Number(patch.Ba);
       const before2 = size();
-      d.yc(patch, pointer(path, k), tested);
+      d.Ic(patch, pointer(path, k), tested);
       if (size() === before2) test(pointer(path, k), this.i[k]);
       if (this.f.has(k)) patch.writes.length = length;
     }
-    for (const [k, v] of this.Lb()) {
+    for (const [k, v] of this.Tb()) {
       const at = pointer(path, k);
-      patch.writes.push(v === void 0 ? { op: "remove", path: at } : { op: "add", path: at, value: v });
+      patch.writes.push({ op: v === void 0 ? "remove" : "add", path: at, value: unround(v, this.i, k) });
     }
   }
 };
@@ -1305,144 +1311,144 @@ function warnOfShortTtl(ttl) {
 var keyExists = (key) => new ConclaveError("conflict", `the key ${key} exists`, "never", { key, exists: true });
 var KeyDraft = class {
   constructor(place, entry, absent) {
-    this.m = place;
+    this.n = place;
     this.entry = entry;
     this.absent = absent;
     this.options = {};
     this.read = false;
     /** A function has read the key through the room, not through its draft. */
-    this.ya = false;
+    this.Da = false;
     /** A function depends on the entry being there, whatever its value. */
-    this._a = false;
+    this.db = false;
     /** The atomic operations of the running function. They apply after all other writes of the transaction. */
-    this.za = [];
+    this.Ea = [];
     /** A function has assumed the outcome of an earlier one. The result can be shown, but not sent. */
-    this.ab = false;
+    this.fb = false;
   }
   /** The value before the transaction. */
-  get Ac() {
+  get Kc() {
     return this.entry ? this.entry.value : this.absent;
   }
   /** Notes an atomic operation, and returns it as it is sent. */
-  Bc(own) {
-    const op = { initial: initialFor(own, this.absent), ...own, ...this.m, fence: this.fence };
-    this.za.push(op);
+  Lc(own) {
+    const op = { initial: initialFor(own, this.absent), ...own, ...this.n, fence: this.fence };
+    this.Ea.push(op);
     return op;
   }
   /** Call this before any use of the key that is not an atomic operation. */
-  M() {
-    if (this.za.length) throw badRequest(`${this.m.key} cannot be used after an atomic operation on it`);
-    if (!this.$) return;
-    const { value } = this.$;
-    this.$ = void 0;
-    this.ab = true;
+  P() {
+    if (this.Ea.length) throw badRequest(`${this.n.key} cannot be used after an atomic operation on it`);
+    if (!this.da) return;
+    const { value } = this.da;
+    this.da = void 0;
+    this.fb = true;
     if (value !== void 0) this.assign(value);
   }
   get() {
     var _a;
-    this.M();
-    if (this.f === "deleted" && this.$a === "deleted" && this.absent !== void 0) {
-      this.f = this.$a = this.entry = this.L = void 0;
-      this.ab = true;
+    this.P();
+    if (this.f === "deleted" && this.eb === "deleted" && this.absent !== void 0) {
+      this.f = this.eb = this.entry = this.O = void 0;
+      this.fb = true;
     }
-    const { entry, Ac: old } = this;
+    const { entry, Kc: old } = this;
     if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "L"] ?? (this[_a] = new Draft(old))).Jb;
+      if (entry && isObject(old)) return (this[_a = "O"] ?? (this[_a] = new Draft(old))).Rb;
       this.read = true;
       refuseInexact(entry, "value");
       refuseInexact(old);
-      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.m.key));
+      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.n.key));
     }
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  Ed() {
-    this.M();
-    if (this.entry && !this.f) this._a = true;
+  Td() {
+    this.P();
+    if (this.entry && !this.f) this.db = true;
     return this.exists;
   }
   set(value, options) {
-    this.M();
+    this.P();
     if (options.absent) {
-      if (this.exists) throw keyExists(this.m.key);
+      if (this.exists) throw keyExists(this.n.key);
       this.read = true;
     }
     this.f = "set";
-    this.value = new Assigned(value, this.m.key);
+    this.value = new Assigned(value, this.n.key);
     this.options = options;
   }
   /** Writes another value. An entry that exists keeps its time to live and its binding. */
   assign(value, dependOnAll = false) {
-    this.M();
+    this.P();
     this.read || (this.read = dependOnAll);
     if (this.f !== "set") this.f = this.entry && this.f !== "deleted" ? "changed" : "set";
-    this.value = new Assigned(value, this.m.key);
+    this.value = new Assigned(value, this.n.key);
   }
   delete(dependOnAll = false) {
-    this.M();
+    this.P();
     this.read || (this.read = dependOnAll);
     this.f = "deleted";
     this.value = void 0;
   }
   /** The function is over: see `Assigned`. With `hasOperations`, it has also made operations that are never merged. */
-  F(hasOperations) {
+  I(hasOperations) {
     var _a;
-    this[_a = "ab"] || (this[_a] = hasOperations && !this.entry && this.$a === "set");
-    this.$a = this.f;
-    this.L?.F();
-    this.value?.F();
-    if (this.za.length) this.$ = { value: this.G() };
-    this.za = [];
+    this[_a = "fb"] || (this[_a] = hasOperations && !this.entry && this.eb === "set");
+    this.eb = this.f;
+    this.O?.I();
+    this.value?.I();
+    if (this.Ea.length) this.da = { value: this.J() };
+    this.Ea = [];
   }
   get exists() {
-    return this.G() !== void 0;
+    return this.J() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  Mb(peer, self = peer) {
-    this.M();
+  Ub(peer, self = peer) {
+    this.P();
     this.read = true;
     const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get Cc() {
+  get Mc() {
     if (this.f) return false;
-    return this.L ? this.L.x : !!this.value && !equal(this.value.value, this.Ac);
+    return this.O ? this.O.z : !!this.value && !equal(this.value.value, this.Kc);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
-  G() {
-    let value = this.$ ? this.$.value : this.Fd();
-    for (const op of this.za) {
+  J() {
+    let value = this.da ? this.da.value : this.Ud();
+    for (const op of this.Ea) {
       const next = predict(op, value === void 0 ? op.initial : value);
       if (next !== void 0) value = next;
     }
     return value;
   }
   /** The value before the atomic operations. */
-  Fd() {
-    if (this.L && !this.f) return this.L.value();
-    const value = this.f || this.Cc ? this.value?.value : this.entry?.value;
+  Ud() {
+    if (this.O && !this.f) return this.O.value();
+    const value = this.f || this.Mc ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  Nb(ifs, then, peeks, absentLeft) {
-    const { entry, L: draft, options, fence, f: written, Cc: changedInPlace } = this;
-    const value = this.value?.value;
+  Vb(ifs, then, peeks, absentLeft) {
+    const { entry, O: draft, options, fence, f: written, Mc: changedInPlace } = this;
+    const value = unround(this.value?.value, (this.read || draft) && entry, "value");
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { xa: [], writes: [], wa: this.read || this.ya, zc: absentLeft };
-    draft?.yc(patch, "", patch.wa);
+    const patch = { Ca: [], writes: [], Ba: this.read || this.Da, Jc: absentLeft };
+    draft?.Ic(patch, "", patch.Ba);
     if (!written && !changedInPlace) {
-      if (this.read || draft) ifs.push({ ...this.m, ...unchanged });
-      else if (this._a && !this.ya) ifs.push({ ...this.m, exists: true });
-      else if (this.ya) (this._a ? ifs : peeks).push({ ...this.m, ...unchanged });
+      if (this.read || draft) ifs.push({ ...this.n, ...unchanged });
+      else if (this.db && !this.Da) ifs.push({ ...this.n, exists: true });
+      else if (this.Da) (this.db ? ifs : peeks).push({ ...this.n, ...unchanged });
       return;
     }
-    if (this._a) ifs.push({ ...this.m, exists: true });
+    if (this.db) ifs.push({ ...this.n, exists: true });
     const patches = !written && draft;
-    const depends = patch.wa || !patches && patch.xa.length;
-    const rest = { ...this.m, if: depends ? unchanged : void 0, fence };
+    const depends = patch.Ba || !patches && patch.Ca.length;
+    const rest = { ...this.n, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.xa, ...patch.writes], ...rest });
+      then.push({ do: "patch", ops: [...patch.Ca, ...patch.writes], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1469,127 +1475,127 @@ var _Transaction = class _Transaction {
     this.i = base;
     this.keys = /* @__PURE__ */ new Map();
     /** The keys that were used by the last function. */
-    this.N = /* @__PURE__ */ new Set();
+    this.Q = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.bb = /* @__PURE__ */ new Map();
+    this.gb = /* @__PURE__ */ new Map();
     /** The prefixes that the functions have deleted, each with its operation. */
-    this.cb = /* @__PURE__ */ new Map();
+    this.hb = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
-    this.before = /* @__PURE__ */ new Map();
+    this.H = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.Gd = /* @__PURE__ */ new Map();
+    this.Vd = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.Dc = false;
+    this.Nc = false;
     /** How many keys were read through the room, for which `encode` had no condition left. */
-    this.Ec = 0;
+    this.Oc = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.N.has(id)) this.before.set(id, this.db(at));
-    this.N.add(id);
+    if (!this.Q.has(id)) this.H.set(id, this.ib(at));
+    this.Q.add(id);
     const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.i.entry(at), this.i.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  db(at) {
+  ib(at) {
     const id = placeId(at);
-    return this.N.has(id) ? this.before.get(id) : this.Fc(at);
+    return this.Q.has(id) ? this.H.get(id) : this.Pc(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  Fc(at) {
+  Pc(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.G() : this.i.entry(at)?.value;
+    return key ? key.J() : this.i.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  Gc(at) {
+  Qc(at) {
     const key = this.key(at);
-    key.M();
-    key.ya = true;
-    return freeze(this.db(at));
+    key.P();
+    key.Da = true;
+    return freeze(this.ib(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  Hd(at) {
-    for (const [id, k] of this.keys) if (id.startsWith(placeId(at))) k.M();
-    const entries = this.i.entriesUnder(at);
+  Wd(at) {
+    for (const [id, k] of this.keys) if (id.startsWith(placeId(at))) k.P();
+    const entries = this.i.jb(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.bb.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.gb.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
     const { store: store2, key: prefix } = at;
     const start = placeId(at);
-    for (const { key } of this.i.entriesUnder(at)) this.key({ store: store2, key });
-    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.m).delete();
+    for (const { key } of this.i.jb(at)) this.key({ store: store2, key });
+    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.n).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.cb.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.hb.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
-  aa(call) {
-    this.N.clear();
-    this.before.clear();
-    _Transaction.w = true;
+  ea(call) {
+    this.Q.clear();
+    this.H.clear();
+    _Transaction.y = true;
     try {
       const { length } = this.others;
       const result = call(this);
-      for (const id of this.N) this.keys.get(id).F(this.others.length > length);
-      this.Id();
+      for (const id of this.Q) this.keys.get(id).I(this.others.length > length);
+      this.Xd();
       return result;
     } finally {
-      _Transaction.w = false;
+      _Transaction.y = false;
     }
   }
-  Id() {
+  Xd() {
     var _a;
-    const { Gd: created } = this;
-    const made = [...this.N].filter((id) => this.before.get(id) === void 0).map((id) => this.keys.get(id));
+    const { Vd: created } = this;
+    const made = [...this.Q].filter((id) => this.H.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "Dc"] || (this[_a] = keys.some((k) => k.entry || k.m.key < (created.get(k.m.store) ?? "")));
-    for (const { m: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
+    this[_a = "Nc"] || (this[_a] = keys.some((k) => k.entry || k.n.key < (created.get(k.n.store) ?? "")));
+    for (const { n: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that follows the drafts' writes: an atomic one, a message, or the release of a lock. */
   add(op) {
     this.others.push(op);
   }
   /** A function needs the outcome of an earlier one, so they cannot be sent together. */
-  get Hc() {
-    return [...this.keys.values()].some((k) => k.ab);
+  get Rc() {
+    return [...this.keys.values()].some((k) => k.fb);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  Jd() {
+  Yd() {
     const { i: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
       features: base.features,
       // What this transaction writes has no revision yet, so a condition on a prefix holds only if it is empty.
-      entriesUnder: (at) => base.entriesUnder(at).map((e) => ({ ...e, rev: 0 })),
+      jb: (at) => base.jb(at).map((e) => ({ ...e, rev: 0 })),
       entry: (at) => {
         const key = keys.get(placeId(at));
         if (!key) return base.entry(at);
-        const value = key.G();
+        const value = key.J();
         return value === void 0 ? void 0 : { value };
       }
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.bb.size + this.cb.size;
+    return this.keys.size + this.others.length + this.gb.size + this.hb.size;
   }
-  Nb() {
-    const ifs = [...this.bb.values()];
-    const then = [...this.cb.values()];
+  Vb() {
+    const ifs = [...this.gb.values()];
+    const then = [...this.hb.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.bb) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.gb) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.Nb(ownIfs, ops, ownPeeks, this.i.features?.includes("absent_fields") ? maxAbsentTests : 0);
+      k.Vb(ownIfs, ops, ownPeeks, this.i.features?.includes("absent_fields") ? maxAbsentTests : 0);
       for (const op of ops) {
-        if (isUnder(this.cb)) {
-          if (op.if) ownIfs.push({ ...k.m, ...op.if });
+        if (isUnder(this.hb)) {
+          if (op.if) ownIfs.push({ ...k.n, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
         }
@@ -1597,34 +1603,34 @@ var _Transaction = class _Transaction {
       }
     }
     ifs.push(...peeks.splice(0, maxConditions - ifs.length));
-    this.Ec = peeks.length;
+    this.Oc = peeks.length;
     then.push(...this.others);
     return ifs.length ? { if: ifs, then } : { then };
   }
 };
 /** A function of the app runs. It may run again, so it must not write in any other way. */
-_Transaction.w = false;
+_Transaction.y = false;
 var Transaction = _Transaction;
 
 // src/answer.ts
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.Ic = false;
+    this.Sc = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.Ic = true;
+    this.Sc = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.Ic || report(e));
+      setTimeout(() => answer.Sc || report(e));
     });
     return answer;
   }
@@ -1639,157 +1645,157 @@ var overtime = 2e3;
 var Writer = class {
   constructor(base, link) {
     this.i = base;
-    this.D = link;
-    this.waiting = [];
+    this.F = link;
+    this.j = [];
     /** They end together, when the last answer is there. */
-    this.eb = [];
-    this.Aa = false;
-    this.T = false;
+    this.kb = [];
+    this.Fa = false;
+    this.X = false;
     /** So many calls are sent one by one, because one of them was refused. */
-    this.ba = 0;
-    this.Ba = 0;
-    this.gb = 0;
-    this.Jc = [];
-    this.j = new Transaction(base);
+    this.fa = 0;
+    this.Ga = 0;
+    this.mb = 0;
+    this.Tc = [];
+    this.k = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get Kc() {
-    return this.T;
+  get Uc() {
+    return this.X;
   }
   /** Reports whether any write has no answer yet. */
-  get P() {
-    return this.T || this.waiting.length > 0;
+  get T() {
+    return this.X || this.j.length > 0;
   }
-  get l() {
-    return this.eb.flatMap((f) => f.Ca);
+  get m() {
+    return this.kb.flatMap((f) => f.Ha);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  Lc(place) {
-    return this.j.keys.get(place);
+  Vc(place) {
+    return this.k.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}, traits) {
     return Answer.of(
       (resolve, reject) => {
-        const refused = Transaction.w ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.B;
+        const refused = Transaction.y ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.D;
         if (refused) return reject(refused);
         const call = {
           ...traits,
-          aa: run,
-          Mc: 0,
+          ea: run,
+          Wc: 0,
           optimistic,
-          U: false,
-          s: performance.now() + deadline,
+          Y: false,
+          u: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.n = setTimeout(() => this.Ob(), deadline);
-        if (!this.P) this.gb = 0;
-        this.waiting.push(call);
-        if (optimistic) this.Pb(call);
-        if (!call.U) this.da();
+        if (deadline < 2 ** 31) call.o = setTimeout(() => this.Wb(), deadline);
+        if (!this.T) this.mb = 0;
+        this.j.push(call);
+        if (optimistic) this.Xb(call);
+        if (!call.Y) this.ha();
       },
-      (e) => this.D.o(e)
+      (e) => this.F.p(e)
     );
   }
-  aa(tx, call) {
-    for (const { ea: loss } of call.guards ?? []) if (loss) throw loss;
-    this.w = tx;
+  ea(tx, call) {
+    for (const { ia: loss } of call.r ?? []) if (loss) throw loss;
+    this.y = tx;
     try {
-      return tx.aa(call.aa);
+      return tx.ea(call.ea);
     } finally {
-      this.w = void 0;
+      this.y = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  Pb(call) {
+  Xb(call) {
     try {
-      this.aa(this.j, call);
+      this.ea(this.k, call);
     } catch (e) {
-      this.y([call], e);
-      return this.fa();
+      this.A([call], e);
+      return this.ja();
     }
-    this.D.x(this.j.N);
+    this.F.z(this.k.Q);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
-  fa() {
-    const before2 = this.j;
-    this.j = this.Nc([...this.l, ...this.waiting].filter((c) => c.optimistic)).Da;
-    this.D.x(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.j.keys.keys()]));
+  ja() {
+    const before2 = this.k;
+    this.k = this.Xc([...this.m, ...this.j].filter((c) => c.optimistic)).Ia;
+    this.F.z(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.k.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  Nc(calls, enough = Infinity, base = this.i) {
+  Xc(calls, enough = Infinity, base = this.i) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       const uses = [];
       try {
-        const splits = enough < Infinity && this.gb < maxSplits;
-        const mustSplit = () => splits && tx.Dc || enough < Infinity && tx.Hc;
+        const splits = enough < Infinity && this.mb < maxSplits;
+        const mustSplit = () => splits && tx.Nc || enough < Infinity && tx.Rc;
         while (results.length < calls.length && tx.size < enough && !mustSplit()) {
           const before2 = tx.others.length;
-          results.push(this.aa(tx, calls[results.length]));
-          uses.push([...tx.N, ...tx.others.slice(before2)]);
+          results.push(this.ea(tx, calls[results.length]));
+          uses.push([...tx.Q, ...tx.others.slice(before2)]);
         }
         calls.length = results.length;
-        if (!mustSplit() || calls.length < 2) return { Da: tx, results, Oc: uses };
-        this.gb++;
+        if (!mustSplit() || calls.length < 2) return { Ia: tx, results, Yc: uses };
+        this.mb++;
         calls.pop();
       } catch (e) {
-        if (enough < Infinity && tx.Hc) {
+        if (enough < Infinity && tx.Rc) {
           calls.length = results.length;
           continue;
         }
         const [bad] = calls.splice(results.length, 1);
-        if (!this.l.includes(bad)) this.y([bad], e);
+        if (!this.m.includes(bad)) this.A([bad], e);
       }
     }
   }
   /** Sends what waits, if nothing is under way. */
-  da() {
-    if (!this.D.Qb() || !this.waiting.length) return;
-    if (this.Aa) return queueMicrotask(() => this.Rb(this.Aa));
-    if (this.T || this.ca) return;
-    this.T = true;
-    queueMicrotask(() => this.eb.length || this.Pc());
+  ha() {
+    if (!this.F.Yb() || !this.j.length) return;
+    if (this.Fa) return queueMicrotask(() => this.Zb(this.Fa));
+    if (this.X || this.ga) return;
+    this.X = true;
+    queueMicrotask(() => this.kb.length || this.Zc());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  Rb(on) {
-    this.Aa = on;
-    while (on && this.D.Qb() && this.waiting.length) void this.Pc();
-    this.hb();
-    this.da();
+  Zb(on) {
+    this.Fa = on;
+    while (on && this.F.Yb() && this.j.length) void this.Zc();
+    this.nb();
+    this.ha();
   }
-  async Pc() {
-    const { eb: flights } = this;
-    const base = flights[flights.length - 1]?.Da.Jd();
-    let calls = this.waiting.slice(0, this.ba > flights.length ? 1 : this.fb);
-    const guards = calls[0]?.guards;
-    const otherAt = calls.findIndex((c) => c.guards !== guards);
+  async Zc() {
+    const { kb: flights } = this;
+    const base = flights[flights.length - 1]?.Ia.Yd();
+    let calls = this.j.slice(0, this.fa > flights.length ? 1 : this.lb);
+    const guards = calls[0]?.r;
+    const otherAt = calls.findIndex((c) => c.r !== guards);
     if (otherAt > 0) calls.length = otherAt;
     const requestAt = calls.findIndex((c) => c.request);
     if (requestAt >= 0) calls.length = requestAt || 1;
     let body;
     let flight;
     for (; ; ) {
-      flight = { Ca: calls, ...this.Nc(calls, maxOperations, base) };
-      body = flight.Da.Nb();
-      const size = flight.Da.size + (guards?.length ?? 0);
-      const isDivisible = !this.Aa && 2 * body.then.length > calls.length;
-      const fits = (isDivisible && this.D.Bb?.() || maxBytes) / JSON.stringify(body).length;
+      flight = { Ha: calls, ...this.Xc(calls, maxOperations, base) };
+      body = flight.Ia.Vb();
+      const size = flight.Ia.size + (guards?.length ?? 0);
+      const isDivisible = !this.Fa && 2 * body.then.length > calls.length;
+      const fits = (isDivisible && this.F.Ib?.() || maxBytes) / JSON.stringify(body).length;
       if (calls.length < 2 || size <= maxConditions && fits >= 1) break;
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > maxConditions ? 0.5 : 0.9)));
     }
-    this.T = true;
-    flight.Qc = body.then;
+    this.X = true;
+    flight._c = body.then;
     flights.push(flight);
     const sent = new Set(calls);
-    this.waiting = this.waiting.filter((c) => !sent.has(c));
+    this.j = this.j.filter((c) => !sent.has(c));
     try {
       if (requestAt === 0) await calls[0].request();
       else if (body.then.length || body.if) {
@@ -1798,150 +1804,150 @@ var Writer = class {
         const writesTooMuch = body.then.length > maxConditions;
         if (writesTooMuch || (body.if ?? []).length > maxConditions)
           throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most ${maxConditions} keys`);
-        const answer = await this.D.send({ do: "txn", ...body });
+        const answer = await this.F.send({ do: "txn", ...body });
         if (answer.applied === false) {
           throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         }
         for (const [i, c] of calls.entries())
-          if (c.Ea)
-            flight.results[i] = answer.results[body.then.indexOf(flight.Oc[i][1])]?.value;
-        if (flight.Da.Ec)
-          this.D.o(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+          if (c.Ja)
+            flight.results[i] = answer.results[body.then.indexOf(flight.Yc[i][1])]?.value;
+        if (flight.Ia.Oc)
+          this.F.p(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.Sb = true;
-    if (flights.every((f) => f.Sb)) this.Kd();
+    flight._b = true;
+    if (flights.every((f) => f._b)) this.Zd();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  Kd() {
-    const flights = this.eb.splice(0);
-    if (flights.some((f) => !f.error)) this.fb = void 0;
-    for (const { Ca: calls, results } of flights.filter((f) => !f.error)) {
-      this.Ba = 0;
-      this.ba = Math.max(0, this.ba - 1);
-      for (const [i, c] of calls.entries()) this.F(c, () => c.resolve(results[i]));
+  Zd() {
+    const flights = this.kb.splice(0);
+    if (flights.some((f) => !f.error)) this.lb = void 0;
+    for (const { Ha: calls, results } of flights.filter((f) => !f.error)) {
+      this.Ga = 0;
+      this.fa = Math.max(0, this.fa - 1);
+      for (const [i, c] of calls.entries()) this.I(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
     for (const flight of flights.reverse()) {
-      const { Ca: calls, error } = flight;
-      if (error && overtaken) this.y(calls, error);
-      else if (error) this.la(flight, error);
+      const { Ha: calls, error } = flight;
+      if (error && overtaken) this.A(calls, error);
+      else if (error) this.qa(flight, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
-    this.T = false;
-    this.D.Sb();
-    if (this.waiting.some((c) => c.Rc)) this.Ob();
-    this.da();
-    this.hb();
+    this.X = false;
+    this.F._b();
+    if (this.j.some((c) => c.$c)) this.Wb();
+    this.ha();
+    this.nb();
   }
-  la(flight, e) {
-    const open = flight.Ca.filter((c) => !c.U);
+  qa(flight, e) {
+    const open = flight.Ha.filter((c) => !c.Y);
     const isFinal = isAtomicRefusal(flight, e);
     const isStale = e.code === "conflict" && !isHiddenConflict(e) && !isFinal;
-    if (isStale || e.retry === "safe" || e.code === "wrong_type" && !isFinal && this.Ba < 3) {
-      this.waiting.unshift(...open);
-      this.Ba++;
+    if (isStale || e.retry === "safe" || e.code === "wrong_type" && !isFinal && this.Ga < 3) {
+      this.j.unshift(...open);
+      this.Ga++;
       if (isStale) {
-        for (const c of open) if (!c.overwrites && !c.Ea) c.Mc++;
-        for (const c of this.waiting) c.Rc = true;
-        const atomics = open.findIndex((c) => !c.Ea);
-        if (atomics > 0) this.fb = atomics;
+        for (const c of open) if (!c.ad && !c.Ja) c.Wc++;
+        for (const c of this.j) c.$c = true;
+        const atomics = open.findIndex((c) => !c.Ja);
+        if (atomics > 0) this.lb = atomics;
       }
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.Ba > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Ba) : 0;
+      const more = this.Ga > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Ga) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.ca);
-      this.ca = setTimeout(() => {
-        this.ca = void 0;
-        this.da();
+      clearTimeout(this.ga);
+      this.ga = setTimeout(() => {
+        this.ga = void 0;
+        this.ha();
       }, wait + more);
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
-      this.waiting.unshift(...open);
-      const bad = condemned(flight, e).filter((c) => !c.U);
-      if (bad.length) this.fb = Math.min(open.length - bad.length, waryCompany) || void 0;
-      else this.ba = open.length;
-      this.gb = maxSplits;
-      this.y(bad, e);
+      this.j.unshift(...open);
+      const bad = condemned(flight, e).filter((c) => !c.Y);
+      if (bad.length) this.lb = Math.min(open.length - bad.length, waryCompany) || void 0;
+      else this.fa = open.length;
+      this.mb = maxSplits;
+      this.A(bad, e);
     } else {
-      this.ba = Math.max(0, this.ba - 1);
-      this.y(open, e);
+      this.fa = Math.max(0, this.fa - 1);
+      this.A(open, e);
     }
   }
-  F(call, how) {
-    if (call.U) return;
-    call.U = true;
-    clearTimeout(call.n);
+  I(call, how) {
+    if (call.Y) return;
+    call.Y = true;
+    clearTimeout(call.o);
     how();
   }
-  y(calls, e) {
-    for (const c of calls) this.F(c, () => c.reject(e));
-    this.waiting = this.waiting.filter((c) => !c.U);
-    this.hb();
+  A(calls, e) {
+    for (const c of calls) this.I(c, () => c.reject(e));
+    this.j = this.j.filter((c) => !c.Y);
+    this.nb();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  Ob() {
-    const due = (c) => performance.now() + 5 >= c.s;
-    const isHealthy = this.D.Qb();
+  Wb() {
+    const due = (c) => performance.now() + 5 >= c.u;
+    const isHealthy = this.F.Yb();
     const isGivenUp = (c) => {
-      const left = c.s + overtime - performance.now();
-      if (c.U || !c.Rc || !isHealthy || left <= 5) return true;
-      clearTimeout(c.n);
-      c.n = setTimeout(() => this.Ob(), left);
+      const left = c.u + overtime - performance.now();
+      if (c.Y || !c.$c || !isHealthy || left <= 5) return true;
+      clearTimeout(c.o);
+      c.o = setTimeout(() => this.Wb(), left);
       return false;
     };
-    this.y(
-      this.l.filter(due).filter(isGivenUp),
+    this.A(
+      this.m.filter(due).filter(isGivenUp),
       new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")
     );
-    const waiting = this.waiting.filter(due);
+    const waiting = this.j.filter(due);
     if (!waiting.length) return;
-    this.y(
-      waiting.filter((c) => c.Mc > (isHealthy ? 0 : 3)),
+    this.A(
+      waiting.filter((c) => c.Wc > (isHealthy ? 0 : 3)),
       new ConclaveError(
         "conflict",
         "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair",
         "safe"
       )
     );
-    this.y(waiting, new ConclaveError("unavailable", "no server has applied the write in time", "safe"));
-    this.fa();
+    this.A(waiting, new ConclaveError("unavailable", "no server has applied the write in time", "safe"));
+    this.ja();
   }
   /** Rejects the writes that were not sent. */
-  p(e) {
-    this.y(this.waiting, e);
-    this.fa();
+  q(e) {
+    this.A(this.j, e);
+    this.ja();
   }
   /** Rejects everything that has no answer, also in the future. */
   end(e) {
-    this.B = e;
-    clearTimeout(this.ca);
-    this.ca = void 0;
-    this.y(this.l, e.code === "session_ended" ? e : mayBeApplied(e));
-    this.y(this.waiting, e);
-    this.fa();
+    this.D = e;
+    clearTimeout(this.ga);
+    this.ga = void 0;
+    this.A(this.m, e.code === "session_ended" ? e : mayBeApplied(e));
+    this.A(this.j, e);
+    this.ja();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  Ld() {
+  _d() {
     return new Promise((done) => {
-      this.Jc.push(done);
-      this.hb();
+      this.Tc.push(done);
+      this.nb();
     });
   }
-  hb() {
-    if ((this.Aa || !this.T) && !this.waiting.length) this.Jc.splice(0).forEach((done) => done());
+  nb() {
+    if ((this.Fa || !this.X) && !this.j.length) this.Tc.splice(0).forEach((done) => done());
   }
 };
-var isAtomicRefusal = ({ Qc: operations }, { code, details }) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({ _c: operations }, { code, details }) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 function condemned(flight, e) {
-  const { Ca: calls, Oc: uses, Qc: operations } = flight;
+  const { Ha: calls, Yc: uses, _c: operations } = flight;
   const { code, details } = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex((used) => used.includes(op));
     let end = first + 1;
-    while (calls[first].Ea && calls[end]?.Ea && equal(uses[end], uses[first])) end++;
+    while (calls[first].Ja && calls[end]?.Ja && equal(uses[end], uses[first])) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = code === "limit_exceeded" ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : (
@@ -1951,7 +1957,7 @@ function condemned(flight, e) {
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some((used) => used === op || used === place));
-  return users.length < 2 ? users : users.filter((c) => code === "locked" && c.overwrites);
+  return users.length < 2 ? users : users.filter((c) => code === "locked" && c.ad);
 }
 
 // src/core.ts
@@ -1964,57 +1970,57 @@ var Core = class extends Emitter {
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this.ib = /* @__PURE__ */ new Map();
+    this.ob = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.jb = 0;
+    this.pb = 0;
     /** What the unanswered writes show. */
-    this.j = /* @__PURE__ */ new Map();
+    this.k = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
-    this.Fa = /* @__PURE__ */ new Map();
-    this.Tc = 0;
+    this.Ka = /* @__PURE__ */ new Map();
+    this.cd = 0;
     /** Frames that wait for the answer of the transaction under way. */
-    this.Ga = [];
-    this.kb = false;
+    this.La = [];
+    this.qb = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    this.O = false;
+    this.R = false;
     this.detail = {};
     this.e = new Writer(this, {
-      Bb: () => this.d.r.Bb(),
+      Ib: () => this.d.t.Ib(),
       send: async (body) => {
         try {
           const sentAt = now();
           const ok = await this.d.request(body);
-          this.k.Xa(sentAt);
+          this.l.ab(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
           if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field))
-            throw this.lb(e, "bounds");
-          throw lists ? this.lb(e, "prefix_conditions") : e;
+            throw this.rb(e, "bounds");
+          throw lists ? this.rb(e, "prefix_conditions") : e;
         } finally {
-          if (!this.O) {
+          if (!this.R) {
             await new Promise((done) => {
               const stop = this.c("complete", () => done(stop()));
             });
           }
         }
       },
-      Qb: () => this.d?.status === "connected" && this.O,
-      o: (e) => this.o(e),
-      x: (places) => this.update(() => {
-        for (const p of places) this.Pb(p);
+      Yb: () => this.d?.status === "connected" && this.R,
+      p: (e) => this.p(e),
+      z: (places) => this.update(() => {
+        for (const p of places) this.Xb(p);
       }),
-      Sb: () => this.update(() => {
-        this.kb = false;
-        this.Uc();
-        this.e.fa();
+      _b: () => this.update(() => {
+        this.qb = false;
+        this.dd();
+        this.e.ja();
       })
     });
     this.d = new Connection(options, this);
-    this.k = new Lease(
+    this.l = new Lease(
       this.d,
       () => this.h("lease"),
       () => this.b.peers.get(this.self)?.state === "detached"
@@ -2024,59 +2030,59 @@ var Core = class extends Emitter {
   entry(at) {
     return this.b.entries.get(placeId(at));
   }
-  entriesUnder({ store: store2, key }) {
+  jb({ store: store2, key }) {
     return [...this.b.entries.values()].filter((e) => e.store === store2 && e.key.startsWith(key));
   }
   /** The value that the app sees: the servers' state with the unanswered writes. */
   value(place) {
-    return this.j.has(place) ? this.j.get(place) : this.b.entries.get(place)?.value;
+    return this.k.has(place) ? this.k.get(place) : this.b.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  Vc(peer) {
+  ed(peer) {
     const self = this.b.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  Pb(place) {
-    this.Ub(place);
-    const written = this.e.Lc(place);
-    if (written) this.j.set(place, written.G());
-    else this.j.delete(place);
+  Xb(place) {
+    this.ac(place);
+    const written = this.e.Vc(place);
+    if (written) this.k.set(place, written.J());
+    else this.k.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  Ub(place) {
-    if (!this.Fa.has(place)) this.Fa.set(place, [this.value(place), this.b.entries.get(place)]);
-    this.Wc(place);
+  ac(place) {
+    if (!this.Ka.has(place)) this.Ka.set(place, [this.value(place), this.b.entries.get(place)]);
+    this.fd(place);
   }
-  Wc(place) {
+  fd(place) {
     const store2 = storeOf(place);
-    this.ib.set(store2, (this.ib.get(store2) ?? 0) + 1);
+    this.ob.set(store2, (this.ob.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.Tc++;
+    this.cd++;
     try {
       change();
     } finally {
-      if (!--this.Tc) this.Md();
+      if (!--this.cd) this.$d();
     }
   }
-  Md() {
+  $d() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
-    for (const [place, [old, entry]] of this.Fa) {
+    for (const [place, [old, entry]] of this.Ka) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       if (value !== fresh) {
-        if (this.j.has(place)) this.j.set(place, value);
+        if (this.k.has(place)) this.k.set(place, value);
         else this.b.entries.get(place).value = value;
       }
       freeze(value);
       if (value !== old) changed.push(place);
       else if (entry?.rev !== this.b.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.Wc(place);
+      this.fd(place);
     }
-    const touched = [...this.Fa.keys()];
-    this.Fa.clear();
+    const touched = [...this.Ka.keys()];
+    this.Ka.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of changed) this.h(`key ${p}`);
     for (const p of touched) this.h(`entry ${p}`);
@@ -2084,108 +2090,108 @@ var Core = class extends Emitter {
     for (const s of rewritten) if (!stores.has(s)) this.h(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  Xc(what) {
+  gd(what) {
     if (this.d.status !== "connected") return Promise.resolve();
     let stop;
     const disconnected = new Promise((done) => stop = this.c("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  lb(e, feature) {
-    return e.code === "bad_request" && !this.features.includes(feature) ? this.mb(feature) : e;
+  rb(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this.sb(feature) : e;
   }
   /** The error for a feature that the node lacks. */
-  mb(feature) {
+  sb(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
-  o(e) {
-    if (this.sa.has("error")) this.h("error", e);
+  p(e) {
+    if (this.xa.has("error")) this.h("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.O ? this.Tb : void 0;
+    return this.R ? this.$b : void 0;
   }
-  ud(ok, anew) {
+  Id(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.Sc = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ga.messages;
-    this.jb++;
+    this.bd = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ka.messages;
+    this.pb++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.o(this.mb("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.p(this.sb("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.o(this.mb("lasting, grace and linger"));
+      this.p(this.sb("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
       this.h("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.O = false;
-      this.Ga.push({ reset: "reconnected" });
+      this.R = false;
+      this.La.push({ reset: "reconnected" });
     }
-    this.kb = this.e.Kc;
-    this.k.vb(this.d.pa, ok.grace_ms);
+    this.qb = this.e.Uc;
+    this.l.Bb(this.d.ua, ok.grace_ms);
   }
-  Eb() {
-    this.k.Eb();
+  Lb() {
+    this.l.Lb();
   }
-  vd(e) {
+  Jd(e) {
     this.detail.newSession = true;
-    this.k.end();
-    this.e.p(e);
-    this.O = false;
-    this.Ga = [];
-    this.kb = false;
+    this.l.end();
+    this.e.q(e);
+    this.R = false;
+    this.La = [];
+    this.qb = false;
   }
   status(status, error) {
-    if (status === "closed" || !this.d.resume?.peer) this.k.end(status === "closed");
-    else if (status === "reconnecting") this.k.wb();
+    if (status === "closed" || !this.d.resume?.peer) this.l.end(status === "closed");
+    else if (status === "reconnecting") this.l.Cb();
     if (status === "closed") this.e.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
     this.h("status", status, { ...detail, ...error && { error } });
-    this.e.da();
+    this.e.ha();
   }
-  rd(frame) {
+  Fd(frame) {
     if (frame.tally) return this.h("tally", frame);
     if (frame.peer_count !== void 0) {
       if (frame.peer_count === null && this.peerCount !== null)
-        this.o(new ConclaveError("forbidden", "peerCount needs the right peers"));
+        this.p(new ConclaveError("forbidden", "peerCount needs the right peers"));
       this.peerCount = frame.peer_count;
       return this.h("peers");
     }
     for (const e of frame.events ?? []) if (e.type === "lock") this.h("lock received", e);
-    this.Ga.push(frame);
-    if (frame.reset) this.O = false;
+    this.La.push(frame);
+    if (frame.reset) this.R = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.Tb = frame.rev;
-      if (frame.snapshot) this.O = true;
+      this.$b = frame.rev;
+      if (frame.snapshot) this.R = true;
     }
-    this.update(() => this.Uc());
-    if (frame.snapshot && this.O) {
+    this.update(() => this.dd());
+    if (frame.snapshot && this.R) {
       this.h("complete");
-      this.e.da();
+      this.e.ha();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  Nd(frame) {
-    if (!this.e.Kc) return false;
-    return this.kb || this.watch.Yc || // somebody else's later write may stand for this client's
+  ae(frame) {
+    if (!this.e.Uc) return false;
+    return this.qb || this.watch.hd || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  Uc() {
+  dd() {
     let frame;
     let below = false;
-    while ((frame = this.Ga[0]) && !this.Nd(frame)) {
-      this.Ga.shift();
-      below = this.Ib(frame) || below;
+    while ((frame = this.La[0]) && !this.ae(frame)) {
+      this.La.shift();
+      below = this.Pb(frame) || below;
     }
-    if (below) this.e.fa();
+    if (below) this.e.ja();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  Ib(frame) {
+  Pb(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -2193,10 +2199,10 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.Ub(at);
+      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.ac(at);
       this.b = next;
-      next.Bd(this.Sc);
-      this.jb++;
+      next.Qd(this.bd);
+      this.pb++;
       this.h("replaced", frame.rev);
       this.h("peers");
       this.h("locks");
@@ -2212,11 +2218,11 @@ var Core = class extends Emitter {
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
         before2 = this.b.entries.get(at);
-        this.Ub(at);
-        below || (below = !!this.e.Lc(at));
+        this.ac(at);
+        below || (below = !!this.e.Vc(at));
       }
-      if (e.type === "peer") this.jb++;
-      this.b.Ib(e);
+      if (e.type === "peer") this.pb++;
+      this.b.Pb(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
@@ -2249,54 +2255,54 @@ var suspiciousWait = 5e3;
 var Locks = class {
   constructor(core) {
     this.a = core;
-    this.Ha = /* @__PURE__ */ new Map();
-    this.ha = /* @__PURE__ */ new Map();
-    core.c("locks lost", () => this.Zc(notInRoom));
+    this.Ma = /* @__PURE__ */ new Map();
+    this.la = /* @__PURE__ */ new Map();
+    core.c("locks lost", () => this.jd(notInRoom));
     core.c("lease", () => {
       const { status } = core.d;
-      if (core.k._) this.Zc(status === "closed" || core.e.B ? notInRoom : unconfirmed);
+      if (core.l.ca) this.jd(status === "closed" || core.e.D ? notInRoom : unconfirmed);
     });
     core.c("lock received", (e) => {
-      const held = this.ha.get(placeId(e));
+      const held = this.la.get(placeId(e));
       if (endsGrant(e) && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
     core.c("replaced", (rev) => {
-      for (const [place, held] of this.ha) {
-        if (held.visible && held.fence <= rev && !this._c(place, held.fence)) held.lose(gone);
+      for (const [place, held] of this.la) {
+        if (held.be && held.fence <= rev && !this.kd(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.b.locks.keys()) this.Vb(place);
+      for (const place of core.b.locks.keys()) this.bc(place);
     });
-    core.c("locks", (e) => e && this.Vb(placeId(e)));
+    core.c("locks", (e) => e && this.bc(placeId(e)));
   }
-  _c(place, fence) {
+  kd(place, fence) {
     return !!this.a.b.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  Zc(why) {
-    for (const h of this.ha.values()) h.lose(why);
+  jd(why) {
+    for (const h of this.la.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  Vb(place) {
+  bc(place) {
     const { b: replica, self } = this.a;
-    const stray = !this.Ha.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.$c(place, this.release(place, stray.fence));
+    const stray = !this.Ma.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    if (stray) void this.ld(place, this.release(place, stray.fence));
   }
-  async $c(place, turn) {
-    this.Ha.set(place, turn);
+  async ld(place, turn) {
+    this.Ma.set(place, turn);
     await turn;
-    if (this.Ha.get(place) === turn) this.Ha.delete(place);
+    if (this.Ma.get(place) === turn) this.Ma.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
     return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch((e) => void (e.code === "not_holder" && wasLost?.()));
   }
   /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
-  async ad(at, work, { wait = Infinity, signal }, lends) {
+  async md(at, work, { wait = Infinity, signal }, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.Ha.get(place);
+    const before2 = this.Ma.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.$c(
+    const turnOver = this.ld(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -2311,12 +2317,12 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= longest2 && !signal && connection.status !== "closed";
-        if (queued) connection.ma(() => queued && this.Od(at), suspiciousWait);
+        if (queued) connection.ra(() => queued && this.ce(at), suspiciousWait);
         await Promise.race([before2, aborted]);
         queued = false;
       }
       clearTimeout(timer);
-      if (writer.P && !signal?.aborted) {
+      if (writer.T && !signal?.aborted) {
         await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
       }
       const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
@@ -2332,29 +2338,29 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.Vb(place));
+      void turnOver.then(() => this.bc(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.Wa(at, grant, stop, work, release, lends);
+    return this.$a(at, grant, stop, work, release, lends);
   }
   /** JavaScript cannot tell whether the function that holds a lock awaits another call for it, or only came first. */
-  Od(at) {
-    if (!this.ha.has(placeId(at))) return;
+  ce(at) {
+    if (!this.la.has(placeId(at))) return;
     console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
-    const { d: connection, k: lease } = this.a;
-    const options = { ofPeer: true, stop: { signal, error: timeout } };
+    const { d: connection, l: lease } = this.a;
+    const options = { rc: true, ma: { signal, error: timeout } };
     let sentAt = now();
     let visible = true;
     let endedFence = 0;
     let probes;
     let aliveAt = sentAt;
-    const { pa: helloSentAt } = connection;
+    const { ua: helloSentAt } = connection;
     const probe2 = () => {
       const askedAt = now();
       if (connection.status !== "connected") return;
@@ -2363,7 +2369,7 @@ var Locks = class {
         () => void 0
       );
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, lease.uc * 0.75));
+    const waiting = () => probes ?? (probes = setInterval(probe2, lease.Ec * 0.75));
     const stop = this.a.c("lock received", (e) => {
       if (endsGrant(e) && placeId(e) === placeId(at)) endedFence = Math.max(endedFence, e.fence);
     });
@@ -2375,81 +2381,82 @@ var Locks = class {
       stop();
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection.pa || now() - sentAt > lease.uc);
-    let unsure = isOldWait || endedFence >= fence || !this._c(placeId(at), fence);
-    while (unsure || !lease.zd(sentAt)) {
+    const isOldWait = !!probes && (helloSentAt !== connection.ua || now() - sentAt > lease.Ec);
+    let unsure = isOldWait || endedFence >= fence || !this.kd(placeId(at), fence);
+    while (unsure || !lease.Nd(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
-      if (!await lease.ja({ do: "validate", ...at, fence }, options, () => visible = false)) return void 0;
+      if (!await lease.oa({ do: "validate", ...at, fence }, options, () => visible = false)) return void 0;
       unsure = false;
     }
-    lease.Xa(sentAt);
-    return { fence, visible };
+    lease.ab(sentAt);
+    return { fence, be: visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async Wa(at, grant, stop, work, endTurn, lends) {
+  async $a(at, grant, stop, work, endTurn, lends) {
     const { a: core } = this;
     const { fence } = grant;
     const place = placeId(at);
     const guard = { at, fence };
     let released;
     const release = () => {
-      this.ha.delete(place);
-      core.k.p(place);
+      this.la.delete(place);
+      core.l.q(place);
       return released ?? (released = this.release(place, fence, () => {
         var _a;
-        return guard[_a = "ea"] ?? (guard[_a] = new ConclaveError("stale_fence", gone));
+        return guard[_a = "ia"] ?? (guard[_a] = new ConclaveError("stale_fence", gone));
       }));
     };
     const lose = (why) => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.ea = reason;
+      guard.ia = reason;
       if (!("reason" in stop.signal)) Object.assign(stop.signal, { reason });
       stop.abort(reason);
       void release();
     };
-    this.ha.set(place, { ...grant, lose });
+    this.la.set(place, { ...grant, lose });
     if (lends) core.fences.set(place, fence);
-    core.k.Wa(place, { body: { do: "validate", ...at, fence }, invalid: () => lose(gone) });
-    if (core.k._) lose(unconfirmed);
+    core.l.$a(place, { S: { do: "validate", ...at, fence }, Pd: () => lose(gone) });
+    if (core.l.ca) lose(unconfirmed);
     let result;
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({ fence, signal: stop.signal }, guard);
-      if (!lends && core.k._) lose(unconfirmed);
+      if (!lends && core.l.ca) lose(unconfirmed);
     } catch (e) {
-      throw !lends && guard.ea || e;
+      throw !lends && guard.ia || e;
     } finally {
-      guard.Pd = true;
+      guard.de = true;
       core.fences.delete(place);
-      await core.Xc(release().then(endTurn));
+      await core.gd(release().then(endTurn));
     }
-    if (!lends && guard.ea) throw guard.ea;
+    if (!lends && guard.ia) throw guard.ia;
     return result;
   }
 };
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
 
 // src/older.ts
-async function loadOlder(core, topic, limit = core.watch.ga.messages) {
-  const older = core.b.S.get(topic);
-  if (older) await (older.loading ?? (older.loading = loadPage(core, topic, older, limit)));
+async function loadOlder(core, topic, limit = core.watch.ka.messages) {
+  var _a;
+  const older = core.b.W.get(topic);
+  if (older) await (older[_a = "nd"] ?? (older[_a] = loadPage(core, topic, older, limit)));
 }
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.deleted = /* @__PURE__ */ new Set();
+  const deleted = older.Qb = /* @__PURE__ */ new Set();
   const request = { do: "messages", topic, before: older.before, limit: Math.min(limit, 1e3) };
   const { messages, next } = await ask(core, request).catch((e) => {
-    older.loading = older.deleted = void 0;
+    older.nd = older.Qb = void 0;
     throw e;
   });
-  older.loading = older.deleted = void 0;
+  older.nd = older.Qb = void 0;
   const { b: replica } = core;
-  if (replica.S.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.W.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter((m) => !deleted.has(m.id));
-  replica.K.set(topic, [...page, ...replica.Ya(topic)]);
+  replica.N.set(topic, [...page, ...replica.bb(topic)]);
   if (next) older.before = next;
-  else replica.S.delete(topic);
+  else replica.W.delete(topic);
   core.h(`kept ${topic}`);
 }
 
@@ -2517,27 +2524,27 @@ function watchPage(room, core, self) {
   const save = () => {
     const { resume } = connection;
     const user = core.b.peers.get(core.self)?.user;
-    if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.B);
+    if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.D);
   };
   const hide = () => {
-    writer.Rb(true);
+    writer.Zb(true);
     save();
   };
   const back = () => {
-    writer.Rb(false);
+    writer.Zb(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.lc = false;
+    if (e.effectiveDirective === "connect-src") connection.uc = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.wd, { signal });
+  addEventListener("offline", connection.Kd, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2553,23 +2560,23 @@ var Presence = class {
   constructor(core) {
     this.a = core;
     this.values = /* @__PURE__ */ new Map();
-    this.E = -Infinity;
+    this.G = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
-    this.Ia = [];
+    this.Na = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.nb = false;
+    this.tb = false;
     core.c(`message ${presenceTopic}`, (data, { peer }) => {
       if (!peer || !core.b.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
-      this.x();
+      this.z();
     });
     core.c("peers", () => {
       for (const peer of this.values.keys()) if (!core.b.peers.has(peer)) this.values.delete(peer);
       const { list } = this;
-      const shown = this.j();
-      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.x();
+      const shown = this.k();
+      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.z();
     });
-    core.c("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.stop());
+    core.c("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.ma());
     core.c("snapshot", () => this.retry());
     core.c("event", (e) => {
       if (e.type !== "peer") return;
@@ -2581,51 +2588,51 @@ var Presence = class {
   }
   /** The values of the others, by peer. It is the same map until something changes. */
   get others() {
-    return this.list ?? (this.list = this.j());
+    return this.list ?? (this.list = this.k());
   }
-  j() {
-    return new Map([...this.values].filter(([peer]) => this.a.Vc(this.a.b.peers.get(peer))));
+  k() {
+    return new Map([...this.values].filter(([peer]) => this.a.ed(this.a.b.peers.get(peer))));
   }
-  x() {
+  z() {
     this.list = void 0;
     this.a.h("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    if (equal(own, this.C)) return;
-    this.C = own;
+    if (equal(own, this.E)) return;
+    this.E = own;
     this.send("all");
   }
   retry() {
-    if (this.nb) this.send("all");
+    if (this.tb) this.send("all");
   }
-  send(to, pause = this.E + interval - now()) {
+  send(to, pause = this.G + interval - now()) {
     var _a;
-    if (this.C === void 0 || this.a.d.status !== "connected") return;
-    this.Ia = to === "all" || this.Ia === "all" ? "all" : [...this.Ia, ...to];
-    this[_a = "n"] ?? (this[_a] = setTimeout(() => this.ka(), Math.max(0, pause)));
+    if (this.E === void 0 || this.a.d.status !== "connected") return;
+    this.Na = to === "all" || this.Na === "all" ? "all" : [...this.Na, ...to];
+    this[_a = "o"] ?? (this[_a] = setTimeout(() => this.pa(), Math.max(0, pause)));
   }
-  ka() {
-    const { Ia: audience, a: core } = this;
-    this.stop();
-    this.E = now();
+  pa() {
+    const { Na: audience, a: core } = this;
+    this.ma();
+    this.G = now();
     const to = audience === "all" ? void 0 : { peers: audience };
-    const body = { do: "send", topic: presenceTopic, data: this.C, to, ephemeral: true };
+    const body = { do: "send", topic: presenceTopic, data: this.E, to, ephemeral: true };
     core.d.request(body, { once: true }).then(
-      () => this.nb = false,
+      () => this.tb = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
         if (core.d.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.nb) core.o(e);
-        this[_a = "nb"] || (this[_a] = e.code === "forbidden");
+        if (e.code !== "forbidden" || !this.tb) core.p(e);
+        this[_a = "tb"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
-  stop() {
-    clearTimeout(this.n);
-    this.n = void 0;
-    this.Ia = [];
+  ma() {
+    clearTimeout(this.o);
+    this.o = void 0;
+    this.Na = [];
   }
 };
 
@@ -2638,15 +2645,15 @@ var Claim = class {
     this.a = core;
     this.at = at;
     this.g = attempt;
-    this.Wb = free;
-    this.bd = false;
+    this.cc = free;
+    this.od = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.cd(this.a.entry(this.at));
+      const holder = this.pd(this.a.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.a.self;
-      const now2 = mine && this.a.k._ ? free : { mine, holder };
-      if (!equal(now2, this.Wb)) this.Wb = now2;
-      return this.Wb;
+      const now2 = mine && this.a.l.ca ? free : { mine, holder };
+      if (!equal(now2, this.cc)) this.cc = now2;
+      return this.cc;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
@@ -2655,26 +2662,26 @@ var Claim = class {
     this.take = (value) => this.g(async () => {
       const isEvent = typeof value?.preventDefault === "function";
       const own = value === void 0 || isEvent ? void 0 : copy(value, this.at.key);
-      const taken = await this.A((key) => {
+      const taken = await this.C((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Mb(self.peer);
-        const holder = this.cd(key.entry);
+        const mine = key.Ub(self.peer);
+        const holder = this.pd(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
-        else if (!mine) key.set(key.exists ? key.G() : self.user ?? true, { bind: true });
+        else if (!mine) key.set(key.exists ? key.J() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
         return this.mine ? this.getState() : { mine: false, holder: {} };
       });
-      const lost = taken.mine && (this.a.k._ || taken.holder?.peer !== this.a.self);
+      const lost = taken.mine && (this.a.l.ca || taken.holder?.peer !== this.a.self);
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
     this.release = () => this.g(
-      () => this.A((key) => {
-        if (key.Mb(this.a.self)) key.delete();
+      () => this.C((key) => {
+        if (key.Ub(this.a.self)) key.delete();
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
       })
@@ -2684,7 +2691,7 @@ var Claim = class {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.Qd();
+        this.ee();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
@@ -2697,8 +2704,8 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.k.Wa(name, { body: { do: "locks", ...at } });
-      else core.k.p(name);
+      if (core.self && core.entry(at)?.bound_to === core.self) core.l.$a(name, { S: { do: "locks", ...at } });
+      else core.l.q(name);
     };
     core.c(`entry ${placeId(at)}`, follow);
     queueMicrotask(follow);
@@ -2713,22 +2720,22 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  Qd() {
-    if (this.bd || !this.self) return;
-    this.bd = true;
+  ee() {
+    if (this.od || !this.self) return;
+    this.od = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.A((key) => key.Mb(holder.peer, this.a.self) && key.set(key.G(), { bind: true }));
+    void this.C((key) => key.Ub(holder.peer, this.a.self) && key.set(key.J(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
-  A(run) {
+  C(run) {
     const fence = this.a.fences.get(placeId(this.at));
     return this.a.e.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
   }
   get self() {
     return this.a.b.peers.get(this.a.self ?? "");
   }
-  cd(entry) {
+  pd(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
@@ -2749,12 +2756,12 @@ function watchTally(core, scope, listener) {
   const start = () => {
     clearTimeout(timer);
     if (id || !stops.length || connection.status !== "connected") return;
-    const options = { once: true, numbered: (given) => id = given };
+    const options = { once: true, Ad: (given) => id = given };
     connection.request({ ...scope, do: "tally" }, options).catch((e) => {
       id = void 0;
       if (!stops.length || connection.status !== "connected") return;
       if (e.retry !== "never") return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
-      core.o(scope.by === "item" ? core.lb(e, "app_rules") : e);
+      core.p(scope.by === "item" ? core.rb(e, "app_rules") : e);
       if (isShown && stops.length) show();
     });
   };
@@ -2788,7 +2795,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.Xb(draft.m);
+    core.watch.dc(draft.n);
     return draft;
   };
   const under = (prefix) => {
@@ -2797,10 +2804,10 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.Hd(under(prefix));
+    tx.Wd(under(prefix));
     return freeze(list(prefix));
   };
-  const atomic = (verb) => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Bc(operation(verb, operand, options)));
+  const atomic = (verb) => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Lc(operation(verb, operand, options)));
   const state = new Proxy(
     {},
     {
@@ -2822,7 +2829,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       ownKeys: () => [.../* @__PURE__ */ new Set([...Object.keys(defaults), ...entries("").map((item2) => item2.key)])],
       getOwnPropertyDescriptor: (_, k) => {
         const draft = toRead(k);
-        draft.ya = true;
+        draft.Da = true;
         const field = { get: () => draft.get(), enumerable: true, configurable: true };
         return draft.exists || has(defaults, k) ? field : void 0;
       }
@@ -2854,20 +2861,20 @@ var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.a = core;
     this.locks = locks;
-    this.q = storeName;
+    this.s = storeName;
     this.defaults = defaults;
-    this.guards = guards;
-    this.Yb = /* @__PURE__ */ new Map();
-    this.Rd = /* @__PURE__ */ new Map();
+    this.r = guards;
+    this.ec = /* @__PURE__ */ new Map();
+    this.fe = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.Xb(placeOf(this.q, key));
+    return this.a.watch.dc(placeOf(this.s, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
-    const { w: running } = this.a.e;
-    const value = running ? running.Gc(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const { y: running } = this.a.e;
+    const value = running ? running.Qc(this.at(key)) : this.a.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2876,7 +2883,7 @@ var Store = class _Store {
    */
   read(key) {
     return this.g(async () => {
-      const at = placeOf(this.q, key);
+      const at = placeOf(this.s, key);
       const found = await askInOrder(this.a, { do: "get", ...at }).catch((e) => {
         if (e.code !== "no_session") throw e;
       });
@@ -2888,13 +2895,13 @@ var Store = class _Store {
    * if the option `watch` selects only a part of the store.
    */
   getState() {
-    const { w: running } = this.a.e;
-    const version = this.a.ib.get(this.q) ?? 0;
+    const { y: running } = this.a.e;
+    const version = this.a.ob.get(this.s) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.dd(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.qd(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2910,11 +2917,11 @@ var Store = class _Store {
   }
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
-    if (this.a.e.w) {
-      return this.list(prefix).map((item2) => this.dd(item2, "value", item2.key));
+    if (this.a.e.y) {
+      return this.list(prefix).map((item2) => this.qd(item2, "value", item2.key));
     }
-    const version = this.a.ib.get(this.q) ?? 0;
-    const old = this.Yb.get(prefix);
+    const version = this.a.ob.get(this.s) ?? 0;
+    const old = this.ec.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2922,31 +2929,31 @@ var Store = class _Store {
       return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.Yb.set(prefix, { version, items: same ? old.items : items });
+    this.ec.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
-    const { a: core, q: store2 } = this;
-    core.watch.Xb({ store: store2, key: `${prefix}*` });
-    const { entries, wc: byAge } = core.b;
-    const { w: running } = core.e;
+    const { a: core, s: store2 } = this;
+    core.watch.dc({ store: store2, key: `${prefix}*` });
+    const { entries, Gc: byAge } = core.b;
+    const { y: running } = core.e;
     const start = placeId({ store: store2, key: prefix });
-    return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.j.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
+    return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.k.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at, expires_at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.Fc({ store: store2, key }) : running?.db({ store: store2, key });
+      const pending = withOwnWrites ? running?.Pc({ store: store2, key }) : running?.ib({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at, ...expires_at && { expires_at } };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  dd(holder, field, key) {
+  qd(holder, field, key) {
     const { e: writer } = this.a;
-    const tx = writer.w;
-    const at = { store: this.q, key };
-    const value = tx.db(at);
+    const tx = writer.y;
+    const at = { store: this.s, key };
+    const value = tx.ib(at);
     const get = () => {
-      if (writer.w === tx) tx.Gc(at);
+      if (writer.y === tx) tx.Qc(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2954,7 +2961,7 @@ var Store = class _Store {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.ed(`key ${place}`, () => listener(this.get(key)));
+    return this.rd(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2962,8 +2969,8 @@ var Store = class _Store {
    */
   subscribeAll(listener) {
     const stops = [
-      this.ed(`store ${this.q}`, listener),
-      this.a.c(`metadata ${this.q}`, () => this.Yb.size && listener())
+      this.rd(`store ${this.s}`, listener),
+      this.a.c(`metadata ${this.s}`, () => this.ec.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -2978,9 +2985,9 @@ var Store = class _Store {
    * @returns A function that ends the subscription.
    */
   onTally(prefix, listener, options) {
-    return watchTally(this.a, { store: this.q, prefix, by: options?.by }, listener);
+    return watchTally(this.a, { store: this.s, prefix, by: options?.by }, listener);
   }
-  ed(topic, listener) {
+  rd(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
@@ -2999,14 +3006,14 @@ var Store = class _Store {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const run = (tx) => options.absent && tx.Ed() || tx.set(own, options);
-      const taken = await this.A(key, run, options, !options.absent);
+      const run = (tx) => options.absent && tx.Td() || tx.set(own, options);
+      const taken = await this.C(key, run, options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
   /** Deletes a key. */
   delete(key, options) {
-    return this.A(key, (tx) => tx.delete(), options, true);
+    return this.C(key, (tx) => tx.delete(), options, true);
   }
   /**
    * Changes a value by a function, which changes the draft that it gets or returns another value. Nobody's update is
@@ -3014,16 +3021,16 @@ var Store = class _Store {
    * To delete the key, return `DELETE`. If many people change one value at once, use `add` or `append` instead.
    */
   change(key, change, options) {
-    return this.A(
+    return this.C(
       key,
       (tx) => {
         this.at(key);
-        const before2 = tx.G();
+        const before2 = tx.J();
         const old = tx.get();
         const returned = refusePromise(change(old));
         if (returned === DELETE) return tx.delete(true);
         if (returned === void 0 || returned === old) return;
-        if (!equal(before2, tx.G()))
+        if (!equal(before2, tx.J()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (old != null && returned !== null && kind(old) !== kind(returned)) {
           throw badRequest(
@@ -3040,43 +3047,43 @@ var Store = class _Store {
    * once without a conflict. Resolves to this call's own sum, or to `NaN` if the caller may not read the key.
    */
   add(key, by, options) {
-    return this.ob("add", key, by, options);
+    return this.ub("add", key, by, options);
   }
   /** Appends items to a list, starting from the key's default or `[]`. Like `add`, it is computed by the servers. */
   append(key, items, options) {
-    return this.ob("append", key, items, options);
+    return this.ub("append", key, items, options);
   }
   /** Removes all items from a list that equal one of these. Like `add`, it is computed by the servers. */
   remove(key, items, options) {
-    return this.ob("remove", key, items, options);
+    return this.ub("remove", key, items, options);
   }
   /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
   update(key, fields, options) {
-    return this.ob("update", key, fields, options);
+    return this.ub("update", key, fields, options);
   }
-  ob(verb, key, operand, options) {
+  ub(verb, key, operand, options) {
     return this.g(async () => {
-      const at = placeOf(this.q, key);
+      const at = placeOf(this.s, key);
       const op = operation(verb, operand, options);
-      const fence = this.Zb().get(placeId(at));
-      const run = (tx) => tx.add(tx.key(at, fence).Bc(op));
-      const value = await this.a.e.call(run, options, { guards: this.guards, Ea: true });
+      const fence = this.fc().get(placeId(at));
+      const run = (tx) => tx.add(tx.key(at, fence).Lc(op));
+      const value = await this.a.e.call(run, options, { r: this.r, Ja: true });
       return verb === "add" ? value ?? Number.NaN : void 0;
     });
   }
-  A(key, run, options, isBlind) {
+  C(key, run, options, isBlind) {
     return this.g(() => {
-      const at = placeOf(this.q, key);
+      const at = placeOf(this.s, key);
       const place = placeId(at);
-      const fence = this.Zb().get(place);
-      const traits = { guards: this.guards, overwrites: isBlind ? place : void 0 };
+      const fence = this.fc().get(place);
+      const traits = { r: this.r, ad: isBlind ? place : void 0 };
       return this.a.e.call((tx) => run(tx.key(at, fence)), options, traits);
     });
   }
   /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
-  Zb() {
+  fc() {
     const fences = new Map(this.a.fences);
-    for (const { at, fence, ea: loss, Pd: hasEnded } of this.guards ?? []) {
+    for (const { at, fence, ia: loss, de: hasEnded } of this.r ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -3086,7 +3093,7 @@ var Store = class _Store {
   g(make) {
     return Answer.of(
       (resolve, reject) => void make().then(resolve, reject),
-      (e) => this.a.o(e)
+      (e) => this.a.p(e)
     );
   }
   /**
@@ -3097,20 +3104,20 @@ var Store = class _Store {
    */
   transact(change, options) {
     return this.g(() => {
-      const fences = this.Zb();
+      const fences = this.fc();
       const run = (tx) => {
         const list = (prefix) => this.list(prefix, true);
-        const [state, more] = txArguments(this.a, tx, this.q, this.defaults ?? {}, fences, list);
+        const [state, more] = txArguments(this.a, tx, this.s, this.defaults ?? {}, fences, list);
         const result = refusePromise(change(state, more));
         return typeof result === "object" && result !== null ? copy(result) : result;
       };
-      return this.a.e.call(run, options, { guards: this.guards });
+      return this.a.e.call(run, options, { r: this.r });
     });
   }
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
-    if (this.guards) throw badRequest("the handle of a lock has no claims; use the room");
-    return getOrMake(this.Rd, key, () => new Claim(this.a, this.at(key), (make) => this.g(make)));
+    if (this.r) throw badRequest("the handle of a lock has no claims; use the room");
+    return getOrMake(this.fe, key, () => new Claim(this.a, this.at(key), (make) => this.g(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
@@ -3121,28 +3128,28 @@ var Store = class _Store {
    * handle, which refuses a key that it already holds.
    */
   fenced(key, work, options = {}) {
-    const { a: core, locks, q: storeName, defaults } = this;
+    const { a: core, locks, s: storeName, defaults } = this;
     const run = (lock, guard) => {
-      const guards = [...this.guards ?? [], guard];
+      const guards = [...this.r ?? [], guard];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       const storeNamed = (name) => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards);
       return work({ ...lock, store: store2, storeNamed });
     };
-    return this.g(() => locks.ad(this.fd(key), run, options, false));
+    return this.g(() => locks.md(this.sd(key), run, options, false));
   }
   /**
    * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
    * those of unrelated code, and writes of other keys do not.
    */
   lock(key, work, options = {}) {
-    return this.g(() => this.locks.ad(this.fd(key), (lock) => work(lock), options, true));
+    return this.g(() => this.locks.md(this.sd(key), (lock) => work(lock), options, true));
   }
   /** Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. */
   breakLock(key) {
     return this.g(async () => {
-      if (this.guards) throw badRequest("the handle of a lock cannot break locks; use the room");
+      if (this.r) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
-        await askAsWrite(this.a, { do: "release", ...placeOf(this.q, key), break: true });
+        await askAsWrite(this.a, { do: "release", ...placeOf(this.s, key), break: true });
         return true;
       } catch (e) {
         if (e.code !== "not_holder") throw e;
@@ -3150,9 +3157,9 @@ var Store = class _Store {
       }
     });
   }
-  fd(key) {
+  sd(key) {
     const at = this.at(key);
-    const isHeld = this.guards?.some((g) => placeId(g.at) === placeId(at));
+    const isHeld = this.r?.some((g) => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
     return at;
   }
@@ -3171,8 +3178,8 @@ function refusePromise(returned) {
 var matches = (patterns, name) => patterns?.some((p) => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
 var Watch = class {
   constructor(options = {}) {
-    this.ga = copy(options, "watch");
-    const { keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown } = this.ga;
+    this.ka = copy(options, "watch");
+    const { keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown } = this.ka;
     const lists = [keys ?? [], topics ?? [], ...Object.values(stores ?? {})];
     const valid = lists.every(Array.isArray) && (peers ?? "count") === "count" && (locks ?? "own") === "own";
     if (!valid || Object.keys(unknown).length) {
@@ -3185,8 +3192,8 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this._b = patterns;
-    this.Yc = !!interval2;
+    this.gc = patterns;
+    this.hd = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
@@ -3198,21 +3205,21 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  Xb(at) {
-    if (!this._b || matches(this._b[at.store], at.key)) return at;
+  dc(at) {
+    if (!this.gc || matches(this.gc[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  pb(topic) {
-    if (!matches(this.ga.topics ?? ["*"], topic))
+  vb(topic) {
+    if (!matches(this.ka.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  gd() {
-    if (this.ga.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  td() {
+    if (this.ka.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  Sd() {
-    this.gd();
-    this.pb(presenceTopic);
+  ge() {
+    this.td();
+    this.vb(presenceTopic);
   }
 };
 
@@ -3233,12 +3240,12 @@ var Room = class extends Store {
     const savedFor = recall(name, self);
     const core = new Core(
       {
-        room: name,
+        Ed: name,
         servers,
         WebSocket,
         token: options.token,
         hello: () => ({ ...self, ...lifetime, ...watch.hello }),
-        recall: (token) => {
+        Ac: (token) => {
           const saved = savedFor(token);
           if (saved && !equal(saved.self, self)) core.h("self differs");
           return saved?.resume;
@@ -3250,16 +3257,16 @@ var Room = class extends Store {
     super(core, new Locks(core), "default", defaults);
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
-    this.C = self;
-    this.cc = copy({ name: options.name, ref, data });
-    this.ac = new Presence(core);
+    this.E = self;
+    this.kc = copy({ name: options.name, ref, data });
+    this.ic = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
       core.c("complete", () => resolve(this));
       core.c("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.bc = watchPage(name, core, self);
-    core.c("self differs", () => this.hd({ name: "", data: null, ...this.cc }).catch(() => void 0));
+    this.jc = watchPage(name, core, self);
+    core.c("self differs", () => this.ud({ name: "", data: null, ...this.kc }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
@@ -3267,7 +3274,7 @@ var Room = class extends Store {
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.d.R;
+    return this.a.d.V;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
@@ -3275,11 +3282,11 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.Tb ?? 0;
+    return this.a.$b ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.d.Pa);
+    return Math.round(now() + this.a.d.Ua);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
@@ -3299,24 +3306,24 @@ var Room = class extends Store {
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.jd().peers;
+    return this.vd().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.gd();
-    return this.jd().others;
+    this.a.watch.td();
+    return this.vd().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
     return this.a.peerCount ?? this.a.b.peers.size;
   }
-  jd() {
-    const { jb: version, b: replica } = this.a;
-    if (this.$b?.version !== version) {
+  vd() {
+    const { pb: version, b: replica } = this.a;
+    if (this.hc?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.$b = { version, peers, others: peers.filter((p) => this.a.Vc(p)) };
+      this.hc = { version, peers, others: peers.filter((p) => this.a.ed(p)) };
     }
-    return this.$b;
+    return this.hc;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -3336,7 +3343,7 @@ var Room = class extends Store {
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, wc: byAge } = this.a.b;
+    const { entries, Gc: byAge } = this.a.b;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
@@ -3349,13 +3356,13 @@ var Room = class extends Store {
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.g(() => this.hd(self));
+    return this.g(() => this.ud(self));
   }
-  async hd(self) {
+  async ud(self) {
     const own = copy(self, "self");
-    Object.assign(this.cc, own);
+    Object.assign(this.kc, own);
     await ask(this.a, { ...own, do: "set_self" });
-    Object.assign(this.C, own);
+    Object.assign(this.E, own);
   }
   /**
    * Gives the servers a new token of the same user, for one whose rights have changed. This peer keeps its locks and
@@ -3365,8 +3372,8 @@ var Room = class extends Store {
     return this.g(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.a, { do: "auth", token: token.trim() });
-      const { oa: tokens2 } = this.a.d;
-      if (typeof tokens2.Oa === "string") tokens2.Oa = token;
+      const { ta: tokens2 } = this.a.d;
+      if (typeof tokens2.Ta === "string") tokens2.Ta = token;
       return role;
     });
   }
@@ -3407,12 +3414,12 @@ var Room = class extends Store {
     return this.g(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.d.Ab({ ...op, ephemeral });
+      if (ephemeral) this.a.d.Hb({ ...op, ephemeral });
       else await this.a.e.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    this.a.watch.pb(topic);
+    this.a.watch.vb(topic);
     return this.a.c(`message ${topic}`, listener);
   }
   /**
@@ -3420,16 +3427,16 @@ var Room = class extends Store {
    * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
    */
   messages(topic) {
-    this.a.watch.pb(topic);
-    return this.a.b.Ya(topic);
+    this.a.watch.vb(topic);
+    return this.a.b.bb(topic);
   }
   /** The topics for which `messages` has at least one message. */
   keptTopics() {
-    return [...this.a.b.K].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [...this.a.b.N].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
   hasOlder(topic) {
-    return this.a.b.S.has(topic);
+    return this.a.b.W.has(topic);
   }
   /**
    * Adds older messages to the start of `messages(topic)`, if there are any. After a long outage, the list has only the
@@ -3443,9 +3450,9 @@ var Room = class extends Store {
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
     const { a: core } = this;
-    core.watch.pb(topic);
+    core.watch.vb(topic);
     const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.c(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.o(core.mb("kept_messages"));
+    const check = () => core.features.includes("kept_messages") || core.p(core.sb("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -3457,18 +3464,18 @@ var Room = class extends Store {
     return this.g(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
       await this.a.e.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.lb(e, "kept_messages");
+        throw this.a.rb(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.ac.set(value);
+    this.ic.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.Sd();
-    return this.ac.others;
+    this.a.watch.ge();
+    return this.ic.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
@@ -3477,15 +3484,15 @@ var Room = class extends Store {
   /** @internal Stops trying to join. */
   giveUp() {
     const { d: connection } = this.a;
-    connection.close(connection.R ?? unreachable(connection.options.servers));
-    this.bc();
+    connection.close(connection.V ?? unreachable(connection.options.servers));
+    this.jc();
   }
   /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
   async leave() {
-    this.a.e.B = roomLeft;
-    await this.a.Xc(this.a.e.Ld());
-    this.a.k.end(true);
-    this.bc();
+    this.a.e.D = roomLeft;
+    await this.a.gd(this.a.e._d());
+    this.a.l.end(true);
+    this.jc();
     await this.a.d.leave();
   }
 };

@@ -147,8 +147,7 @@ var RoomApi = class _RoomApi {
 
 // src/store.ts
 import {
-  DELETE,
-  exactNumber
+  DELETE
 } from "../client/index.js";
 
 // src/lock.ts
@@ -156,6 +155,21 @@ import { ConclaveError as ConclaveError4 } from "../client/index.js";
 
 // src/transport.ts
 import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
+
+// src/numbers.ts
+import { exactNumber } from "../client/index.js";
+var marker;
+var hasFragileNumber = (holder, inArray = false) => Object.entries(holder).some(
+  ([field, value]) => value && typeof value === "object" ? hasFragileNumber(value, inArray || Array.isArray(value)) : exactNumber(holder, field) !== void 0 && (inArray || Math.abs(value) > Number.MAX_SAFE_INTEGER)
+);
+function unround(value, holder, field) {
+  const old = holder[field];
+  const digits = exactNumber(holder, field);
+  if (digits && value === old) return (marker ?? (marker = crypto.randomUUID())) + digits;
+  if (!old || !value || typeof value !== "object" || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, unround(part, old, name)]));
+}
+var withDigits = (json) => marker ? json.replace(RegExp(`"${marker}([-+.\\w]+)"`, "g"), "$1") : json;
 
 // src/liveness.ts
 var patience = 400;
@@ -291,7 +305,7 @@ var Transport = class {
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1e3));
     const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => v === void 0 ? [] : [[k, String(v)]]);
     const path = `${roomPath}${call.path ?? ""}${query.length ? `?${new URLSearchParams(query)}` : ""}`;
-    let body = call.body && toJSON(call.body);
+    let body = call.body && withDigits(toJSON(call.body));
     const headers = new Headers(body ? { "Content-Type": "application/json" } : {});
     keys?.number(headers);
     if (call.session) headers.set("Conclave-Session", call.session);
@@ -401,7 +415,7 @@ async function withLock(api, { store, key, guardsAll }, work, options) {
   const path = `/locks/${segment("store", store)}/${segment("key", key)}`;
   const grant = await acquire(api, path, owner, ttl, wait);
   const { fence } = grant;
-  const lease = new Lease(key, ttl, () => grant.confirmedAt, grant.renew);
+  const lease = new Lease(key, ttl, () => grant.age(), grant.renew);
   const session = { room: api.room, endedHere: false };
   api.transport.grants.add(session);
   let result;
@@ -429,11 +443,11 @@ async function acquire(api, path, owner, ttl, wait) {
   for (let left = Math.min(wait, longestWait); ; ) {
     let grant;
     try {
-      const sentAt = performance.now();
+      const age = stopwatch();
       const body = { owner, instance, ttl_ms: ttl, wait_ms: left };
       const { fence } = await api.call({ method: "POST", path, body, wait: left });
-      grant = new Grant(api, path, owner, ttl, fence, sentAt);
-      if (performance.now() - sentAt > ttl / 3) await grant.renew();
+      grant = new Grant(api, path, owner, ttl, fence, age);
+      if (age() > ttl / 3) await grant.renew();
       return grant;
     } catch (error) {
       await grant?.release();
@@ -447,19 +461,24 @@ async function acquire(api, path, owner, ttl, wait) {
   }
 }
 var isTimeUp = (error) => error instanceof ConclaveError4 && (error.code === "lock_timeout" || error.retry !== "never");
+function stopwatch() {
+  const steady = performance.now();
+  const wall = Date.now();
+  return () => Math.max(performance.now() - steady, Date.now() - wall);
+}
 var Grant = class {
-  constructor(api, path, owner, ttl, fence, confirmedAt) {
+  constructor(api, path, owner, ttl, fence, age) {
     this.api = api;
     this.path = path;
     this.owner = owner;
     this.ttl = ttl;
     this.fence = fence;
-    this.confirmedAt = confirmedAt;
+    this.age = age;
     __publicField(this, "renew", async () => {
       const { api, path, owner, ttl, fence } = this;
-      const sentAt = performance.now();
+      const age = stopwatch();
       await api.call({ method: "PUT", path, body: { fence, owner }, repeatable: true, timeout: ttl, moveOnAfter: ttl / 5 });
-      this.confirmedAt = sentAt;
+      this.age = age;
     });
   }
   /** Returns the error of a release that fails. The lock then expires by itself. */
@@ -472,10 +491,10 @@ var Grant = class {
   }
 };
 var Lease = class {
-  constructor(key, ttl, confirmedAt, renew) {
+  constructor(key, ttl, age, renew) {
     this.key = key;
     this.ttl = ttl;
-    this.confirmedAt = confirmedAt;
+    this.age = age;
     __publicField(this, "lost", new AbortController());
     __publicField(this, "signal", this.lost.signal);
     __publicField(this, "renewals");
@@ -495,9 +514,9 @@ var Lease = class {
   /** Aborts the signal if the last confirmation is too old. A tenth of the TTL is a margin for late timers. */
   check() {
     clearTimeout(this.expiry);
-    const left = this.confirmedAt() + 0.9 * this.ttl - performance.now();
+    const left = 0.9 * this.ttl - this.age();
     if (left <= 0) this.lose(this.whyUnrenewed);
-    else this.expiry = setTimeout(() => this.check(), left);
+    else this.expiry = setTimeout(() => this.check(), Math.min(left, 1e3));
   }
   lose(reason) {
     this.end();
@@ -704,16 +723,19 @@ var _ServerStore = class _ServerStore {
   change(key, change) {
     return transact(__privateGet(this, _api), __privateGet(this, _name), async (tx) => {
       const entry = await tx.stored(key);
-      if (entry && hasRoundedNumber(entry)) {
+      if (entry && hasFragileNumber(entry)) {
         throw badRequest(
           `${JSON.stringify(key)} has a number that JavaScript would round; changing it would corrupt it`
         );
       }
-      const value = change(entry?.value);
+      const value = change(structuredClone(entry?.value));
       if (value === void 0) throw badRequest("the function of change must return the new value, or DELETE");
       if (value === DELETE) return void tx.delete(key);
       if (!entry) tx.set(key, value);
-      else tx.push({ do: "patch", store: __privateGet(this, _name), key, ops: [{ op: "replace", path: "", value: copy(value) }] });
+      else {
+        const ops = [{ op: "replace", path: "", value: unround(copy(value), entry, "value") }];
+        tx.push({ do: "patch", store: __privateGet(this, _name), key, ops });
+      }
       return value;
     });
   }
@@ -764,9 +786,6 @@ hold_fn = function(key, guardsAll, work, options) {
   );
 };
 var ServerStore = _ServerStore;
-var hasRoundedNumber = (holder) => Object.entries(holder).some(
-  ([field, value]) => value && typeof value === "object" ? hasRoundedNumber(value) : exactNumber(holder, field) !== void 0
-);
 
 // src/room.ts
 var _api2;

@@ -27,6 +27,7 @@ interface Call {
   plus: number
   count: number
   field?: string
+  in_place?: boolean
   other?: string
   listener?: 'throws' | 'stalls'
   ephemeral?: boolean
@@ -171,8 +172,10 @@ class Client {
     change: c =>
       this.change(c, old => {
         if (!c.field) return (old ?? 0) + c.plus
+        if (c.in_place) return void (old[c.field] = (old[c.field] ?? 0) + c.plus)
         return { ...old, [c.field]: (old?.[c.field] ?? 0) + c.plus }
       }),
+    read_float: c => ({ value: text(this.store(c).get(c.key)) }),
     scale: c => this.change(c, old => old * c.factor),
     update: c => this.compute(c, 'update', old => Object.assign(old ?? {}, parse(c.value))),
     append: c => this.compute(c, 'append', old => [...(old ?? []), ...parse(c.value)]),
