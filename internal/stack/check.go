@@ -46,7 +46,7 @@ func (r *Record) checkMirrors(t *truth) (wrong []error) {
 			if !c.snapshot && slices.ContainsFunc(t.roles[w.user], func(role term) bool { return role.rev == c.rev }) {
 				rightsRev--
 			}
-			diff := w.differences(c.state, t.hallAt(c.rev), t.rightsAt(w.user, hall, rightsRev))
+			diff := w.differences(c.state, t.hallAt(c.rev), t.claimsAt(w.user, c.rev), t.rightsAt(w.user, hall, rightsRev))
 			if c.rev < last {
 				diff = append(diff, fmt.Sprint("it had been at rev ", last))
 			}
@@ -61,13 +61,15 @@ func (r *Record) checkMirrors(t *truth) (wrong []error) {
 }
 
 // differences compares a copy with the whole state.
-func (w *watcher) differences(got, whole state, r rights) (diff []string) {
+func (w *watcher) differences(got, whole, claims state, r rights) (diff []string) {
 	all := maps.Clone(got)
 	maps.Copy(all, whole)
 	for it := range all {
 		want := whole[it]
-		if !w.selects(it) || !r.allow(it) {
+		if !w.selects(it) {
 			want = ""
+		} else if !r.allow(it) {
+			want = claims[it]
 		}
 		// With these options, the watcher gets only what is its own.
 		partial := it.kind == peer && w.stream.PeerCount || it.kind == holder && w.stream.OwnLocks
@@ -93,10 +95,14 @@ func (w *watcher) selects(it item) bool {
 	})
 }
 
-// checkSight (G13): no frame has a key or a message that the watcher may not read at that revision.
+// checkSight (G13): no frame has a key or a message that the watcher may not read at that revision, except for its
+// own claim and the end of it.
 func (r *Record) checkSight(t *truth) (wrong []error) {
 	for _, s := range r.sightings {
-		if !t.rightsAt(s.user, s.room, s.rev).allow(s.item) {
+		own := s.room == hall && slices.ContainsFunc(t.claims, func(c claim) bool {
+			return c.user == s.user && c.item == s.item && c.from <= s.rev && s.rev <= c.to
+		})
+		if !own && !t.rightsAt(s.user, s.room, s.rev).allow(s.item) {
 			wrong = append(wrong, fmt.Errorf("sight: %s was sent %v of the %s at rev %d (roles %v, policies %v)",
 				s.user, s.item, s.room, s.rev, t.roles[s.user], t.policyRevs))
 		}

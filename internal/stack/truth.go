@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"sort"
 	"time"
 
@@ -21,6 +22,15 @@ type truth struct {
 	ended      map[string]bool     // the sessions that have ended
 	removed    map[string]bool     // the users that were removed from the lobby
 	lost       map[string]bool     // the users that have lost a lock, or a peer in the hall
+	claims     []claim
+}
+
+// claim is an entry of the hall that its author has bound to itself. The author sees it even without the right to read.
+type claim struct {
+	user     string
+	item     item
+	text     string // as it is seen without that right
+	from, to uint64 // the revisions that have written it and ended it
 }
 
 // term is the beginning of a role.
@@ -44,6 +54,7 @@ func newTruth(log *sim.Log, policyRevs []uint64) *truth {
 				continue
 			}
 			now.apply(e)
+			t.noteClaim(f.Rev, e, users)
 			switch {
 			case e.Type == fsm.EventPeer && (e.State == client.PeerJoined || e.State == client.PeerUpdated):
 				users[e.Peer.ID] = e.Peer.User
@@ -76,6 +87,37 @@ func (t *truth) note(f sim.Logged, e *fsm.Event) {
 	if json.Unmarshal(value, &text) == nil {
 		t.written[text] = append(t.written[text], f.Rev)
 	}
+}
+
+// noteClaim records the claims that an event of the hall ends and begins. users has the user of each peer.
+func (t *truth) noteClaim(rev uint64, e *fsm.Event, users map[string]string) {
+	if e.Type != fsm.EventPut && e.Type != fsm.EventDelete {
+		return
+	}
+	it := item{kind: entry, name: e.Key}
+	for i, c := range t.claims {
+		if c.item == it {
+			t.claims[i].to = min(c.to, rev)
+		}
+	}
+	if e.Type == fsm.EventPut && e.Entry.Bound != "" && e.Entry.Bound == e.Entry.By.Peer {
+		value := e.Entry.Value
+		if e.Entry.Version > 1 {
+			value = []byte("null")
+		}
+		t.claims = append(t.claims, claim{users[e.Entry.Bound], it, entryText(e.Entry.Rev, value), rev, math.MaxUint64})
+	}
+}
+
+// claimsAt returns the claims that a user has at a revision.
+func (t *truth) claimsAt(user string, rev uint64) state {
+	own := state{}
+	for _, c := range t.claims {
+		if c.user == user && c.from <= rev && rev < c.to {
+			own[c.item] = c.text
+		}
+	}
+	return own
 }
 
 func (s state) apply(e *fsm.Event) {
