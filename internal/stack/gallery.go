@@ -82,7 +82,24 @@ func (h *host) paint(rng *rand.Rand) uint64 {
 // closeGallery is the checker "prompt": an event arrives although nothing follows it, even if it was published while the
 // node was in the middle of a write to the socket. The cluster must be healthy.
 func (h *host) closeGallery() {
-	rng, all := h.rng("last strokes"), h.rec.spectators
+	rng := h.rng("last strokes")
+	// A request that the storm has lost may still make the node step aside, and close its sockets.
+	for range 5 {
+		before := h.disconnects.Load()
+		late := h.lastStrokes(rng)
+		if h.disconnects.Load() == before {
+			for _, complaint := range late {
+				h.t.Errorf("prompt: %s", complaint)
+			}
+			return
+		}
+	}
+	h.t.Errorf("prompt: the spectators keep losing their connections")
+}
+
+// lastStrokes paints while the spectators' sockets are blocked, and describes those who then miss a stroke.
+func (h *host) lastStrokes(rng *rand.Rand) (late []string) {
+	all := h.rec.spectators
 	rev := h.paint(rng)
 	behind := func(s *spectator) bool { return s.reached() < rev }
 	h.Await("the spectators to connect", func() bool { return !slices.ContainsFunc(all, behind) })
@@ -100,7 +117,8 @@ func (h *host) closeGallery() {
 	time.Sleep(2 * galleryInterval)
 	for _, s := range all {
 		if behind(s) {
-			h.t.Errorf("prompt: %s stays at rev %d, although its node has rev %d", s.user, s.reached(), rev)
+			late = append(late, fmt.Sprintf("%s stays at rev %d, although its node has rev %d", s.user, s.reached(), rev))
 		}
 	}
+	return late
 }

@@ -29,6 +29,7 @@ type spectator struct {
 func (s *spectator) live() {
 	for s.ctx.Err() == nil {
 		s.watch()
+		s.disconnects.Add(1)
 		time.Sleep(300 * time.Millisecond)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -66,6 +67,8 @@ type world struct {
 	calm     chan struct{}   // closed when the clients are to stop working
 	working  sync.WaitGroup  // ends after calm
 	watching sync.WaitGroup  // ends after ctx
+
+	disconnects atomic.Int64 // of the spectators
 }
 
 func (w *world) start(t testing.TB, opts Options) {
