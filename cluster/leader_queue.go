@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"time"
 
 	"conclave/fsm"
@@ -126,4 +127,16 @@ func sizeOf(batches []*queuedBatch) (commands, size int) {
 		size += p.size
 	}
 	return commands, size
+}
+
+// ofOtherNodes counts the queued commands of the nodes that have no batch in an entry. A follower often applies the
+// entry before the leader does, so its queued commands may come from the same clients. If these counted twice, the next
+// entry would wait for clients that do not exist. The caller holds mu.
+func ofOtherNodes(queue, entry []*queuedBatch) (commands int) {
+	for _, p := range queue {
+		if !slices.ContainsFunc(entry, func(e *queuedBatch) bool { return e.batch.Node == p.batch.Node }) {
+			commands += p.batch.Len()
+		}
+	}
+	return commands
 }
