@@ -96,6 +96,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	defer closing(&err, "close network", network.Close)
 	defer InBackground(func(ctx context.Context) { certificates.watch(ctx, network) })()
 
+	keepHeadroom()
 	writes := diskWrites()
 	node, err := cluster.Open(cluster.Config{
 		ID: o.id, PeerAddr: ports.peerAddr, HTTPAddr: ports.httpAddr, Version: cli.Version, Memory: usableMemory(),

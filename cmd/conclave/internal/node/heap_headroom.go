@@ -1,0 +1,40 @@
+package node
+
+import (
+	"cmp"
+	"math"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+)
+
+// By default, Go collects garbage whenever the heap has doubled. A busy node with few rooms would do so many times a
+// second. So a small heap may grow by up to maxHeadroom, which the fixed part of the bound in docs/memory.md covers.
+const (
+	maxHeadroom  = 48 << 20
+	maxGCPercent = 400
+)
+
+// gcPercent returns the value of GOGC for a live heap, on a machine with so much usable memory (0 if unknown).
+func gcPercent(live, usable int) int {
+	headroom := min(maxHeadroom, cmp.Or(usable, math.MaxInt)/32)
+	return min(max(headroom/max(live/100, 1), 100), maxGCPercent)
+}
+
+// keepHeadroom applies gcPercent after each collection, unless the operator has set GOGC.
+var keepHeadroom = sync.OnceFunc(func() {
+	if os.Getenv("GOGC") == "" {
+		adjustGC(usableMemory())
+	}
+})
+
+func adjustGC(usable int) {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gogc:percent"}}
+	metrics.Read(live)
+	if want := gcPercent(int(live[0].Value.Uint64()), usable); want != int(live[1].Value.Uint64()) {
+		debug.SetGCPercent(want)
+	}
+	runtime.AddCleanup(new(*byte), adjustGC, usable) // the next collection frees it
+}
