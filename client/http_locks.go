@@ -98,12 +98,13 @@ func (h *HTTP) acquireConfirmed(ctx context.Context, room, key string, o lockOpt
 			}
 			return nil, sent, err
 		}
-		// The lease began with the grant, which may be as old as the request.
-		if requestAge(sent) <= o.ttl/3 {
-			return g, sent, nil
+		// The lease began with the grant, which may be as old as the request. A renewal can itself be too old, if the
+		// machine has slept before it read the response.
+		for ask := requestAge(sent) > o.ttl/3; ask && err == nil; ask = requestAge(sent) >= o.ttl {
+			sent = time.Now()
+			_, err = h.Renew(ctx, room, key, g.Fence, o.request.owner, InStore(o.store))
 		}
-		sent = time.Now()
-		if _, err = h.Renew(ctx, room, key, g.Fence, o.request.owner, InStore(o.store)); err == nil {
+		if err == nil {
 			return g, sent, nil
 		}
 		o.wait = time.Until(until)

@@ -104,6 +104,9 @@ func (l *Lock) Err() error {
 // then returns Lock.Err. Use it for the work that needs the lock.
 func (l *Lock) Context(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
+	if err := l.Err(); err != nil {
+		cancel(err)
+	}
 	stop := context.AfterFunc(l.held, func() { cancel(context.Cause(l.held)) })
 	return ctx, func() { stop(); cancel(context.Canceled) }
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"net/http"
 	"reflect"
 	"sync"
 	"testing"
@@ -58,4 +59,49 @@ func TestLock_is_done_soon_after_the_machine_wakes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLock_starts_no_work_after_its_lease(t *testing.T) {
+	var group sync.WaitGroup
+	t.Cleanup(group.Wait)
+	l := (&Lock{lease: time.Hour}).begin(t.Context(), &group, silentKeeper{}, time.Now().Add(-time.Hour))
+	held, cancel := l.Context(t.Context())
+	defer cancel()
+	if err := context.Cause(held); !errors.Is(err, ErrExpired) {
+		t.Errorf("the context has the cause %v, want ErrExpired", err)
+	}
+	err := l.run(t.Context(), heldKey{}, func(context.Context, *Lock) error {
+		t.Error("the work has started")
+		return nil
+	})
+	if !errors.Is(err, ErrStaleFence) {
+		t.Errorf("got %v, want ErrStaleFence", err)
+	}
+}
+
+func TestLock_distrusts_a_confirmation_older_than_its_lease(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		r, k := s.join(c, JoinOptions{})
+		taking := async(func() (*Lock, error) { return r.TryLock(t.Context(), "stage", TTL(time.Second)) })
+		for _, verb := range []string{"acquire", "renew"} {
+			m := k.next(verb)
+			time.Sleep(time.Second)
+			k.ok(m, `{"fence":7}`)
+		}
+		k.refuse(k.next("renew"), grantOver)
+		if _, err := taking.wait(); !errors.Is(err, ErrNotHolder) {
+			t.Errorf("got %v, want ErrNotHolder", err)
+		}
+		k.leave(r)
+	})
+}
+
+func TestHTTP_distrusts_a_confirmation_older_than_its_lease(t *testing.T) {
+	late := afterSeconds(1, says(`{"fence":7}`))
+	responses := []http.HandlerFunc{late, late, refuses(grantOver), says(`{"fence":9}`)}
+	httpBubble(t, responses, func(t *testing.T, h *HTTP, _ *[]heard) {
+		if l, err := h.Lock(t.Context(), "room", "stage", TTL(time.Second)); err != nil || l.Fence() != 9 {
+			t.Fatal(l, err)
+		}
+	})
 }

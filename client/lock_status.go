@@ -135,6 +135,9 @@ func (h *HTTP) WithLock(
 }
 
 func (l *Lock) run(ctx context.Context, as heldKey, work func(context.Context, *Lock) error) (err error) {
+	if err := l.Err(); err != nil {
+		return lostError(l, err)
+	}
 	ended, nested := ctx.Value(endedKey{as.room}).(*atomic.Bool)
 	if !nested {
 		ended = new(atomic.Bool)

@@ -190,7 +190,8 @@ func (r *Room) confirmed(
 	r.mu.Unlock()
 	k := &roomKeeper{r: r, bound: bound, delay: o.delay}
 	probe := &Lock{store: name.store, key: name.key, fence: fence, lease: lease}
-	if inDoubt || requestAge(sent) > lease/3 {
+	// A confirmation can itself be too old, if the machine has slept before it read the response.
+	for ask := inDoubt || requestAge(sent) > lease/3; ask; ask = requestAge(sent) >= lease {
 		sent = time.Now()
 		if err := k.confirm(ctx, probe); err != nil {
 			if !saysLost(err) {

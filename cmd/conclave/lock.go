@@ -236,6 +236,10 @@ func acquire(
 // supervise runs the child, and returns when none of its processes is left. If the lock is lost first, it calls lost
 // and stops them. The error has the child's exit code.
 func supervise(held context.Context, child *exec.Cmd, signals <-chan os.Signal, grace time.Duration, lost func()) error {
+	if held.Err() != nil {
+		lost()
+		return context.Cause(held)
+	}
 	job, err := startJob(child)
 	if err != nil {
 		return startError(child.Path, err)

@@ -77,6 +77,16 @@ async def test_a_write_whose_response_is_lost_is_applied_once(node, backend):
             assert caught.value.retry == "unknown"
 
 
+def test_no_block_starts_if_the_machine_slept_before_it_read_the_confirmation(backend, monkeypatch):
+    clock = iter(range(0, 1_000_000, 600))
+    monkeypatch.setattr("conclave._http_lock.now", clock.__next__)
+    with pytest.raises(LockLost), backend.lock("job", ttl=600):
+        pytest.fail("the block has started")
+    monkeypatch.undo()
+    with backend.lock("job", wait=0) as lock:
+        assert not lock.lost
+
+
 def test_a_refused_token_is_replaced_once(secure, name):
     tokens = iter(["not.a.token", token()])
     with conclave.Client(secure.servers, token=tokens.__next__, ssl=secure.ssl, timeout=PATIENCE) as client:

@@ -143,6 +143,9 @@ class HttpLock:
                 elif error.code not in ("lock_timeout", "not_holder") or now() >= until:
                     raise
             else:
+                if self.lost:  # the machine has slept before it read the last response
+                    await self._release()
+                    self.check()
                 self._owner.places.add(self.place)
                 _held.set((*_held.get(), self))
                 return
