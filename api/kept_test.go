@@ -30,6 +30,7 @@ func testSocket_SpeaksTheSamplesOfKeptMessages(t *testing.T) {
 	late.hear() // its snapshot
 	v.say(`{"id":5,"do":"delete_message","topic":"chat","message":"mao"}`)
 	v.say(`{"id":6,"do":"txn","if":[{"prefix":"vote/","count":0,"max_rev":5}],"then":[{"do":"delete_message","topic":"chat","message":"m1"}]}`)
+	v.say(`{"id":7,"do":"txn","if":[{"key":"poll","tests":[{"op":"absent","path":"/ada"}]}],"then":[]}`)
 	compareSamples(t, "ws_kept.json", v.samples)
 	compareSamples(t, "ws_kept_late.json", late.samples)
 }

@@ -2045,7 +2045,7 @@ components:
             The features that the cluster supports beyond version 1. Policies: `claims_and_values`, `tally`, `app_rules`.
             Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
             `conflict_skips` (`stop_on_conflict` costs no extra log entry),
-            `bounds` (also `path` and `initial`), `absent_fields` (in a JSON patch),
+            `bounds` (also `path` and `initial`), `absent_fields` (in a JSON patch; also `tests` in a condition),
             `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
             (LiveKit's `DeleteRoom` and shutdown). Backends: `lock_instances`, `request_floors`.
@@ -2443,6 +2443,9 @@ components:
             store: {$ref: "#/components/schemas/Store"}
             key: {$ref: "#/components/schemas/Key"}
             fence: {$ref: "#/components/schemas/Fence"}
+            tests:
+              $ref: "#/components/schemas/JSONPatch"
+              description: Only the steps `test` and `absent`. Holds if the entry exists and passes them all.
           required: [key]
           additionalProperties: false
         - type: object

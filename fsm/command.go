@@ -303,8 +303,8 @@ type Txn struct {
 	Skips  uint64      `cbor:"5,keyasint,omitempty"` // after a conflict, so many next commands of the batch do not run
 }
 
-// Condition is a condition on a key (If, Fence) or, if Session is set, on the session. With Prefix it is one on all keys
-// that begin with Key.
+// Condition is a condition on a key (If, Fence, Tests) or, if Session is set, on the session. With Prefix it is one on
+// all keys that begin with Key.
 type Condition struct {
 	Store   string `cbor:"1,keyasint,omitempty"`
 	Key     string `cbor:"2,keyasint,omitempty"`
@@ -313,6 +313,7 @@ type Condition struct {
 	Session string `cbor:"5,keyasint,omitempty"`
 
 	Prefix *Prefix `cbor:"6,keyasint,omitempty"`
+	Tests  []byte  `cbor:"7,keyasint,omitempty"` // a JSON patch with only the steps test and absent
 }
 
 // If says what an entry must be. All fields that are set must match. An absent entry has rev 0 and version 0.

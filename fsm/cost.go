@@ -45,7 +45,8 @@ func (s *Session) Cost(t *Txn, coming func(store, key string) int) int {
 	if s != nil {
 		for i := range t.If {
 			cond := &t.If[i]
-			if n += cond.If.cost(s.Entry(cond.Store, cond.Key)); cond.Prefix != nil {
+			e := s.Entry(cond.Store, cond.Key)
+			if n += cond.If.cost(e) + cond.testsCost(e); cond.Prefix != nil {
 				n += s.prefixCost(cond)
 			}
 		}

@@ -42,7 +42,7 @@ var features = []feature{
 	{"request_floors", requestsHaveAFloor, floorIn},
 	{"conflict_skips", conflictsSkip, skipsIn},
 	{"bounds", computingHasOptions, computeOptionsIn},
-	{"absent_fields", patchesTestAbsence, func(*Command) string { return "" }}, // earlier rules refuse the step
+	{"absent_fields", patchesTestAbsence, fieldTestsIn}, // in a patch, earlier rules refuse the step
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

@@ -187,6 +187,12 @@ func (c *checked) operations(t *rapid.T, n int) {
 		ops[i] = c.operation(t, who)
 	}
 	cmd := Command{Kind: CommandTxn, Room: modelRoom, Caller: c.caller(who), Txn: &Txn{Then: ops, Single: n == 1}}
+	if n > 1 && rapid.Bool().Draw(t, "field tests") {
+		var hold bool
+		if cmd.Txn.If, hold = c.fieldTests(t); !hold {
+			cmd.Txn.Then, cmd.Txn.Else = nil, ops
+		}
+	}
 	changed, refused := false, 0
 	after := c.m.clone()
 	acquired := map[string]bool{}

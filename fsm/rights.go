@@ -353,7 +353,8 @@ func (c *change) mayAsk(cond *Condition) *Refusal {
 // reads reports whether the condition looks at an entry.
 func (cond *Condition) reads() bool {
 	x := &cond.If
-	return cond.Session == "" && (x.Rev != nil || x.Version != nil || x.Absent || x.Exists || x.Value != nil)
+	return cond.Tests != nil ||
+		cond.Session == "" && (x.Rev != nil || x.Version != nil || x.Absent || x.Exists || x.Value != nil)
 }
 
 // redact removes from the refusal of an operation what its caller may not read.

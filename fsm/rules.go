@@ -86,7 +86,7 @@ const (
 	conflictsSkip = 6 // see Txn.Skips
 
 	computingHasOptions = 6 // see ComputeOptions
-	patchesTestAbsence  = 6 // the step "absent"
+	patchesTestAbsence  = 6 // the step "absent", and Condition.Tests
 )
 
 // has reports whether a rule is in force.

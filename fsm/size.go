@@ -132,7 +132,7 @@ func (t *Txn) size() int {
 	n := txnHeads
 	for i := range t.If {
 		c := &t.If[i]
-		n += conditionHeads + len(c.Store) + len(c.Key) + len(c.If.Value) + len(c.Session)
+		n += conditionHeads + len(c.Store) + len(c.Key) + len(c.If.Value) + len(c.Session) + len(c.Tests)
 	}
 	for i := range t.Then {
 		n += t.Then[i].size()

@@ -22,7 +22,11 @@ func (c *change) txn(t *Txn, r *Result) *Refusal {
 			return no
 		}
 	}
-	if r.Applied = c.allHold(t.If); c.work < 0 {
+	passed, no := c.testFields(t.If)
+	if no != nil {
+		return no
+	}
+	if r.Applied = passed && c.allHold(t.If); c.work < 0 {
 		return c.overWork()
 	}
 	ops := t.branch(r.Applied)

@@ -188,6 +188,9 @@ type Cond struct {
 	Prefix *string `json:"prefix,omitempty"`
 	Count  *int    `json:"count,omitempty"`
 	MaxRev *uint64 `json:"max_rev,omitempty"`
+
+	// Tests is a JSON patch with only the steps "test" and "absent", which the key's value must pass.
+	Tests json.RawMessage `json:"tests,omitempty"`
 }
 
 // Op is one operation of a transaction, and the body of a request for one operation. Which members it has

@@ -102,6 +102,8 @@ var variantLoads = map[string]loadEntry{
 		`],"initial":` + strings.Repeat(`{"a":`, 15) + `{"list":` + shuffled(0) + strings.Repeat("}", 16))},
 	"append beyond its bound":  {request: always(`"key":"list","values":[-1],"unique":true,"max_length":12007`)},
 	"patch with absent fields": {request: always(`"key":"object","ops":[` + joined(1000, always(`{"op":"absent","path":"/x"}`)) + `]`)},
+	"txn with field tests": {request: always(`"then":[],"if":[` +
+		joined(128, always(`{"key":"object","tests":[`+joined(8, always(`{"op":"absent","path":"/x"}`))+`]}`)) + `]`)},
 }
 
 var helloLoads = map[string]loadEntry{

@@ -159,12 +159,18 @@ func (p *person) takeSeat() {
 	const key = "doc/seats"
 	seat := fmt.Sprint(p.rand.IntN(8))
 	got, err := p.room.Update(p.ctx, key, struct{}{}, client.Initial(map[string][]string{"taken": {}}))
+	steps := []map[string]string{
+		{"op": "absent", "path": "/" + seat},
+		{"op": "add", "path": "/" + seat, "value": p.user},
+		{"op": "add", "path": "/taken/-", "value": "seat " + seat},
+	}
+	if err == nil && p.rand.IntN(2) == 0 { // the test is a condition, and the patch below only fetches the value
+		free := client.Cond{Key: key, Tests: client.JSONPatchOp(key, steps[:1]).Ops}
+		_, err = p.room.Txn(p.ctx, client.Txn{If: []client.Cond{free}, Then: []client.Op{client.JSONPatchOp(key, steps[1:])}})
+		steps = steps[:0]
+	}
 	if err == nil {
-		got, err = p.room.JSONPatch(p.ctx, key, []map[string]string{
-			{"op": "absent", "path": "/" + seat},
-			{"op": "add", "path": "/" + seat, "value": p.user},
-			{"op": "add", "path": "/taken/-", "value": "seat " + seat},
-		})
+		got, err = p.room.JSONPatch(p.ctx, key, steps)
 	}
 	if err == nil && bytes.Count(got.Value, []byte("seat "+seat)) > 1 {
 		err = fmt.Errorf("the value is %s", got.Value)

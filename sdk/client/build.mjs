@@ -8,7 +8,7 @@ import { writePublicTypes } from '../public-types.mjs'
 const target = 'es2020' // Metro's Babel preset cannot read static blocks
 
 rmSync('dist', { recursive: true, force: true })
-await build({
+const options = {
   entryPoints: ['src/index.ts'],
   bundle: true,
   format: 'esm',
@@ -17,7 +17,10 @@ await build({
   sourcemap: true,
   // An app's minifier cannot shorten the names of members. They would take a twentieth of the size.
   mangleProps: new RegExp(`^(${internalNames('src/index.ts').join('|')})$`),
-})
+}
+// A minified build makes those names from the code's most frequent letters, which compress better.
+const { mangleCache } = await build({ ...options, minifyIdentifiers: true, mangleCache: {}, write: false })
+await build({ ...options, mangleCache })
 writePublicTypes()
 
 const { code } = await transform(readFileSync('dist/index.js', 'utf8'), { minify: true, format: 'esm', target })

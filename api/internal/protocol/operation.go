@@ -215,8 +215,12 @@ func (o *Object) txnCondition() fsm.Condition {
 		return o.prefixCondition()
 	}
 	c := fsm.Condition{Store: o.Store(), Key: o.Key(), If: o.conditions(), Fence: o.Fence()}
+	if o.Has("tests") {
+		c.Tests = o.items("tests")
+		return c
+	}
 	if c.Fence == 0 && c.If.Rev == nil && c.If.Version == nil && !c.If.Absent && !c.If.Exists && c.If.Value == nil {
-		o.Refuse("key", "needs at least one of rev, version, absent, exists, value, fence")
+		o.Refuse("key", "needs at least one of rev, version, absent, exists, value, fence, tests")
 	}
 	return c
 }

@@ -1,5 +1,5 @@
 import { badRequest } from './errors.js'
-import { copy, equal, getOrMake, has, isInexact, isObject, type Obj, put, unround } from './json.js'
+import { copy, equal, exactNumber, getOrMake, has, isContainer, isInexact, isObject, type Obj, put, unround } from './json.js'
 
 /** One operation of a JSON patch. */
 export type PatchOp = { op: 'test' | 'add' | 'remove' | 'absent'; path: string; value?: unknown }
@@ -42,14 +42,28 @@ export class Assigned {
   }
 }
 
+/** The rounded numbers that the running function has read. */
+export const roundedReads = new Set<unknown>()
+
+const inexactError = () => badRequest('a number with more digits than JavaScript can hold cannot be changed or moved')
+
 /**
- * Refuses to write a number back that was rounded when it was read. A member of which only the fraction was rounded
- * passes, because `add` makes such sums. It keeps its digits unless the function changes it: see `unround`.
+ * Call this before a function gets a member that is no draft. A number of which only the fraction was rounded passes,
+ * because `add` makes such sums. Other rounded numbers are refused, and so are those in arrays, whose items move.
  */
-export function refuseInexact(o: any, member?: string) {
-  if (isInexact(o, member) && !(Math.abs(o[member!]) < 2 ** 53)) {
-    throw badRequest('a number with more digits than JavaScript can hold cannot be changed')
+export function checkRead(holder: any, member: string) {
+  const value = holder[member]
+  if (exactNumber(holder, member) || isInexact(value)) {
+    if (Array.isArray(value) || Math.abs(value) >= 2 ** 53) throw inexactError()
+    roundedReads.add(value)
   }
+}
+
+/** Refuses a value that has one of `roundedReads` in a new place, where it would lose its digits. */
+export function refuseMoved(value: unknown, old?: any) {
+  if (value === old) return
+  if (roundedReads.has(value)) throw inexactError()
+  if (isContainer(value)) for (const [k, v] of Object.entries(value)) refuseMoved(v, old?.[k])
 }
 
 /**
@@ -95,13 +109,9 @@ export class Draft {
     }
     const v = this.base[k]
     if (isObject(v)) return getOrMake(this.drafts, k, () => new Draft(v)).proxy
-    refuseInexact(this.base, k)
+    checkRead(this.base, k)
     this.read.add(k)
-    if (!Array.isArray(v)) return v
-    return getOrMake(this.arrays, k, () => {
-      refuseInexact(v)
-      return new Assigned(v, k)
-    }).value
+    return Array.isArray(v) ? getOrMake(this.arrays, k, () => new Assigned(v, k)).value : v
   }
 
   private set(k: string | symbol, v: unknown): boolean {
@@ -155,6 +165,17 @@ export class Draft {
     return result
   }
 
+  /** Prepares a value that replaces this object. A rounded number that was copied from its place keeps its digits. */
+  keepDigits(value: unknown): unknown {
+    if (!isObject(value)) return value
+    const result: Obj = {}
+    for (const [k, v] of Object.entries(value)) {
+      const isCopied = this.read.has(k) && v === this.base[k] && v !== this.written.get(k)?.value
+      put(result, k, isCopied ? unround(this.base, k) : (this.drafts.get(k)?.keepDigits(v) ?? v))
+    }
+    return result
+  }
+
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
   addTo(patch: Patch, path: string, tested = false) {
     const test = (path: string, value: unknown) => {
@@ -172,7 +193,7 @@ export class Draft {
       patch.absentLeft--
       patch.tests.push({ op: 'absent', path: pointer(path, k) })
     }
-    for (const k of this.read) test(pointer(path, k), unround(this.base[k], this.base, k))
+    for (const k of this.read) test(pointer(path, k), unround(this.base, k))
     for (const [k, d] of this.drafts) {
       const { length } = patch.writes
       const size = () => patch.tests.length + patch.writes.length + Number(patch.dependsOnRevision)
@@ -184,7 +205,7 @@ export class Draft {
     }
     for (const [k, v] of this.changes()) {
       const at = pointer(path, k)
-      patch.writes.push({ op: v === undefined ? 'remove' : 'add', path: at, value: unround(v, this.base, k) })
+      patch.writes.push({ op: v === undefined ? 'remove' : 'add', path: at, value: this.drafts.get(k)?.keepDigits(v) ?? v })
     }
   }
 }

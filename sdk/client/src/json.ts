@@ -3,7 +3,9 @@ import { badRequest } from './errors.js'
 /** An object of JSON, not an array. */
 export type Obj = Record<string, unknown>
 
-export const isObject = (v: unknown): v is Obj => typeof v === 'object' && v !== null && !Array.isArray(v)
+/** Reports whether a value is an object or an array. */
+export const isContainer = (v: unknown): v is object => typeof v === 'object' && v !== null
+export const isObject = (v: unknown): v is Obj => isContainer(v) && !Array.isArray(v)
 // biome-ignore lint/suspicious/noPrototypeBuiltins: Safari before 15.4 has no Object.hasOwn
 export const has = (o: object, k: PropertyKey) => Object.prototype.hasOwnProperty.call(o, k)
 
@@ -72,9 +74,8 @@ export function copy<T>(value: T, at = 'the value', depth = 0): T {
 
 /** Freezes a value with all of its parts, so that nobody changes the local copy by mistake. */
 export function freeze<T>(value: T): T {
-  if (typeof value === 'object' && value !== null && !Object.isFrozen(value)) {
-    Object.freeze(value)
-    for (const v of Object.values(value)) freeze(v)
+  if (isContainer(value) && !Object.isFrozen(value)) {
+    Object.values(Object.freeze(value)).forEach(freeze)
   }
   return value
 }
@@ -87,8 +88,8 @@ export const kind = (v: unknown) => (v === null ? 'null' : Array.isArray(v) ? 'a
  * its reference.
  */
 export function reuse<T>(old: unknown, next: T): T {
-  if (old === next || typeof next !== 'object' || next === null || typeof old !== 'object' || old === null) return next
-  if (Array.isArray(old) !== Array.isArray(next) || inexact.has(next) || inexact.has(old)) return next
+  if (old === next || !isContainer(next) || kind(old) !== kind(next) || inexact.has(next) || inexact.has(old as Obj))
+    return next
   const a = old as Obj
   const b = next as Obj
   const keys = Object.keys(b)
@@ -104,7 +105,7 @@ export function reuse<T>(old: unknown, next: T): T {
 
 export const equal = (a: unknown, b: unknown): boolean => {
   if (a === b) return true
-  if (typeof a !== 'object' || typeof b !== 'object' || !a || !b || Array.isArray(a) !== Array.isArray(b)) return false
+  if (!isContainer(a) || !isContainer(b) || kind(a) !== kind(b)) return false
   const keys = Object.keys(a)
   return keys.length === Object.keys(b).length && keys.every(k => has(b, k) && equal((a as Obj)[k], (b as Obj)[k]))
 }
@@ -115,13 +116,8 @@ const inexact = new WeakMap<object, Map<string, string>>()
 const marker = `inexact ${Math.random()}` // no value has a member of this name
 const tokens = /"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g
 
-/** Reports whether the member holds a number that was rounded; without a member, whether the value has one anywhere. */
-export function isInexact(o: unknown, member?: string): boolean {
-  if (typeof o !== 'object' || o === null) return false
-  const members = inexact.get(o)
-  if (member !== undefined) return !!members?.has(member)
-  return !!members || Object.values(o).some(v => isInexact(v))
-}
+/** Reports whether an object or array has a rounded number anywhere. */
+export const isInexact = (o: unknown): boolean => isContainer(o) && (inexact.has(o) || Object.values(o).some(isInexact))
 
 /**
  * Returns the digits that the servers have for a member of an object or array, if JavaScript has rounded that number.
@@ -129,16 +125,9 @@ export function isInexact(o: unknown, member?: string): boolean {
  */
 export const exactNumber = (holder: object, member: string): string | undefined => inexact.get(holder)?.get(member)
 
-/**
- * Prepares a new value of a member for `stringify`. A rounded number that is still in its place gets its digits back.
- * Arrays are left as they are, since their items move.
- */
-export function unround(value: unknown, holder: any, member: string): unknown {
-  const old = holder?.[member]
-  if (value === old && isInexact(holder, member)) return marker + exactNumber(holder, member)
-  if (!isObject(value) || !isInexact(old)) return value
-  return Object.fromEntries(Object.entries(value).map(([k, v]) => [k, unround(v, old, k)]))
-}
+/** Returns a member for `stringify`. If it is a rounded number, it gets its digits back. */
+export const unround = (holder: Obj, member: string): unknown =>
+  exactNumber(holder, member) ? marker + exactNumber(holder, member) : holder[member]
 
 /** Like `JSON.stringify`, with the digits of `unround`. */
 export const stringify = (value: object) => JSON.stringify(value).replace(RegExp(`"${marker}([-+.\\w]+)"`, 'g'), '$1')
@@ -159,7 +148,7 @@ export function parse(text: string): Obj {
 
 function unmark(o: Obj) {
   for (const [k, v] of Object.entries(o)) {
-    if (typeof v !== 'object' || v === null) continue
+    if (!isContainer(v)) continue
     if (has(v, marker)) {
       const digits = (v as Obj)[marker] as string
       put(o, k, Number(digits))

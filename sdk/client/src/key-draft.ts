@@ -1,7 +1,7 @@
 import { initialFor, predict } from './atomic.js'
-import { Assigned, Draft, type Patch, refuseInexact } from './draft.js'
+import { Assigned, checkRead, Draft, type Patch, refuseMoved, roundedReads } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
-import { copy, equal, isObject, type Obj, unround } from './json.js'
+import { copy, equal, isObject, type Obj } from './json.js'
 import type { Entry } from './replica.js'
 import type { Place } from './transaction.js'
 import { warnOfShortTtl } from './ttl.js'
@@ -20,6 +20,12 @@ export interface SetOptions {
 export const keyExists = (key: string) =>
   new ConclaveError('conflict', `the key ${key} exists`, 'never', { key, exists: true })
 
+/**
+ * The usual length of a test in JSON. All conditions together may be as long as the tests that one patch may have.
+ * Beyond that, revisions keep a transaction that reads much within the limits of size and work.
+ */
+const testLength = 40
+
 /** A key within a transaction: what the functions have read of it, and what they have written. */
 export class KeyDraft {
   /** The fence of the lock under which the key is written. */
@@ -36,7 +42,7 @@ export class KeyDraft {
   private value?: Assigned
   /** The atomic operations of the running function. They apply after all other writes of the transaction. */
   private atomics: Obj[] = []
-  /** The expected value after the atomic operations of earlier functions. */
+  /** The expected value after earlier functions that made atomic operations, or read a rounded number. */
   private predicted?: { value: unknown }
   /** How earlier functions have written the key. */
   private writtenBefore?: KeyDraft['written']
@@ -82,8 +88,7 @@ export class KeyDraft {
     if (!this.written) {
       if (entry && isObject(old)) return (this.draft ??= new Draft(old)).proxy
       this.read = true
-      refuseInexact(entry, 'value')
-      refuseInexact(old)
+      if (entry) checkRead(entry, 'value')
       if (old !== undefined) this.value ??= new Assigned(old, this.place.key)
     }
     return this.value?.value
@@ -123,13 +128,18 @@ export class KeyDraft {
   }
 
   /** The function is over: see `Assigned`. With `hasOperations`, it has also made operations that are never merged. */
-  settle(hasOperations: boolean) {
+  settle(hasOperations: boolean, before = this.absent) {
     // A policy may allow only the creation. Merged with it, a second write would pass, and its operations too.
     this.isGuess ||= hasOperations && !this.entry && this.writtenBefore === 'set'
     this.writtenBefore = this.written
     this.draft?.settle()
     this.value?.settle()
-    if (this.atomics.length) this.predicted = { value: this.result() }
+    if (roundedReads.size) {
+      refuseMoved(this.ownResult(), before)
+      for (const op of this.atomics) refuseMoved([op.by, op.value, op.values])
+    }
+    // Merged with this function, a later one could not be told from it when it assigns or moves the rounded number.
+    if (this.atomics.length || roundedReads.size) this.predicted = { value: this.result() }
     this.atomics = []
   }
 
@@ -171,12 +181,15 @@ export class KeyDraft {
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
   encode(ifs: Obj[], then: Obj[], peeks: Obj[], absentLeft: number) {
     const { entry, draft, options, fence, written, changedInPlace } = this
-    const value = unround(this.value?.value, (this.read || draft) && entry, 'value')
+    const value = draft?.keepDigits(this.value?.value) ?? this.value?.value
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
     const patch: Patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked, absentLeft }
     draft?.addTo(patch, '', patch.dependsOnRevision)
     if (!written && !changedInPlace) {
-      if (this.read || draft) ifs.push({ ...this.place, ...unchanged })
+      const { tests, dependsOnRevision } = patch
+      const fits = tests.length && JSON.stringify([ifs, tests]).length < testLength * absentLeft
+      if (fits && !dependsOnRevision) ifs.push({ ...this.place, tests })
+      else if (this.read || draft) ifs.push({ ...this.place, ...unchanged })
       else if (this.foundTaken && !this.peeked) ifs.push({ ...this.place, exists: true })
       else if (this.peeked) (this.foundTaken ? ifs : peeks).push({ ...this.place, ...unchanged })
       return

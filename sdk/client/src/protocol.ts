@@ -347,6 +347,8 @@ export interface components {
             store?: components["schemas"]["Store"];
             key: components["schemas"]["Key"];
             fence?: components["schemas"]["Fence"];
+            /** @description Only the steps `test` and `absent`. Holds if the entry exists and passes them all. */
+            tests?: components["schemas"]["JSONPatch"];
         } | {
             store?: components["schemas"]["Store"];
             prefix: string;

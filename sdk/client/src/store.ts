@@ -18,7 +18,7 @@ import { Claim } from './claim.js'
 import type { Core } from './core.js'
 import { badRequest, ConclaveError } from './errors.js'
 import type { Item, Items } from './items.js'
-import { checkOptions, copy, equal, freeze, getOrMake, kind, type Obj, put } from './json.js'
+import { checkOptions, copy, equal, freeze, getOrMake, isContainer, kind, type Obj, put } from './json.js'
 import { type KeyDraft, keyExists, type SetOptions } from './key-draft.js'
 import type { Guard, HeldLock, LockOptions, Locks } from './lock.js'
 import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
@@ -339,7 +339,7 @@ export class Store<S extends object> {
         const list = (prefix: string) => this.list(prefix, true)
         const [state, more] = txArguments(this.core, tx, this.storeName, this.defaults ?? {}, fences, list)
         const result = refusePromise(change(state as S, more as Tx<S> & TxOperations<S>))
-        return typeof result === 'object' && result !== null ? copy(result) : result
+        return isContainer(result) ? copy(result) : result
       }
       return this.core.writer.call(run, options, { guards: this.guards })
     })

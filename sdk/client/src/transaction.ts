@@ -1,3 +1,4 @@
+import { roundedReads } from './draft.js'
 import { badRequest } from './errors.js'
 import { freeze, getOrMake, type Obj } from './json.js'
 import { KeyDraft } from './key-draft.js'
@@ -110,11 +111,12 @@ export class Transaction {
   run<T>(call: (tx: Transaction) => T): T {
     this.touched.clear()
     this.earlier.clear()
+    roundedReads.clear()
     Transaction.running = true
     try {
       const { length } = this.others
       const result = call(this)
-      for (const id of this.touched) this.keys.get(id)!.settle(this.others.length > length)
+      for (const id of this.touched) this.keys.get(id)!.settle(this.others.length > length, this.earlier.get(id))
       this.noteCreated()
       return result
     } finally {

@@ -2,6 +2,7 @@ import { Answer } from './answer.js'
 import { badRequest, ConclaveError, isHiddenConflict } from './errors.js'
 import { equal, type Obj } from './json.js'
 import type { Guard } from './lock.js'
+import { unavailable } from './reach.js'
 import { mayBeApplied } from './requests.js'
 import { type Base, maxConditions, type Place, placeId, Transaction } from './transaction.js'
 
@@ -388,7 +389,7 @@ export class Writer {
         'safe',
       ),
     )
-    this.fail(waiting, new ConclaveError('unavailable', 'no server has applied the write in time', 'safe'))
+    this.fail(waiting, unavailable('no server has applied the write in time'))
     this.refresh()
   }
 

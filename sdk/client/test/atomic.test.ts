@@ -47,6 +47,55 @@ test('change takes a long sum as the nearest double, and keeps the digits of tho
   expect(exactNumber(room.get('o').in, 'b')).toBeUndefined()
 })
 
+/** A room in which n, o.stock and o.in.stock are 9.9999999999999995, which JavaScript reads as 10. */
+async function almostTen() {
+  const room = await join({ n: 10, o: { stock: 10, max: 10, in: { stock: 10 } } })
+  await room.add('n', -5e-16, patient)
+  for (const path of [['stock'], ['in', 'stock']]) await room.add('o', -5e-16, { path, ...patient })
+  const rounded = () => {
+    const n = room.allEntries().find(entry => entry.key === 'n')!
+    const o = room.get('o')
+    const all = { n: exactNumber(n, 'value'), o: exactNumber(o, 'stock'), in: exactNumber(o.in, 'stock') }
+    return Object.entries(all).flatMap(([name, digits]) => (digits ? [name] : []))
+  }
+  return { room, rounded }
+}
+
+type Write = (room: Room) => Promise<unknown>
+const spread: Write = room => room.change('o', o => ({ ...o, more: 1 }), patient)
+const restock: Write = room => room.change('o', o => void (o.stock = 10), patient)
+
+test.each<[string, Write, string[]]>([
+  ['a field', restock, ['n', 'in']],
+  ['a field that was read', room => room.change('o', o => void (o.stock &&= 10), patient), ['n', 'in']],
+  ['an object', room => room.change('o', o => void (o.in = { stock: 10 }), patient), ['n', 'o']],
+  ['a new value', room => room.change('o', () => ({ stock: 10, in: { stock: 10 } }), patient), ['n']],
+  ['a key that was read', room => room.transact((s, tx) => s.n && tx.set('n', 10, {}), patient), ['o', 'in']],
+  ['a field behind a copy', room => Promise.all([spread(room), restock(room)]), ['n', 'in']],
+  ['a key behind a copy', room => Promise.all([spread(room), room.set('o', { stock: 10, in: {} }, patient)]), ['n']],
+])('an assignment replaces the digits of a long sum in %s', async (_, write, want) => {
+  const { room, rounded } = await almostTen()
+  await write(room)
+  expect(rounded()).toEqual(want)
+})
+
+test('a rounded number cannot be written in another place', async () => {
+  const { room, rounded } = await almostTen()
+  const moves: Write[] = [
+    room => room.change('o', o => void (o.paid = o.stock), patient),
+    room => room.change('o', o => void (o.out = o.in), patient),
+    room => room.change('o', o => ({ list: [o.stock] }), patient),
+    room => room.transact(s => (s.other = s.n), patient),
+    room => room.transact((s, tx) => tx.append('list', [s.o.stock]), patient),
+  ]
+  for (const move of moves) {
+    const [, outcome] = await Promise.all([spread(room), move(room).catch(e => e.code)])
+    expect(outcome, `${move}`).toBe('bad_request')
+  }
+  await room.change('o', o => void (o.paid = 10), patient)
+  expect(rounded()).toEqual(['n', 'o', 'in'])
+})
+
 test('remove creates no entry if the default lacks the field', async () => {
   const room = await join({ o: { other: 1 } })
   await room.remove('o', [1], { path: ['list'], ...patient })
@@ -103,6 +152,32 @@ test('reading an absent field depends only on that field', async () => {
   expect(runs).toBe(6)
   await Promise.all(rooms.map(room => vote(room, 'all')))
   expect((await rooms[0]!.read('poll')).all).toBe(6)
+})
+
+test('a key that is only read is a condition only with the fields that were read', async () => {
+  await (await join()).set('poll', {}, patient)
+  const rooms = await crowd(6)
+  let runs = 0
+  const vote = (room: Room, field: string) =>
+    room.transact(
+      (state, tx) => {
+        runs++
+        if (!state.poll[field]) tx.add('poll', 1, { path: [field] })
+      },
+      { optimistic: false, ...patient },
+    )
+  await Promise.all(rooms.map((room, i) => vote(room, `p${i}`)))
+  await Promise.all(rooms.map((room, i) => vote(room, i % 2 ? `p${i}` : `q${i}`))) // half of them repeat their vote
+  expect(runs).toBe(12)
+  await Promise.all(rooms.map(room => vote(room, 'all')))
+  expect((await rooms[0]!.read('poll')).all).toBe(1)
+})
+
+test('a function may read more fields than a condition can test', async () => {
+  const room = await join()
+  const fields = Array.from({ length: 1001 }, (_, i) => `f${i}`)
+  await room.set('o', Object.fromEntries(fields.map(field => [field, 1])), patient)
+  expect(await room.transact(state => fields.every(field => state.o[field]), patient)).toBe(true)
 })
 
 test('an entry says when it expires', async () => {

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { Draft, type Patch, type PatchOp } from '../src/draft.js'
 import { copy, equal, type Obj } from '../src/json.js'
+import type { Entry } from '../src/replica.js'
+import { Transaction } from '../src/transaction.js'
 
 /** Applies a patch as the servers do, and returns `undefined` if a test fails. */
 function apply(value: Obj, ops: PatchOp[]): Obj | undefined {
@@ -42,6 +44,18 @@ test('an absent member is tested by itself, if the servers can do that', () => {
   expect(apply({ bob: 'no' }, draftOf({}, vote).ops)).toEqual({ bob: 'no', ada: 'yes' })
   expect(apply({ ada: 'no' }, draftOf({}, vote).ops)).toBeUndefined()
   expect(draftOf({}, vote, 0).tests).toEqual([{ op: 'test', path: '', value: {} }])
+})
+
+test('a key that is only read depends on its revision if the servers cannot test fields', () => {
+  const at = { store: 'default', key: 'poll' }
+  const conditions = (features: string[]) => {
+    const entry = () => ({ rev: 7, value: { ada: 'yes' } }) as Entry
+    const tx = new Transaction({ entry, absent: () => undefined, entriesUnder: () => [], features })
+    tx.run(() => ((tx.key(at).get() as Obj).ada ??= 'yes'))
+    return tx.encode().if
+  }
+  expect(conditions([])).toEqual([{ ...at, rev: 7 }])
+  expect(conditions(['absent_fields'])).toEqual([{ ...at, tests: [{ op: 'test', path: '/ada', value: 'yes' }] }])
 })
 
 test('writes of different members do not depend on each other', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { copy, isInexact, parse, reuse } from '../src/json.js'
+import { copy, exactNumber, isInexact, parse, reuse } from '../src/json.js'
 
 test('a copy is what JSON would make of a value, and what JSON would lose is refused', () => {
   const value = { a: [1, { b: null }], c: undefined, d: new Date(0), ['__proto__']: 1 }
@@ -39,7 +39,7 @@ test('numbers that JavaScript rounds are noticed, and no others', () => {
     d: '12345678901234567890',
     e: -1e-20,
   })
-  expect(isInexact(frame, 'a')).toBe(true)
+  expect(exactNumber(frame, 'a')).toBe('12345678901234567890')
   expect(isInexact(frame.b)).toBe(false)
-  expect(isInexact(frame, 'd') || isInexact(frame, 'e')).toBe(false)
+  expect(exactNumber(frame, 'd') ?? exactNumber(frame, 'e')).toBeUndefined()
 })

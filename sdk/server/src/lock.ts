@@ -45,6 +45,7 @@ export async function withLock<T>(
       fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
       guards: guardsAll ? [...guards, { store, key, fence }] : guards,
     }
+    lease.signal.throwIfAborted() // the machine may have slept before it read the last response
     result = await work(api.holding(held), fence, lease.signal)
     lease.check()
   } finally {

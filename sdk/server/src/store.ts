@@ -15,9 +15,9 @@ import {
   type UpdateFor,
 } from '@conclave/client'
 import type { RoomApi } from './api.js'
-import { badRequest, copy, hasCode, segment } from './input.js'
+import { badRequest, hasCode, segment } from './input.js'
 import { type LockOptions, withLock } from './lock.js'
-import { hasFragileNumber, unround } from './numbers.js'
+import { hasFragileNumber, WatchedValue } from './numbers.js'
 import { atomicOperation, putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
 
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
@@ -114,12 +114,13 @@ export class ServerStore<S extends object = Record<string, any>> {
           `${JSON.stringify(key)} has a number that JavaScript would round; changing it would corrupt it`,
         )
       }
-      const value = change(structuredClone(entry?.value) as S[K] | undefined)
+      const watched = new WatchedValue(entry ?? {})
+      const value = change(watched.holder.value as S[K] | undefined)
       if (value === undefined) throw badRequest('the function of change must return the new value, or DELETE')
       if (value === DELETE) return void tx.delete(key)
       if (!entry) tx.set(key, value)
       else {
-        const ops = [{ op: 'replace', path: '', value: unround(copy(value), entry, 'value') }]
+        const ops = [{ op: 'replace', path: '', value: watched.encode(value) }]
         tx.push({ do: 'patch', store: this.#name, key, ops })
       }
       return value

@@ -154,7 +154,39 @@ test('change takes a long sum as the nearest double, and keeps the digits of tho
   expect([o.a, exactNumber(o.in, 'b')]).toEqual([301, '100.3333333333333333'])
 })
 
+test('change writes what was assigned over a long sum, and does not round one by moving it', async () => {
+  const digitsAfter = async (change: (o: any) => unknown) => {
+    const room = await open({ o: { stock: 10, max: 10 } })
+    await room.add('o', -5e-16, { path: ['stock'] })
+    expect(await room.change('o', change)).toEqual(await room.get('o'))
+    const o = await room.get('o')
+    return exactNumber(o.moved ?? o, 'stock')
+  }
+  expect(await digitsAfter(o => o.stock && Object.assign(o, { stock: 10 }))).toBeUndefined()
+  expect(await digitsAfter(() => ({ stock: 10 }))).toBeUndefined()
+  expect(await digitsAfter(o => Object.assign(o, { other: 10 }))).toBe('9.9999999999999995')
+  expect(await digitsAfter(o => structuredClone(o))).toBe('9.9999999999999995')
+  expect(await digitsAfter(o => ({ moved: o }))).toBe('9.9999999999999995')
+  await expect(digitsAfter(o => ({ paid: o.stock }))).rejects.toThrow('cannot be moved')
+  await expect(digitsAfter(o => ({ list: [o.stock] }))).rejects.toThrow('cannot be moved')
+})
+
 describe('a lock', () => {
+  test('starts no work if the machine has slept before it read the confirmation', async () => {
+    const { name } = await open()
+    let time = Date.now()
+    const clock = vi.spyOn(Date, 'now').mockImplementation(() => time)
+    const real = fetch
+    const sleepy = vi.spyOn(globalThis, 'fetch').mockImplementation((...request) =>
+      real(...request).finally(() => (time += 60_000)),
+    )
+    onTestFinished(() => [clock, sleepy].forEach(spy => void spy.mockRestore()))
+    const room = createBackend({ servers: conclave.servers, key: conclave.key, timeout: 120_000 }).room(name)
+    const work = vi.fn()
+    await expect(room.fenced('n', work, { ttl: 60_000 })).rejects.toThrow('could not be renewed in time')
+    expect(work).not.toHaveBeenCalled()
+  })
+
   test('is lost if the machine sleeps beyond its TTL', async () => {
     const room = await open()
     const sleeper = async ({ signal }: { signal: AbortSignal }) => {

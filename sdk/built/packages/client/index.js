@@ -22,7 +22,8 @@ var sessionEnded = new ConclaveError("session_ended", "the session of the room h
 var isHiddenConflict = (e) => e.code === "conflict" && !!e.details.exists && e.details.rev === 0;
 
 // src/json.ts
-var isObject = (v) => typeof v === "object" && v !== null && !Array.isArray(v);
+var isContainer = (v) => typeof v === "object" && v !== null;
+var isObject = (v) => isContainer(v) && !Array.isArray(v);
 var has = (o, k) => Object.prototype.hasOwnProperty.call(o, k);
 function byteLength(text) {
   let bytes = text.length;
@@ -76,16 +77,15 @@ function copy(value, at = "the value", depth = 0) {
   throw badRequest(`${at} is ${name}, which JSON does not have`);
 }
 function freeze(value) {
-  if (typeof value === "object" && value !== null && !Object.isFrozen(value)) {
-    Object.freeze(value);
-    for (const v of Object.values(value)) freeze(v);
+  if (isContainer(value) && !Object.isFrozen(value)) {
+    Object.values(Object.freeze(value)).forEach(freeze);
   }
   return value;
 }
 var kind = (v) => v === null ? "null" : Array.isArray(v) ? "array" : typeof v;
 function reuse(old, next) {
-  if (old === next || typeof next !== "object" || next === null || typeof old !== "object" || old === null) return next;
-  if (Array.isArray(old) !== Array.isArray(next) || inexact.has(next) || inexact.has(old)) return next;
+  if (old === next || !isContainer(next) || kind(old) !== kind(next) || inexact.has(next) || inexact.has(old))
+    return next;
   const a = old;
   const b = next;
   const keys = Object.keys(b);
@@ -100,26 +100,16 @@ function reuse(old, next) {
 }
 var equal = (a, b) => {
   if (a === b) return true;
-  if (typeof a !== "object" || typeof b !== "object" || !a || !b || Array.isArray(a) !== Array.isArray(b)) return false;
+  if (!isContainer(a) || !isContainer(b) || kind(a) !== kind(b)) return false;
   const keys = Object.keys(a);
   return keys.length === Object.keys(b).length && keys.every((k) => has(b, k) && equal(a[k], b[k]));
 };
 var inexact = /* @__PURE__ */ new WeakMap();
 var marker = `inexact ${Math.random()}`;
 var tokens = /"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
-function isInexact(o, member) {
-  if (typeof o !== "object" || o === null) return false;
-  const members = inexact.get(o);
-  if (member !== void 0) return !!members?.has(member);
-  return !!members || Object.values(o).some((v) => isInexact(v));
-}
+var isInexact = (o) => isContainer(o) && (inexact.has(o) || Object.values(o).some(isInexact));
 var exactNumber = (holder, member) => inexact.get(holder)?.get(member);
-function unround(value, holder, member) {
-  const old = holder?.[member];
-  if (value === old && isInexact(holder, member)) return marker + exactNumber(holder, member);
-  if (!isObject(value) || !isInexact(old)) return value;
-  return Object.fromEntries(Object.entries(value).map(([k, v]) => [k, unround(v, old, k)]));
-}
+var unround = (holder, member) => exactNumber(holder, member) ? marker + exactNumber(holder, member) : holder[member];
 var stringify = (value) => JSON.stringify(value).replace(RegExp(`"${marker}([-+.\\w]+)"`, "g"), "$1");
 function parse(text) {
   if (!/[\d.]{16}|\d[eE][+-]?\d/.test(text)) return JSON.parse(text);
@@ -135,7 +125,7 @@ function parse(text) {
 }
 function unmark(o) {
   for (const [k, v] of Object.entries(o)) {
-    if (typeof v !== "object" || v === null) continue;
+    if (!isContainer(v)) continue;
     if (has(v, marker)) {
       const digits = v[marker];
       put(o, k, Number(digits));
@@ -157,21 +147,21 @@ async function ask(core, body) {
   const timer = setTimeout(() => stop.abort(), 1e4);
   const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
   try {
-    return await core.d.request(body, { ma: { signal: stop.signal, error } });
+    return await core.n.request(body, { me: { signal: stop.signal, error } });
   } finally {
     clearTimeout(timer);
   }
 }
 async function askInOrder(core, body) {
   checkOptions(body);
-  await core.e.call(() => void 0);
+  await core.r.call(() => void 0);
   return ask(core, body);
 }
 async function askAsWrite(core, body) {
   checkOptions(body);
   let response;
   const request = () => (response = ask(core, body)).catch(() => void 0);
-  await core.e.call(() => void 0, {}, { request });
+  await core.r.call(() => void 0, {}, { request });
   await response;
 }
 
@@ -194,82 +184,82 @@ var pingTimeout = 5e3;
 var movesForgotten = 6e4;
 var Liveness = class {
   constructor(watched) {
-    this.Oa = watched;
+    this.We = watched;
     /** The servers send a frame at least so often. */
-    this.wb = 0;
-    this.xb = 0;
+    this.Ot = 0;
+    this.xt = 0;
     /** Finite from a ping until the next frame. */
     this.K = Infinity;
-    this.Z = Infinity;
+    this.Y = Infinity;
     /** Without a connection, no time is early enough to set the timer. */
-    this.na = -Infinity;
-    this.lc = 0;
-    this.mc = -Infinity;
+    this.ye = -Infinity;
+    this.us = 0;
+    this.fs = -Infinity;
   }
   /** Reports whether frames have kept arriving. */
-  get zb() {
-    return now() - this.xb < 1.25 * this.wb;
+  get Pt() {
+    return now() - this.xt < 1.25 * this.Ot;
   }
-  get nc() {
-    return now() < this.mc + movesForgotten ? this.lc : 0;
+  get ps() {
+    return now() < this.fs + movesForgotten ? this.us : 0;
   }
   /** It doubles with each move, because a large frame on a slow link looks like silence on every socket. */
-  get Ab() {
-    return Math.min(maxPatience, Math.max(minPatience, 4 * this.Oa._()) * 2 ** this.nc);
+  get jt() {
+    return Math.min(maxPatience, Math.max(minPatience, 4 * this.We.Z()) * 2 ** this.ps);
   }
-  Bb(pingEvery) {
-    this.wb = pingEvery;
-    this.na = Infinity;
-    this.oc();
+  Tt(pingEvery) {
+    this.Ot = pingEvery;
+    this.ye = Infinity;
+    this.ms();
   }
-  Cb() {
-    this.pc();
-    this.na = -Infinity;
-    clearTimeout(this.o);
+  Ct() {
+    this.ys();
+    this.ye = -Infinity;
+    clearTimeout(this.p);
   }
-  pc() {
-    this.xb = now();
-    this.K = this.Z = Infinity;
-    this.yb?.();
-    this.yb = void 0;
+  ys() {
+    this.xt = now();
+    this.K = this.Y = Infinity;
+    this.St?.();
+    this.St = void 0;
   }
   /** A request has been sent. */
-  oc() {
-    this.Pa(now() + this.Ab);
+  ms() {
+    this.Fe(now() + this.jt);
   }
   /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
-  oa(timeout2) {
-    const leavesAt = now() + this.Oa.Db();
+  ge(timeout2) {
+    const leavesAt = now() + this.We.Et();
     if (this.K === Infinity) {
-      this.Z = leavesAt + this.Ab;
-      this.Oa.wd();
+      this.Y = leavesAt + this.jt;
+      this.We.Sn();
     }
     this.K = Math.min(this.K, leavesAt + timeout2);
-    this.Pa(Math.min(this.Z, this.K));
+    this.Fe(Math.min(this.Y, this.K));
   }
-  xd() {
-    this.lc = this.nc + 1;
-    this.mc = now();
+  Pn() {
+    this.us = this.ps + 1;
+    this.fs = now();
   }
-  Pa(time) {
-    if (time >= this.na) return;
-    clearTimeout(this.o);
-    this.na = time;
-    this.o = setTimeout(() => this.w(), Math.ceil(time - now()));
+  Fe(time) {
+    if (time >= this.ye) return;
+    clearTimeout(this.p);
+    this.ye = time;
+    this.p = setTimeout(() => this.O(), Math.ceil(time - now()));
   }
-  w() {
-    const { xb: heardAt, Oa: watched } = this;
+  O() {
+    const { xt: heardAt, We: watched } = this;
     const time = now();
-    this.na = Infinity;
+    this.ye = Infinity;
     if (time >= this.K) return watched.giveUp();
-    if (time >= this.Z) {
-      this.Z = Infinity;
-      this.yb = watched.yd();
+    if (time >= this.Y) {
+      this.Y = Infinity;
+      this.St = watched.jn();
     }
-    if (this.K < Infinity) return this.Pa(Math.min(this.Z, this.K));
-    const pingAt = Math.min(Math.max(heardAt, watched.Eb()) + this.Ab, heardAt + this.wb + 1e3);
-    if (time >= pingAt) this.oa(pingTimeout);
-    else this.Pa(pingAt);
+    if (this.K < Infinity) return this.Fe(Math.min(this.Y, this.K));
+    const pingAt = Math.min(Math.max(heardAt, watched._t()) + this.jt, heardAt + this.Ot + 1e3);
+    if (time >= pingAt) this.ge(pingTimeout);
+    else this.Fe(pingAt);
   }
 };
 
@@ -347,7 +337,7 @@ async function probe(url, servers, signal) {
   } catch (e) {
     const code = e?.cause?.code;
     const answers = url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code);
-    return { Fb: answers, error: unreachable(servers, await isDenied()) };
+    return { Rt: answers, error: unreachable(servers, await isDenied()) };
   }
   const problem = await answer.json().catch(() => void 0);
   const said = `${answer.status} ${problem?.detail ?? answer.statusText}`;
@@ -359,7 +349,7 @@ async function probe(url, servers, signal) {
   } else if (problem?.retry === "never" && problem.code !== "unauthenticated") {
     error = fromWire({ ...problem, message: problem.detail });
   }
-  return { Fb: answer.status < 500, error };
+  return { Rt: answer.status < 500, error };
 }
 
 // src/requests.ts
@@ -367,108 +357,108 @@ var slowest = 8;
 var fastest = 512;
 var Requests = class {
   constructor(line) {
-    this.B = line;
-    this.qc = 0;
+    this.T = line;
+    this.gs = 0;
     /** How fast the last transaction has reached the server. */
-    this.Qa = slowest;
+    this.Ne = slowest;
     this.x = /* @__PURE__ */ new Set();
   }
-  Gb() {
-    return ++this.qc;
+  Mt() {
+    return ++this.gs;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
-      const r = { ...options, S: body, G: 0, resolve, reject };
-      const { ma: stop } = options;
+      const r = { ...options, z: body, $: 0, resolve, reject };
+      const { me: stop } = options;
       this.x.add(r);
-      if (this.B.Sa()) this.pa(r);
+      if (this.T.Ve()) this.ve(r);
       const abandon = () => {
         if (!this.x.delete(r)) return;
         reject(stop.error);
-        if (r.m && body.do === "acquire")
-          this.add({ do: "cancel", request: r.m.id }, { rc: true }).catch(() => void 0);
+        if (r.f && body.do === "acquire")
+          this.add({ do: "cancel", request: r.f.id }, { vs: true }).catch(() => void 0);
       };
       stop?.signal.addEventListener("abort", abandon, { once: true });
     });
   }
   /** Sends something that is lost if there is no connection. */
-  Hb(body) {
-    if (this.B.Sa()) this.C(stringify({ id: this.Gb(), ...body }), (e) => this.B.p(e));
+  $t(body) {
+    if (this.T.Ve()) this.C(stringify({ id: this.Mt(), ...body }), (e) => this.T.m(e));
   }
   /** Sends all open requests over a new socket. */
-  zd() {
-    this.Ra = void 0;
-    this.Qa = slowest;
-    for (const r of [...this.x]) this.pa(r);
+  Tn() {
+    this.De = void 0;
+    this.Ne = slowest;
+    for (const r of [...this.x]) this.ve(r);
   }
-  pa(r) {
-    if (r.m) r.m.repeats++;
+  ve(r) {
+    if (r.f) r.f.repeats++;
     else {
-      const id = this.Gb();
-      r.m = { id, text: stringify({ id, ...r.S }), repeats: 0 };
-      r.Ad?.(id);
+      const id = this.Mt();
+      r.f = { id, text: stringify({ id, ...r.z }), repeats: 0 };
+      r.Cn?.(id);
     }
-    r.G = now();
-    this.C(r.m.text, (e) => this.x.delete(r) && r.reject(e));
+    r.$ = now();
+    this.C(r.f.text, (e) => this.x.delete(r) && r.reject(e));
   }
   /** Sends a frame, unless it is so large that the servers would end the connection. */
   C(text, refuse) {
     if (byteLength(text) > 2 << 20) refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB"));
-    else this.B.send(text);
+    else this.T.send(text);
   }
   /** Takes a frame that has an id. */
-  Bd(frame) {
+  En(frame) {
     var _a;
-    const r = [...this.x].find((r2) => r2.m?.id === frame.id);
+    const r = [...this.x].find((r2) => r2.f?.id === frame.id);
     if (!r) {
-      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.B.p(fromWire(frame.error));
+      if (frame.error && /^(bad|limit|forb)/.test(frame.error.code)) this.T.m(fromWire(frame.error));
     } else if (frame.waiting) {
-      r.G = Infinity;
+      r.$ = Infinity;
       r.waiting?.();
     } else if (frame.error) {
       const e = fromWire(frame.error);
-      this.qa(r, e);
-      if (e.code !== "unavailable" || r.once || !this.B.Sa()) return;
-      this[_a = "Ra"] ?? (this[_a] = this.qc);
-      if (frame.id > this.Ra) this.B.sc(e, 0);
+      this.be(r, e);
+      if (e.code !== "unavailable" || r.once || !this.T.Ve()) return;
+      this[_a = "De"] ?? (this[_a] = this.gs);
+      if (frame.id > this.De) this.T.bs(e, 0);
     } else {
-      if (!r.once) this.Ra = void 0;
-      if (r.S.do === "txn")
-        this.Qa = Math.min(fastest, Math.max(slowest, r.m.text.length / (now() - r.G + 1)));
+      if (!r.once) this.De = void 0;
+      if (r.z.do === "txn")
+        this.Ne = Math.min(fastest, Math.max(slowest, r.f.text.length / (now() - r.$ + 1)));
       this.x.delete(r);
       r.resolve(frame.ok);
     }
   }
-  qa(r, e) {
-    const { repeats } = r.m;
+  be(r, e) {
+    const { repeats } = r.f;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.B.sc(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
-    if (e.retry === "safe" && !r.once && r.S.do !== "txn") {
-      r.m = void 0;
-      r.G = Infinity;
-      const again = () => this.B.Sa() && this.x.has(r) && !r.m && this.pa(r);
-      return this.B.ra(again, (50 + wait) * (1 + Math.random()));
+    if (undecided && !r.once) return this.T.bs(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (e.retry === "safe" && !r.once && r.z.do !== "txn") {
+      r.f = void 0;
+      r.$ = Infinity;
+      const again = () => this.T.Ve() && this.x.has(r) && !r.f && this.ve(r);
+      return this.T.we(again, (50 + wait) * (1 + Math.random()));
     }
     this.x.delete(r);
     const isShutOut = e.code === "forbidden" && (e.details.action === "join" || e.details.reason === "barred");
-    r.reject(repeats && r.S.do === "txn" && isShutOut ? mayBeApplied(e) : e);
+    r.reject(repeats && r.z.do === "txn" && isShutOut ? mayBeApplied(e) : e);
   }
   /** Returns when the oldest request that should have a response was sent. */
-  Eb() {
-    return [...this.x].reduce((oldest, r) => Math.min(oldest, r.G), Infinity);
+  _t() {
+    return [...this.x].reduce((oldest, r) => Math.min(oldest, r.$), Infinity);
   }
   /** Returns how long a transaction of several writes may be: what the link carries in two seconds. */
-  Ib() {
-    return 2e3 * this.Qa;
+  qt() {
+    return 2e3 * this.Ne;
   }
   /** Returns for how long a ping may have to wait behind the requests, even if the link has become half as fast. */
-  Db() {
-    const length = [...this.x].reduce((sum, r) => sum + (r.m && r.G < Infinity ? r.m.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(slowest, this.Qa / 2)));
+  Et() {
+    const length = [...this.x].reduce((sum, r) => sum + (r.f && r.$ < Infinity ? r.f.text.length : 0), 0);
+    return Math.min(3e4, Math.floor(length / Math.max(slowest, this.Ne / 2)));
   }
-  q(which, e) {
+  y(which, e) {
     for (const r of this.x) {
       if (which(r) && this.x.delete(r)) r.reject(e);
     }
@@ -481,46 +471,46 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.Ta = source;
+    this.ze = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
-    this.sa = true;
+    this.ke = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
-    this.Jb = false;
+    this.At = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.tc = false;
+    this.ws = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { Ta: source } = this;
+    const { ze: source } = this;
     let token = source;
     if (typeof source === "function") {
-      if (resumes && !this.sa) return void 0;
+      if (resumes && !this.ke) return void 0;
       try {
-        token = await (this.T = Promise.race(this.T ? [this.T, source()] : [source()]));
+        token = await (this.B = Promise.race(this.B ? [this.B, source()] : [source()]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.T = void 0;
+        this.B = void 0;
       }
-      this[_a = "tc"] || (this[_a] = token != null);
+      this[_a = "ws"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
     return token?.trim();
   }
-  Cd() {
-    this.sa = this.Jb = false;
+  _n() {
+    this.ke = this.At = false;
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
-  qa(e) {
-    if (typeof this.Ta !== "function") return e;
-    if (this.sa && this.tc && /^(missing|malformed)$/.test(String(e.details.reason))) {
+  be(e) {
+    if (typeof this.ze !== "function") return e;
+    if (this.ke && this.ws && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
-    if (this.Jb) return e;
-    this.Jb = this.sa;
-    this.sa = true;
+    if (this.At) return e;
+    this.At = this.ke;
+    this.ke = true;
   }
 };
 function tokenUser(token = "") {
@@ -543,93 +533,93 @@ var firstHelloTimeout = 5e3;
 var Connection = class {
   constructor(options, handler) {
     this.options = options;
-    this.M = handler;
+    this.I = handler;
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
-    this.ua = 0;
+    this.xe = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.Ua = Date.now() - now();
+    this.Be = Date.now() - now();
     /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
-    this._ = Infinity;
-    this.va = 0;
+    this.Z = Infinity;
+    this.Se = 0;
     /** The attempts since a socket has last opened. */
-    this.Wa = 0;
+    this.Je = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.uc = true;
-    this.vc = now();
-    this.Kb = /* @__PURE__ */ new Set();
-    this.Ya = false;
+    this.ks = true;
+    this.Os = now();
+    this.Kt = /* @__PURE__ */ new Set();
+    this.Ge = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
-    this.Kd = () => {
-      if (this.status === "connected") this.wa(1006, "the browser is offline");
+    this.In = () => {
+      if (this.status === "connected") this.Pe(1006, "the browser is offline");
     };
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       const { status } = this;
-      if (status === "connected") this.L.oa(pingTimeout2);
-      else if (status === "reconnecting" ? !this.U && !this.Va : status === "connecting" && this.Ld)
-        this.Mb();
+      if (status === "connected") this.L.ge(pingTimeout2);
+      else if (status === "reconnecting" ? !this.U && !this.Ue : status === "connecting" && this.Wn)
+        this.It();
     };
-    this.ta = new Tokens(options.token);
-    this.t = new Requests({
-      Sa: () => this.status === "connected",
+    this.Oe = new Tokens(options.token);
+    this.w = new Requests({
+      Ve: () => this.status === "connected",
       send: (text) => this.send(text),
-      sc: (e, pause) => this.Ya || this.retry(e, pause),
-      ra: (f, ms) => this.ra(f, ms),
-      p: (e) => handler.p(e)
+      bs: (e, pause) => this.Ge || this.retry(e, pause),
+      we: (f, ms) => this.we(f, ms),
+      m: (e) => handler.m(e)
     });
     this.L = new Liveness({
-      _: () => this._,
-      Eb: () => this.t.Eb(),
-      Db: () => this.t.Db(),
-      wd: () => this.xc(0),
-      yd: () => this.race(this.$ + 1, (socket) => this.Dd(socket)),
-      giveUp: () => this.wa()
+      Z: () => this.Z,
+      _t: () => this.w._t(),
+      Et: () => this.w.Et(),
+      Sn: () => this.Ss(0),
+      jn: () => this.race(this.ee + 1, (socket) => this.Rn(socket)),
+      giveUp: () => this.Pe()
     });
-    this.$ = Math.floor(Math.random() * options.servers.length);
-    this.wc = setInterval(() => this.w(), 1e3);
-    queueMicrotask(() => void this.Za());
+    this.ee = Math.floor(Math.random() * options.servers.length);
+    this.xs = setInterval(() => this.O(), 1e3);
+    queueMicrotask(() => void this.Qe());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
     if (this.status === "closed" || options.once && this.status !== "connected")
-      return Promise.reject(this.V ?? roomLeft);
-    return this.t.add(body, options);
+      return Promise.reject(this.J ?? roomLeft);
+    return this.w.add(body, options);
   }
   /** Sends something that is lost if there is no connection. */
-  Hb(body) {
-    this.t.Hb(body);
+  $t(body) {
+    this.w.$t(body);
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
-  get zb() {
-    return this.status === "connected" && this.L.zb;
+  get Pt() {
+    return this.status === "connected" && this.L.Pt;
   }
   send(text) {
     const { U: socket } = this;
-    this.L.oc();
+    this.L.ms();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.U === socket && this.wa());
+      queueMicrotask(() => this.U === socket && this.Pe());
     }
   }
-  yc(server) {
-    const { Ed: room, servers } = this.options;
+  Ps(server) {
+    const { Mn: room, servers } = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   /** Makes an attempt with the next server, or with a socket that is already open. */
-  async Za(opened) {
+  async Qe(opened) {
     if (this.status === "closed") return;
     const { options } = this;
     const { servers } = options;
-    if (opened) this.zc(opened);
-    else this.$++;
-    const url = this.yc(this.$);
-    this.g = new AbortController();
-    const { signal } = this.g;
-    let found = { Fb: true, error: unreachable(servers) };
-    if (this.Wa >= 3) {
+    if (opened) this.js(opened);
+    else this.ee++;
+    const url = this.Ps(this.ee);
+    this.o = new AbortController();
+    const { signal } = this.o;
+    let found = { Rt: true, error: unreachable(servers) };
+    if (this.Je >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -637,140 +627,140 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.Wa;
-    if (!found.Fb && this.uc && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.Je;
+    if (!found.Rt && this.ks && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.Wa--;
+      this.Je--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.ta.get(!!this.resume?.key);
+      token = await this.Oe.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    this.resume ?? (this.resume = options.Ac?.(token));
-    options.Ac = void 0;
-    if (opened) return this.Bc(token);
+    this.resume ?? (this.resume = options.Ts?.(token));
+    options.Ts = void 0;
+    if (opened) return this.Cs(token);
     this.after(helloTimeout, () => this.retry(found.error));
     const endRace = this.race(
-      this.$,
+      this.ee,
       (socket) => {
-        this.zc(socket);
-        this.Bc(token);
+        this.js(socket);
+        this.Cs(token);
       },
       (e) => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error)
     );
-    if (!signal.aborted) this.Va = endRace;
+    if (!signal.aborted) this.Ue = endRace;
   }
   /** Opens a socket to this server or a later one, which becomes the present server. */
   race(first, won, failed2 = (_) => {
   }) {
     const { servers, WebSocket } = this.options;
-    const open = (index) => new WebSocket(this.yc(first + index).replace(/^http/, "ws"));
+    const open = (index) => new WebSocket(this.Ps(first + index).replace(/^http/, "ws"));
     const opened = (socket, index) => {
-      this.$ = first + index;
+      this.ee = first + index;
       won(socket);
     };
     return race(servers.length, open, opened, failed2);
   }
   /** Goes on with a socket that has opened while the present one was silent. */
-  Dd(socket) {
-    if (this.Ya) return socket.close(givenUp);
-    this.L.xd();
-    this.q();
-    void this.Za(socket);
-    this.Cc(unavailable("the server has stopped responding"));
+  Rn(socket) {
+    if (this.Ge) return socket.close(givenUp);
+    this.L.Pn();
+    this.y();
+    void this.Qe(socket);
+    this.Es(unavailable("the server has stopped responding"));
   }
-  Bc(token) {
+  Cs(token) {
     const { options, client, resume } = this;
-    this.after(this.va ? helloTimeout : firstHelloTimeout, () => this.wa());
-    this.Wa = 0;
-    this.hello ?? (this.hello = { id: this.t.Gb(), ...resume && { resume: { ...resume, rev: this.M.rev() } } });
-    this.ua = now();
+    this.after(this.Se ? helloTimeout : firstHelloTimeout, () => this.Pe());
+    this.Je = 0;
+    this.hello ?? (this.hello = { id: this.w.Mt(), ...resume && { resume: { ...resume, rev: this.I.rev() } } });
+    this.xe = now();
     this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
   }
-  zc(socket) {
+  js(socket) {
     this.U = socket;
     const isCurrent = () => this.U === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.M.Lb();
-      this.L.pc();
+      this.I.Lt();
+      this.L.ys();
       try {
         const frame = parse(String(e.data));
-        if (frame.id === void 0) this.M.Fd(frame);
-        else if (frame.id === this.hello?.id) this.Gd(frame);
-        else this.t.Bd(frame);
+        if (frame.id === void 0) this.I.$n(frame);
+        else if (frame.id === this.hello?.id) this.qn(frame);
+        else this.w.En(frame);
       } catch (e2) {
         this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
       }
     };
-    socket.onclose = (e) => isCurrent() && this.wa(e.code, e.reason);
+    socket.onclose = (e) => isCurrent() && this.Pe(e.code, e.reason);
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.Xa);
-    this.Xa = setTimeout(f, ms);
+    clearTimeout(this.He);
+    this.He = setTimeout(f, ms);
   }
-  Gd(frame) {
-    clearTimeout(this.Xa);
-    if (frame.error) return this.Hd(fromWire(frame.error));
+  qn(frame) {
+    clearTimeout(this.He);
+    if (frame.error) return this.An(fromWire(frame.error));
     this.hello = void 0;
-    this.ta.Cd();
+    this.Oe._n();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
-      this.t.q((r) => r.rc, new ConclaveError("lock_timeout", "this peer was away for too long"));
+      this.w.y((r) => r.vs, new ConclaveError("lock_timeout", "this peer was away for too long"));
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.L.Bb(ok.ping_ms ?? 2e4);
-    this.va = 0;
-    this.V = void 0;
+    this.L.Tt(ok.ping_ms ?? 2e4);
+    this.Se = 0;
+    this.J = void 0;
     this.status = "connected";
-    this.t.zd();
-    this.Dc(ok.now, this.ua, 5);
-    this.M.Id(ok, anew);
-    this.M.status("connected");
+    this.w.Tn();
+    this._s(ok.now, this.xe, 5);
+    this.I.Kn(ok, anew);
+    this.I.status("connected");
   }
   /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
-  Dc(time, sentAt, more) {
+  _s(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    if (most - took > this.Ua || most < this.Ua || took < this._) {
-      this._ = took;
-      this.Ua = most - took / 2;
+    if (most - took > this.Be || most < this.Be || took < this.Z) {
+      this.Z = took;
+      this.Be = most - took / 2;
     }
-    if (more && this._ > 250) this.xc(more - 1);
+    if (more && this.Z > 250) this.Ss(more - 1);
   }
-  xc(more) {
+  Ss(more) {
     const sentAt = now();
     this.request({ do: "ping" }, { once: true }).then(
-      (ok) => this.Dc(ok.now, sentAt, more),
+      (ok) => this._s(ok.now, sentAt, more),
       () => void 0
     );
   }
-  Hd(e) {
+  An(e) {
     const { resume } = this.hello;
     if (e.retry === "never" && e.code !== "unauthenticated") this.hello = void 0;
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
-      this.t.q(() => true, sessionEnded);
-      this.M.Jd(sessionEnded);
-      return this.Mb();
+      this.w.y(() => true, sessionEnded);
+      this.I.Ln(sessionEnded);
+      return this.It();
     }
-    const error = e.code === "unauthenticated" ? this.ta.qa(e) : e;
-    if (!error) return this.Mb();
-    const mayBeBack = e.details.action === "call" && !resume && this.va < 7;
+    const error = e.code === "unauthenticated" ? this.Oe.be(e) : e;
+    if (!error) return this.It();
+    const mayBeBack = e.details.action === "call" && !resume && this.Se < 7;
     return error.retry === "never" && !mayBeBack ? this.close(error) : this.retry(error);
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
-  wa(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Ya) return;
+  Pe(code = 1006, reason = "") {
+    if (this.status === "closed" || this.Ge) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -783,58 +773,58 @@ var Connection = class {
     this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
-    this.q();
+    this.y();
     if (this.status === "closed") return;
-    const pause = this.va++ ? Math.min(3300, 50 * 2 ** this.va) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Za());
-    this.Cc(e);
+    const pause = this.Se++ ? Math.min(3300, 50 * 2 ** this.Se) * (0.5 + Math.random()) : Math.random() * 50;
+    this.after(Math.max(pause, atLeast), () => void this.Qe());
+    this.Es(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  Cc(e) {
-    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.V?.message;
-    this.V = e;
+  Es(e) {
+    const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.J?.message;
+    this.J = e;
     if (this.status === "connected") this.status = "reconnecting";
-    this.t.q((r) => r.once, unavailable(e.message));
-    if (isNew) this.M.status(this.status, e);
+    this.w.y((r) => r.once, unavailable(e.message));
+    if (isNew) this.I.status(this.status, e);
   }
-  q(code = givenUp) {
+  y(code = givenUp) {
     const { U: socket } = this;
     this.U = void 0;
-    this.L.Cb();
-    this.Va?.();
-    this.Va = void 0;
-    this.g?.abort();
-    clearTimeout(this.Xa);
+    this.L.Ct();
+    this.Ue?.();
+    this.Ue = void 0;
+    this.o?.abort();
+    clearTimeout(this.He);
     socket?.close(code);
   }
-  Mb() {
-    this.q();
-    void this.Za();
+  It() {
+    this.y();
+    void this.Qe();
   }
   /** One attempt to connect has failed, and the next has not begun. */
-  get Ld() {
-    return !!this.g?.signal.aborted;
+  get Wn() {
+    return !!this.o?.signal.aborted;
   }
-  w() {
+  O() {
     const time = now();
-    const slept2 = time > this.vc + sleepGap;
-    this.vc = time;
+    const slept2 = time > this.Os + sleepGap;
+    this.Os = time;
     if (slept2 && this.status === "connected") this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
-  ra(f, ms) {
+  we(f, ms) {
     const timer = setTimeout(() => {
-      this.Kb.delete(timer);
+      this.Kt.delete(timer);
       f();
     }, ms);
-    this.Kb.add(timer);
+    this.Kt.add(timer);
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Ya = true;
+    this.Ge = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
-      await Promise.race([left, new Promise((done) => this.ra(done, 1e3))]);
+      await Promise.race([left, new Promise((done) => this.we(done, 1e3))]);
     }
     this.close();
   }
@@ -842,12 +832,12 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.wc);
-    this.Kb.forEach(clearTimeout);
-    this.q(1e3);
-    this.V = error;
-    this.t.q(() => true, error ?? roomLeft);
-    this.M.status("closed", error);
+    clearInterval(this.xs);
+    this.Kt.forEach(clearTimeout);
+    this.y(1e3);
+    this.J = error;
+    this.w.y(() => true, error ?? roomLeft);
+    this.I.status("closed", error);
   }
 };
 var closeCodes = {
@@ -862,18 +852,18 @@ var randomId = () => [Date.now(), Math.random(), Math.random()].join("-");
 // src/emitter.ts
 var Emitter = class {
   constructor() {
-    this.xa = /* @__PURE__ */ new Map();
+    this.je = /* @__PURE__ */ new Map();
   }
-  c(topic, f) {
-    const set = getOrMake(this.xa, topic, () => /* @__PURE__ */ new Set());
+  s(topic, f) {
+    const set = getOrMake(this.je, topic, () => /* @__PURE__ */ new Set());
     set.add(f);
     return () => {
       set.delete(f);
-      if (!set.size && this.xa.get(topic) === set) this.xa.delete(topic);
+      if (!set.size && this.je.get(topic) === set) this.je.delete(topic);
     };
   }
-  h(topic, ...args) {
-    for (const f of [...this.xa.get(topic) ?? []]) {
+  a(topic, ...args) {
+    for (const f of [...this.je.get(topic) ?? []]) {
       try {
         f(...args);
       } catch (e) {
@@ -888,101 +878,101 @@ var Emitter = class {
 // src/lease.ts
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.d = connection;
-    this.z = changed;
-    this.Od = isDetached;
+    this.n = connection;
+    this.P = changed;
+    this.Dn = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
-    this.aa = false;
+    this.te = false;
     this.grace = 15e3;
-    this.u = 0;
-    this._a = -Infinity;
-    this.Nb = -Infinity;
-    this.ya = Infinity;
-    this.ba = /* @__PURE__ */ new Map();
-    this.D = false;
+    this.k = 0;
+    this.Xe = -Infinity;
+    this.Wt = -Infinity;
+    this.Te = Infinity;
+    this.se = /* @__PURE__ */ new Map();
+    this.E = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
-  get za() {
+  get Ce() {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
-  get ca() {
-    return this.aa || now() >= this.u && !this.Md;
+  get ne() {
+    return this.te || now() >= this.k && !this.Fn;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
-  get Md() {
-    return this.Nb <= this._a && this.d.zb;
+  get Fn() {
+    return this.Wt <= this.Xe && this.n.Pt;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
-  Nd(sentAt) {
-    return now() - sentAt < this.za / 2;
+  Nn(sentAt) {
+    return now() - sentAt < this.Ce / 2;
   }
   /** How long after its `acquire` a grant needs no confirmation, even if it had to wait. */
-  get Ec() {
-    return this.za / 3;
+  get Rs() {
+    return this.Ce / 3;
   }
-  $a(name, probe2) {
-    this.ba.set(name, probe2);
-    this.w();
+  Ye(name, probe2) {
+    this.se.set(name, probe2);
+    this.O();
   }
-  q(name) {
-    if (this.ba.delete(name)) this.w();
+  y(name) {
+    if (this.se.delete(name)) this.O();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  ab(sentAt) {
-    if (this.D || sentAt <= this._a || this.Od()) return;
-    this._a = sentAt;
-    this.u = Math.max(this.u, sentAt + this.za);
-    this.Ob(this.aa && now() >= this.u);
-    this.w();
+  Ze(sentAt) {
+    if (this.E || sentAt <= this.Xe || this.Dn()) return;
+    this.Xe = sentAt;
+    this.k = Math.max(this.k, sentAt + this.Ce);
+    this.Ft(this.te && now() >= this.k);
+    this.O();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
-  Bb(helloSentAt, grace = this.grace) {
+  Tt(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.aa || !this.ba.size) this.ab(helloSentAt);
-    this.Fc();
-    this.w();
+    if (!this.te || !this.se.size) this.Ze(helloSentAt);
+    this.Ms();
+    this.O();
   }
-  Cb() {
-    this.u = Math.min(this.u, now() + this.grace);
-    this.w();
+  Ct() {
+    this.k = Math.min(this.k, now() + this.grace);
+    this.O();
   }
   /** Ends the lease now, because this client is no longer the peer that had it. With `forGood` it is never renewed. */
   end(forGood = false) {
     var _a;
-    this[_a = "D"] || (this[_a] = forGood);
-    this.u = 0;
-    this.Ob(true);
-    this.w();
+    this[_a = "E"] || (this[_a] = forGood);
+    this.k = 0;
+    this.Ft(true);
+    this.O();
   }
   /** Frames arrive on time even where timers do not. */
-  Lb() {
-    if (now() >= this.ya) this.w();
+  Lt() {
+    if (now() >= this.Te) this.O();
   }
-  w() {
-    clearTimeout(this.o);
-    this.ya = Infinity;
-    if (this.D || !this.ba.size) return;
+  O() {
+    clearTimeout(this.p);
+    this.Te = Infinity;
+    if (this.E || !this.se.size) return;
     const time = now();
-    if (this.ca) this.Ob(true);
-    else if (time >= this.u) this.u = time + Math.min(2e3, this.za);
-    const askAt = () => Math.max(this.Nb, this._a) + this.za / 3;
-    if (time >= askAt()) this.Fc();
-    this.ya = Math.min(this.aa ? Infinity : this.u, askAt() > time ? askAt() : Infinity);
-    clearTimeout(this.o);
-    if (this.ya < Infinity && !this.D) this.o = setTimeout(() => this.w(), this.ya - time);
+    if (this.ne) this.Ft(true);
+    else if (time >= this.k) this.k = time + Math.min(2e3, this.Ce);
+    const askAt = () => Math.max(this.Wt, this.Xe) + this.Ce / 3;
+    if (time >= askAt()) this.Ms();
+    this.Te = Math.min(this.te ? Infinity : this.k, askAt() > time ? askAt() : Infinity);
+    clearTimeout(this.p);
+    if (this.Te < Infinity && !this.E) this.p = setTimeout(() => this.O(), this.Te - time);
   }
-  Fc() {
-    if (this.d.status !== "connected" || !this.ba.size) return;
-    const sentAt = this.Nb = now();
-    for (const probe2 of this.ba.values()) {
-      this.oa(probe2.S, { once: true }).then(
+  Ms() {
+    if (this.n.status !== "connected" || !this.se.size) return;
+    const sentAt = this.Wt = now();
+    for (const probe2 of this.se.values()) {
+      this.ge(probe2.z, { once: true }).then(
         (valid) => {
-          if (!valid) probe2.Pd?.();
-          this.ab(sentAt);
+          if (!valid) probe2.Vn?.();
+          this.Ze(sentAt);
         },
         () => void 0
         // only a response confirms the lease
@@ -993,25 +983,25 @@ var Lease = class {
    * Sends a probe, and resolves to false if its grant is over. Earlier servers validate a grant only for those who may
    * read its key. Then it calls `unreadable`, and asks with a renewal.
    */
-  async oa(body, options, unreadable) {
+  async ge(body, options, unreadable) {
     try {
-      const ok = await this.d.request(body, options);
+      const ok = await this.n.request(body, options);
       return !("valid" in ok) || ok.valid;
     } catch (e) {
       if (e.code !== "forbidden" || body.do !== "validate") throw e;
     }
     unreadable?.();
     try {
-      return !!await this.d.request({ ...body, do: "renew" }, options);
+      return !!await this.n.request({ ...body, do: "renew" }, options);
     } catch (e) {
       if (e.code !== "not_holder") throw e;
       return false;
     }
   }
-  Ob(lapsed) {
-    if (lapsed === this.aa) return;
-    this.aa = lapsed;
-    this.z();
+  Ft(lapsed) {
+    if (lapsed === this.te) return;
+    this.te = lapsed;
+    this.P();
   }
 };
 
@@ -1041,14 +1031,14 @@ var Replica = class {
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
-    this.N = /* @__PURE__ */ new Map();
-    /** The topics whose lists may lack older messages. */
     this.W = /* @__PURE__ */ new Map();
+    /** The topics whose lists may lack older messages. */
+    this.H = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.Gc = (a, b) => {
+    this.$s = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1060,7 +1050,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.N, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.W, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -1070,26 +1060,26 @@ var Replica = class {
     }
   }
   /** Notes which topics of a complete snapshot the servers may have cut to their last messages. */
-  Qd(last2) {
-    for (const [topic, list] of this.N) if (list.length === last2) this.W.set(topic, { before: list[0].id });
+  zn(last2) {
+    for (const [topic, list] of this.W) if (list.length === last2) this.H.set(topic, { before: list[0].id });
   }
-  Pb(e) {
+  Nt(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
       case "put":
-        return this.Rd(at, e);
+        return this.Bn(at, e);
       case "message":
-        return void (e.id && this.N.set(e.topic, [...this.bb(e.topic), keptMessage(e)]));
+        return void (e.id && this.W.set(e.topic, [...this.et(e.topic), keptMessage(e)]));
       case "message_deleted":
-        this.W.get(e.topic)?.Qb?.add(e.id);
-        return void this.N.set(e.topic, this.bb(e.topic).filter((m) => m.id !== e.id));
+        this.H.get(e.topic)?.Dt?.add(e.id);
+        return void this.W.set(e.topic, this.et(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
-        return this.Sd(at, e);
+        return this.Un(at, e);
       case "session":
-        this.N.clear();
         this.W.clear();
+        this.H.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
         if (e.state === "left") this.peers.delete(e.peer.peer);
@@ -1097,17 +1087,17 @@ var Replica = class {
     }
   }
   /** Listeners get the same event afterwards, so they always see the whole value. */
-  Rd(at, e) {
+  Bn(at, e) {
     if (e.delta) {
       e.value = patched(this.entries.get(at).value, e.delta);
       delete e.delta;
     }
     this.entries.set(at, e);
   }
-  bb(topic) {
-    return this.N.get(topic) ?? none;
+  et(topic) {
+    return this.W.get(topic) ?? none;
   }
-  Sd(at, e) {
+  Un(at, e) {
     const old = this.locks.get(at);
     const lock = { holders: old?.holders ?? [], waiting: e.waiting ?? 0, next: "next" in e && e.next || [] };
     if (e.state !== "queue") lock.holders = lock.holders.filter((h) => h.fence !== e.fence);
@@ -1116,6 +1106,168 @@ var Replica = class {
     else this.locks.delete(at);
   }
 };
+
+// src/draft.ts
+var Assigned = class {
+  constructor(own, name) {
+    this.R = own;
+    this.name = name;
+    this.value = copy(own, name);
+    this._ = copy(own, name);
+  }
+  /** The function is over: what it has changed counts, and what it still holds is cut off. */
+  q() {
+    const own = copy(this.R, this.name);
+    const changed = !equal(own, this._);
+    if (changed && !equal(this.value, this._)) {
+      throw badRequest(`${this.name} was changed both in the draft and outside`);
+    }
+    this.value = changed ? own : copy(this.value, this.name);
+    this.R = this._ = 0;
+  }
+};
+var roundedReads = /* @__PURE__ */ new Set();
+var inexactError = () => badRequest("a number with more digits than JavaScript can hold cannot be changed or moved");
+function checkRead(holder, member) {
+  const value = holder[member];
+  if (exactNumber(holder, member) || isInexact(value)) {
+    if (Array.isArray(value) || Math.abs(value) >= 2 ** 53) throw inexactError();
+    roundedReads.add(value);
+  }
+}
+function refuseMoved(value, old) {
+  if (value === old) return;
+  if (roundedReads.has(value)) throw inexactError();
+  if (isContainer(value)) for (const [k, v] of Object.entries(value)) refuseMoved(v, old?.[k]);
+}
+var Draft = class _Draft {
+  constructor(base) {
+    this.h = base;
+    /** What was assigned; `undefined` if the member was deleted. */
+    this.i = /* @__PURE__ */ new Map();
+    this.read = /* @__PURE__ */ new Set();
+    /** The members that the function has found absent. */
+    this.tt = /* @__PURE__ */ new Set();
+    this.G = /* @__PURE__ */ new Map();
+    this.zt = /* @__PURE__ */ new Map();
+    /** The function depends on every member, so the whole value is the condition. */
+    this.qs = false;
+    this.Vt = new Proxy(
+      {},
+      {
+        get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
+        set: (_, k, v) => this.set(k, v),
+        has: (_, k) => typeof k === "string" && this.get(k) !== void 0,
+        deleteProperty: (_, k) => this.delete(k),
+        defineProperty: (_, k, d) => this.set(k, d.value),
+        ownKeys: () => this.keys(),
+        getOwnPropertyDescriptor: (_, k) => {
+          const value = typeof k === "string" ? this.get(k, true) : void 0;
+          return value === void 0 ? void 0 : { value, writable: true, enumerable: true, configurable: true };
+        }
+      }
+    );
+  }
+  get(k, onlyOwn) {
+    if (this.i.has(k)) return this.i.get(k)?.value;
+    if (!has(this.h, k)) {
+      if (!onlyOwn && k in Object.prototype) return Object.prototype[k];
+      this.tt.add(k);
+      return void 0;
+    }
+    const v = this.h[k];
+    if (isObject(v)) return getOrMake(this.G, k, () => new _Draft(v)).Vt;
+    checkRead(this.h, k);
+    this.read.add(k);
+    return Array.isArray(v) ? getOrMake(this.zt, k, () => new Assigned(v, k)).value : v;
+  }
+  set(k, v) {
+    if (typeof k === "symbol") throw badRequest("a key cannot be a symbol");
+    if (v === void 0) return this.delete(k);
+    this.i.set(k, new Assigned(v, k));
+    return true;
+  }
+  delete(k) {
+    if (typeof k === "symbol") return true;
+    if (has(this.h, k)) this.i.set(k, void 0);
+    else {
+      this.i.delete(k);
+      this.tt.add(k);
+    }
+    return true;
+  }
+  keys() {
+    this.qs = true;
+    const all = /* @__PURE__ */ new Set([...Object.keys(this.h), ...this.i.keys()]);
+    return [...all].filter((k) => !this.i.has(k) || this.i.get(k));
+  }
+  /** Returns the members that were written, and those of arrays that were changed in place. */
+  Bt() {
+    const all = new Map([...this.i].map(([k, v]) => [k, v?.value]));
+    for (const [k, { value }] of this.zt) if (!all.has(k) && !equal(value, this.h[k])) all.set(k, value);
+    return all;
+  }
+  /** The function is over: see `Assigned`. */
+  q() {
+    for (const part of [this.G, this.zt, this.i]) part.forEach((v) => v?.q());
+  }
+  get P() {
+    return this.Bt().size > 0 || [...this.G].some(([k, d]) => !this.i.has(k) && d.P);
+  }
+  /** Returns the value as it is with the changes. Parts without changes keep their reference. */
+  value() {
+    if (!this.P) return this.h;
+    const result = { ...this.h };
+    for (const [k, d] of this.G) put(result, k, d.value());
+    for (const [k, v] of this.Bt()) {
+      if (v === void 0) delete result[k];
+      else put(result, k, copy(v));
+    }
+    return result;
+  }
+  /** Prepares a value that replaces this object. A rounded number that was copied from its place keeps its digits. */
+  Ut(value) {
+    if (!isObject(value)) return value;
+    const result = {};
+    for (const [k, v] of Object.entries(value)) {
+      const isCopied = this.read.has(k) && v === this.h[k] && v !== this.i.get(k)?.value;
+      put(result, k, isCopied ? unround(this.h, k) : this.G.get(k)?.Ut(v) ?? v);
+    }
+    return result;
+  }
+  /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
+  As(patch, path, tested = false) {
+    const test = (path2, value) => {
+      if (tested) return;
+      if (isInexact(value))
+        patch.re = true;
+      else patch.tests.push({ op: "test", path: path2, value });
+    };
+    if (this.qs || this.tt.size > patch.Ks) {
+      if (path) test(path, this.h);
+      else patch.re = true;
+      tested = true;
+    }
+    for (const k of tested ? [] : this.tt) {
+      patch.Ks--;
+      patch.tests.push({ op: "absent", path: pointer(path, k) });
+    }
+    for (const k of this.read) test(pointer(path, k), unround(this.h, k));
+    for (const [k, d] of this.G) {
+      const { length } = patch.writes;
+      const size = () => patch.tests.length + patch.writes.length + Number(patch.re);
+      const before2 = size();
+      d.As(patch, pointer(path, k), tested);
+      if (size() === before2) test(pointer(path, k), this.h[k]);
+      if (this.i.has(k)) patch.writes.length = length;
+    }
+    for (const [k, v] of this.Bt()) {
+      const at = pointer(path, k);
+      patch.writes.push({ op: v === void 0 ? "remove" : "add", path: at, value: this.G.get(k)?.Ut(v) ?? v });
+    }
+  }
+};
+var pointer = (path, k) => `${path}/${k.replace(/~/g, "~0").replace(/\//g, "~1")}`;
 
 // src/atomic.ts
 function operation(verb, operand, options = {}) {
@@ -1152,153 +1304,6 @@ function predict(op, old, path = op.path ?? []) {
   return list.length > op.max_length ? void 0 : list;
 }
 
-// src/draft.ts
-var Assigned = class {
-  constructor(own, name) {
-    this.E = own;
-    this.name = name;
-    this.value = copy(own, name);
-    this.H = copy(own, name);
-  }
-  /** The function is over: what it has changed counts, and what it still holds is cut off. */
-  I() {
-    const own = copy(this.E, this.name);
-    const changed = !equal(own, this.H);
-    if (changed && !equal(this.value, this.H)) {
-      throw badRequest(`${this.name} was changed both in the draft and outside`);
-    }
-    this.value = changed ? own : copy(this.value, this.name);
-    this.E = this.H = 0;
-  }
-};
-function refuseInexact(o, member) {
-  if (isInexact(o, member) && !(Math.abs(o[member]) < 2 ** 53)) {
-    throw badRequest("a number with more digits than JavaScript can hold cannot be changed");
-  }
-}
-var Draft = class _Draft {
-  constructor(base) {
-    this.i = base;
-    /** What was assigned; `undefined` if the member was deleted. */
-    this.f = /* @__PURE__ */ new Map();
-    this.read = /* @__PURE__ */ new Set();
-    /** The members that the function has found absent. */
-    this.cb = /* @__PURE__ */ new Set();
-    this.Aa = /* @__PURE__ */ new Map();
-    this.Sb = /* @__PURE__ */ new Map();
-    /** The function depends on every member, so the whole value is the condition. */
-    this.Hc = false;
-    this.Rb = new Proxy(
-      {},
-      {
-        get: (_, k) => typeof k === "symbol" ? void 0 : this.get(k),
-        set: (_, k, v) => this.set(k, v),
-        has: (_, k) => typeof k === "string" && this.get(k) !== void 0,
-        deleteProperty: (_, k) => this.delete(k),
-        defineProperty: (_, k, d) => this.set(k, d.value),
-        ownKeys: () => this.keys(),
-        getOwnPropertyDescriptor: (_, k) => {
-          const value = typeof k === "string" ? this.get(k, true) : void 0;
-          return value === void 0 ? void 0 : { value, writable: true, enumerable: true, configurable: true };
-        }
-      }
-    );
-  }
-  get(k, onlyOwn) {
-    if (this.f.has(k)) return this.f.get(k)?.value;
-    if (!has(this.i, k)) {
-      if (!onlyOwn && k in Object.prototype) return Object.prototype[k];
-      this.cb.add(k);
-      return void 0;
-    }
-    const v = this.i[k];
-    if (isObject(v)) return getOrMake(this.Aa, k, () => new _Draft(v)).Rb;
-    refuseInexact(this.i, k);
-    this.read.add(k);
-    if (!Array.isArray(v)) return v;
-    return getOrMake(this.Sb, k, () => {
-      refuseInexact(v);
-      return new Assigned(v, k);
-    }).value;
-  }
-  set(k, v) {
-    if (typeof k === "symbol") throw badRequest("a key cannot be a symbol");
-    if (v === void 0) return this.delete(k);
-    this.f.set(k, new Assigned(v, k));
-    return true;
-  }
-  delete(k) {
-    if (typeof k === "symbol") return true;
-    if (has(this.i, k)) this.f.set(k, void 0);
-    else {
-      this.f.delete(k);
-      this.cb.add(k);
-    }
-    return true;
-  }
-  keys() {
-    this.Hc = true;
-    const all = /* @__PURE__ */ new Set([...Object.keys(this.i), ...this.f.keys()]);
-    return [...all].filter((k) => !this.f.has(k) || this.f.get(k));
-  }
-  /** Returns the members that were written, and those of arrays that were changed in place. */
-  Tb() {
-    const all = new Map([...this.f].map(([k, v]) => [k, v?.value]));
-    for (const [k, { value }] of this.Sb) if (!all.has(k) && !equal(value, this.i[k])) all.set(k, value);
-    return all;
-  }
-  /** The function is over: see `Assigned`. */
-  I() {
-    for (const part of [this.Aa, this.Sb, this.f]) part.forEach((v) => v?.I());
-  }
-  get z() {
-    return this.Tb().size > 0 || [...this.Aa].some(([k, d]) => !this.f.has(k) && d.z);
-  }
-  /** Returns the value as it is with the changes. Parts without changes keep their reference. */
-  value() {
-    if (!this.z) return this.i;
-    const result = { ...this.i };
-    for (const [k, d] of this.Aa) put(result, k, d.value());
-    for (const [k, v] of this.Tb()) {
-      if (v === void 0) delete result[k];
-      else put(result, k, copy(v));
-    }
-    return result;
-  }
-  /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  Ic(patch, path, tested = false) {
-    const test = (path2, value) => {
-      if (tested) return;
-      if (isInexact(value))
-        patch.Ba = true;
-      else patch.Ca.push({ op: "test", path: path2, value });
-    };
-    if (this.Hc || this.cb.size > patch.Jc) {
-      if (path) test(path, this.i);
-      else patch.Ba = true;
-      tested = true;
-    }
-    for (const k of tested ? [] : this.cb) {
-      patch.Jc--;
-      patch.Ca.push({ op: "absent", path: pointer(path, k) });
-    }
-    for (const k of this.read) test(pointer(path, k), unround(this.i[k], this.i, k));
-    for (const [k, d] of this.Aa) {
-      const { length } = patch.writes;
-      const size = () => patch.Ca.length + patch.writes.length + Number(patch.Ba);
-      const before2 = size();
-      d.Ic(patch, pointer(path, k), tested);
-      if (size() === before2) test(pointer(path, k), this.i[k]);
-      if (this.f.has(k)) patch.writes.length = length;
-    }
-    for (const [k, v] of this.Tb()) {
-      const at = pointer(path, k);
-      patch.writes.push({ op: v === void 0 ? "remove" : "add", path: at, value: unround(v, this.i, k) });
-    }
-  }
-};
-var pointer = (path, k) => `${path}/${k.replace(/~/g, "~0").replace(/\//g, "~1")}`;
-
 // src/ttl.ts
 var warned = false;
 function warnOfShortTtl(ttl) {
@@ -1309,146 +1314,153 @@ function warnOfShortTtl(ttl) {
 
 // src/key-draft.ts
 var keyExists = (key) => new ConclaveError("conflict", `the key ${key} exists`, "never", { key, exists: true });
+var testLength = 40;
 var KeyDraft = class {
   constructor(place, entry, absent) {
-    this.n = place;
+    this.c = place;
     this.entry = entry;
     this.absent = absent;
     this.options = {};
     this.read = false;
     /** A function has read the key through the room, not through its draft. */
-    this.Da = false;
+    this.Ee = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.db = false;
+    this.st = false;
     /** The atomic operations of the running function. They apply after all other writes of the transaction. */
-    this.Ea = [];
+    this.ie = [];
     /** A function has assumed the outcome of an earlier one. The result can be shown, but not sent. */
-    this.fb = false;
+    this.rt = false;
   }
   /** The value before the transaction. */
-  get Kc() {
+  get Ls() {
     return this.entry ? this.entry.value : this.absent;
   }
   /** Notes an atomic operation, and returns it as it is sent. */
-  Lc(own) {
-    const op = { initial: initialFor(own, this.absent), ...own, ...this.n, fence: this.fence };
-    this.Ea.push(op);
+  Is(own) {
+    const op = { initial: initialFor(own, this.absent), ...own, ...this.c, fence: this.fence };
+    this.ie.push(op);
     return op;
   }
   /** Call this before any use of the key that is not an atomic operation. */
-  P() {
-    if (this.Ea.length) throw badRequest(`${this.n.key} cannot be used after an atomic operation on it`);
-    if (!this.da) return;
-    const { value } = this.da;
-    this.da = void 0;
-    this.fb = true;
+  N() {
+    if (this.ie.length) throw badRequest(`${this.c.key} cannot be used after an atomic operation on it`);
+    if (!this.oe) return;
+    const { value } = this.oe;
+    this.oe = void 0;
+    this.rt = true;
     if (value !== void 0) this.assign(value);
   }
   get() {
     var _a;
-    this.P();
-    if (this.f === "deleted" && this.eb === "deleted" && this.absent !== void 0) {
-      this.f = this.eb = this.entry = this.O = void 0;
-      this.fb = true;
+    this.N();
+    if (this.i === "deleted" && this.nt === "deleted" && this.absent !== void 0) {
+      this.i = this.nt = this.entry = this.F = void 0;
+      this.rt = true;
     }
-    const { entry, Kc: old } = this;
-    if (!this.f) {
-      if (entry && isObject(old)) return (this[_a = "O"] ?? (this[_a] = new Draft(old))).Rb;
+    const { entry, Ls: old } = this;
+    if (!this.i) {
+      if (entry && isObject(old)) return (this[_a = "F"] ?? (this[_a] = new Draft(old))).Vt;
       this.read = true;
-      refuseInexact(entry, "value");
-      refuseInexact(old);
-      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.n.key));
+      if (entry) checkRead(entry, "value");
+      if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.c.key));
     }
     return this.value?.value;
   }
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
-  Td() {
-    this.P();
-    if (this.entry && !this.f) this.db = true;
+  Jn() {
+    this.N();
+    if (this.entry && !this.i) this.st = true;
     return this.exists;
   }
   set(value, options) {
-    this.P();
+    this.N();
     if (options.absent) {
-      if (this.exists) throw keyExists(this.n.key);
+      if (this.exists) throw keyExists(this.c.key);
       this.read = true;
     }
-    this.f = "set";
-    this.value = new Assigned(value, this.n.key);
+    this.i = "set";
+    this.value = new Assigned(value, this.c.key);
     this.options = options;
   }
   /** Writes another value. An entry that exists keeps its time to live and its binding. */
   assign(value, dependOnAll = false) {
-    this.P();
+    this.N();
     this.read || (this.read = dependOnAll);
-    if (this.f !== "set") this.f = this.entry && this.f !== "deleted" ? "changed" : "set";
-    this.value = new Assigned(value, this.n.key);
+    if (this.i !== "set") this.i = this.entry && this.i !== "deleted" ? "changed" : "set";
+    this.value = new Assigned(value, this.c.key);
   }
   delete(dependOnAll = false) {
-    this.P();
+    this.N();
     this.read || (this.read = dependOnAll);
-    this.f = "deleted";
+    this.i = "deleted";
     this.value = void 0;
   }
   /** The function is over: see `Assigned`. With `hasOperations`, it has also made operations that are never merged. */
-  I(hasOperations) {
+  q(hasOperations, before2 = this.absent) {
     var _a;
-    this[_a = "fb"] || (this[_a] = hasOperations && !this.entry && this.eb === "set");
-    this.eb = this.f;
-    this.O?.I();
-    this.value?.I();
-    if (this.Ea.length) this.da = { value: this.J() };
-    this.Ea = [];
+    this[_a = "rt"] || (this[_a] = hasOperations && !this.entry && this.nt === "set");
+    this.nt = this.i;
+    this.F?.q();
+    this.value?.q();
+    if (roundedReads.size) {
+      refuseMoved(this.Ws(), before2);
+      for (const op of this.ie) refuseMoved([op.by, op.value, op.values]);
+    }
+    if (this.ie.length || roundedReads.size) this.oe = { value: this.A() };
+    this.ie = [];
   }
   get exists() {
-    return this.J() !== void 0;
+    return this.A() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  Ub(peer, self = peer) {
-    this.P();
+  Jt(peer, self = peer) {
+    this.N();
     this.read = true;
-    const bound = this.f === "set" ? this.options.bind : this.entry?.bound_to;
+    const bound = this.i === "set" ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (bound === true ? self : bound);
   }
   /** Reports whether a function has changed the value itself, and not written another. */
-  get Mc() {
-    if (this.f) return false;
-    return this.O ? this.O.z : !!this.value && !equal(this.value.value, this.Kc);
+  get Fs() {
+    if (this.i) return false;
+    return this.F ? this.F.P : !!this.value && !equal(this.value.value, this.Ls);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
-  J() {
-    let value = this.da ? this.da.value : this.Ud();
-    for (const op of this.Ea) {
+  A() {
+    let value = this.oe ? this.oe.value : this.Ws();
+    for (const op of this.ie) {
       const next = predict(op, value === void 0 ? op.initial : value);
       if (next !== void 0) value = next;
     }
     return value;
   }
   /** The value before the atomic operations. */
-  Ud() {
-    if (this.O && !this.f) return this.O.value();
-    const value = this.f || this.Mc ? this.value?.value : this.entry?.value;
+  Ws() {
+    if (this.F && !this.i) return this.F.value();
+    const value = this.i || this.Fs ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  Vb(ifs, then, peeks, absentLeft) {
-    const { entry, O: draft, options, fence, f: written, Mc: changedInPlace } = this;
-    const value = unround(this.value?.value, (this.read || draft) && entry, "value");
+  Ht(ifs, then, peeks, absentLeft) {
+    const { entry, F: draft, options, fence, i: written, Fs: changedInPlace } = this;
+    const value = draft?.Ut(this.value?.value) ?? this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
-    const patch = { Ca: [], writes: [], Ba: this.read || this.Da, Jc: absentLeft };
-    draft?.Ic(patch, "", patch.Ba);
+    const patch = { tests: [], writes: [], re: this.read || this.Ee, Ks: absentLeft };
+    draft?.As(patch, "", patch.re);
     if (!written && !changedInPlace) {
-      if (this.read || draft) ifs.push({ ...this.n, ...unchanged });
-      else if (this.db && !this.Da) ifs.push({ ...this.n, exists: true });
-      else if (this.Da) (this.db ? ifs : peeks).push({ ...this.n, ...unchanged });
+      const { tests, re: dependsOnRevision } = patch;
+      const fits = tests.length && JSON.stringify([ifs, tests]).length < testLength * absentLeft;
+      if (fits && !dependsOnRevision) ifs.push({ ...this.c, tests });
+      else if (this.read || draft) ifs.push({ ...this.c, ...unchanged });
+      else if (this.st && !this.Ee) ifs.push({ ...this.c, exists: true });
+      else if (this.Ee) (this.st ? ifs : peeks).push({ ...this.c, ...unchanged });
       return;
     }
-    if (this.db) ifs.push({ ...this.n, exists: true });
+    if (this.st) ifs.push({ ...this.c, exists: true });
     const patches = !written && draft;
-    const depends = patch.Ba || !patches && patch.Ca.length;
-    const rest = { ...this.n, if: depends ? unchanged : void 0, fence };
+    const depends = patch.re || !patches && patch.tests.length;
+    const rest = { ...this.c, if: depends ? unchanged : void 0, fence };
     if (patches) {
-      then.push({ do: "patch", ops: [...patch.Ca, ...patch.writes], ...rest });
+      then.push({ do: "patch", ops: [...patch.tests, ...patch.writes], ...rest });
     } else if (written === "deleted") {
       then.push({ do: "delete", ...rest });
     } else if (entry && written !== "set") {
@@ -1472,130 +1484,131 @@ var maxConditions = 128;
 var maxAbsentTests = 100;
 var _Transaction = class _Transaction {
   constructor(base) {
-    this.i = base;
+    this.h = base;
     this.keys = /* @__PURE__ */ new Map();
     /** The keys that were used by the last function. */
-    this.Q = /* @__PURE__ */ new Set();
+    this.D = /* @__PURE__ */ new Set();
     this.others = [];
     /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
-    this.gb = /* @__PURE__ */ new Map();
+    this.it = /* @__PURE__ */ new Map();
     /** The prefixes that the functions have deleted, each with its operation. */
-    this.hb = /* @__PURE__ */ new Map();
+    this.ot = /* @__PURE__ */ new Map();
     /** The values that the touched keys had before the last function. */
-    this.H = /* @__PURE__ */ new Map();
+    this._ = /* @__PURE__ */ new Map();
     /** The greatest key that this transaction creates, by store. */
-    this.Vd = /* @__PURE__ */ new Map();
+    this.Hn = /* @__PURE__ */ new Map();
     /**
      * Lists would not show the keys in the order in which the functions have created them: entries of one revision are
      * ordered by name, and an entry that is deleted and set again in one revision keeps its place.
      */
-    this.Nc = false;
+    this.Ns = false;
     /** How many keys were read through the room, for which `encode` had no condition left. */
-    this.Oc = 0;
+    this.Ds = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    if (!this.Q.has(id)) this.H.set(id, this.ib(at));
-    this.Q.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.i.entry(at), this.i.absent(at)));
+    if (!this.D.has(id)) this._.set(id, this.ht(at));
+    this.D.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.entry(at), this.h.absent(at)));
     k.fence = fence ?? k.fence;
     return k;
   }
   /** The value of a key without the writes of the running function, or `undefined` if there is no entry. */
-  ib(at) {
+  ht(at) {
     const id = placeId(at);
-    return this.Q.has(id) ? this.H.get(id) : this.Pc(at);
+    return this.D.has(id) ? this._.get(id) : this.Vs(at);
   }
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
-  Pc(at) {
+  Vs(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.J() : this.i.entry(at)?.value;
+    return key ? key.A() : this.h.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
-  Qc(at) {
+  zs(at) {
     const key = this.key(at);
-    key.P();
-    key.Da = true;
-    return freeze(this.ib(at));
+    key.N();
+    key.Ee = true;
+    return freeze(this.ht(at));
   }
   /** Makes the transaction depend on all keys that begin with `at.key`, and on there being no others. */
-  Wd(at) {
-    for (const [id, k] of this.keys) if (id.startsWith(placeId(at))) k.P();
-    const entries = this.i.jb(at);
+  Gn(at) {
+    for (const [id, k] of this.keys) if (id.startsWith(placeId(at))) k.N();
+    const entries = this.h.ct(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.gb.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
+    this.it.set(placeId(at), { store: at.store, prefix: at.key, count: entries.length, max_rev });
   }
   /** Deletes all keys that begin with `at.key`. `held` has the fences of this peer's locks, by place. */
   clear(at, held) {
     const { store: store2, key: prefix } = at;
     const start = placeId(at);
-    for (const { key } of this.i.jb(at)) this.key({ store: store2, key });
-    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.n).delete();
+    for (const { key } of this.h.ct(at)) this.key({ store: store2, key });
+    for (const [id, k] of this.keys) if (id.startsWith(start)) this.key(k.c).delete();
     const fences = [...held].filter(([id]) => id.startsWith(start)).map(([id, n]) => [id.slice(store2.length + 1), n]);
-    this.hb.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
+    this.ot.set(start, { do: "delete", store: store2, prefix, fences: fences[0] && Object.fromEntries(fences) });
   }
   /** Runs a function of the app. What it still holds afterwards changes nothing any more. */
-  ea(call) {
-    this.Q.clear();
-    this.H.clear();
-    _Transaction.y = true;
+  ae(call) {
+    this.D.clear();
+    this._.clear();
+    roundedReads.clear();
+    _Transaction.S = true;
     try {
       const { length } = this.others;
       const result = call(this);
-      for (const id of this.Q) this.keys.get(id).I(this.others.length > length);
-      this.Xd();
+      for (const id of this.D) this.keys.get(id).q(this.others.length > length, this._.get(id));
+      this.Qn();
       return result;
     } finally {
-      _Transaction.y = false;
+      _Transaction.S = false;
     }
   }
-  Xd() {
+  Qn() {
     var _a;
-    const { Vd: created } = this;
-    const made = [...this.Q].filter((id) => this.H.get(id) === void 0).map((id) => this.keys.get(id));
+    const { Hn: created } = this;
+    const made = [...this.D].filter((id) => this._.get(id) === void 0).map((id) => this.keys.get(id));
     const keys = made.filter((k) => k.exists);
-    this[_a = "Nc"] || (this[_a] = keys.some((k) => k.entry || k.n.key < (created.get(k.n.store) ?? "")));
-    for (const { n: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
+    this[_a = "Ns"] || (this[_a] = keys.some((k) => k.entry || k.c.key < (created.get(k.c.store) ?? "")));
+    for (const { c: place } of keys) if (place.key > (created.get(place.store) ?? "")) created.set(place.store, place.key);
   }
   /** Adds an operation that follows the drafts' writes: an atomic one, a message, or the release of a lock. */
   add(op) {
     this.others.push(op);
   }
   /** A function needs the outcome of an earlier one, so they cannot be sent together. */
-  get Rc() {
-    return [...this.keys.values()].some((k) => k.fb);
+  get Bs() {
+    return [...this.keys.values()].some((k) => k.rt);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
-  Yd() {
-    const { i: base, keys } = this;
+  Xn() {
+    const { h: base, keys } = this;
     return {
       absent: (at) => base.absent(at),
       features: base.features,
       // What this transaction writes has no revision yet, so a condition on a prefix holds only if it is empty.
-      jb: (at) => base.jb(at).map((e) => ({ ...e, rev: 0 })),
+      ct: (at) => base.ct(at).map((e) => ({ ...e, rev: 0 })),
       entry: (at) => {
         const key = keys.get(placeId(at));
         if (!key) return base.entry(at);
-        const value = key.J();
+        const value = key.A();
         return value === void 0 ? void 0 : { value };
       }
     };
   }
   get size() {
-    return this.keys.size + this.others.length + this.gb.size + this.hb.size;
+    return this.keys.size + this.others.length + this.it.size + this.ot.size;
   }
-  Vb() {
-    const ifs = [...this.gb.values()];
-    const then = [...this.hb.values()];
+  Ht() {
+    const ifs = [...this.it.values()];
+    const then = [...this.ot.values()];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.gb) ? [[], []] : [ifs, peeks];
+      const [ownIfs, ownPeeks] = isUnder(this.it) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.Vb(ownIfs, ops, ownPeeks, this.i.features?.includes("absent_fields") ? maxAbsentTests : 0);
+      k.Ht(ownIfs, ops, ownPeeks, this.h.features?.includes("absent_fields") ? maxAbsentTests : 0);
       for (const op of ops) {
-        if (isUnder(this.hb)) {
-          if (op.if) ownIfs.push({ ...k.n, ...op.if });
+        if (isUnder(this.ot)) {
+          if (op.if) ownIfs.push({ ...k.c, ...op.if });
           op.if = void 0;
           if (op.do === "delete") continue;
         }
@@ -1603,34 +1616,34 @@ var _Transaction = class _Transaction {
       }
     }
     ifs.push(...peeks.splice(0, maxConditions - ifs.length));
-    this.Oc = peeks.length;
+    this.Ds = peeks.length;
     then.push(...this.others);
     return ifs.length ? { if: ifs, then } : { then };
   }
 };
 /** A function of the app runs. It may run again, so it must not write in any other way. */
-_Transaction.y = false;
+_Transaction.S = false;
 var Transaction = _Transaction;
 
 // src/answer.ts
 var Answer = class _Answer extends Promise {
   constructor() {
     super(...arguments);
-    this.Sc = false;
+    this.Us = false;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   // biome-ignore lint/suspicious/noThenProperty: this is a promise
   then(ok, failed2) {
-    this.Sc = true;
+    this.Us = true;
     return super.then(ok, failed2);
   }
   /** Makes a promise from a function, and reports its error if nobody waits for it. */
   static of(start, report) {
     const answer = new _Answer(start);
     Promise.prototype.then.call(answer, void 0, (e) => {
-      setTimeout(() => answer.Sc || report(e));
+      setTimeout(() => answer.Us || report(e));
     });
     return answer;
   }
@@ -1644,158 +1657,158 @@ var waryCompany = 32;
 var overtime = 2e3;
 var Writer = class {
   constructor(base, link) {
-    this.i = base;
-    this.F = link;
-    this.j = [];
+    this.h = base;
+    this.M = link;
+    this.l = [];
     /** They end together, when the last answer is there. */
-    this.kb = [];
-    this.Fa = false;
-    this.X = false;
+    this.lt = [];
+    this._e = false;
+    this.Q = false;
     /** So many calls are sent one by one, because one of them was refused. */
-    this.fa = 0;
-    this.Ga = 0;
-    this.mb = 0;
-    this.Tc = [];
-    this.k = new Transaction(base);
+    this.he = 0;
+    this.Re = 0;
+    this.ut = 0;
+    this.Js = [];
+    this.d = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
-  get Uc() {
-    return this.X;
+  get Hs() {
+    return this.Q;
   }
   /** Reports whether any write has no answer yet. */
-  get T() {
-    return this.X || this.j.length > 0;
+  get B() {
+    return this.Q || this.l.length > 0;
   }
-  get m() {
-    return this.kb.flatMap((f) => f.Ha);
+  get f() {
+    return this.lt.flatMap((f) => f.Me);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
-  Vc(place) {
-    return this.k.keys.get(place);
+  Gs(place) {
+    return this.d.keys.get(place);
   }
   call(run, { deadline = 1e4, optimistic = true } = {}, traits) {
     return Answer.of(
       (resolve, reject) => {
-        const refused = Transaction.y ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.D;
+        const refused = Transaction.S ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.E;
         if (refused) return reject(refused);
         const call = {
           ...traits,
-          ea: run,
-          Wc: 0,
+          ae: run,
+          Qs: 0,
           optimistic,
-          Y: false,
-          u: performance.now() + deadline,
+          X: false,
+          k: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.o = setTimeout(() => this.Wb(), deadline);
-        if (!this.T) this.mb = 0;
-        this.j.push(call);
-        if (optimistic) this.Xb(call);
-        if (!call.Y) this.ha();
+        if (deadline < 2 ** 31) call.p = setTimeout(() => this.Gt(), deadline);
+        if (!this.B) this.ut = 0;
+        this.l.push(call);
+        if (optimistic) this.Qt(call);
+        if (!call.X) this.le();
       },
-      (e) => this.F.p(e)
+      (e) => this.M.m(e)
     );
   }
-  ea(tx, call) {
-    for (const { ia: loss } of call.r ?? []) if (loss) throw loss;
-    this.y = tx;
+  ae(tx, call) {
+    for (const { de: loss } of call.g ?? []) if (loss) throw loss;
+    this.S = tx;
     try {
-      return tx.ea(call.ea);
+      return tx.ae(call.ae);
     } finally {
-      this.y = void 0;
+      this.S = void 0;
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  Xb(call) {
+  Qt(call) {
     try {
-      this.ea(this.k, call);
+      this.ae(this.d, call);
     } catch (e) {
-      this.A([call], e);
-      return this.ja();
+      this.j([call], e);
+      return this.ue();
     }
-    this.F.z(this.k.Q);
+    this.M.P(this.d.D);
   }
   /** Runs the unanswered writes again, because the state below them has changed. */
-  ja() {
-    const before2 = this.k;
-    this.k = this.Xc([...this.m, ...this.j].filter((c) => c.optimistic)).Ia;
-    this.F.z(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.k.keys.keys()]));
+  ue() {
+    const before2 = this.d;
+    this.d = this.Xs([...this.f, ...this.l].filter((c) => c.optimistic)).$e;
+    this.M.P(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.d.keys.keys()]));
   }
   /**
    * Runs calls in order, until there are enough operations, and leaves these in the list. If one throws, the others run
    * again without it. It is rejected, unless it has been sent: then it may be applied.
    */
-  Xc(calls, enough = Infinity, base = this.i) {
+  Xs(calls, enough = Infinity, base = this.h) {
     for (; ; ) {
       const tx = new Transaction(base);
       const results = [];
       const uses = [];
       try {
-        const splits = enough < Infinity && this.mb < maxSplits;
-        const mustSplit = () => splits && tx.Nc || enough < Infinity && tx.Rc;
+        const splits = enough < Infinity && this.ut < maxSplits;
+        const mustSplit = () => splits && tx.Ns || enough < Infinity && tx.Bs;
         while (results.length < calls.length && tx.size < enough && !mustSplit()) {
           const before2 = tx.others.length;
-          results.push(this.ea(tx, calls[results.length]));
-          uses.push([...tx.Q, ...tx.others.slice(before2)]);
+          results.push(this.ae(tx, calls[results.length]));
+          uses.push([...tx.D, ...tx.others.slice(before2)]);
         }
         calls.length = results.length;
-        if (!mustSplit() || calls.length < 2) return { Ia: tx, results, Yc: uses };
-        this.mb++;
+        if (!mustSplit() || calls.length < 2) return { $e: tx, results, Ys: uses };
+        this.ut++;
         calls.pop();
       } catch (e) {
-        if (enough < Infinity && tx.Rc) {
+        if (enough < Infinity && tx.Bs) {
           calls.length = results.length;
           continue;
         }
         const [bad] = calls.splice(results.length, 1);
-        if (!this.m.includes(bad)) this.A([bad], e);
+        if (!this.f.includes(bad)) this.j([bad], e);
       }
     }
   }
   /** Sends what waits, if nothing is under way. */
-  ha() {
-    if (!this.F.Yb() || !this.j.length) return;
-    if (this.Fa) return queueMicrotask(() => this.Zb(this.Fa));
-    if (this.X || this.ga) return;
-    this.X = true;
-    queueMicrotask(() => this.kb.length || this.Zc());
+  le() {
+    if (!this.M.Xt() || !this.l.length) return;
+    if (this._e) return queueMicrotask(() => this.Yt(this._e));
+    if (this.Q || this.ce) return;
+    this.Q = true;
+    queueMicrotask(() => this.lt.length || this.Zs());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  Zb(on) {
-    this.Fa = on;
-    while (on && this.F.Yb() && this.j.length) void this.Zc();
-    this.nb();
-    this.ha();
+  Yt(on) {
+    this._e = on;
+    while (on && this.M.Xt() && this.l.length) void this.Zs();
+    this.ft();
+    this.le();
   }
-  async Zc() {
-    const { kb: flights } = this;
-    const base = flights[flights.length - 1]?.Ia.Yd();
-    let calls = this.j.slice(0, this.fa > flights.length ? 1 : this.lb);
-    const guards = calls[0]?.r;
-    const otherAt = calls.findIndex((c) => c.r !== guards);
+  async Zs() {
+    const { lt: flights } = this;
+    const base = flights[flights.length - 1]?.$e.Xn();
+    let calls = this.l.slice(0, this.he > flights.length ? 1 : this.dt);
+    const guards = calls[0]?.g;
+    const otherAt = calls.findIndex((c) => c.g !== guards);
     if (otherAt > 0) calls.length = otherAt;
     const requestAt = calls.findIndex((c) => c.request);
     if (requestAt >= 0) calls.length = requestAt || 1;
     let body;
     let flight;
     for (; ; ) {
-      flight = { Ha: calls, ...this.Xc(calls, maxOperations, base) };
-      body = flight.Ia.Vb();
-      const size = flight.Ia.size + (guards?.length ?? 0);
-      const isDivisible = !this.Fa && 2 * body.then.length > calls.length;
-      const fits = (isDivisible && this.F.Ib?.() || maxBytes) / JSON.stringify(body).length;
+      flight = { Me: calls, ...this.Xs(calls, maxOperations, base) };
+      body = flight.$e.Ht();
+      const size = flight.$e.size + (guards?.length ?? 0);
+      const isDivisible = !this._e && 2 * body.then.length > calls.length;
+      const fits = (isDivisible && this.M.qt?.() || maxBytes) / JSON.stringify(body).length;
       if (calls.length < 2 || size <= maxConditions && fits >= 1) break;
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > maxConditions ? 0.5 : 0.9)));
     }
-    this.X = true;
-    flight._c = body.then;
+    this.Q = true;
+    flight.en = body.then;
     flights.push(flight);
     const sent = new Set(calls);
-    this.j = this.j.filter((c) => !sent.has(c));
+    this.l = this.l.filter((c) => !sent.has(c));
     try {
       if (requestAt === 0) await calls[0].request();
       else if (body.then.length || body.if) {
@@ -1804,150 +1817,150 @@ var Writer = class {
         const writesTooMuch = body.then.length > maxConditions;
         if (writesTooMuch || (body.if ?? []).length > maxConditions)
           throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most ${maxConditions} keys`);
-        const answer = await this.F.send({ do: "txn", ...body });
+        const answer = await this.M.send({ do: "txn", ...body });
         if (answer.applied === false) {
           throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         }
         for (const [i, c] of calls.entries())
-          if (c.Ja)
-            flight.results[i] = answer.results[body.then.indexOf(flight.Yc[i][1])]?.value;
-        if (flight.Ia.Oc)
-          this.F.p(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+          if (c.qe)
+            flight.results[i] = answer.results[body.then.indexOf(flight.Ys[i][1])]?.value;
+        if (flight.$e.Ds)
+          this.M.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight._b = true;
-    if (flights.every((f) => f._b)) this.Zd();
+    flight.Zt = true;
+    if (flights.every((f) => f.Zt)) this.Yn();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
-  Zd() {
-    const flights = this.kb.splice(0);
-    if (flights.some((f) => !f.error)) this.lb = void 0;
-    for (const { Ha: calls, results } of flights.filter((f) => !f.error)) {
-      this.Ga = 0;
-      this.fa = Math.max(0, this.fa - 1);
-      for (const [i, c] of calls.entries()) this.I(c, () => c.resolve(results[i]));
+  Yn() {
+    const flights = this.lt.splice(0);
+    if (flights.some((f) => !f.error)) this.dt = void 0;
+    for (const { Me: calls, results } of flights.filter((f) => !f.error)) {
+      this.Re = 0;
+      this.he = Math.max(0, this.he - 1);
+      for (const [i, c] of calls.entries()) this.q(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
     for (const flight of flights.reverse()) {
-      const { Ha: calls, error } = flight;
-      if (error && overtaken) this.A(calls, error);
-      else if (error) this.qa(flight, error);
+      const { Me: calls, error } = flight;
+      if (error && overtaken) this.j(calls, error);
+      else if (error) this.be(flight, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
-    this.X = false;
-    this.F._b();
-    if (this.j.some((c) => c.$c)) this.Wb();
-    this.ha();
-    this.nb();
+    this.Q = false;
+    this.M.Zt();
+    if (this.l.some((c) => c.tn)) this.Gt();
+    this.le();
+    this.ft();
   }
-  qa(flight, e) {
-    const open = flight.Ha.filter((c) => !c.Y);
+  be(flight, e) {
+    const open = flight.Me.filter((c) => !c.X);
     const isFinal = isAtomicRefusal(flight, e);
     const isStale = e.code === "conflict" && !isHiddenConflict(e) && !isFinal;
-    if (isStale || e.retry === "safe" || e.code === "wrong_type" && !isFinal && this.Ga < 3) {
-      this.j.unshift(...open);
-      this.Ga++;
+    if (isStale || e.retry === "safe" || e.code === "wrong_type" && !isFinal && this.Re < 3) {
+      this.l.unshift(...open);
+      this.Re++;
       if (isStale) {
-        for (const c of open) if (!c.ad && !c.Ja) c.Wc++;
-        for (const c of this.j) c.$c = true;
-        const atomics = open.findIndex((c) => !c.Ja);
-        if (atomics > 0) this.lb = atomics;
+        for (const c of open) if (!c.sn && !c.qe) c.Qs++;
+        for (const c of this.l) c.tn = true;
+        const atomics = open.findIndex((c) => !c.qe);
+        if (atomics > 0) this.dt = atomics;
       }
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.Ga > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Ga) : 0;
+      const more = this.Re > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Re) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.ga);
-      this.ga = setTimeout(() => {
-        this.ga = void 0;
-        this.ha();
+      clearTimeout(this.ce);
+      this.ce = setTimeout(() => {
+        this.ce = void 0;
+        this.le();
       }, wait + more);
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
-      this.j.unshift(...open);
-      const bad = condemned(flight, e).filter((c) => !c.Y);
-      if (bad.length) this.lb = Math.min(open.length - bad.length, waryCompany) || void 0;
-      else this.fa = open.length;
-      this.mb = maxSplits;
-      this.A(bad, e);
+      this.l.unshift(...open);
+      const bad = condemned(flight, e).filter((c) => !c.X);
+      if (bad.length) this.dt = Math.min(open.length - bad.length, waryCompany) || void 0;
+      else this.he = open.length;
+      this.ut = maxSplits;
+      this.j(bad, e);
     } else {
-      this.fa = Math.max(0, this.fa - 1);
-      this.A(open, e);
+      this.he = Math.max(0, this.he - 1);
+      this.j(open, e);
     }
   }
-  I(call, how) {
-    if (call.Y) return;
-    call.Y = true;
-    clearTimeout(call.o);
+  q(call, how) {
+    if (call.X) return;
+    call.X = true;
+    clearTimeout(call.p);
     how();
   }
-  A(calls, e) {
-    for (const c of calls) this.I(c, () => c.reject(e));
-    this.j = this.j.filter((c) => !c.Y);
-    this.nb();
+  j(calls, e) {
+    for (const c of calls) this.q(c, () => c.reject(e));
+    this.l = this.l.filter((c) => !c.X);
+    this.ft();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  Wb() {
-    const due = (c) => performance.now() + 5 >= c.u;
-    const isHealthy = this.F.Yb();
+  Gt() {
+    const due = (c) => performance.now() + 5 >= c.k;
+    const isHealthy = this.M.Xt();
     const isGivenUp = (c) => {
-      const left = c.u + overtime - performance.now();
-      if (c.Y || !c.$c || !isHealthy || left <= 5) return true;
-      clearTimeout(c.o);
-      c.o = setTimeout(() => this.Wb(), left);
+      const left = c.k + overtime - performance.now();
+      if (c.X || !c.tn || !isHealthy || left <= 5) return true;
+      clearTimeout(c.p);
+      c.p = setTimeout(() => this.Gt(), left);
       return false;
     };
-    this.A(
-      this.m.filter(due).filter(isGivenUp),
+    this.j(
+      this.f.filter(due).filter(isGivenUp),
       new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown")
     );
-    const waiting = this.j.filter(due);
+    const waiting = this.l.filter(due);
     if (!waiting.length) return;
-    this.A(
-      waiting.filter((c) => c.Wc > (isHealthy ? 0 : 3)),
+    this.j(
+      waiting.filter((c) => c.Qs > (isHealthy ? 0 : 3)),
       new ConclaveError(
         "conflict",
         "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair",
         "safe"
       )
     );
-    this.A(waiting, new ConclaveError("unavailable", "no server has applied the write in time", "safe"));
-    this.ja();
+    this.j(waiting, unavailable("no server has applied the write in time"));
+    this.ue();
   }
   /** Rejects the writes that were not sent. */
-  q(e) {
-    this.A(this.j, e);
-    this.ja();
+  y(e) {
+    this.j(this.l, e);
+    this.ue();
   }
   /** Rejects everything that has no answer, also in the future. */
   end(e) {
-    this.D = e;
-    clearTimeout(this.ga);
-    this.ga = void 0;
-    this.A(this.m, e.code === "session_ended" ? e : mayBeApplied(e));
-    this.A(this.j, e);
-    this.ja();
+    this.E = e;
+    clearTimeout(this.ce);
+    this.ce = void 0;
+    this.j(this.f, e.code === "session_ended" ? e : mayBeApplied(e));
+    this.j(this.l, e);
+    this.ue();
   }
   /** Resolves when nothing waits for an answer any more, or, while the page goes, when everything is sent. */
-  _d() {
+  Zn() {
     return new Promise((done) => {
-      this.Tc.push(done);
-      this.nb();
+      this.Js.push(done);
+      this.ft();
     });
   }
-  nb() {
-    if ((this.Fa || !this.X) && !this.j.length) this.Tc.splice(0).forEach((done) => done());
+  ft() {
+    if ((this._e || !this.Q) && !this.l.length) this.Js.splice(0).forEach((done) => done());
   }
 };
-var isAtomicRefusal = ({ _c: operations }, { code, details }) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({ en: operations }, { code, details }) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 function condemned(flight, e) {
-  const { Ha: calls, Yc: uses, _c: operations } = flight;
+  const { Me: calls, Ys: uses, en: operations } = flight;
   const { code, details } = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex((used) => used.includes(op));
     let end = first + 1;
-    while (calls[first].Ja && calls[end]?.Ja && equal(uses[end], uses[first])) end++;
+    while (calls[first].qe && calls[end]?.qe && equal(uses[end], uses[first])) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = code === "limit_exceeded" ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : (
@@ -1957,7 +1970,7 @@ function condemned(flight, e) {
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some((used) => used === op || used === place));
-  return users.length < 2 ? users : users.filter((c) => code === "locked" && c.ad);
+  return users.length < 2 ? users : users.filter((c) => code === "locked" && c.sn);
 }
 
 // src/core.ts
@@ -1966,232 +1979,232 @@ var Core = class extends Emitter {
     super();
     this.watch = watch;
     this.absent = absent;
-    this.b = new Replica();
+    this.t = new Replica();
     /** The fences of the locks that are held, by place. */
     this.fences = /* @__PURE__ */ new Map();
     /** Counts the changes of each store, so that lists of it can be kept until the next one. */
-    this.ob = /* @__PURE__ */ new Map();
+    this.pt = /* @__PURE__ */ new Map();
     /** The node that serves this client. */
     this.node = "";
     this.features = [];
     /** Counts the changes of the peers, like `versions`. */
-    this.pb = 0;
+    this.mt = 0;
     /** What the unanswered writes show. */
-    this.k = /* @__PURE__ */ new Map();
+    this.d = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
-    this.Ka = /* @__PURE__ */ new Map();
-    this.cd = 0;
+    this.Ae = /* @__PURE__ */ new Map();
+    this.rn = 0;
     /** Frames that wait for the answer of the transaction under way. */
-    this.La = [];
-    this.qb = false;
+    this.Ke = [];
+    this.yt = false;
     /** Reports whether the last page of the snapshot has arrived. */
-    this.R = false;
+    this.V = false;
     this.detail = {};
-    this.e = new Writer(this, {
-      Ib: () => this.d.t.Ib(),
+    this.r = new Writer(this, {
+      qt: () => this.n.w.qt(),
       send: async (body) => {
         try {
           const sentAt = now();
-          const ok = await this.d.request(body);
-          this.l.ab(sentAt);
+          const ok = await this.n.request(body);
+          this.u.Ze(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
           if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field))
-            throw this.rb(e, "bounds");
-          throw lists ? this.rb(e, "prefix_conditions") : e;
+            throw this.gt(e, "bounds");
+          throw lists ? this.gt(e, "prefix_conditions") : e;
         } finally {
-          if (!this.R) {
+          if (!this.V) {
             await new Promise((done) => {
-              const stop = this.c("complete", () => done(stop()));
+              const stop = this.s("complete", () => done(stop()));
             });
           }
         }
       },
-      Yb: () => this.d?.status === "connected" && this.R,
-      p: (e) => this.p(e),
-      z: (places) => this.update(() => {
-        for (const p of places) this.Xb(p);
+      Xt: () => this.n?.status === "connected" && this.V,
+      m: (e) => this.m(e),
+      P: (places) => this.update(() => {
+        for (const p of places) this.Qt(p);
       }),
-      _b: () => this.update(() => {
-        this.qb = false;
-        this.dd();
-        this.e.ja();
+      Zt: () => this.update(() => {
+        this.yt = false;
+        this.on();
+        this.r.ue();
       })
     });
-    this.d = new Connection(options, this);
-    this.l = new Lease(
-      this.d,
-      () => this.h("lease"),
-      () => this.b.peers.get(this.self)?.state === "detached"
+    this.n = new Connection(options, this);
+    this.u = new Lease(
+      this.n,
+      () => this.a("lease"),
+      () => this.t.peers.get(this.self)?.state === "detached"
     );
   }
   // The state
   entry(at) {
-    return this.b.entries.get(placeId(at));
+    return this.t.entries.get(placeId(at));
   }
-  jb({ store: store2, key }) {
-    return [...this.b.entries.values()].filter((e) => e.store === store2 && e.key.startsWith(key));
+  ct({ store: store2, key }) {
+    return [...this.t.entries.values()].filter((e) => e.store === store2 && e.key.startsWith(key));
   }
   /** The value that the app sees: the servers' state with the unanswered writes. */
   value(place) {
-    return this.k.has(place) ? this.k.get(place) : this.b.entries.get(place)?.value;
+    return this.d.has(place) ? this.d.get(place) : this.t.entries.get(place)?.value;
   }
   /** Reports whether a peer is somebody else. The peer of a tab that this person has closed is not. */
-  ed(peer) {
-    const self = this.b.peers.get(this.self);
+  an(peer) {
+    const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  Xb(place) {
-    this.ac(place);
-    const written = this.e.Vc(place);
-    if (written) this.k.set(place, written.J());
-    else this.k.delete(place);
+  Qt(place) {
+    this.ts(place);
+    const written = this.r.Gs(place);
+    if (written) this.d.set(place, written.A());
+    else this.d.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  ac(place) {
-    if (!this.Ka.has(place)) this.Ka.set(place, [this.value(place), this.b.entries.get(place)]);
-    this.fd(place);
+  ts(place) {
+    if (!this.Ae.has(place)) this.Ae.set(place, [this.value(place), this.t.entries.get(place)]);
+    this.hn(place);
   }
-  fd(place) {
+  hn(place) {
     const store2 = storeOf(place);
-    this.ob.set(store2, (this.ob.get(store2) ?? 0) + 1);
+    this.pt.set(store2, (this.pt.get(store2) ?? 0) + 1);
   }
   /** Runs changes of the state, and tells the listeners once, when the outermost one is over. */
   update(change) {
-    this.cd++;
+    this.rn++;
     try {
       change();
     } finally {
-      if (!--this.cd) this.$d();
+      if (!--this.rn) this.er();
     }
   }
-  $d() {
+  er() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
-    for (const [place, [old, entry]] of this.Ka) {
+    for (const [place, [old, entry]] of this.Ae) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       if (value !== fresh) {
-        if (this.k.has(place)) this.k.set(place, value);
-        else this.b.entries.get(place).value = value;
+        if (this.d.has(place)) this.d.set(place, value);
+        else this.t.entries.get(place).value = value;
       }
       freeze(value);
       if (value !== old) changed.push(place);
-      else if (entry?.rev !== this.b.entries.get(place)?.rev) rewritten.add(storeOf(place));
-      this.fd(place);
+      else if (entry?.rev !== this.t.entries.get(place)?.rev) rewritten.add(storeOf(place));
+      this.hn(place);
     }
-    const touched = [...this.Ka.keys()];
-    this.Ka.clear();
+    const touched = [...this.Ae.keys()];
+    this.Ae.clear();
     const stores = new Set(changed.map(storeOf));
-    for (const p of changed) this.h(`key ${p}`);
-    for (const p of touched) this.h(`entry ${p}`);
-    for (const s of stores) this.h(`store ${s}`);
-    for (const s of rewritten) if (!stores.has(s)) this.h(`metadata ${s}`);
+    for (const p of changed) this.a(`key ${p}`);
+    for (const p of touched) this.a(`entry ${p}`);
+    for (const s of stores) this.a(`store ${s}`);
+    for (const s of rewritten) if (!stores.has(s)) this.a(`metadata ${s}`);
   }
   /** Waits for something that only comes with a connection. */
-  gd(what) {
-    if (this.d.status !== "connected") return Promise.resolve();
+  cn(what) {
+    if (this.n.status !== "connected") return Promise.resolve();
     let stop;
-    const disconnected = new Promise((done) => stop = this.c("status", done));
+    const disconnected = new Promise((done) => stop = this.s("status", done));
     return Promise.race([what, disconnected]).then(stop);
   }
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
-  rb(e, feature) {
-    return e.code === "bad_request" && !this.features.includes(feature) ? this.sb(feature) : e;
+  gt(e, feature) {
+    return e.code === "bad_request" && !this.features.includes(feature) ? this.vt(feature) : e;
   }
   /** The error for a feature that the node lacks. */
-  sb(feature) {
+  vt(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
-  p(e) {
-    if (this.xa.has("error")) this.h("error", e);
+  m(e) {
+    if (this.je.has("error")) this.a("error", e);
     else console.error(e);
   }
   // What the connection tells
   rev() {
-    return this.R ? this.$b : void 0;
+    return this.V ? this.es : void 0;
   }
-  Id(ok, anew) {
+  Kn(ok, anew) {
     const before2 = this.self;
     this.self = ok.peer;
     this.node = ok.node;
     this.features = ok.features ?? [];
-    this.bd = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ka.messages;
-    this.pb++;
+    this.nn = ok.ignored?.includes("kept_last") ? void 0 : this.watch.fe.messages;
+    this.mt++;
     if (!ok.options?.includes("peer_count")) this.peerCount = void 0;
-    if (ok.peer && ok.ignored?.includes("keep")) this.p(this.sb("kept_messages"));
+    if (ok.peer && ok.ignored?.includes("keep")) this.m(this.vt("kept_messages"));
     if (ok.peer && ok.ignored?.some((member) => /^(lasting|grace_ms|linger_ms)$/.test(member)))
-      this.p(this.sb("lasting, grace and linger"));
+      this.m(this.vt("lasting, grace and linger"));
     if (anew && before2) {
       this.detail.newPeer = true;
-      this.h("locks lost");
+      this.a("locks lost");
     }
     if (!ok.stream_resumed) {
-      this.R = false;
-      this.La.push({ reset: "reconnected" });
+      this.V = false;
+      this.Ke.push({ reset: "reconnected" });
     }
-    this.qb = this.e.Uc;
-    this.l.Bb(this.d.ua, ok.grace_ms);
+    this.yt = this.r.Hs;
+    this.u.Tt(this.n.xe, ok.grace_ms);
   }
-  Lb() {
-    this.l.Lb();
+  Lt() {
+    this.u.Lt();
   }
-  Jd(e) {
+  Ln(e) {
     this.detail.newSession = true;
-    this.l.end();
-    this.e.q(e);
-    this.R = false;
-    this.La = [];
-    this.qb = false;
+    this.u.end();
+    this.r.y(e);
+    this.V = false;
+    this.Ke = [];
+    this.yt = false;
   }
   status(status, error) {
-    if (status === "closed" || !this.d.resume?.peer) this.l.end(status === "closed");
-    else if (status === "reconnecting") this.l.Cb();
-    if (status === "closed") this.e.end(error ?? roomLeft);
+    if (status === "closed" || !this.n.resume?.peer) this.u.end(status === "closed");
+    else if (status === "reconnecting") this.u.Ct();
+    if (status === "closed") this.r.end(error ?? roomLeft);
     const { detail } = this;
     if (status !== "connecting") this.detail = {};
-    this.h("status", status, { ...detail, ...error && { error } });
-    this.e.ha();
+    this.a("status", status, { ...detail, ...error && { error } });
+    this.r.le();
   }
-  Fd(frame) {
-    if (frame.tally) return this.h("tally", frame);
+  $n(frame) {
+    if (frame.tally) return this.a("tally", frame);
     if (frame.peer_count !== void 0) {
       if (frame.peer_count === null && this.peerCount !== null)
-        this.p(new ConclaveError("forbidden", "peerCount needs the right peers"));
+        this.m(new ConclaveError("forbidden", "peerCount needs the right peers"));
       this.peerCount = frame.peer_count;
-      return this.h("peers");
+      return this.a("peers");
     }
-    for (const e of frame.events ?? []) if (e.type === "lock") this.h("lock received", e);
-    this.La.push(frame);
-    if (frame.reset) this.R = false;
+    for (const e of frame.events ?? []) if (e.type === "lock") this.a("lock received", e);
+    this.Ke.push(frame);
+    if (frame.reset) this.V = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.$b = frame.rev;
-      if (frame.snapshot) this.R = true;
+      this.es = frame.rev;
+      if (frame.snapshot) this.V = true;
     }
-    this.update(() => this.dd());
-    if (frame.snapshot && this.R) {
-      this.h("complete");
-      this.e.ha();
+    this.update(() => this.on());
+    if (frame.snapshot && this.V) {
+      this.a("complete");
+      this.r.le();
     }
   }
   /** The event of a write arrives just before its answer, and both are applied together. */
-  ae(frame) {
-    if (!this.e.Uc) return false;
-    return this.qb || this.watch.hd || // somebody else's later write may stand for this client's
+  tr(frame) {
+    if (!this.r.Hs) return false;
+    return this.yt || this.watch.ln || // somebody else's later write may stand for this client's
     !!frame.events?.some((e) => (e.type === "put" || e.type === "delete") && e.by?.peer === this.self);
   }
-  dd() {
+  on() {
     let frame;
     let below = false;
-    while ((frame = this.La[0]) && !this.ae(frame)) {
-      this.La.shift();
-      below = this.Pb(frame) || below;
+    while ((frame = this.Ke[0]) && !this.tr(frame)) {
+      this.Ke.shift();
+      below = this.Nt(frame) || below;
     }
-    if (below) this.e.ja();
+    if (below) this.r.ue();
   }
   /** Applies a frame, and reports whether it has changed something below an unanswered write. */
-  Pb(frame) {
+  Nt(frame) {
     if (frame.reset) {
       this.snapshot = void 0;
     } else if (frame.snapshot) {
@@ -2199,14 +2212,14 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.b.entries.keys(), ...next.entries.keys()]) this.ac(at);
-      this.b = next;
-      next.Qd(this.bd);
-      this.pb++;
-      this.h("replaced", frame.rev);
-      this.h("peers");
-      this.h("locks");
-      this.h("snapshot");
+      for (const at of [...this.t.entries.keys(), ...next.entries.keys()]) this.ts(at);
+      this.t = next;
+      next.zn(this.nn);
+      this.mt++;
+      this.a("replaced", frame.rev);
+      this.a("peers");
+      this.a("locks");
+      this.a("snapshot");
       return true;
     } else if (frame.ephemeral) {
       for (const m of frame.ephemeral) this.message(m);
@@ -2217,27 +2230,27 @@ var Core = class extends Emitter {
       let before2;
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
-        before2 = this.b.entries.get(at);
-        this.ac(at);
-        below || (below = !!this.e.Vc(at));
+        before2 = this.t.entries.get(at);
+        this.ts(at);
+        below || (below = !!this.r.Gs(at));
       }
-      if (e.type === "peer") this.pb++;
-      this.b.Pb(e);
+      if (e.type === "peer") this.mt++;
+      this.t.Nt(e);
       return before2;
     });
     for (const [i, e] of events.entries()) {
       if (e.type === "message" && (!e.id || e.echo || !this.self || e.from.peer !== this.self)) this.message(e);
-      if ("topic" in e && e.id) this.h(`kept ${e.topic}`);
-      if (e.type === "session") this.h("session");
-      if (e.type === "peer") this.h("peers", e.state);
-      if (e.type === "lock") this.h("locks", e);
-      if (e.type !== "message_deleted") this.h("event", e, entriesBefore[i]);
+      if ("topic" in e && e.id) this.a(`kept ${e.topic}`);
+      if (e.type === "session") this.a("session");
+      if (e.type === "peer") this.a("peers", e.state);
+      if (e.type === "lock") this.a("locks", e);
+      if (e.type !== "message_deleted") this.a("event", e, entriesBefore[i]);
     }
     return below;
   }
   message(m) {
-    const peer = m.from.peer && this.b.peers.get(m.from.peer);
-    this.h(`message ${m.topic}`, m.data, {
+    const peer = m.from.peer && this.t.peers.get(m.from.peer);
+    this.a(`message ${m.topic}`, m.data, {
       ...m.from,
       ...peer && { name: peer.name, data: peer.data }
     });
@@ -2254,55 +2267,55 @@ var longest2 = 24 * 60 * 60 * 1e3;
 var suspiciousWait = 5e3;
 var Locks = class {
   constructor(core) {
-    this.a = core;
-    this.Ma = /* @__PURE__ */ new Map();
-    this.la = /* @__PURE__ */ new Map();
-    core.c("locks lost", () => this.jd(notInRoom));
-    core.c("lease", () => {
-      const { status } = core.d;
-      if (core.l.ca) this.jd(status === "closed" || core.e.D ? notInRoom : unconfirmed);
+    this.e = core;
+    this.Le = /* @__PURE__ */ new Map();
+    this.pe = /* @__PURE__ */ new Map();
+    core.s("locks lost", () => this.dn(notInRoom));
+    core.s("lease", () => {
+      const { status } = core.n;
+      if (core.u.ne) this.dn(status === "closed" || core.r.E ? notInRoom : unconfirmed);
     });
-    core.c("lock received", (e) => {
-      const held = this.la.get(placeId(e));
+    core.s("lock received", (e) => {
+      const held = this.pe.get(placeId(e));
       if (endsGrant(e) && held?.fence === e.fence) held.lose(`the lock was ${e.state}`);
     });
-    core.c("replaced", (rev) => {
-      for (const [place, held] of this.la) {
-        if (held.be && held.fence <= rev && !this.kd(place, held.fence)) held.lose(gone);
+    core.s("replaced", (rev) => {
+      for (const [place, held] of this.pe) {
+        if (held.sr && held.fence <= rev && !this.un(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.b.locks.keys()) this.bc(place);
+      for (const place of core.t.locks.keys()) this.ss(place);
     });
-    core.c("locks", (e) => e && this.bc(placeId(e)));
+    core.s("locks", (e) => e && this.ss(placeId(e)));
   }
-  kd(place, fence) {
-    return !!this.a.b.locks.get(place)?.holders.some((h) => h.fence === fence);
+  un(place, fence) {
+    return !!this.e.t.locks.get(place)?.holders.some((h) => h.fence === fence);
   }
-  jd(why) {
-    for (const h of this.la.values()) h.lose(why);
+  dn(why) {
+    for (const h of this.pe.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  bc(place) {
-    const { b: replica, self } = this.a;
-    const stray = !this.Ma.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
-    if (stray) void this.ld(place, this.release(place, stray.fence));
+  ss(place) {
+    const { t: replica, self } = this.e;
+    const stray = !this.Le.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    if (stray) void this.fn(place, this.release(place, stray.fence));
   }
-  async ld(place, turn) {
-    this.Ma.set(place, turn);
+  async fn(place, turn) {
+    this.Le.set(place, turn);
     await turn;
-    if (this.Ma.get(place) === turn) this.Ma.delete(place);
+    if (this.Le.get(place) === turn) this.Le.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
-    return this.a.e.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch((e) => void (e.code === "not_holder" && wasLost?.()));
+    return this.e.r.call((tx) => tx.add({ do: "release", store: store2, key, fence }), { deadline: Infinity }).catch((e) => void (e.code === "not_holder" && wasLost?.()));
   }
   /** With `lends`, all writes of the key through the room carry the fence, and a loss does not fail the call. */
-  async md(at, work, { wait = Infinity, signal }, lends) {
+  async pn(at, work, { wait = Infinity, signal }, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.Ma.get(place);
+    const before2 = this.Le.get(place);
     let release;
     const turn = new Promise((done) => release = done);
-    const turnOver = this.ld(
+    const turnOver = this.fn(
       place,
       (before2 ?? Promise.resolve()).then(() => turn)
     );
@@ -2312,17 +2325,17 @@ var Locks = class {
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise((done) => stop.signal.addEventListener("abort", () => done()));
-    const { d: connection, e: writer } = this.a;
+    const { n: connection, r: writer } = this.e;
     let grant;
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= longest2 && !signal && connection.status !== "closed";
-        if (queued) connection.ra(() => queued && this.ce(at), suspiciousWait);
+        if (queued) connection.we(() => queued && this.nr(at), suspiciousWait);
         await Promise.race([before2, aborted]);
         queued = false;
       }
       clearTimeout(timer);
-      if (writer.T && !signal?.aborted) {
+      if (writer.B && !signal?.aborted) {
         await Promise.race([writer.call(() => void 0, { deadline: wait + 1e3 }).catch(() => void 0), aborted]);
       }
       const left = () => Math.min(longest2, Math.max(0, Math.round(wait - now() + begun)));
@@ -2338,29 +2351,29 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.bc(place));
+      void turnOver.then(() => this.ss(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.$a(at, grant, stop, work, release, lends);
+    return this.Ye(at, grant, stop, work, release, lends);
   }
   /** JavaScript cannot tell whether the function that holds a lock awaits another call for it, or only came first. */
-  ce(at) {
-    if (!this.la.has(placeId(at))) return;
+  nr(at) {
+    if (!this.pe.has(placeId(at))) return;
     console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
-    const { d: connection, l: lease } = this.a;
-    const options = { rc: true, ma: { signal, error: timeout } };
+    const { n: connection, u: lease } = this.e;
+    const options = { vs: true, me: { signal, error: timeout } };
     let sentAt = now();
     let visible = true;
     let endedFence = 0;
     let probes;
     let aliveAt = sentAt;
-    const { ua: helloSentAt } = connection;
+    const { xe: helloSentAt } = connection;
     const probe2 = () => {
       const askedAt = now();
       if (connection.status !== "connected") return;
@@ -2369,8 +2382,8 @@ var Locks = class {
         () => void 0
       );
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, lease.Ec * 0.75));
-    const stop = this.a.c("lock received", (e) => {
+    const waiting = () => probes ?? (probes = setInterval(probe2, lease.Rs * 0.75));
+    const stop = this.e.s("lock received", (e) => {
       if (endsGrant(e) && placeId(e) === placeId(at)) endedFence = Math.max(endedFence, e.fence);
     });
     let fence;
@@ -2381,83 +2394,83 @@ var Locks = class {
       stop();
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection.ua || now() - sentAt > lease.Ec);
-    let unsure = isOldWait || endedFence >= fence || !this.kd(placeId(at), fence);
-    while (unsure || !lease.Nd(sentAt)) {
+    const isOldWait = !!probes && (helloSentAt !== connection.xe || now() - sentAt > lease.Rs);
+    let unsure = isOldWait || endedFence >= fence || !this.un(placeId(at), fence);
+    while (unsure || !lease.Nn(sentAt)) {
       if (signal.aborted) throw timeout;
       sentAt = now();
-      if (!await lease.oa({ do: "validate", ...at, fence }, options, () => visible = false)) return void 0;
+      if (!await lease.ge({ do: "validate", ...at, fence }, options, () => visible = false)) return void 0;
       unsure = false;
     }
-    lease.ab(sentAt);
-    return { fence, be: visible };
+    lease.Ze(sentAt);
+    return { fence, sr: visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async $a(at, grant, stop, work, endTurn, lends) {
-    const { a: core } = this;
+  async Ye(at, grant, stop, work, endTurn, lends) {
+    const { e: core } = this;
     const { fence } = grant;
     const place = placeId(at);
     const guard = { at, fence };
     let released;
     const release = () => {
-      this.la.delete(place);
-      core.l.q(place);
+      this.pe.delete(place);
+      core.u.y(place);
       return released ?? (released = this.release(place, fence, () => {
         var _a;
-        return guard[_a = "ia"] ?? (guard[_a] = new ConclaveError("stale_fence", gone));
+        return guard[_a = "de"] ?? (guard[_a] = new ConclaveError("stale_fence", gone));
       }));
     };
     const lose = (why) => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.ia = reason;
+      guard.de = reason;
       if (!("reason" in stop.signal)) Object.assign(stop.signal, { reason });
       stop.abort(reason);
       void release();
     };
-    this.la.set(place, { ...grant, lose });
+    this.pe.set(place, { ...grant, lose });
     if (lends) core.fences.set(place, fence);
-    core.l.$a(place, { S: { do: "validate", ...at, fence }, Pd: () => lose(gone) });
-    if (core.l.ca) lose(unconfirmed);
+    core.u.Ye(place, { z: { do: "validate", ...at, fence }, Vn: () => lose(gone) });
+    if (core.u.ne) lose(unconfirmed);
     let result;
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({ fence, signal: stop.signal }, guard);
-      if (!lends && core.l.ca) lose(unconfirmed);
+      if (!lends && core.u.ne) lose(unconfirmed);
     } catch (e) {
-      throw !lends && guard.ia || e;
+      throw !lends && guard.de || e;
     } finally {
-      guard.de = true;
+      guard.rr = true;
       core.fences.delete(place);
-      await core.gd(release().then(endTurn));
+      await core.cn(release().then(endTurn));
     }
-    if (!lends && guard.ia) throw guard.ia;
+    if (!lends && guard.de) throw guard.de;
     return result;
   }
 };
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
 
 // src/older.ts
-async function loadOlder(core, topic, limit = core.watch.ka.messages) {
+async function loadOlder(core, topic, limit = core.watch.fe.messages) {
   var _a;
-  const older = core.b.W.get(topic);
-  if (older) await (older[_a = "nd"] ?? (older[_a] = loadPage(core, topic, older, limit)));
+  const older = core.t.H.get(topic);
+  if (older) await (older[_a = "mn"] ?? (older[_a] = loadPage(core, topic, older, limit)));
 }
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.Qb = /* @__PURE__ */ new Set();
+  const deleted = older.Dt = /* @__PURE__ */ new Set();
   const request = { do: "messages", topic, before: older.before, limit: Math.min(limit, 1e3) };
   const { messages, next } = await ask(core, request).catch((e) => {
-    older.nd = older.Qb = void 0;
+    older.mn = older.Dt = void 0;
     throw e;
   });
-  older.nd = older.Qb = void 0;
-  const { b: replica } = core;
-  if (replica.W.get(topic) !== older) return loadOlder(core, topic, limit);
+  older.mn = older.Dt = void 0;
+  const { t: replica } = core;
+  if (replica.H.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter((m) => !deleted.has(m.id));
-  replica.N.set(topic, [...page, ...replica.bb(topic)]);
+  replica.W.set(topic, [...page, ...replica.et(topic)]);
   if (next) older.before = next;
-  else replica.W.delete(topic);
-  core.h(`kept ${topic}`);
+  else replica.H.delete(topic);
+  core.a(`kept ${topic}`);
 }
 
 // src/options.ts
@@ -2518,33 +2531,33 @@ function recall(room, self) {
 
 // src/page.ts
 function watchPage(room, core, self) {
-  const { d: connection, e: writer } = core;
+  const { n: connection, r: writer } = core;
   if (typeof globalThis.document === "undefined" || !globalThis.addEventListener) return () => void 0;
   const joinedAs = { ...self };
   const save = () => {
     const { resume } = connection;
-    const user = core.b.peers.get(core.self)?.user;
-    if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.D);
+    const user = core.t.peers.get(core.self)?.user;
+    if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.E);
   };
   const hide = () => {
-    writer.Zb(true);
+    writer.Yt(true);
     save();
   };
   const back = () => {
-    writer.Zb(false);
+    writer.Yt(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.uc = false;
+    if (e.effectiveDirective === "connect-src") connection.ks = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
   addEventListener("pagehide", hide, { signal });
   addEventListener("pageshow", back, { signal });
   addEventListener("online", connection.wake, { signal });
-  addEventListener("offline", connection.Kd, { signal });
+  addEventListener("offline", connection.In, { signal });
   document.addEventListener("visibilitychange", seen, { signal });
   document.addEventListener("securitypolicyviolation", blocked, { signal });
   return () => {
@@ -2558,81 +2571,81 @@ var presenceTopic = "~presence";
 var interval = 50;
 var Presence = class {
   constructor(core) {
-    this.a = core;
+    this.e = core;
     this.values = /* @__PURE__ */ new Map();
-    this.G = -Infinity;
+    this.$ = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
-    this.Na = [];
+    this.Ie = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
-    this.tb = false;
-    core.c(`message ${presenceTopic}`, (data, { peer }) => {
-      if (!peer || !core.b.peers.has(peer)) return;
+    this.bt = false;
+    core.s(`message ${presenceTopic}`, (data, { peer }) => {
+      if (!peer || !core.t.peers.has(peer)) return;
       this.values.set(peer, reuse(this.values.get(peer), data));
-      this.z();
+      this.P();
     });
-    core.c("peers", () => {
-      for (const peer of this.values.keys()) if (!core.b.peers.has(peer)) this.values.delete(peer);
+    core.s("peers", () => {
+      for (const peer of this.values.keys()) if (!core.t.peers.has(peer)) this.values.delete(peer);
       const { list } = this;
-      const shown = this.k();
-      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.z();
+      const shown = this.d();
+      if (list ? list.size !== shown.size || [...shown.keys()].some((p) => !list.has(p)) : shown.size) this.P();
     });
-    core.c("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.ma());
-    core.c("snapshot", () => this.retry());
-    core.c("event", (e) => {
+    core.s("status", (status) => status === "connected" ? this.send("all") : status === "closed" && this.me());
+    core.s("snapshot", () => this.retry());
+    core.s("event", (e) => {
       if (e.type !== "peer") return;
       if (e.peer.peer === core.self) this.retry();
       else if (/^(joined|attached)$/.test(e.state) && !core.features.includes("presence")) {
-        if (core.b.peers.size <= 100) this.send([e.peer.peer]);
+        if (core.t.peers.size <= 100) this.send([e.peer.peer]);
       }
     });
   }
   /** The values of the others, by peer. It is the same map until something changes. */
   get others() {
-    return this.list ?? (this.list = this.k());
+    return this.list ?? (this.list = this.d());
   }
-  k() {
-    return new Map([...this.values].filter(([peer]) => this.a.ed(this.a.b.peers.get(peer))));
+  d() {
+    return new Map([...this.values].filter(([peer]) => this.e.an(this.e.t.peers.get(peer))));
   }
-  z() {
+  P() {
     this.list = void 0;
-    this.a.h("presence");
+    this.e.a("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    if (equal(own, this.E)) return;
-    this.E = own;
+    if (equal(own, this.R)) return;
+    this.R = own;
     this.send("all");
   }
   retry() {
-    if (this.tb) this.send("all");
+    if (this.bt) this.send("all");
   }
-  send(to, pause = this.G + interval - now()) {
+  send(to, pause = this.$ + interval - now()) {
     var _a;
-    if (this.E === void 0 || this.a.d.status !== "connected") return;
-    this.Na = to === "all" || this.Na === "all" ? "all" : [...this.Na, ...to];
-    this[_a = "o"] ?? (this[_a] = setTimeout(() => this.pa(), Math.max(0, pause)));
+    if (this.R === void 0 || this.e.n.status !== "connected") return;
+    this.Ie = to === "all" || this.Ie === "all" ? "all" : [...this.Ie, ...to];
+    this[_a = "p"] ?? (this[_a] = setTimeout(() => this.ve(), Math.max(0, pause)));
   }
-  pa() {
-    const { Na: audience, a: core } = this;
-    this.ma();
-    this.G = now();
+  ve() {
+    const { Ie: audience, e: core } = this;
+    this.me();
+    this.$ = now();
     const to = audience === "all" ? void 0 : { peers: audience };
-    const body = { do: "send", topic: presenceTopic, data: this.E, to, ephemeral: true };
-    core.d.request(body, { once: true }).then(
-      () => this.tb = false,
+    const body = { do: "send", topic: presenceTopic, data: this.R, to, ephemeral: true };
+    core.n.request(body, { once: true }).then(
+      () => this.bt = false,
       (e) => {
         var _a;
         if (e.retry === "safe") return this.send(audience, Number(e.details.retry_after_ms ?? 10 * interval));
-        if (core.d.status !== "connected") return;
-        if (e.code !== "forbidden" || !this.tb) core.p(e);
-        this[_a = "tb"] || (this[_a] = e.code === "forbidden");
+        if (core.n.status !== "connected") return;
+        if (e.code !== "forbidden" || !this.bt) core.m(e);
+        this[_a = "bt"] || (this[_a] = e.code === "forbidden");
       }
     );
   }
-  ma() {
-    clearTimeout(this.o);
-    this.o = void 0;
-    this.Na = [];
+  me() {
+    clearTimeout(this.p);
+    this.p = void 0;
+    this.Ie = [];
   }
 };
 
@@ -2642,46 +2655,46 @@ var isUnreadable = (e) => isHiddenConflict(e) || e.code === "forbidden" && e.det
 var Claim = class {
   /** @internal Use `room.claim`. */
   constructor(core, at, attempt) {
-    this.a = core;
+    this.e = core;
     this.at = at;
-    this.g = attempt;
-    this.cc = free;
-    this.od = false;
+    this.o = attempt;
+    this.ns = free;
+    this.yn = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
-      const holder = this.pd(this.a.entry(this.at));
-      const mine = !!holder?.peer && holder.peer === this.a.self;
-      const now2 = mine && this.a.l.ca ? free : { mine, holder };
-      if (!equal(now2, this.cc)) this.cc = now2;
-      return this.cc;
+      const holder = this.gn(this.e.entry(this.at));
+      const mine = !!holder?.peer && holder.peer === this.e.self;
+      const now2 = mine && this.e.u.ne ? free : { mine, holder };
+      if (!equal(now2, this.ns)) this.ns = now2;
+      return this.ns;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
      * no error. `value` is stored under the key. Default: the token's user, or `true`.
      */
-    this.take = (value) => this.g(async () => {
+    this.take = (value) => this.o(async () => {
       const isEvent = typeof value?.preventDefault === "function";
       const own = value === void 0 || isEvent ? void 0 : copy(value, this.at.key);
       const taken = await this.C((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Ub(self.peer);
-        const holder = this.pd(key.entry);
+        const mine = key.Jt(self.peer);
+        const holder = this.gn(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
-        else if (!mine) key.set(key.exists ? key.J() : self.user ?? true, { bind: true });
+        else if (!mine) key.set(key.exists ? key.A() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
         return this.mine ? this.getState() : { mine: false, holder: {} };
       });
-      const lost = taken.mine && (this.a.l.ca || taken.holder?.peer !== this.a.self);
+      const lost = taken.mine && (this.e.u.ne || taken.holder?.peer !== this.e.self);
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
-    this.release = () => this.g(
+    this.release = () => this.o(
       () => this.C((key) => {
-        if (key.Ub(this.a.self)) key.delete();
+        if (key.Jt(this.e.self)) key.delete();
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
       })
@@ -2691,12 +2704,12 @@ var Claim = class {
       let told;
       const tell = () => {
         if (!stops.length) return;
-        this.ee();
+        this.ir();
         if (told === this.getState()) return;
         told = this.getState();
         listener(told);
       };
-      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic) => this.a.c(topic, tell));
+      const stops = [`entry ${placeId(this.at)}`, "peers", "status", "lease"].map((topic) => this.e.s(topic, tell));
       queueMicrotask(tell);
       return () => {
         for (const stop of stops.splice(0)) stop();
@@ -2704,10 +2717,10 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.l.$a(name, { S: { do: "locks", ...at } });
-      else core.l.q(name);
+      if (core.self && core.entry(at)?.bound_to === core.self) core.u.Ye(name, { z: { do: "locks", ...at } });
+      else core.u.y(name);
     };
-    core.c(`entry ${placeId(at)}`, follow);
+    core.s(`entry ${placeId(at)}`, follow);
     queueMicrotask(follow);
   }
   get mine() {
@@ -2720,32 +2733,32 @@ var Claim = class {
    * Takes over what this person had in a page that has crashed. It looks only once: later, a holder without a
    * connection may be another tab that is being loaded again.
    */
-  ee() {
-    if (this.od || !this.self) return;
-    this.od = true;
+  ir() {
+    if (this.yn || !this.self) return;
+    this.yn = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.C((key) => key.Ub(holder.peer, this.a.self) && key.set(key.J(), { bind: true }));
+    void this.C((key) => key.Jt(holder.peer, this.e.self) && key.set(key.A(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   C(run) {
-    const fence = this.a.fences.get(placeId(this.at));
-    return this.a.e.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
+    const fence = this.e.fences.get(placeId(this.at));
+    return this.e.r.call((tx) => run(tx.key(this.at, fence)), { optimistic: false });
   }
   get self() {
-    return this.a.b.peers.get(this.a.self ?? "");
+    return this.e.t.peers.get(this.e.self ?? "");
   }
-  pd(entry) {
+  gn(entry) {
     if (!entry?.bound_to) return entry && {};
     const { kind: kind2, ...author } = entry.by;
     const peer = entry.bound_to;
-    return this.a.b.peers.get(peer) ?? (author.peer === peer ? author : { peer });
+    return this.e.t.peers.get(peer) ?? (author.peer === peer ? author : { peer });
   }
 };
 
 // src/tally.ts
 function watchTally(core, scope, listener) {
-  const { d: connection } = core;
+  const { n: connection } = core;
   let id;
   let timer;
   let isShown = false;
@@ -2756,24 +2769,24 @@ function watchTally(core, scope, listener) {
   const start = () => {
     clearTimeout(timer);
     if (id || !stops.length || connection.status !== "connected") return;
-    const options = { once: true, Ad: (given) => id = given };
+    const options = { once: true, Cn: (given) => id = given };
     connection.request({ ...scope, do: "tally" }, options).catch((e) => {
       id = void 0;
       if (!stops.length || connection.status !== "connected") return;
       if (e.retry !== "never") return void (timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
-      core.p(scope.by === "item" ? core.rb(e, "app_rules") : e);
+      core.m(scope.by === "item" ? core.gt(e, "app_rules") : e);
       if (isShown && stops.length) show();
     });
   };
   const stops = [
-    core.c("status", (_, { newSession }) => {
+    core.s("status", (_, { newSession }) => {
       id = void 0;
       start();
       if (newSession) show();
     }),
-    core.c("snapshot", start),
+    core.s("snapshot", start),
     // new rights come with a snapshot
-    core.c("tally", (frame) => {
+    core.s("tally", (frame) => {
       const { counts, ...rest } = frame.tally;
       if (frame.for !== id) return;
       show(counts ? freeze({ ...rest, counts: { __proto__: null, ...counts } }) : void 0);
@@ -2795,7 +2808,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.dc(draft.n);
+    core.watch.rs(draft.c);
     return draft;
   };
   const under = (prefix) => {
@@ -2804,10 +2817,10 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     return { store: store2, key: prefix };
   };
   const entries = (prefix) => {
-    tx.Wd(under(prefix));
+    tx.Gn(under(prefix));
     return freeze(list(prefix));
   };
-  const atomic = (verb) => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Lc(operation(verb, operand, options)));
+  const atomic = (verb) => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).Is(operation(verb, operand, options)));
   const state = new Proxy(
     {},
     {
@@ -2829,7 +2842,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       ownKeys: () => [.../* @__PURE__ */ new Set([...Object.keys(defaults), ...entries("").map((item2) => item2.key)])],
       getOwnPropertyDescriptor: (_, k) => {
         const draft = toRead(k);
-        draft.Da = true;
+        draft.Ee = true;
         const field = { get: () => draft.get(), enumerable: true, configurable: true };
         return draft.exists || has(defaults, k) ? field : void 0;
       }
@@ -2859,22 +2872,22 @@ var DELETE = Symbol.for("conclave.delete");
 var Store = class _Store {
   /** @internal */
   constructor(core, locks, storeName, defaults, guards) {
-    this.a = core;
+    this.e = core;
     this.locks = locks;
-    this.s = storeName;
+    this.b = storeName;
     this.defaults = defaults;
-    this.r = guards;
-    this.ec = /* @__PURE__ */ new Map();
-    this.fe = /* @__PURE__ */ new Map();
+    this.g = guards;
+    this.is = /* @__PURE__ */ new Map();
+    this.or = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.a.watch.dc(placeOf(this.s, key));
+    return this.e.watch.rs(placeOf(this.b, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
-    const { y: running } = this.a.e;
-    const value = running ? running.Qc(this.at(key)) : this.a.value(placeId(this.at(key)));
+    const { S: running } = this.e.r;
+    const value = running ? running.zs(this.at(key)) : this.e.value(placeId(this.at(key)));
     return value === void 0 ? this.defaults?.[key] : value;
   }
   /**
@@ -2882,9 +2895,9 @@ var Store = class _Store {
    * includes every write that was acknowledged before the call. Unlike `get`, it also works for unwatched keys.
    */
   read(key) {
-    return this.g(async () => {
-      const at = placeOf(this.s, key);
-      const found = await askInOrder(this.a, { do: "get", ...at }).catch((e) => {
+    return this.o(async () => {
+      const at = placeOf(this.b, key);
+      const found = await askInOrder(this.e, { do: "get", ...at }).catch((e) => {
         if (e.code !== "no_session") throw e;
       });
       return found?.entry ? found.entry.value : this.defaults?.[key];
@@ -2895,13 +2908,13 @@ var Store = class _Store {
    * if the option `watch` selects only a part of the store.
    */
   getState() {
-    const { y: running } = this.a.e;
-    const version = this.a.ob.get(this.s) ?? 0;
+    const { S: running } = this.e.r;
+    const version = this.e.pt.get(this.b) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = { ...this.defaults };
     const items = this.list("");
     if (running) {
-      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.qd(state, key, key);
+      for (const key of [...Object.keys(state), ...items.map((i) => i.key)]) this.vn(state, key, key);
       return state;
     }
     for (const { key, value } of items) put(state, key, value);
@@ -2917,11 +2930,11 @@ var Store = class _Store {
   }
   /** Returns the entries whose keys begin with a prefix, the oldest first. It is the same list until it changes. */
   entries(prefix) {
-    if (this.a.e.y) {
-      return this.list(prefix).map((item2) => this.qd(item2, "value", item2.key));
+    if (this.e.r.S) {
+      return this.list(prefix).map((item2) => this.vn(item2, "value", item2.key));
     }
-    const version = this.a.ob.get(this.s) ?? 0;
-    const old = this.ec.get(prefix);
+    const version = this.e.pt.get(this.b) ?? 0;
+    const old = this.is.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2929,31 +2942,31 @@ var Store = class _Store {
       return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.ec.set(prefix, { version, items: same ? old.items : items });
+    this.is.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
-    const { a: core, s: store2 } = this;
-    core.watch.dc({ store: store2, key: `${prefix}*` });
-    const { entries, Gc: byAge } = core.b;
-    const { y: running } = core.e;
+    const { e: core, b: store2 } = this;
+    core.watch.rs({ store: store2, key: `${prefix}*` });
+    const { entries, $s: byAge } = core.t;
+    const { S: running } = core.r;
     const start = placeId({ store: store2, key: prefix });
-    return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.k.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
+    return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.d.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
       const key = place.slice(store2.length + 1);
       const { by, at, expires_at } = entries.get(place) ?? { by: { kind: "peer", peer: core.self } };
-      const pending = withOwnWrites ? running?.Pc({ store: store2, key }) : running?.ib({ store: store2, key });
+      const pending = withOwnWrites ? running?.Vs({ store: store2, key }) : running?.ht({ store: store2, key });
       return { key, value: running ? pending : core.value(place), by, at, ...expires_at && { expires_at } };
     }).filter((item2) => item2.value !== void 0);
   }
   /** Gives an object a field with the value of a key. The running transaction depends on the key only if it is read. */
-  qd(holder, field, key) {
-    const { e: writer } = this.a;
-    const tx = writer.y;
-    const at = { store: this.s, key };
-    const value = tx.ib(at);
+  vn(holder, field, key) {
+    const { r: writer } = this.e;
+    const tx = writer.S;
+    const at = { store: this.b, key };
+    const value = tx.ht(at);
     const get = () => {
-      if (writer.y === tx) tx.Qc(at);
+      if (writer.S === tx) tx.zs(at);
       return value === void 0 ? this.defaults?.[key] : freeze(value);
     };
     return Object.defineProperty(holder, field, { get, enumerable: true, configurable: true });
@@ -2961,7 +2974,7 @@ var Store = class _Store {
   /** Calls the listener soon, and after every change of the key. Returns a function that ends this. */
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.rd(`key ${place}`, () => listener(this.get(key)));
+    return this.bn(`key ${place}`, () => listener(this.get(key)));
   }
   /**
    * Calls the listener soon, and after every change of the store. If the app uses `entries`, their `by` and `at`
@@ -2969,8 +2982,8 @@ var Store = class _Store {
    */
   subscribeAll(listener) {
     const stops = [
-      this.rd(`store ${this.s}`, listener),
-      this.a.c(`metadata ${this.s}`, () => this.ec.size && listener())
+      this.bn(`store ${this.b}`, listener),
+      this.e.s(`metadata ${this.b}`, () => this.is.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -2985,15 +2998,15 @@ var Store = class _Store {
    * @returns A function that ends the subscription.
    */
   onTally(prefix, listener, options) {
-    return watchTally(this.a, { store: this.s, prefix, by: options?.by }, listener);
+    return watchTally(this.e, { store: this.b, prefix, by: options?.by }, listener);
   }
-  rd(topic, listener) {
+  bn(topic, listener) {
     let first = true;
     const call = () => {
       first = false;
       listener();
     };
-    const stop = this.a.c(topic, call);
+    const stop = this.e.s(topic, call);
     queueMicrotask(() => first && call());
     return () => {
       first = false;
@@ -3002,11 +3015,11 @@ var Store = class _Store {
   }
   /** Writes a value, whatever is there. Use `change` if the new value depends on the old one. */
   set(key, value, options = {}) {
-    return this.g(async () => {
+    return this.o(async () => {
       const own = copy(value, key);
       checkOptions(options);
       if (options.absent) this.at(key);
-      const run = (tx) => options.absent && tx.Td() || tx.set(own, options);
+      const run = (tx) => options.absent && tx.Jn() || tx.set(own, options);
       const taken = await this.C(key, run, options, !options.absent);
       if (taken) throw keyExists(key);
     });
@@ -3025,12 +3038,12 @@ var Store = class _Store {
       key,
       (tx) => {
         this.at(key);
-        const before2 = tx.J();
+        const before2 = tx.A();
         const old = tx.get();
         const returned = refusePromise(change(old));
         if (returned === DELETE) return tx.delete(true);
         if (returned === void 0 || returned === old) return;
-        if (!equal(before2, tx.J()))
+        if (!equal(before2, tx.A()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (old != null && returned !== null && kind(old) !== kind(returned)) {
           throw badRequest(
@@ -3047,53 +3060,53 @@ var Store = class _Store {
    * once without a conflict. Resolves to this call's own sum, or to `NaN` if the caller may not read the key.
    */
   add(key, by, options) {
-    return this.ub("add", key, by, options);
+    return this.wt("add", key, by, options);
   }
   /** Appends items to a list, starting from the key's default or `[]`. Like `add`, it is computed by the servers. */
   append(key, items, options) {
-    return this.ub("append", key, items, options);
+    return this.wt("append", key, items, options);
   }
   /** Removes all items from a list that equal one of these. Like `add`, it is computed by the servers. */
   remove(key, items, options) {
-    return this.ub("remove", key, items, options);
+    return this.wt("remove", key, items, options);
   }
   /** Sets some fields of an object, and keeps the others. It appends a list to a list, and replaces anything else. */
   update(key, fields, options) {
-    return this.ub("update", key, fields, options);
+    return this.wt("update", key, fields, options);
   }
-  ub(verb, key, operand, options) {
-    return this.g(async () => {
-      const at = placeOf(this.s, key);
+  wt(verb, key, operand, options) {
+    return this.o(async () => {
+      const at = placeOf(this.b, key);
       const op = operation(verb, operand, options);
-      const fence = this.fc().get(placeId(at));
-      const run = (tx) => tx.add(tx.key(at, fence).Lc(op));
-      const value = await this.a.e.call(run, options, { r: this.r, Ja: true });
+      const fence = this.os().get(placeId(at));
+      const run = (tx) => tx.add(tx.key(at, fence).Is(op));
+      const value = await this.e.r.call(run, options, { g: this.g, qe: true });
       return verb === "add" ? value ?? Number.NaN : void 0;
     });
   }
   C(key, run, options, isBlind) {
-    return this.g(() => {
-      const at = placeOf(this.s, key);
+    return this.o(() => {
+      const at = placeOf(this.b, key);
       const place = placeId(at);
-      const fence = this.fc().get(place);
-      const traits = { r: this.r, ad: isBlind ? place : void 0 };
-      return this.a.e.call((tx) => run(tx.key(at, fence)), options, traits);
+      const fence = this.os().get(place);
+      const traits = { g: this.g, sn: isBlind ? place : void 0 };
+      return this.e.r.call((tx) => run(tx.key(at, fence)), options, traits);
     });
   }
   /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
-  fc() {
-    const fences = new Map(this.a.fences);
-    for (const { at, fence, ia: loss, de: hasEnded } of this.r ?? []) {
+  os() {
+    const fences = new Map(this.e.fences);
+    for (const { at, fence, de: loss, rr: hasEnded } of this.g ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
     return fences;
   }
   /** Every promise that the app gets is an Answer. What is thrown at once becomes its error. */
-  g(make) {
+  o(make) {
     return Answer.of(
       (resolve, reject) => void make().then(resolve, reject),
-      (e) => this.a.p(e)
+      (e) => this.e.m(e)
     );
   }
   /**
@@ -3103,21 +3116,21 @@ var Store = class _Store {
    * or `ttl`.
    */
   transact(change, options) {
-    return this.g(() => {
-      const fences = this.fc();
+    return this.o(() => {
+      const fences = this.os();
       const run = (tx) => {
         const list = (prefix) => this.list(prefix, true);
-        const [state, more] = txArguments(this.a, tx, this.s, this.defaults ?? {}, fences, list);
+        const [state, more] = txArguments(this.e, tx, this.b, this.defaults ?? {}, fences, list);
         const result = refusePromise(change(state, more));
-        return typeof result === "object" && result !== null ? copy(result) : result;
+        return isContainer(result) ? copy(result) : result;
       };
-      return this.a.e.call(run, options, { r: this.r });
+      return this.e.r.call(run, options, { g: this.g });
     });
   }
   /** The claim of a key: only one person has it at a time. This does not take it: `take` does. */
   claim(key) {
-    if (this.r) throw badRequest("the handle of a lock has no claims; use the room");
-    return getOrMake(this.fe, key, () => new Claim(this.a, this.at(key), (make) => this.g(make)));
+    if (this.g) throw badRequest("the handle of a lock has no claims; use the room");
+    return getOrMake(this.or, key, () => new Claim(this.e, this.at(key), (make) => this.o(make)));
   }
   /**
    * Waits for the lock of a key, runs the function, and releases the lock. The function gets a store whose writes to
@@ -3128,28 +3141,28 @@ var Store = class _Store {
    * handle, which refuses a key that it already holds.
    */
   fenced(key, work, options = {}) {
-    const { a: core, locks, s: storeName, defaults } = this;
+    const { e: core, locks, b: storeName, defaults } = this;
     const run = (lock, guard) => {
-      const guards = [...this.r ?? [], guard];
+      const guards = [...this.g ?? [], guard];
       const store2 = new _Store(core, locks, storeName, defaults, guards);
       const storeNamed = (name) => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards);
       return work({ ...lock, store: store2, storeNamed });
     };
-    return this.g(() => locks.md(this.sd(key), run, options, false));
+    return this.o(() => locks.pn(this.wn(key), run, options, false));
   }
   /**
    * Like `fenced`, which you should prefer. Here, all writes of the locked key through this room carry the fence, even
    * those of unrelated code, and writes of other keys do not.
    */
   lock(key, work, options = {}) {
-    return this.g(() => this.locks.md(this.sd(key), (lock) => work(lock), options, true));
+    return this.o(() => this.locks.pn(this.wn(key), (lock) => work(lock), options, true));
   }
   /** Takes a lock away from its holders, which needs the `break` permission. Reports whether anybody held it. */
   breakLock(key) {
-    return this.g(async () => {
-      if (this.r) throw badRequest("the handle of a lock cannot break locks; use the room");
+    return this.o(async () => {
+      if (this.g) throw badRequest("the handle of a lock cannot break locks; use the room");
       try {
-        await askAsWrite(this.a, { do: "release", ...placeOf(this.s, key), break: true });
+        await askAsWrite(this.e, { do: "release", ...placeOf(this.b, key), break: true });
         return true;
       } catch (e) {
         if (e.code !== "not_holder") throw e;
@@ -3157,15 +3170,15 @@ var Store = class _Store {
       }
     });
   }
-  sd(key) {
+  wn(key) {
     const at = this.at(key);
-    const isHeld = this.r?.some((g) => placeId(g.at) === placeId(at));
+    const isHeld = this.g?.some((g) => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
     return at;
   }
   /** Who holds the lock of a key, and how many wait. */
   lockOf(key) {
-    return this.a.b.locks.get(placeId(this.at(key)));
+    return this.e.t.locks.get(placeId(this.at(key)));
   }
 };
 function refusePromise(returned) {
@@ -3178,8 +3191,8 @@ function refusePromise(returned) {
 var matches = (patterns, name) => patterns?.some((p) => p.endsWith("*") ? name.startsWith(p.slice(0, -1)) : p === name);
 var Watch = class {
   constructor(options = {}) {
-    this.ka = copy(options, "watch");
-    const { keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown } = this.ka;
+    this.fe = copy(options, "watch");
+    const { keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown } = this.fe;
     const lists = [keys ?? [], topics ?? [], ...Object.values(stores ?? {})];
     const valid = lists.every(Array.isArray) && (peers ?? "count") === "count" && (locks ?? "own") === "own";
     if (!valid || Object.keys(unknown).length) {
@@ -3192,8 +3205,8 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.gc = patterns;
-    this.hd = !!interval2;
+    this.as = patterns;
+    this.ln = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
       deltas: true,
@@ -3205,21 +3218,21 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  dc(at) {
-    if (!this.gc || matches(this.gc[at.store], at.key)) return at;
+  rs(at) {
+    if (!this.as || matches(this.as[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  vb(topic) {
-    if (!matches(this.ka.topics ?? ["*"], topic))
+  kt(topic) {
+    if (!matches(this.fe.topics ?? ["*"], topic))
       throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  td() {
-    if (this.ka.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  kn() {
+    if (this.fe.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  ge() {
-    this.td();
-    this.vb(presenceTopic);
+  ar() {
+    this.kn();
+    this.kt(presenceTopic);
   }
 };
 
@@ -3240,14 +3253,14 @@ var Room = class extends Store {
     const savedFor = recall(name, self);
     const core = new Core(
       {
-        Ed: name,
+        Mn: name,
         servers,
         WebSocket,
         token: options.token,
         hello: () => ({ ...self, ...lifetime, ...watch.hello }),
-        Ac: (token) => {
+        Ts: (token) => {
           const saved = savedFor(token);
-          if (saved && !equal(saved.self, self)) core.h("self differs");
+          if (saved && !equal(saved.self, self)) core.a("self differs");
           return saved?.resume;
         }
       },
@@ -3257,123 +3270,123 @@ var Room = class extends Store {
     super(core, new Locks(core), "default", defaults);
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
-    this.E = self;
-    this.kc = copy({ name: options.name, ref, data });
-    this.ic = new Presence(core);
+    this.R = self;
+    this.ds = copy({ name: options.name, ref, data });
+    this.cs = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
-      core.c("complete", () => resolve(this));
-      core.c("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
+      core.s("complete", () => resolve(this));
+      core.s("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.jc = watchPage(name, core, self);
-    core.c("self differs", () => this.ud({ name: "", data: null, ...this.kc }).catch(() => void 0));
+    this.ls = watchPage(name, core, self);
+    core.s("self differs", () => this.On({ name: "", data: null, ...this.ds }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
-    return this.a.d.status;
+    return this.e.n.status;
   }
   /** Why there is no connection; `undefined` if there is one, during the first attempt, and after `leave`. */
   get error() {
-    return this.a.d.V;
+    return this.e.n.J;
   }
   /** The node that this client is connected to, or was last. */
   get node() {
-    return this.a.node;
+    return this.e.node;
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.a.$b ?? 0;
+    return this.e.es ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.a.d.Ua);
+    return Math.round(now() + this.e.n.Be);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
-    return this.a.c("status", listener);
+    return this.e.s("status", listener);
   }
   /** Gets the errors of writes that nobody waits for. Without a listener they go to `console.error`. */
   onError(listener) {
-    return this.a.c("error", listener);
+    return this.e.s("error", listener);
   }
   /** Looks at once whether the connection works. Call it when an app on a phone comes to the front. */
   wake() {
-    this.a.d.wake();
+    this.e.n.wake();
   }
   /** Another store of the room. */
   store(name) {
-    return getOrMake(this.stores, name, () => new Store(this.a, this.locks, name));
+    return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   /** Everybody in the room, in the order in which they came. It is the same list until something changes. */
   get peers() {
-    return this.vd().peers;
+    return this.xn().peers;
   }
   /** Everybody else in the room. A disconnected peer of this same person, such as a closed tab, is left out. */
   get others() {
-    this.a.watch.td();
-    return this.vd().others;
+    this.e.watch.kn();
+    return this.xn().others;
   }
   /** The number of peers in the room, including this one. It is also available with `watch: { peers: 'count' }`. */
   get peerCount() {
-    return this.a.peerCount ?? this.a.b.peers.size;
+    return this.e.peerCount ?? this.e.t.peers.size;
   }
-  vd() {
-    const { pb: version, b: replica } = this.a;
-    if (this.hc?.version !== version) {
+  xn() {
+    const { mt: version, t: replica } = this.e;
+    if (this.hs?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.hc = { version, peers, others: peers.filter((p) => this.a.ed(p)) };
+      this.hs = { version, peers, others: peers.filter((p) => this.e.an(p)) };
     }
-    return this.hc;
+    return this.hs;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
-    return this.a.b.peers.get(this.a.self);
+    return this.e.t.peers.get(this.e.self);
   }
   /** Calls the listener when somebody joins, leaves or changes. */
   onPeers(listener) {
-    return this.a.c("peers", listener);
+    return this.e.s("peers", listener);
   }
   /** Calls the listener when a lock is taken, released or waited for. */
   onLocks(listener) {
-    return this.a.c("locks", listener);
+    return this.e.s("locks", listener);
   }
   /** The id of the room's session. An observer has `null` while the room has none. */
   get session() {
-    return this.a.b.session;
+    return this.e.t.session;
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, Gc: byAge } = this.a.b;
+    const { entries, $s: byAge } = this.e.t;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
   onEvent(listener) {
-    return this.a.c("event", listener);
+    return this.e.s("event", listener);
   }
   /** Calls the listener when the room gets a whole new copy. The events that lead to it do not come. */
   onSnapshot(listener) {
-    return this.a.c("snapshot", listener);
+    return this.e.s("snapshot", listener);
   }
   /** Changes what others see of this peer. */
   setSelf(self) {
-    return this.g(() => this.ud(self));
+    return this.o(() => this.On(self));
   }
-  async ud(self) {
+  async On(self) {
     const own = copy(self, "self");
-    Object.assign(this.kc, own);
-    await ask(this.a, { ...own, do: "set_self" });
-    Object.assign(this.E, own);
+    Object.assign(this.ds, own);
+    await ask(this.e, { ...own, do: "set_self" });
+    Object.assign(this.R, own);
   }
   /**
    * Gives the servers a new token of the same user, for one whose rights have changed. This peer keeps its locks and
    * entries. Returns the role that it has now. Nobody needs a new token to stay.
    */
   auth(token) {
-    return this.g(async () => {
+    return this.o(async () => {
       if (typeof token !== "string") throw badRequest("token: must be a string");
-      const { role } = await ask(this.a, { do: "auth", token: token.trim() });
-      const { ta: tokens2 } = this.a.d;
-      if (typeof tokens2.Ta === "string") tokens2.Ta = token;
+      const { role } = await ask(this.e, { do: "auth", token: token.trim() });
+      const { Oe: tokens2 } = this.e.n;
+      if (typeof tokens2.ze === "string") tokens2.ze = token;
       return role;
     });
   }
@@ -3383,11 +3396,11 @@ var Room = class extends Store {
    * which hosts have.
    */
   end() {
-    return this.g(async () => {
-      await askAsWrite(this.a, { do: "end" }).catch((e) => {
+    return this.o(async () => {
+      await askAsWrite(this.e, { do: "end" }).catch((e) => {
         if (e.code !== "session_ended") throw e;
       });
-      if (this.a.self) this.a.d.close(sessionEnded);
+      if (this.e.self) this.e.n.close(sessionEnded);
     });
   }
   /**
@@ -3398,7 +3411,7 @@ var Room = class extends Store {
    * @param options - Pass `{ bar: false }` to disconnect only this peer, without a ban.
    */
   removePeer(peer, options = {}) {
-    return this.g(() => askAsWrite(this.a, { bar: true, ...options, do: "remove_peer", peer }));
+    return this.o(() => askAsWrite(this.e, { bar: true, ...options, do: "remove_peer", peer }));
   }
   /**
    * Gives a peer another role, which applies immediately. It needs the `set_role` permission, which hosts have.
@@ -3406,37 +3419,37 @@ var Room = class extends Store {
    * @param peer - The peer's id, such as `room.others[0].peer`.
    */
   setRole(peer, role) {
-    return this.g(() => askAsWrite(this.a, { do: "set_role", peer, role }));
+    return this.o(() => askAsWrite(this.e, { do: "set_role", peer, role }));
   }
   /** Sends a message to everybody in the room, or to some. Messages have one order with all writes. */
   send(topic, data, options = {}) {
     const { to, echo, ephemeral, ...rest } = options;
-    return this.g(async () => {
+    return this.o(async () => {
       checkOptions({ topic, to, echo });
       const op = { do: "send", topic, data: copy(data, "data"), to, echo };
-      if (ephemeral) this.a.d.Hb({ ...op, ephemeral });
-      else await this.a.e.call((tx) => tx.add(op), rest);
+      if (ephemeral) this.e.n.$t({ ...op, ephemeral });
+      else await this.e.r.call((tx) => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    this.a.watch.vb(topic);
-    return this.a.c(`message ${topic}`, listener);
+    this.e.watch.kt(topic);
+    return this.e.s(`message ${topic}`, listener);
   }
   /**
    * Returns the kept messages of a topic, oldest first, including this client's own and those from before it joined.
    * The list is empty unless the policy or the option `keep` names the topic. It is the same list until it changes.
    */
   messages(topic) {
-    this.a.watch.vb(topic);
-    return this.a.b.bb(topic);
+    this.e.watch.kt(topic);
+    return this.e.t.et(topic);
   }
   /** The topics for which `messages` has at least one message. */
   keptTopics() {
-    return [...this.a.b.N].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [...this.e.t.W].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
   hasOlder(topic) {
-    return this.a.b.W.has(topic);
+    return this.e.t.H.has(topic);
   }
   /**
    * Adds older messages to the start of `messages(topic)`, if there are any. After a long outage, the list has only the
@@ -3445,14 +3458,14 @@ var Room = class extends Store {
    * @param limit - How many to fetch, at most 1,000. Default: `watch.messages`.
    */
   loadOlder(topic, limit) {
-    return this.g(() => loadOlder(this.a, topic, limit));
+    return this.o(() => loadOlder(this.e, topic, limit));
   }
   /** Calls the listener when the result of `messages(topic)` may have changed. Returns a function that ends this. */
   onMessages(topic, listener) {
-    const { a: core } = this;
-    core.watch.vb(topic);
-    const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.c(event, listener));
-    const check = () => core.features.includes("kept_messages") || core.p(core.sb("kept_messages"));
+    const { e: core } = this;
+    core.watch.kt(topic);
+    const stops = [`kept ${topic}`, "snapshot", "session"].map((event) => core.s(event, listener));
+    const check = () => core.features.includes("kept_messages") || core.m(core.vt("kept_messages"));
     this.ready.then(check, () => void 0);
     return () => stops.forEach((stop) => stop());
   }
@@ -3461,39 +3474,39 @@ var Room = class extends Store {
    * `delete_message` for the topic, which hosts have, and others may have for their own messages.
    */
   deleteMessage(topic, id, options) {
-    return this.g(async () => {
+    return this.o(async () => {
       const op = copy({ do: "delete_message", topic, message: id });
-      await this.a.e.call((tx) => tx.add(op), options).catch((e) => {
-        throw this.a.rb(e, "kept_messages");
+      await this.e.r.call((tx) => tx.add(op), options).catch((e) => {
+        throw this.e.gt(e, "kept_messages");
       });
     });
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.ic.set(value);
+    this.cs.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
-    this.a.watch.ge();
-    return this.ic.others;
+    this.e.watch.ar();
+    return this.cs.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
-    return this.a.c("presence", listener);
+    return this.e.s("presence", listener);
   }
   /** @internal Stops trying to join. */
   giveUp() {
-    const { d: connection } = this.a;
-    connection.close(connection.V ?? unreachable(connection.options.servers));
-    this.jc();
+    const { n: connection } = this.e;
+    connection.close(connection.J ?? unreachable(connection.options.servers));
+    this.ls();
   }
   /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
   async leave() {
-    this.a.e.D = roomLeft;
-    await this.a.gd(this.a.e._d());
-    this.a.l.end(true);
-    this.jc();
-    await this.a.d.leave();
+    this.e.r.E = roomLeft;
+    await this.e.cn(this.e.r.Zn());
+    this.e.u.end(true);
+    this.ls();
+    await this.e.n.leave();
   }
 };
 async function joinRoom(name, options) {

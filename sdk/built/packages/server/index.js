@@ -162,13 +162,60 @@ var marker;
 var hasFragileNumber = (holder, inArray = false) => Object.entries(holder).some(
   ([field, value]) => value && typeof value === "object" ? hasFragileNumber(value, inArray || Array.isArray(value)) : exactNumber(holder, field) !== void 0 && (inArray || Math.abs(value) > Number.MAX_SAFE_INTEGER)
 );
-function unround(value, holder, field) {
-  const old = holder[field];
-  const digits = exactNumber(holder, field);
-  if (digits && value === old) return (marker ?? (marker = crypto.randomUUID())) + digits;
-  if (!old || !value || typeof value !== "object" || Array.isArray(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, unround(part, old, name)]));
-}
+var isContainer = (value) => typeof value === "object" && value !== null;
+var mark = (digits) => (marker ?? (marker = crypto.randomUUID())) + digits;
+var WatchedValue = class {
+  constructor(entry) {
+    this.entry = entry;
+    __publicField(this, "holder");
+    __publicField(this, "reads", /* @__PURE__ */ new Set());
+    /** By stored object: the rounded fields that were read, and not assigned the same double since. */
+    __publicField(this, "copied", /* @__PURE__ */ new Map());
+    __publicField(this, "cleanUps", []);
+    __publicField(this, "isEncoding", false);
+    this.holder = { value: structuredClone(entry.value) };
+    this.watch(this.holder, entry);
+  }
+  /** Uses accessors, because the function could not pass a proxy to `structuredClone`. */
+  watch(own, stored) {
+    for (const [field, value] of Object.entries(own)) {
+      if (isContainer(value)) this.watch(value, stored[field]);
+      const digits = exactNumber(stored, field);
+      if (!digits) continue;
+      const copied = this.copied.get(stored) ?? /* @__PURE__ */ new Set();
+      this.copied.set(stored, copied);
+      const get = () => {
+        if (this.isEncoding) return mark(digits);
+        this.reads.add(value);
+        copied.add(field);
+        return value;
+      };
+      const set = (next) => {
+        if (next === value) copied.delete(field);
+        Reflect.defineProperty(own, field, { value: next, writable: true });
+      };
+      Object.defineProperty(own, field, { get, set });
+      this.cleanUps.push(() => Object.getOwnPropertyDescriptor(own, field)?.get && set(value));
+    }
+  }
+  /** Returns the function's result for `withDigits`, and ends the watching. Refuses a rounded number in a new place. */
+  encode(result) {
+    this.isEncoding = true;
+    try {
+      return this.unround(copy(result), this.entry, "value");
+    } finally {
+      this.isEncoding = false;
+      for (const cleanUp of this.cleanUps) cleanUp();
+    }
+  }
+  unround(value, stored, field) {
+    const old = stored?.[field];
+    if (value === old) return this.copied.get(stored)?.has(field) ? mark(exactNumber(stored, field)) : value;
+    if (this.reads.has(value)) throw badRequest("a number with more digits than JavaScript can hold cannot be moved");
+    if (isContainer(value)) for (const name of Object.keys(value)) value[name] = this.unround(value[name], old, name);
+    return value;
+  }
+};
 var withDigits = (json) => marker ? json.replace(RegExp(`"${marker}([-+.\\w]+)"`, "g"), "$1") : json;
 
 // src/liveness.ts
@@ -425,6 +472,7 @@ async function withLock(api, { store, key, guardsAll }, work, options) {
       fences: { ...fences, [store]: { ...fences[store], [key]: fence } },
       guards: guardsAll ? [...guards, { store, key, fence }] : guards
     };
+    lease.signal.throwIfAborted();
     result = await work(api.holding(held), fence, lease.signal);
     lease.check();
   } finally {
@@ -728,12 +776,13 @@ var _ServerStore = class _ServerStore {
           `${JSON.stringify(key)} has a number that JavaScript would round; changing it would corrupt it`
         );
       }
-      const value = change(structuredClone(entry?.value));
+      const watched = new WatchedValue(entry ?? {});
+      const value = change(watched.holder.value);
       if (value === void 0) throw badRequest("the function of change must return the new value, or DELETE");
       if (value === DELETE) return void tx.delete(key);
       if (!entry) tx.set(key, value);
       else {
-        const ops = [{ op: "replace", path: "", value: unround(copy(value), entry, "value") }];
+        const ops = [{ op: "replace", path: "", value: watched.encode(value) }];
         tx.push({ do: "patch", store: __privateGet(this, _name), key, ops });
       }
       return value;

@@ -196,6 +196,13 @@ class Client {
         { deadline: 120_000 },
       )
     },
+    vote: c =>
+      this.room.transact(
+        (state, tx) => {
+          if (!state[c.key][c.field!]) tx.update(c.key, { [c.field!]: 1 })
+        },
+        { deadline: 120_000 },
+      ),
     count: c =>
       this.room.transact(
         (state, tx) => {
