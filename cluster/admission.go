@@ -155,12 +155,11 @@ func (l *leadership) replaceMember(ctx context.Context, old raft.Server, newcome
 			"and has been silent since %s: %s with conclave cluster join --replace %s %s",
 			r.ID, addr, formatTime(since), next, r.ID, r.PeerAddr)
 	}
-	if err := l.checkQuorumWithout(ctx, old, false); err != nil {
-		return err
-	}
-	l.n.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr,
-		"not_heard_since", formatTime(since), "by", newcomer.ServerID(), "by_at", r.PeerAddr, "operator", r.Replace)
-	return l.configure(l.n.raft.RemoveServer(old.ID, 0, l.n.deadline))
+	return l.takeVote(ctx, old, false, func() error {
+		l.n.log.Warn("replace a member by a node of the same name", "member", old.ID, "at", addr,
+			"not_heard_since", formatTime(since), "by", newcomer.ServerID(), "by_at", r.PeerAddr, "operator", r.Replace)
+		return l.configure(l.n.raft.RemoveServer(old.ID, 0, l.n.deadline))
+	})
 }
 
 func nameRefusal(reason, format string, args ...any) error {

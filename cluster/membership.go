@@ -189,16 +189,12 @@ func (l *leadership) tryChange(ctx context.Context, r memberRequest) error {
 		}
 		return l.configure(l.n.raft.AddVoter(server.ID, server.Address, r.IfConfig, l.n.deadline))
 	case memberDemote:
-		if err := l.checkQuorumWithout(ctx, server, false); err != nil {
-			return err
-		}
-		if server.ID == l.n.self.ServerID() {
-			return l.transferThenRetry(ctx)
-		}
-		if err := l.markReplica(ctx, r.ID, true); err != nil {
-			return err
-		}
-		return l.configure(l.n.raft.DemoteVoter(server.ID, r.IfConfig, l.n.deadline))
+		return l.takeVote(ctx, server, false, func() error {
+			if err := l.markReplica(ctx, r.ID, true); err != nil {
+				return err
+			}
+			return l.configure(l.n.raft.DemoteVoter(server.ID, r.IfConfig, l.n.deadline))
+		})
 	}
 	return refuse(fsm.CodeBadRequest, "operation %d is not known to this node", r.Op)
 }
@@ -277,13 +273,9 @@ func refuseField(field, message string) error {
 }
 
 func (l *leadership) remove(ctx context.Context, server raft.Server, r memberRequest) error {
-	if err := l.checkQuorumWithout(ctx, server, r.Force); err != nil {
-		return err
-	}
-	if server.ID == l.n.self.ServerID() {
-		return l.transferThenRetry(ctx)
-	}
-	return l.configure(l.n.raft.RemoveServer(server.ID, r.IfConfig, l.n.deadline))
+	return l.takeVote(ctx, server, r.Force, func() error {
+		return l.configure(l.n.raft.RemoveServer(server.ID, r.IfConfig, l.n.deadline))
+	})
 }
 
 // transferThenRetry transfers leadership, and has the caller ask the next leader to change this node.

@@ -17,6 +17,27 @@ const removeDeadAfter = 60
 // removeAdvice ends the refusals that a dead member may have caused.
 const removeAdvice = "Remove each member that is gone for good with conclave cluster remove NAME"
 
+// takeVote runs a change that removes or demotes a member, if the quorum allows it. Such changes take turns, because
+// two at once would each count on the other's voter. The leader leaves a change of itself to its successor.
+func (l *leadership) takeVote(ctx context.Context, server raft.Server, force bool, change func() error) error {
+	select {
+	case l.removing <- struct{}{}:
+		defer func() { <-l.removing }()
+	case <-ctx.Done():
+		return errNotLeader // nothing has changed, so the caller may ask again
+	}
+	if now, member := l.n.member(server.ID); member { // it may have been promoted meanwhile
+		server = now
+	}
+	if err := l.checkQuorumWithout(ctx, server, force); err != nil {
+		return err
+	}
+	if server.ID == l.n.self.ServerID() {
+		return l.transferThenRetry(ctx)
+	}
+	return change()
+}
+
 // checkQuorumWithout returns a refusal if a voter may not be removed, because the remaining current voters would be no
 // majority. force overrides this, but the last voter always stays.
 //

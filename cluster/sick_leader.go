@@ -26,7 +26,8 @@ func (n *Node) relieveSickLeader() {
 			continue
 		}
 		lasted, changed := n.vitals.sickness.Observe(health.Check{
-			Now: time.Now(), Step: step, Term: h.term, Commit: n.raft.CommitIndex(), Has: own.Condition,
+			Now: time.Now(), Step: step, Term: h.term, Commit: n.raft.CommitIndex(),
+			Has: own.Condition, Needed: all.Needs(self),
 		})
 		if changed && own.Reason != "" {
 			n.log.Warn("this leader is unhealthy", "reason", own.Reason)

@@ -438,22 +438,52 @@ func TestLimp_AnOutdatedDiskTimeBlocksNoHandover(t *testing.T) {
 	})
 }
 
-// A stalled leader has the longest log. If it loses its term before it has handed over, it must not win the next one.
-func TestLimp_AStalledLeaderIsNotElectedAgain(t *testing.T) {
-	inBubble(t, ordinary(219), func(t *testing.T, c *Cluster, _ *History) {
-		sick := c.settled()
-		followers := c.Followers()
-		c.Kill(followers[0]) // so it cannot hand over
-		loseLarge(c, sick)
-		defer c.keepWriting()()
-		time.Sleep(4 * time.Second)
-		term := c.term(sick)
-		c.Isolate(followers[1])
-		c.Await("the leader to step down", func() bool { return c.Node(sick).OwnStatus().Leader == "" })
-		c.Net.Heal()
-		if time.Sleep(3500 * time.Millisecond); c.term(sick) != term {
-			t.Error("it has stood for election at once")
+// A stalled leader has the longest log. If it loses its term before it has handed over, the others get the first chance.
+func TestLimp_AStalledLeaderAbstains(t *testing.T) {
+	for _, needed := range []bool{false, true} {
+		inBubble(t, ordinary(219), func(t *testing.T, c *Cluster, _ *History) {
+			sick := c.settled()
+			followers := c.Followers()
+			for _, i := range followers {
+				c.Node(i).WillStop() // so the leader hands over to neither
+			}
+			if needed {
+				c.Kill(followers[0])
+				time.Sleep(3 * time.Second)
+			}
+			loseLarge(c, sick)
+			defer c.keepWriting()()
+			time.Sleep(4 * time.Second)
+			term := c.term(sick)
+			c.Isolate(followers[0])
+			c.Isolate(followers[1])
+			c.Await("the leader to step down", func() bool { return c.Node(sick).OwnStatus().Leader == "" })
+			c.Net.Heal()
+			c.Isolate(followers[0])
+			if time.Sleep(4 * time.Second); (c.term(sick) != term) != needed {
+				t.Errorf("needed for a majority: %v; it is in term %d after %d", needed, c.term(sick), term)
+			}
+			c.Await("it to lead, since no other node can", func() bool { return c.writesLarge(sick) })
+		})
+	}
+}
+
+func TestG15_TwoRemovalsAtOnceKeepTheQuorum(t *testing.T) {
+	opts := ordinary(220)
+	opts.Nodes = 4
+	inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
+		leader, followers := c.settled(), c.Followers()
+		c.Kill(followers[2])
+		var removals sync.WaitGroup
+		var errs [2]error
+		for i := range errs {
+			removals.Go(func() { errs[i] = c.Node(leader).RemoveMember(t.Context(), c.Server(followers[i]).Name, false, 0) })
 		}
-		c.Await("it to lead, since no other node can", func() bool { return c.writesLarge(sick) })
+		removals.Wait()
+		removed := slices.Index(errs[:], nil)
+		if removed < 0 || !strings.Contains(fmt.Sprint(errs[1-removed]), "quorum would be lost") || !c.writesLarge(leader) {
+			t.Fatalf("got %v, want one removal and one refusal", errs)
+		}
+		c.Retire(followers[removed])
 	})
 }

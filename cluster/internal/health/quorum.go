@@ -38,6 +38,11 @@ func (all Verdicts) Tolerance() int { return max(0, all.Current(0)-(len(all.Vote
 // CanStop reports whether the others keep their quorum while a member is down.
 func (all Verdicts) CanStop(id string) bool { return all.isMajority(all.Without(id).Current(0)) }
 
+// Needs reports whether the other voters that respond are no majority without a member.
+func (all Verdicts) Needs(id string) bool {
+	return !all.isMajority(len(all.Without(id).Voters().where(Verdict.Responds)))
+}
+
 // Replaced returns a voter that has been silent for a time, if there are more voters than wanted.
 func (all Verdicts) Replaced(wanted int, after time.Duration) (dead Verdict, ok bool) {
 	voters := all.Voters()

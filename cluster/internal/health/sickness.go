@@ -21,7 +21,7 @@ type Sickness struct {
 
 	commit    uint64
 	stalled   time.Duration // in all terms since that commit
-	stalledAt time.Time     // the latest such check
+	stalledAt time.Time     // the latest such check at which the others could have done without it
 }
 
 // Check is one look of a leader at itself.
@@ -30,6 +30,7 @@ type Check struct {
 	Step         time.Duration // between two checks. Time counts in steps, so that a pause of the process adds nothing
 	Term, Commit uint64
 	Has          Condition
+	Needed       bool // see Verdicts.Needs
 }
 
 // Observe returns how long the leader has had its condition, and whether that is new in this term.
@@ -47,7 +48,9 @@ func (s *Sickness) Observe(c Check) (lasted time.Duration, changed bool) {
 		return s.lasted, changed
 	}
 	lasted = s.stalled
-	s.stalled, s.stalledAt = s.stalled+c.Step, c.Now
+	if s.stalled += c.Step; !c.Needed {
+		s.stalledAt = c.Now
+	}
 	return lasted, changed
 }
 
