@@ -69,6 +69,9 @@ func (o *consoleOptions) run(cmd *cobra.Command, args []string) error {
 	if secret != "" {
 		cfg.Token = client.StaticToken(secret)
 	}
+	if err := cli.CheckOneCluster(cmd.Context(), cfg); err != nil {
+		return err
+	}
 	page, err := findConsole(cmd.Context(), cfg)
 	if err != nil {
 		return err

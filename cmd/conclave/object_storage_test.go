@@ -100,6 +100,8 @@ func TestObjectStorage_from_the_schedule_to_a_restore(t *testing.T) {
 	old.says(cli.ExitUsage, "403", "snapshot", "save", prefix)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", storeSecret)
 	old.says(0, "/saved-", "snapshot", "save", prefix)
+	old.says(0, "", "snapshot", "save", "s3://backups/monday.backup")
+	old.says(cli.ExitUsage, "exists already", "snapshot", "save", "s3://backups/monday.backup")
 	old.says(0, "1 rooms", "snapshot", "restore", prefix, "r", "--replace")
 	if strings.Contains(n.log.String(), storeSecret) {
 		t.Error("the log has the secret")
@@ -140,6 +142,14 @@ func TestObjectStorage_from_the_schedule_to_a_restore(t *testing.T) {
 	if now, _ := store.List(t.Context()); len(now) != len(kept) {
 		t.Errorf("the old cluster had %v, and has %v", kept, now)
 	}
+
+	t.Log("another restore is ignored")
+	c.nodes[2].stop()
+	c.nodes[2].start()
+	eventually(t, "status says so", func() bool {
+		out, errs, _ := c.conclave(c.urls(2), "cluster", "status")
+		return strings.Contains(out+errs, "--restore was ignored")
+	})
 }
 
 func largeBackup(t *testing.T, h *client.HTTP) []byte {
@@ -188,6 +198,10 @@ func TestDrill_cannot_affect_production(t *testing.T) {
 		before := n.status().Rev
 		_, errs, code := c.conclave(mixed, "put", "r", "mixed", fmt.Sprint(before))
 		return code == cli.ExitUsage && strings.Contains(errs, "different clusters") && n.status().Rev == before
+	})
+	eventually(t, "the console does not choose a cluster", func() bool {
+		_, errs, code := c.conclave(mixed, "console", "--print")
+		return code == cli.ExitUsage && strings.Contains(errs, "different clusters")
 	})
 	eventually(t, "a read warns", func() bool {
 		_, errs, code := c.conclave(mixed, "room", "list")

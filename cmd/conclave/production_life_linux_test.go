@@ -238,6 +238,8 @@ wipe b
 wipe d
 rm -r /srv/rooms.example.com /var/lib/conclave-server/*
 `+oneServerPage(t, "Recover from the loss of all machines")+`
+await statusz d.example.com 200
+for host in $(ls restored); do ssh root@$host "cd /srv/$host && conclave init update"; done
 well 3 d.example.com
 clients
 nothing_lost

@@ -58,6 +58,9 @@ webhook deliveries.`,
 			if err != nil {
 				return err
 			}
+			if backupfile.IsURL(args[0]) && backupfile.Exists(ctx, store, name) {
+				return cli.Usagef("%s exists already: name a new object", store.Locate(name))
+			}
 			info, err := store.Write(ctx, name, func(to io.Writer) error {
 				progress := showProgress(cmd.ErrOrStderr(), to, "received")
 				defer progress.end()

@@ -25,12 +25,16 @@ const (
 	// silentAfter is how long one step of a request may take before its server counts as silent. A step is one round
 	// trip, and those between continents are shorter.
 	silentAfter = 400 * time.Millisecond
+
+	// silentForReads is shorter, because a command that only reads would miss no more than a warning.
+	silentForReads = 100 * time.Millisecond
 )
 
 // census asks all servers of a list for their cluster at once. A command waits for the server that it is about to use,
 // and for the others while their requests make progress.
 type census struct {
 	inquiries []*inquiry
+	first     chan struct{} // closed when one server has named its cluster, or all have failed
 
 	mu       sync.Mutex
 	clusters map[string][]string // their servers
@@ -38,26 +42,27 @@ type census struct {
 
 // inquiry is the request to one server.
 type inquiry struct {
-	addr     string // host and port
-	done     chan struct{}
-	deadline atomic.Pointer[time.Time] // of its current step
+	addr string // host and port
+	done chan struct{}
+	step atomic.Pointer[time.Time] // when its current step began
 }
 
-func (q *inquiry) advance() { q.deadline.Store(new(time.Now().Add(silentAfter))) }
+func (q *inquiry) advance() { q.step.Store(new(time.Now())) }
 
 // begin returns a context whose requests report their progress.
 func (q *inquiry) begin(ctx context.Context) context.Context {
 	q.advance()
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		DNSDone:      func(httptrace.DNSDoneInfo) { q.advance() },
-		ConnectDone:  func(string, string, error) { q.advance() },
-		WroteHeaders: q.advance,
+		DNSDone:           func(httptrace.DNSDoneInfo) { q.advance() },
+		ConnectDone:       func(string, string, error) { q.advance() },
+		TLSHandshakeStart: q.advance,
+		WroteHeaders:      q.advance,
 	})
 }
 
 // settle waits until the server has responded, has failed or is silent.
-func (q *inquiry) settle(ctx context.Context) {
-	for left := time.Until(*q.deadline.Load()); left > 0; left = time.Until(*q.deadline.Load()) {
+func (q *inquiry) settle(ctx context.Context, silence time.Duration) {
+	for left := silence - time.Since(*q.step.Load()); left > 0; left = silence - time.Since(*q.step.Load()) {
 		select {
 		case <-time.After(left):
 		case <-q.done:
@@ -70,7 +75,8 @@ func (q *inquiry) settle(ctx context.Context) {
 
 // takeCensus begins to ask. The servers are those of cfg, in the same order.
 func takeCensus(ctx context.Context, cfg client.Config, servers []*client.HTTP) (_ *census, stop func()) {
-	c := &census{clusters: map[string][]string{}}
+	c := &census{first: make(chan struct{}), clusters: map[string][]string{}}
+	begun := sync.OnceFunc(func() { close(c.first) })
 	ctx, cancel := context.WithTimeout(ctx, censusLimit)
 	var asking sync.WaitGroup
 	for i, h := range servers {
@@ -84,9 +90,11 @@ func takeCensus(ctx context.Context, cfg client.Config, servers []*client.HTTP) 
 				c.mu.Lock()
 				defer c.mu.Unlock()
 				c.clusters[cluster] = append(c.clusters[cluster], usertext.URL(cfg.Servers[i]))
+				begun()
 			}
 		})
 	}
+	go func() { asking.Wait(); begun() }()
 	return c, func() { cancel(); asking.Wait() }
 }
 
@@ -108,18 +116,19 @@ func hostAndPort(server string) string {
 	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme]))
 }
 
-// await waits until the server at an address has been asked, and all others have settled. The address may be a proxy's.
-func (c *census) await(ctx context.Context, addr string) {
-	for _, q := range c.inquiries {
-		if q.addr == addr {
-			select {
-			case <-q.done:
-			case <-ctx.Done():
-			}
-		}
+// await waits until the server at an address has been asked, and all others have settled. If the address is not in the
+// list, as that of a proxy, any server will do.
+func (c *census) await(ctx context.Context, addr string, silence time.Duration) {
+	asked := c.first
+	if i := slices.IndexFunc(c.inquiries, func(q *inquiry) bool { return q.addr == addr }); i >= 0 {
+		asked = c.inquiries[i].done
+	}
+	select {
+	case <-asked:
+	case <-ctx.Done():
 	}
 	for _, q := range c.inquiries {
-		q.settle(ctx)
+		q.settle(ctx, silence)
 	}
 }
 
@@ -138,6 +147,28 @@ func (c *census) mixture() string {
 	return "these servers belong to different clusters: " + strings.Join(parts, "; ")
 }
 
+func refuseMixture(mixture string) error {
+	return Usagef("%s. Name the servers of one with --server", mixture)
+}
+
+// CheckOneCluster refuses servers of several clusters, for a command that does not use Connection.Call.
+func CheckOneCluster(ctx context.Context, cfg client.Config) error {
+	if len(cfg.Servers) < 2 {
+		return nil
+	}
+	servers, err := openEach(cfg)
+	if err != nil {
+		return err
+	}
+	count, stop := takeCensus(ctx, cfg, servers)
+	defer stop()
+	count.await(ctx, "", silentAfter)
+	if mixture := count.mixture(); mixture != "" {
+		return refuseMixture(mixture)
+	}
+	return nil
+}
+
 // inOneCluster runs f with a client. If the servers belong to several clusters, a command that changes something is
 // refused, and any other gets a warning.
 func inOneCluster(cmd *cobra.Command, cfg client.Config, f func(*client.HTTP) error) error {
@@ -152,13 +183,16 @@ func inOneCluster(cmd *cobra.Command, cfg client.Config, f func(*client.HTTP) er
 	count, stop := takeCensus(ctx, cfg, servers)
 	defer stop()
 	var warning sync.Once
-	reads := onlyReads(cmd)
+	reads, silence := onlyReads(cmd), silentAfter
+	if reads {
+		silence = silentForReads
+	}
 	cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		count.await(ctx, addr)
+		count.await(ctx, addr, silence)
 		if mixture := count.mixture(); mixture != "" && reads {
 			warning.Do(func() { PrintLine(cmd.ErrOrStderr(), "warning: %s. Only one of them is shown", mixture) })
 		} else if mixture != "" {
-			err := Usagef("%s. Name the servers of one with --server", mixture)
+			err := refuseMixture(mixture)
 			refuse(err)
 			return nil, err
 		}

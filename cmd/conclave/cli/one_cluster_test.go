@@ -54,17 +54,10 @@ func TestCensus_WaitsForADistantServerButNotForASilentOne(t *testing.T) {
 			cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 				return map[string]link{"127.0.0.1:2": test.other}[addr].dial(ctx, network, addr)
 			}
-			servers, err := openEach(cfg)
-			if err != nil {
-				t.Fatal(err)
-			}
 			began := time.Now()
-			count, stop := takeCensus(t.Context(), cfg, servers)
-			count.await(t.Context(), "127.0.0.1:1")
-			mixture := count.mixture()
-			stop()
-			if took := time.Since(began); took != test.takes || (mixture != "") != test.found {
-				t.Errorf("%s: got %q after %v", name, mixture, took)
+			err := CheckOneCluster(t.Context(), cfg)
+			if took := time.Since(began); took != test.takes || (err != nil) != test.found {
+				t.Errorf("%s: got %v after %v", name, err, took)
 			}
 		})
 	}

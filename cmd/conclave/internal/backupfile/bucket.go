@@ -55,9 +55,14 @@ func (b *bucket) List(ctx context.Context) (all []Backup, err error) {
 	return all, ctx.Err()
 }
 
+var errArchived = errors.New("the store has archived it, so it cannot be read until you retrieve it there")
+
 func (b *bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.url.Host, b.key(name), minio.GetObjectOptions{})
-	return body, b.explain("read", err)
+	if minio.ToErrorResponse(err).Code == "InvalidObjectState" {
+		return nil, cli.Usagef("%s: %w", b.Locate(name), errArchived)
+	}
+	return body, b.explain(strings.TrimSpace("read "+name)+" from", err)
 }
 
 // errAbandoned ends an upload. The cause itself might be io.ErrUnexpectedEOF, which the client takes for the end.

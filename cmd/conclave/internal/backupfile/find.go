@@ -73,7 +73,7 @@ func Survey(ctx context.Context, location string, skipped func(error)) (all []Fo
 		switch info, err := Head(ctx, s, b.Name); {
 		case err == nil:
 			all = append(all, Found{info, s.Locate(b.Name)})
-		case IsDamaged(err) || IsGone(err):
+		case IsDamaged(err) || IsGone(err) || errors.Is(err, errArchived):
 			skipped(err)
 		default:
 			return nil, err

@@ -50,6 +50,15 @@ func OpenStore(location string) (Store, error) {
 	return directory(location), nil
 }
 
+// Exists reports whether a name is known to be taken. Credentials that can only write do not find out.
+func Exists(ctx context.Context, s Store, name string) bool {
+	body, err := s.Open(ctx, name)
+	if err == nil {
+		body.Close()
+	}
+	return err == nil || errors.Is(err, errArchived)
+}
+
 // Head returns the cluster, the revision and the time of a backup. It reads only the beginning.
 func Head(ctx context.Context, s Store, name string) (info fsm.BackupInfo, err error) {
 	err = readFrom(ctx, s, name, func(from io.Reader) (err error) {

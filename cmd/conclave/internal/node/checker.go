@@ -108,7 +108,7 @@ func (c *checker) membershipProblems(ctx context.Context) (risk string, all []st
 		risk = "this member is set to bootstrap a cluster alone (bootstrap-expect: 1), so it could start a " +
 			"second one after losing its data: " + step("set --bootstrap-expect 0, and list the members in --join")
 	}
-	if next.restores && ofInit && len(members) == 1 { // it would not wait beside its newer backups
+	if next.restores && ofInit { // it would not wait beside its newer backups
 		all = append(all, "this node is still set to restore a backup, and would return to that one if it lost its data "+
 			"again: run conclave init update in this node's directory")
 	}

@@ -32,7 +32,7 @@ func (o *serveOptions) restoreBackup(ctx context.Context, logger *slog.Logger) (
 		return err
 	}
 	defer closing(&err, "close data directory", dir.Close)
-	if used, err := inUse(dir); used || err != nil {
+	if o.hadData, err = inUse(dir); o.hadData || err != nil {
 		logger.Warn("--restore is ignored: the data directory is not empty", "data", o.data)
 		return err
 	}

@@ -8,8 +8,8 @@ import (
 	"conclave/cmd/conclave/internal/backupfile"
 )
 
-// ignoredRestore says that the node is set to restore a backup from which its cluster has not come. If the backup is of
-// another cluster, data is missing, which is a problem. If it is of this one, the setting may just have been left.
+// ignoredRestore says that the node has not restored the backup that it is set to. If that is of an unrelated cluster,
+// data is missing, which is a problem. If it is of this one or its predecessor, the setting may just have been left.
 func (c *checker) ignoredRestore(ctx context.Context) (problem, advice string) {
 	if c.o.restore == "" || !c.o.next.membership.restores {
 		return "", ""
@@ -25,14 +25,14 @@ func (c *checker) ignoredRestore(ctx context.Context) (problem, advice string) {
 	}
 	view := c.node.View()
 	isFormer := func(cluster string) bool { return slices.Contains(view.Former(), cluster) }
-	if slices.ContainsFunc(c.restorable, isFormer) || len(c.restorable) == 0 && len(view.Former()) > 0 {
+	remedy := ", because the cluster already has data. To keep the present data, remove the setting. To restore the " +
+		"backup, stop all nodes, rename their data directories (here " + c.o.data + "), and start them again"
+	restoredOnce := slices.ContainsFunc(c.restorable, isFormer) || len(c.restorable) == 0 && len(view.Former()) > 0
+	switch {
+	case restoredOnce && !c.o.hadData:
 		return "", ""
+	case restoredOnce, slices.Equal(slices.Compact(slices.Clone(c.restorable)), []string{view.Cluster()}):
+		return "", "--restore was ignored at this start, and nothing was restored" + remedy
 	}
-	text := "--restore is set, but nothing was restored, because the cluster already has data. To restore the backup, " +
-		"stop all nodes, rename their data directories (here " + c.o.data + "), and start them again. To keep the present " +
-		"data, remove the setting"
-	if slices.Equal(slices.Compact(slices.Clone(c.restorable)), []string{view.Cluster()}) {
-		return "", text
-	}
-	return text, ""
+	return "--restore is set, but nothing was restored" + remedy, ""
 }

@@ -44,6 +44,7 @@ type serveOptions struct {
 	stopTimeout, drainDelay        time.Duration
 	restore                        string
 	drill                          func() // set in a drill, and called when it is ready
+	hadData                        bool   // so --restore was ignored
 	backups                        backupOptions
 	limits                         cli.LimitOptions
 	older                          olderFlags

@@ -139,6 +139,10 @@ func (d *directory) planRestore(backup, out, caKey string) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(lost.urls) == 1 && len(lost.peers) > 2 { // a load balancer
+		return nil, fmt.Errorf("the cluster had %d machines, but %s names only %s: list the URL of each new machine there",
+			len(lost.peers), cli.OperatorFile, lost.urls[0])
+	}
 	all := members{peers: lost.hosts(), urls: lost.urls}
 	p, err := d.planCopies(all.hosts(), all, out, caKey)
 	if err != nil {

@@ -1,9 +1,12 @@
 package setup
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
+
+	"conclave/cmd/conclave/cli"
 )
 
 func TestCredentials_are_the_same_here_and_on_the_new_machines(t *testing.T) {
@@ -19,5 +22,15 @@ func TestCredentials_are_the_same_here_and_on_the_new_machines(t *testing.T) {
 		if err != nil || got != "a#b" || string(f[backupsEnv]) != "AWS_ACCESS_KEY_ID='a#b'\n" {
 			t.Errorf("%q: got %q and the file %q, %v", text, got, f[backupsEnv], err)
 		}
+	}
+}
+
+func TestRestore_does_not_take_a_load_balancer_for_the_only_machine(t *testing.T) {
+	d := &directory{files: files{
+		settingsFile:     []byte("join: [a.test:7500, b.test:7500, c.test:7500]\n"),
+		cli.OperatorFile: []byte("server: https://rooms.test\n"),
+	}}
+	if _, err := d.planRestore("s3://b/a.backup", t.TempDir(), ""); !strings.Contains(fmt.Sprint(err), "had 3 machines") {
+		t.Errorf("got %v", err)
 	}
 }

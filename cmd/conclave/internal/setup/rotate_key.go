@@ -65,7 +65,8 @@ receiver has that secret too.`,
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&leaked, "leaked", false, "remove the old key from the keys file, and have the nodes revoke it for good")
+	cmd.Flags().BoolVar(&leaked, "leaked", false,
+		"remove the old key from the keys file, and have the nodes revoke it for good")
 	return cmd
 }
 
