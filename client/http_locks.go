@@ -98,9 +98,8 @@ func (h *HTTP) acquireConfirmed(ctx context.Context, room, key string, o lockOpt
 			}
 			return nil, sent, err
 		}
-		// The lease began with the grant, which may be as old as the request. A renewal can itself be too old, if the
-		// machine has slept before it read the response.
-		for ask := requestAge(sent) > o.ttl/3; ask && err == nil; ask = requestAge(sent) >= o.ttl {
+		// The lease began with the grant, which may be as old as the request.
+		for done := 0; err == nil && needsConfirmation(sent, o.ttl, done); done++ {
 			sent = time.Now()
 			_, err = h.Renew(ctx, room, key, g.Fence, o.request.owner, InStore(o.store))
 		}

@@ -10,3 +10,10 @@ const clockCheck = time.Second
 func requestAge(sent time.Time) time.Duration {
 	return max(time.Since(sent), time.Since(sent.Round(0)))
 }
+
+// needsConfirmation reports whether a grant must be confirmed after so many confirmations. sent is when the last request
+// was sent. A confirmation can itself be too old, if the machine has slept before it read the response. If the second one
+// is too, the link is slower than the lease, and the lock begins as expired.
+func needsConfirmation(sent time.Time, lease time.Duration, done int) bool {
+	return done == 0 && requestAge(sent) > lease/3 || done == 1 && requestAge(sent) >= lease
+}

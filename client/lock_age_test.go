@@ -105,3 +105,13 @@ func TestHTTP_distrusts_a_confirmation_older_than_its_lease(t *testing.T) {
 		}
 	})
 }
+
+func TestHTTP_does_not_confirm_for_ever_on_a_slow_link(t *testing.T) {
+	late := afterSeconds(1, says(`{"fence":7}`))
+	responses := []http.HandlerFunc{late, late, late, says(`{"fence":7}`)}
+	httpBubble(t, responses, func(t *testing.T, h *HTTP, _ *[]heard) {
+		if l, err := h.Lock(t.Context(), "room", "stage", TTL(time.Second)); err != nil || !errors.Is(l.Err(), ErrExpired) {
+			t.Fatal(l, err)
+		}
+	})
+}

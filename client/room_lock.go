@@ -190,8 +190,7 @@ func (r *Room) confirmed(
 	r.mu.Unlock()
 	k := &roomKeeper{r: r, bound: bound, delay: o.delay}
 	probe := &Lock{store: name.store, key: name.key, fence: fence, lease: lease}
-	// A confirmation can itself be too old, if the machine has slept before it read the response.
-	for ask := inDoubt || requestAge(sent) > lease/3; ask; ask = requestAge(sent) >= lease {
+	for done := 0; done == 0 && inDoubt || needsConfirmation(sent, lease, done); done++ {
 		sent = time.Now()
 		if err := k.confirm(ctx, probe); err != nil {
 			if !saysLost(err) {

@@ -9,8 +9,14 @@ import (
 
 func TestGCPercent_OnlyASmallHeapGetsHeadroom(t *testing.T) {
 	for _, test := range []struct{ liveMiB, usableMiB, want int }{
-		{0, 0, 400}, {4, 8192, 400}, {24, 8192, 200}, {24, 0, 200}, {48, 8192, 100}, {1024, 8192, 100},
-		{4, 256, 200}, {24, 256, 100},
+		{0, 0, 400},
+		{4, 8192, 400},
+		{24, 8192, 200},
+		{24, 0, 200},
+		{48, 8192, 100},
+		{1024, 8192, 100},
+		{4, 256, 200},
+		{24, 256, 100},
 	} {
 		if got := gcPercent(test.liveMiB<<20, test.usableMiB<<20); got != test.want {
 			t.Errorf("%+v: got %d", test, got)
