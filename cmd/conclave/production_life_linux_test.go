@@ -199,6 +199,10 @@ pushd /srv/rooms.example.com
 popd
 on b systemctl start conclave
 on d systemctl start conclave
+await statusz b.example.com 200
+await statusz d.example.com 200
+says 'still set to restore'
+(cd /srv/rooms.example.com && conclave init update)
 well 3 b.example.com
 clients
 nothing_lost
@@ -238,7 +242,7 @@ wipe b
 wipe d
 rm -r /srv/rooms.example.com /var/lib/conclave-server/*
 `+oneServerPage(t, "Recover from the loss of all machines")+`
-await statusz d.example.com 200
+for host in $(ls restored); do await statusz $host 200; done
 for host in $(ls restored); do ssh root@$host "cd /srv/$host && conclave init update"; done
 well 3 d.example.com
 clients

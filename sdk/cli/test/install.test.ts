@@ -27,7 +27,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 test('the packages run without Go', async () => {
   await expect(run('go', ['version'], { env })).rejects.toMatchObject({ code: 127 })
   const { stdout } = await run('npx', ['--no', 'conclave', 'version'], { cwd: folder, env })
-  expect(stdout).toContain(`conclave ${readFileSync('../../VERSION', 'utf8').trim()},`)
+  expect(stdout).toContain(`conclave ${readFileSync(join(dist, '../../../VERSION'), 'utf8').trim()},`)
   await expect(run(conclave, ['serve'], { env })).rejects.toMatchObject({
     code: 2,
     stderr: expect.stringContaining('--id'),

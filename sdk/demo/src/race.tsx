@@ -62,7 +62,7 @@ export function Race({ servers }: { servers: string[] }) {
   return (
     <section className="card race">
       <h2>Twenty people vote at the same moment</h2>
-      <p>Each client votes twice: as most stores do it, and with Conclave in the poll below.</p>
+      <p>Each client votes twice: as most stores do it, and with Conclave in the lunch poll.</p>
       <div className="controls">
         <button type="button" className="primary" disabled={running} onClick={start}>
           {running ? 'Voting…' : `Vote with ${clients} clients`}
