@@ -215,6 +215,7 @@ func TestNetwork_an_expired_certificate_is_refused(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), `certificate of "n2" has expired on`) {
 		t.Errorf("the other one learns %v", err)
 	}
+	pollUntil(t, "the log says why", func() bool { return strings.Contains(log.String(), reason) })
 	if got := log.String(); strings.Count(got, reason) != 1 {
 		t.Errorf("the log says %d times why: %s", strings.Count(got, reason), got)
 	}

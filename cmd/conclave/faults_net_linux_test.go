@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -36,6 +37,9 @@ type namespace struct {
 
 const netnsPrefix = "conclave-test-"
 
+// netnsInUse makes parallel tests take turns, because their networks have the same names and addresses.
+var netnsInUse sync.Mutex
+
 // isolate gives each node of a cluster a namespace. The test is skipped, with the
 // reason, where that is not possible.
 func isolate(t *testing.T, c *testCluster) *netns {
@@ -48,6 +52,8 @@ func isolate(t *testing.T, c *testCluster) *netns {
 			t.Skipf("partitions between network namespaces need %s: %v", tool, err)
 		}
 	}
+	netnsInUse.Lock()
+	t.Cleanup(netnsInUse.Unlock)
 	sweepNamespaces(t)
 	own := fmt.Sprintf("%s%d-", netnsPrefix, os.Getpid())
 	n := &netns{t: t, hub: own + "hub"}
