@@ -13,7 +13,8 @@ import (
 // RestoreTurn lets empty nodes that are all set to restore a backup agree on the one that does. The others then join it.
 //
 // The node with the lowest name restores, once all others have voted for it. Each process votes only once, so two nodes
-// do not both restore if DNS has shown them different, overlapping parts of the cluster.
+// do not both restore if DNS has shown them different, overlapping parts of the cluster. The parts overlap because a node
+// must see as many nodes as the cluster has. So it refuses if neither the expected size nor its list says how many.
 type RestoreTurn struct {
 	asker        Asker
 	node, backup string
@@ -63,24 +64,31 @@ func (t *RestoreTurn) voteFor(node string) (vote string) {
 	return t.vote
 }
 
-// Try asks the nodes at some addresses once. It returns the cluster of any of them, or an error that says what to wait
-// for. With neither, this node is to restore.
-func (t *RestoreTurn) Try(ctx context.Context, addrs []string) (cluster string, err error) {
+// Try asks the nodes once. Each item of join has the addresses that one name stands for. It returns the cluster of any
+// node, or an error that says what to wait for. With neither, this node is to restore.
+func (t *RestoreTurn) Try(ctx context.Context, join [][]string) (cluster string, err error) {
 	waiting, empty := map[string]string{}, map[string]bool{t.node: true} // by name; waiting has the addresses
+	namesEachNode := len(join) > 1                                       // a single name may show one node of many
 	var reasons []error
-	for _, addr := range addrs {
-		switch answer, err := t.ask(ctx, addr, false); {
-		case err != nil:
-			reasons = append(reasons, err)
-		case answer.Cluster != "" || answer.Logged != "":
-			return cmp.Or(answer.Cluster, answer.Logged), nil
-		case answer.Backup == "":
-			empty[answer.Node] = true
-		case answer.Backup != t.backup:
-			reasons = append(reasons, fmt.Errorf("%s would restore %s, and this node %s: give them the same backup",
-				answer.Node, answer.Backup, t.backup))
-		default:
-			waiting[answer.Node], empty[answer.Node] = addr, true
+	for _, addrs := range join {
+		first := ""
+		for _, addr := range addrs {
+			answer, err := t.ask(ctx, addr, false)
+			switch {
+			case err != nil:
+				reasons = append(reasons, err)
+			case answer.Cluster != "" || answer.Logged != "":
+				return cmp.Or(answer.Cluster, answer.Logged), nil
+			case answer.Backup == "":
+				empty[answer.Node] = true
+			case answer.Backup != t.backup:
+				reasons = append(reasons, fmt.Errorf("%s would restore %s, and this node %s: give them the same backup",
+					answer.Node, answer.Backup, t.backup))
+			default:
+				waiting[answer.Node], empty[answer.Node] = addr, true
+			}
+			first = cmp.Or(first, answer.Node)
+			namesEachNode = namesEachNode && answer.Node == first
 		}
 	}
 	if reasons != nil {
@@ -89,6 +97,10 @@ func (t *RestoreTurn) Try(ctx context.Context, addrs []string) (cluster string, 
 	// A name in DNS may not have all its addresses yet, and may even lead only here.
 	if least := cmp.Or(t.expect, 2); len(waiting) > 0 && len(empty) < least {
 		return "", fmt.Errorf("only %d of %d nodes respond: start the others, or set --bootstrap-expect", len(empty), least)
+	}
+	if delete(waiting, t.node); len(waiting) > 0 && t.expect < 2 && !namesEachNode {
+		return "", errors.New("several nodes are set to restore, and --join does not say how many there are, so two " +
+			"might do it: set --bootstrap-expect to the number of nodes, or give each node an address of its own in --join")
 	}
 	return "", t.collectVotes(ctx, waiting)
 }

@@ -84,7 +84,7 @@ func (o *serveOptions) restoreInTurn(
 	turn := asker.RestoreTurn(o.id, fmt.Sprintf("revision %d of %s", backup.Rev, backup.Cluster), o.bootstrapExpect)
 	for {
 		others := o.otherNodes(ctx)
-		round, cancel := context.WithTimeout(ctx, 2*max(time.Second, o.timeout)*time.Duration(len(others)))
+		round, cancel := context.WithTimeout(ctx, 2*max(time.Second, o.timeout)*time.Duration(len(slices.Concat(others...))))
 		found, why := turn.Try(round, others)
 		cancel()
 		if found != "" || ctx.Err() != nil {
@@ -147,16 +147,22 @@ func inUse(dir *disk.Folder) (bool, error) {
 	return len(snapshots) > 0, err
 }
 
-// otherNodes returns the addresses in --join, except the node's own. A name with several addresses may still lead here.
-func (o *serveOptions) otherNodes(ctx context.Context) []string {
-	own := cmp.Or(o.peerAdvertise, o.peer)
-	return lookupAll(ctx, slices.DeleteFunc(slices.Clone(o.join), func(addr string) bool { return addr == own }))
+// otherNodes returns the addresses of each item in --join, and none for the node's own. A name with several addresses
+// may still lead here.
+func (o *serveOptions) otherNodes(ctx context.Context) [][]string {
+	addrs := make([][]string, len(o.join))
+	for i, addr := range o.join {
+		if addr != cmp.Or(o.peerAdvertise, o.peer) {
+			addrs[i] = lookupAll(ctx, []string{addr})
+		}
+	}
+	return addrs
 }
 
 // askForCluster asks the other nodes in --join for their cluster. If it finds none, the error names the nodes that have
 // not answered.
 func (o *serveOptions) askForCluster(ctx context.Context, certificates certificates) (found string, err error) {
-	others := o.otherNodes(ctx)
+	others := slices.Concat(o.otherNodes(ctx)...)
 	if len(others) == 0 {
 		return "", nil
 	}
