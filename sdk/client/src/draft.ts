@@ -45,7 +45,8 @@ export class Assigned {
 /** The rounded numbers that the running function has read. */
 export const roundedReads = new Set<unknown>()
 
-const inexactError = () => badRequest('a number with more digits than JavaScript can hold cannot be changed or moved')
+export const inexactError = () =>
+  badRequest('a number with more digits than JavaScript can hold cannot be changed or copied; edit in place, or use set')
 
 /**
  * Call this before a function gets a member that is no draft. A number of which only the fraction was rounded passes,
@@ -165,15 +166,13 @@ export class Draft {
     return result
   }
 
-  /** Prepares a value that replaces this object. A rounded number that was copied from its place keeps its digits. */
-  keepDigits(value: unknown): unknown {
-    if (!isObject(value)) return value
-    const result: Obj = {}
-    for (const [k, v] of Object.entries(value)) {
-      const isCopied = this.read.has(k) && v === this.base[k] && v !== this.written.get(k)?.value
-      put(result, k, isCopied ? unround(this.base, k) : (this.drafts.get(k)?.keepDigits(v) ?? v))
-    }
-    return result
+  /**
+   * Refuses a replacement for this object, or for one inside it, that repeats a rounded number which was read. Nobody
+   * can tell whether `{ ...o, stock: 10 }` has copied a stock that reads as 10, or means exactly 10.
+   */
+  refuseCopied(value: any) {
+    for (const k of this.read) if (exactNumber(this.base, k) && value?.[k] === this.base[k]) throw inexactError()
+    for (const [k, d] of this.drafts) d.refuseCopied(value?.[k] ?? this.written.get(k)?.value)
   }
 
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
@@ -205,7 +204,7 @@ export class Draft {
     }
     for (const [k, v] of this.changes()) {
       const at = pointer(path, k)
-      patch.writes.push({ op: v === undefined ? 'remove' : 'add', path: at, value: this.drafts.get(k)?.keepDigits(v) ?? v })
+      patch.writes.push({ op: v === undefined ? 'remove' : 'add', path: at, value: v })
     }
   }
 }

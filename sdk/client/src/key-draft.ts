@@ -136,6 +136,7 @@ export class KeyDraft {
     this.value?.settle()
     if (roundedReads.size) {
       refuseMoved(this.ownResult(), before)
+      if (!this.isGuess) this.draft?.refuseCopied(this.value?.value)
       for (const op of this.atomics) refuseMoved([op.by, op.value, op.values])
     }
     // Merged with this function, a later one could not be told from it when it assigns or moves the rounded number.
@@ -181,7 +182,7 @@ export class KeyDraft {
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
   encode(ifs: Obj[], then: Obj[], peeks: Obj[], absentLeft: number) {
     const { entry, draft, options, fence, written, changedInPlace } = this
-    const value = draft?.keepDigits(this.value?.value) ?? this.value?.value
+    const value = this.value?.value
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
     const patch: Patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked, absentLeft }
     draft?.addTo(patch, '', patch.dependsOnRevision)

@@ -16,6 +16,7 @@ import {
 } from './atomic.js'
 import { Claim } from './claim.js'
 import type { Core } from './core.js'
+import { inexactError, roundedReads } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
 import type { Item, Items } from './items.js'
 import { checkOptions, copy, equal, freeze, getOrMake, isContainer, kind, type Obj, put } from './json.js'
@@ -237,6 +238,7 @@ export class Store<S extends object> {
         const old = tx.get()
         const returned = refusePromise(change(old as S[K]))
         if (returned === DELETE) return tx.delete(true)
+        if (roundedReads.has(returned)) throw inexactError()
         if (returned === undefined || returned === old) return
         if (!equal(before, tx.result()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`)

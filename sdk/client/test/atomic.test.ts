@@ -38,9 +38,9 @@ test('change takes a long sum as the nearest double, and keeps the digits of tho
   expect(room.get('n')).toBe(301)
   for (const path of [['a'], ['in', 'b']]) await room.add('o', 1 / 3, { path, ...patient })
   await room.change('o', o => void (o.a *= 3), patient)
-  await room.change('o', o => void (o.in = { ...o.in, c: 1 }), patient)
-  await room.change('o', o => ({ ...o, d: 2 }), patient)
-  await room.transact((state, tx) => tx.set('o', { ...state.o, e: 3 }, {}), patient)
+  await room.change('o', o => void (o.in.c = Math.sign(o.in.b)), patient)
+  await room.change('o', o => Object.assign(o, { d: 2 }), patient)
+  await room.transact(state => (state.o.e = 3), patient)
   expect(room.get('o')).toEqual({ a: 301, in: { b: 100 + 1 / 3, c: 1 }, d: 2, e: 3 })
   expect(exactNumber(room.get('o').in, 'b')).toBe('100.3333333333333333')
   await room.set('o', room.get('o'), patient)
@@ -62,7 +62,7 @@ async function almostTen() {
 }
 
 type Write = (room: Room) => Promise<unknown>
-const spread: Write = room => room.change('o', o => ({ ...o, more: 1 }), patient)
+const reader: Write = room => room.change('o', o => void (o.more = o.stock + o.in.stock), patient)
 const restock: Write = room => room.change('o', o => void (o.stock = 10), patient)
 
 test.each<[string, Write, string[]]>([
@@ -70,26 +70,32 @@ test.each<[string, Write, string[]]>([
   ['a field that was read', room => room.change('o', o => void (o.stock &&= 10), patient), ['n', 'in']],
   ['an object', room => room.change('o', o => void (o.in = { stock: 10 }), patient), ['n', 'o']],
   ['a new value', room => room.change('o', () => ({ stock: 10, in: { stock: 10 } }), patient), ['n']],
+  ['a copy without it', room => room.change('o', o => ({ ...o, stock: 5, in: {} }), patient), ['n']],
   ['a key that was read', room => room.transact((s, tx) => s.n && tx.set('n', 10, {}), patient), ['o', 'in']],
-  ['a field behind a copy', room => Promise.all([spread(room), restock(room)]), ['n', 'in']],
-  ['a key behind a copy', room => Promise.all([spread(room), room.set('o', { stock: 10, in: {} }, patient)]), ['n']],
+  ['a field behind a read', room => Promise.all([reader(room), restock(room)]), ['n', 'in']],
+  ['a key behind a read', room => Promise.all([reader(room), room.set('o', { stock: 10, in: {} }, patient)]), ['n']],
 ])('an assignment replaces the digits of a long sum in %s', async (_, write, want) => {
   const { room, rounded } = await almostTen()
   await write(room)
   expect(rounded()).toEqual(want)
 })
 
-test('a rounded number cannot be written in another place', async () => {
+test('a rounded number cannot be copied, neither to another place nor to its own', async () => {
   const { room, rounded } = await almostTen()
   const moves: Write[] = [
     room => room.change('o', o => void (o.paid = o.stock), patient),
     room => room.change('o', o => void (o.out = o.in), patient),
     room => room.change('o', o => ({ list: [o.stock] }), patient),
+    room => room.change('n', () => 10, patient),
+    room => room.change('o', o => ({ ...o, stock: 10, in: {} }), patient),
+    room => room.change('o', o => ({ in: o.in }), patient),
+    room => room.change('o', o => void (o.in = { ...o.in, stock: 10 }), patient),
+    room => room.transact((s, tx) => tx.set('o', { ...s.o, stock: 10 }, {}), patient),
     room => room.transact(s => (s.other = s.n), patient),
     room => room.transact((s, tx) => tx.append('list', [s.o.stock]), patient),
   ]
   for (const move of moves) {
-    const [, outcome] = await Promise.all([spread(room), move(room).catch(e => e.code)])
+    const [, outcome] = await Promise.all([reader(room), move(room).catch(e => e.code)])
     expect(outcome, `${move}`).toBe('bad_request')
   }
   await room.change('o', o => void (o.paid = 10), patient)

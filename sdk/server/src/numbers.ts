@@ -52,23 +52,26 @@ export class WatchedValue {
     }
   }
 
-  /** Returns the function's result for `withDigits`, and ends the watching. Refuses a rounded number in a new place. */
+  /** Returns the function's result for `withDigits`, and ends the watching. Refuses a copy of a rounded number. */
   encode(result: unknown): unknown {
     this.isEncoding = true
     try {
-      return this.unround(copy(result), this.entry, 'value')
+      const value = copy(result)
+      this.refuseCopies(value, this.entry, 'value')
+      return value
     } finally {
       this.isEncoding = false
       for (const cleanUp of this.cleanUps) cleanUp()
     }
   }
 
-  private unround(value: unknown, stored: any, field: string): unknown {
+  /** In a new place, a copy would lose its digits. In its own, it cannot be told from an assignment of that double. */
+  private refuseCopies(value: unknown, stored: any, field: string): void {
     const old = stored?.[field]
-    if (value === old) return this.copied.get(stored)?.has(field) ? mark(exactNumber(stored, field)!) : value
-    if (this.reads.has(value)) throw badRequest('a number with more digits than JavaScript can hold cannot be moved')
-    if (isContainer(value)) for (const name of Object.keys(value)) value[name] = this.unround(value[name], old, name)
-    return value
+    if (value === old ? this.copied.get(stored)?.has(field) : this.reads.has(value)) {
+      throw badRequest('a number with more digits than JavaScript can hold cannot be copied; edit in place, or use set')
+    }
+    if (isContainer(value)) for (const name of Object.keys(value)) this.refuseCopies(value[name], old, name)
   }
 }
 

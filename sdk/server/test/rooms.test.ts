@@ -149,7 +149,7 @@ test('change takes a long sum as the nearest double, and keeps the digits of tho
   await room.add('n', 1 / 3)
   for (const path of [['a'], ['in', 'b']]) await room.add('o', 1 / 3, { path })
   expect(await room.change('n', n => n * 3)).toBe(301)
-  await room.change('o', o => Object.assign(o, { a: o.a * 3, in: { ...o.in } }))
+  await room.change('o', o => Object.assign(o, { a: o.a * 3, in: o.in }))
   const o = await room.get('o')
   expect([o.a, exactNumber(o.in, 'b')]).toEqual([301, '100.3333333333333333'])
 })
@@ -165,10 +165,18 @@ test('change writes what was assigned over a long sum, and does not round one by
   expect(await digitsAfter(o => o.stock && Object.assign(o, { stock: 10 }))).toBeUndefined()
   expect(await digitsAfter(() => ({ stock: 10 }))).toBeUndefined()
   expect(await digitsAfter(o => Object.assign(o, { other: 10 }))).toBe('9.9999999999999995')
-  expect(await digitsAfter(o => structuredClone(o))).toBe('9.9999999999999995')
   expect(await digitsAfter(o => ({ moved: o }))).toBe('9.9999999999999995')
-  await expect(digitsAfter(o => ({ paid: o.stock }))).rejects.toThrow('cannot be moved')
-  await expect(digitsAfter(o => ({ list: [o.stock] }))).rejects.toThrow('cannot be moved')
+  expect(await digitsAfter(o => ({ ...o, stock: 5 }))).toBeUndefined()
+  const copies: ((o: any) => unknown)[] = [
+    o => ({ paid: o.stock }),
+    o => ({ list: [o.stock] }),
+    o => ({ ...o, stock: 10 }),
+    o => structuredClone(o),
+  ]
+  for (const change of copies) await expect(digitsAfter(change)).rejects.toThrow('cannot be copied')
+  const room = await open({ n: 10 })
+  await room.add('n', -5e-16)
+  await expect(room.change('n', () => 10)).rejects.toThrow('cannot be copied')
 })
 
 describe('a lock', () => {

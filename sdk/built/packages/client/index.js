@@ -184,82 +184,82 @@ var pingTimeout = 5e3;
 var movesForgotten = 6e4;
 var Liveness = class {
   constructor(watched) {
-    this.We = watched;
+    this.Fe = watched;
     /** The servers send a frame at least so often. */
     this.Ot = 0;
     this.xt = 0;
     /** Finite from a ping until the next frame. */
-    this.K = Infinity;
-    this.Y = Infinity;
+    this.L = Infinity;
+    this.X = Infinity;
     /** Without a connection, no time is early enough to set the timer. */
     this.ye = -Infinity;
-    this.us = 0;
-    this.fs = -Infinity;
+    this.ds = 0;
+    this.us = -Infinity;
   }
   /** Reports whether frames have kept arriving. */
   get Pt() {
     return now() - this.xt < 1.25 * this.Ot;
   }
-  get ps() {
-    return now() < this.fs + movesForgotten ? this.us : 0;
+  get fs() {
+    return now() < this.us + movesForgotten ? this.ds : 0;
   }
   /** It doubles with each move, because a large frame on a slow link looks like silence on every socket. */
   get jt() {
-    return Math.min(maxPatience, Math.max(minPatience, 4 * this.We.Z()) * 2 ** this.ps);
+    return Math.min(maxPatience, Math.max(minPatience, 4 * this.Fe.Y()) * 2 ** this.fs);
   }
   Tt(pingEvery) {
     this.Ot = pingEvery;
     this.ye = Infinity;
-    this.ms();
+    this.ps();
   }
   Ct() {
-    this.ys();
+    this.ms();
     this.ye = -Infinity;
     clearTimeout(this.p);
   }
-  ys() {
+  ms() {
     this.xt = now();
-    this.K = this.Y = Infinity;
+    this.L = this.X = Infinity;
     this.St?.();
     this.St = void 0;
   }
   /** A request has been sent. */
-  ms() {
-    this.Fe(now() + this.jt);
+  ps() {
+    this.Ne(now() + this.jt);
   }
   /** Sends a ping unless one is under way, and gives up if nothing arrives within the timeout. */
   ge(timeout2) {
-    const leavesAt = now() + this.We.Et();
-    if (this.K === Infinity) {
-      this.Y = leavesAt + this.jt;
-      this.We.Sn();
+    const leavesAt = now() + this.Fe.Et();
+    if (this.L === Infinity) {
+      this.X = leavesAt + this.jt;
+      this.Fe.Sn();
     }
-    this.K = Math.min(this.K, leavesAt + timeout2);
-    this.Fe(Math.min(this.Y, this.K));
+    this.L = Math.min(this.L, leavesAt + timeout2);
+    this.Ne(Math.min(this.X, this.L));
   }
   Pn() {
-    this.us = this.ps + 1;
-    this.fs = now();
+    this.ds = this.fs + 1;
+    this.us = now();
   }
-  Fe(time) {
+  Ne(time) {
     if (time >= this.ye) return;
     clearTimeout(this.p);
     this.ye = time;
     this.p = setTimeout(() => this.O(), Math.ceil(time - now()));
   }
   O() {
-    const { xt: heardAt, We: watched } = this;
+    const { xt: heardAt, Fe: watched } = this;
     const time = now();
     this.ye = Infinity;
-    if (time >= this.K) return watched.giveUp();
-    if (time >= this.Y) {
-      this.Y = Infinity;
+    if (time >= this.L) return watched.giveUp();
+    if (time >= this.X) {
+      this.X = Infinity;
       this.St = watched.jn();
     }
-    if (this.K < Infinity) return this.Fe(Math.min(this.Y, this.K));
+    if (this.L < Infinity) return this.Ne(Math.min(this.X, this.L));
     const pingAt = Math.min(Math.max(heardAt, watched._t()) + this.jt, heardAt + this.Ot + 1e3);
     if (time >= pingAt) this.ge(pingTimeout);
-    else this.Fe(pingAt);
+    else this.Ne(pingAt);
   }
 };
 
@@ -358,13 +358,13 @@ var fastest = 512;
 var Requests = class {
   constructor(line) {
     this.T = line;
-    this.gs = 0;
+    this.ys = 0;
     /** How fast the last transaction has reached the server. */
-    this.Ne = slowest;
+    this.De = slowest;
     this.x = /* @__PURE__ */ new Set();
   }
   Mt() {
-    return ++this.gs;
+    return ++this.ys;
   }
   /** Sends a request. If the connection breaks before the response, the next one repeats it under its id. */
   add(body, options = {}) {
@@ -372,24 +372,24 @@ var Requests = class {
       const r = { ...options, z: body, $: 0, resolve, reject };
       const { me: stop } = options;
       this.x.add(r);
-      if (this.T.Ve()) this.ve(r);
+      if (this.T.ze()) this.ve(r);
       const abandon = () => {
         if (!this.x.delete(r)) return;
         reject(stop.error);
         if (r.f && body.do === "acquire")
-          this.add({ do: "cancel", request: r.f.id }, { vs: true }).catch(() => void 0);
+          this.add({ do: "cancel", request: r.f.id }, { gs: true }).catch(() => void 0);
       };
       stop?.signal.addEventListener("abort", abandon, { once: true });
     });
   }
   /** Sends something that is lost if there is no connection. */
   $t(body) {
-    if (this.T.Ve()) this.C(stringify({ id: this.Mt(), ...body }), (e) => this.T.m(e));
+    if (this.T.ze()) this.C(stringify({ id: this.Mt(), ...body }), (e) => this.T.m(e));
   }
   /** Sends all open requests over a new socket. */
   Tn() {
-    this.De = void 0;
-    this.Ne = slowest;
+    this.Ve = void 0;
+    this.De = slowest;
     for (const r of [...this.x]) this.ve(r);
   }
   ve(r) {
@@ -419,13 +419,13 @@ var Requests = class {
     } else if (frame.error) {
       const e = fromWire(frame.error);
       this.be(r, e);
-      if (e.code !== "unavailable" || r.once || !this.T.Ve()) return;
-      this[_a = "De"] ?? (this[_a] = this.gs);
-      if (frame.id > this.De) this.T.bs(e, 0);
+      if (e.code !== "unavailable" || r.once || !this.T.ze()) return;
+      this[_a = "Ve"] ?? (this[_a] = this.ys);
+      if (frame.id > this.Ve) this.T.vs(e, 0);
     } else {
-      if (!r.once) this.De = void 0;
+      if (!r.once) this.Ve = void 0;
       if (r.z.do === "txn")
-        this.Ne = Math.min(fastest, Math.max(slowest, r.f.text.length / (now() - r.$ + 1)));
+        this.De = Math.min(fastest, Math.max(slowest, r.f.text.length / (now() - r.$ + 1)));
       this.x.delete(r);
       r.resolve(frame.ok);
     }
@@ -434,11 +434,11 @@ var Requests = class {
     const { repeats } = r.f;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = e.retry === "safe" ? repeats > 0 : e.retry === "unknown" && e.code === "unknown_outcome";
-    if (undecided && !r.once) return this.T.bs(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if (undecided && !r.once) return this.T.vs(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
     if (e.retry === "safe" && !r.once && r.z.do !== "txn") {
       r.f = void 0;
       r.$ = Infinity;
-      const again = () => this.T.Ve() && this.x.has(r) && !r.f && this.ve(r);
+      const again = () => this.T.ze() && this.x.has(r) && !r.f && this.ve(r);
       return this.T.we(again, (50 + wait) * (1 + Math.random()));
     }
     this.x.delete(r);
@@ -451,12 +451,12 @@ var Requests = class {
   }
   /** Returns how long a transaction of several writes may be: what the link carries in two seconds. */
   qt() {
-    return 2e3 * this.Ne;
+    return 2e3 * this.De;
   }
   /** Returns for how long a ping may have to wait behind the requests, even if the link has become half as fast. */
   Et() {
     const length = [...this.x].reduce((sum, r) => sum + (r.f && r.$ < Infinity ? r.f.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(slowest, this.Ne / 2)));
+    return Math.min(3e4, Math.floor(length / Math.max(slowest, this.De / 2)));
   }
   y(which, e) {
     for (const r of this.x) {
@@ -471,18 +471,18 @@ var longest = 3e4;
 var failed = (why) => new ConclaveError("unauthenticated", `the app's token function has failed: ${why}`, "safe");
 var Tokens = class {
   constructor(source) {
-    this.ze = source;
+    this.Be = source;
     /** A peer resumes by its key alone, but not in a page that was loaded again: another user may sit there now. */
     this.ke = true;
     /** The servers have refused a token of the app's function. It gets one more chance. */
     this.At = false;
     /** The function may never return anything: this is a mistake in the app, and no passing failure. */
-    this.ws = false;
+    this.bs = false;
   }
   /** Returns the token for a `hello`. It rejects with the retry `safe` if the function should be called again. */
   async get(resumes) {
     var _a;
-    const { ze: source } = this;
+    const { Be: source } = this;
     let token = source;
     if (typeof source === "function") {
       if (resumes && !this.ke) return void 0;
@@ -493,7 +493,7 @@ var Tokens = class {
       } finally {
         this.B = void 0;
       }
-      this[_a = "ws"] || (this[_a] = token != null);
+      this[_a = "bs"] || (this[_a] = token != null);
       if (typeof token === "object" || typeof token === "string" && token.length > longest) return void 0;
     }
     if (token != null && typeof token !== "string") throw badRequest("token: must be a string");
@@ -504,8 +504,8 @@ var Tokens = class {
   }
   /** Returns what a refusal as `unauthenticated` means, or `undefined` if a fresh token should be tried at once. */
   be(e) {
-    if (typeof this.ze !== "function") return e;
-    if (this.ke && this.ws && /^(missing|malformed)$/.test(String(e.details.reason))) {
+    if (typeof this.Be !== "function") return e;
+    if (this.ke && this.bs && /^(missing|malformed)$/.test(String(e.details.reason))) {
       return Object.assign(failed(`its result is not a token (${e.message})`), { details: e.details });
     }
     if (this.At) return e;
@@ -533,23 +533,23 @@ var firstHelloTimeout = 5e3;
 var Connection = class {
   constructor(options, handler) {
     this.options = options;
-    this.I = handler;
+    this.W = handler;
     this.status = "connecting";
     this.client = randomId();
     /** When the last `hello` was sent. */
     this.xe = 0;
     /** How far the servers' clock is ahead of `now`. */
-    this.Be = Date.now() - now();
+    this.Ue = Date.now() - now();
     /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
-    this.Z = Infinity;
+    this.Y = Infinity;
     this.Se = 0;
     /** The attempts since a socket has last opened. */
-    this.Je = 0;
+    this.He = 0;
     /** False if ordinary requests are blocked here, so that their failure says nothing about sockets. */
-    this.ks = true;
-    this.Os = now();
+    this.ws = true;
+    this.ks = now();
     this.Kt = /* @__PURE__ */ new Set();
-    this.Ge = false;
+    this.Qe = false;
     /** The browser says that the network is gone. The socket would stay silent for a long time. */
     this.In = () => {
       if (this.status === "connected") this.Pe(1006, "the browser is offline");
@@ -557,29 +557,29 @@ var Connection = class {
     /** Looks whether the connection still works, now: after a sleep, or when the network is back. */
     this.wake = () => {
       const { status } = this;
-      if (status === "connected") this.L.ge(pingTimeout2);
-      else if (status === "reconnecting" ? !this.U && !this.Ue : status === "connecting" && this.Wn)
+      if (status === "connected") this.I.ge(pingTimeout2);
+      else if (status === "reconnecting" ? !this.U && !this.Je : status === "connecting" && this.Wn)
         this.It();
     };
     this.Oe = new Tokens(options.token);
     this.w = new Requests({
-      Ve: () => this.status === "connected",
+      ze: () => this.status === "connected",
       send: (text) => this.send(text),
-      bs: (e, pause) => this.Ge || this.retry(e, pause),
+      vs: (e, pause) => this.Qe || this.retry(e, pause),
       we: (f, ms) => this.we(f, ms),
       m: (e) => handler.m(e)
     });
-    this.L = new Liveness({
-      Z: () => this.Z,
+    this.I = new Liveness({
+      Y: () => this.Y,
       _t: () => this.w._t(),
       Et: () => this.w.Et(),
-      Sn: () => this.Ss(0),
-      jn: () => this.race(this.ee + 1, (socket) => this.Rn(socket)),
+      Sn: () => this.xs(0),
+      jn: () => this.race(this.Z + 1, (socket) => this.Rn(socket)),
       giveUp: () => this.Pe()
     });
-    this.ee = Math.floor(Math.random() * options.servers.length);
-    this.xs = setInterval(() => this.O(), 1e3);
-    queueMicrotask(() => void this.Qe());
+    this.Z = Math.floor(Math.random() * options.servers.length);
+    this.Os = setInterval(() => this.O(), 1e3);
+    queueMicrotask(() => void this.Xe());
   }
   /** Sends a request. If the connection breaks before the answer, the next one sends it again under its id. */
   request(body, options = {}) {
@@ -593,33 +593,33 @@ var Connection = class {
   }
   /** Reports whether frames have kept arriving. The servers send one at least once per ping interval. */
   get Pt() {
-    return this.status === "connected" && this.L.Pt;
+    return this.status === "connected" && this.I.Pt;
   }
   send(text) {
     const { U: socket } = this;
-    this.L.ms();
+    this.I.ps();
     try {
       socket?.send(text);
     } catch {
       queueMicrotask(() => this.U === socket && this.Pe());
     }
   }
-  Ps(server) {
+  Ss(server) {
     const { Mn: room, servers } = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   /** Makes an attempt with the next server, or with a socket that is already open. */
-  async Qe(opened) {
+  async Xe(opened) {
     if (this.status === "closed") return;
     const { options } = this;
     const { servers } = options;
-    if (opened) this.js(opened);
-    else this.ee++;
-    const url = this.Ps(this.ee);
+    if (opened) this.Ps(opened);
+    else this.Z++;
+    const url = this.Ss(this.Z);
     this.o = new AbortController();
     const { signal } = this.o;
     let found = { Rt: true, error: unreachable(servers) };
-    if (this.Je >= 3) {
+    if (this.He >= 3) {
       const stop = new AbortController();
       signal.addEventListener("abort", () => stop.abort());
       this.after(helloTimeout, () => stop.abort());
@@ -627,11 +627,11 @@ var Connection = class {
       if (signal.aborted) return;
       if (found.error.retry === "never" && this.status === "connecting") return this.close(found.error);
     }
-    const tries = ++this.Je;
-    if (!found.Rt && this.ks && tries !== 7 && tries % 16) return this.retry(found.error);
+    const tries = ++this.He;
+    if (!found.Rt && this.ws && tries !== 7 && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = (e) => {
-      this.Je--;
+      this.He--;
       return e.retry === "safe" ? this.retry(e) : this.close(e);
     };
     this.after(helloTimeout, () => failed2(unavailable("the app's token function has not returned")));
@@ -641,57 +641,57 @@ var Connection = class {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    this.resume ?? (this.resume = options.Ts?.(token));
-    options.Ts = void 0;
-    if (opened) return this.Cs(token);
+    this.resume ?? (this.resume = options.js?.(token));
+    options.js = void 0;
+    if (opened) return this.Ts(token);
     this.after(helloTimeout, () => this.retry(found.error));
     const endRace = this.race(
-      this.ee,
+      this.Z,
       (socket) => {
-        this.js(socket);
-        this.Cs(token);
+        this.Ps(socket);
+        this.Ts(token);
       },
       (e) => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error)
     );
-    if (!signal.aborted) this.Ue = endRace;
+    if (!signal.aborted) this.Je = endRace;
   }
   /** Opens a socket to this server or a later one, which becomes the present server. */
   race(first, won, failed2 = (_) => {
   }) {
     const { servers, WebSocket } = this.options;
-    const open = (index) => new WebSocket(this.Ps(first + index).replace(/^http/, "ws"));
+    const open = (index) => new WebSocket(this.Ss(first + index).replace(/^http/, "ws"));
     const opened = (socket, index) => {
-      this.ee = first + index;
+      this.Z = first + index;
       won(socket);
     };
     return race(servers.length, open, opened, failed2);
   }
   /** Goes on with a socket that has opened while the present one was silent. */
   Rn(socket) {
-    if (this.Ge) return socket.close(givenUp);
-    this.L.Pn();
+    if (this.Qe) return socket.close(givenUp);
+    this.I.Pn();
     this.y();
-    void this.Qe(socket);
-    this.Es(unavailable("the server has stopped responding"));
+    void this.Xe(socket);
+    this.Cs(unavailable("the server has stopped responding"));
   }
-  Cs(token) {
+  Ts(token) {
     const { options, client, resume } = this;
     this.after(this.Se ? helloTimeout : firstHelloTimeout, () => this.Pe());
-    this.Je = 0;
-    this.hello ?? (this.hello = { id: this.w.Mt(), ...resume && { resume: { ...resume, rev: this.I.rev() } } });
+    this.He = 0;
+    this.hello ?? (this.hello = { id: this.w.Mt(), ...resume && { resume: { ...resume, rev: this.W.rev() } } });
     this.xe = now();
     this.send(JSON.stringify({ do: "hello", v: 1, agent, client, ...options.hello(), ...this.hello, token }));
   }
-  js(socket) {
+  Ps(socket) {
     this.U = socket;
     const isCurrent = () => this.U === socket;
     socket.onmessage = (e) => {
       if (!isCurrent()) return;
-      this.I.Lt();
-      this.L.ys();
+      this.W.Lt();
+      this.I.ms();
       try {
         const frame = parse(String(e.data));
-        if (frame.id === void 0) this.I.$n(frame);
+        if (frame.id === void 0) this.W.$n(frame);
         else if (frame.id === this.hello?.id) this.qn(frame);
         else this.w.En(frame);
       } catch (e2) {
@@ -702,45 +702,45 @@ var Connection = class {
   }
   /** Sets the timer for the present step of connecting: its time limit, or the pause before the next attempt. */
   after(ms, f) {
-    clearTimeout(this.He);
-    this.He = setTimeout(f, ms);
+    clearTimeout(this.Ge);
+    this.Ge = setTimeout(f, ms);
   }
   qn(frame) {
-    clearTimeout(this.He);
+    clearTimeout(this.Ge);
     if (frame.error) return this.An(fromWire(frame.error));
     this.hello = void 0;
     this.Oe._n();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     if (anew && this.status !== "connecting") {
-      this.w.y((r) => r.vs, new ConclaveError("lock_timeout", "this peer was away for too long"));
+      this.w.y((r) => r.gs, new ConclaveError("lock_timeout", "this peer was away for too long"));
     }
     const asPeer = ok.peer && { peer: ok.peer, key: ok.resume_key ?? this.resume?.key };
     this.resume = ok.session ? { session: ok.session, ...asPeer } : void 0;
-    this.L.Tt(ok.ping_ms ?? 2e4);
+    this.I.Tt(ok.ping_ms ?? 2e4);
     this.Se = 0;
     this.J = void 0;
     this.status = "connected";
     this.w.Tn();
-    this._s(ok.now, this.xe, 5);
-    this.I.Kn(ok, anew);
-    this.I.status("connected");
+    this.Es(ok.now, this.xe, 5);
+    this.W.Kn(ok, anew);
+    this.W.status("connected");
   }
   /** Sets the clock by the fastest response. While all are slow, it asks up to `more` times again. */
-  _s(time, sentAt, more) {
+  Es(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    if (most - took > this.Be || most < this.Be || took < this.Z) {
-      this.Z = took;
-      this.Be = most - took / 2;
+    if (most - took > this.Ue || most < this.Ue || took < this.Y) {
+      this.Y = took;
+      this.Ue = most - took / 2;
     }
-    if (more && this.Z > 250) this.Ss(more - 1);
+    if (more && this.Y > 250) this.xs(more - 1);
   }
-  Ss(more) {
+  xs(more) {
     const sentAt = now();
     this.request({ do: "ping" }, { once: true }).then(
-      (ok) => this._s(ok.now, sentAt, more),
+      (ok) => this.Es(ok.now, sentAt, more),
       () => void 0
     );
   }
@@ -750,7 +750,7 @@ var Connection = class {
     if (resume && (e.code === "session_ended" || e.code === "forbidden" && e.details.reason !== "barred")) {
       this.resume = void 0;
       this.w.y(() => true, sessionEnded);
-      this.I.Ln(sessionEnded);
+      this.W.Ln(sessionEnded);
       return this.It();
     }
     const error = e.code === "unauthenticated" ? this.Oe.be(e) : e;
@@ -760,7 +760,7 @@ var Connection = class {
   }
   /** The connection is lost, or could not be made. Codes from 4100 on say that it would be again. */
   Pe(code = 1006, reason = "") {
-    if (this.status === "closed" || this.Ge) return;
+    if (this.status === "closed" || this.Qe) return;
     if (code === 4105 && this.resume) {
       this.resume = { session: this.resume.session };
       return this.retry(new ConclaveError("conflict", "another page has gone on as this peer"));
@@ -776,30 +776,30 @@ var Connection = class {
     this.y();
     if (this.status === "closed") return;
     const pause = this.Se++ ? Math.min(3300, 50 * 2 ** this.Se) * (0.5 + Math.random()) : Math.random() * 50;
-    this.after(Math.max(pause, atLeast), () => void this.Qe());
-    this.Es(e);
+    this.after(Math.max(pause, atLeast), () => void this.Xe());
+    this.Cs(e);
   }
   /** Tells the room that the connection is lost, or a new reason why there has been none yet. */
-  Es(e) {
+  Cs(e) {
     const isNew = this.status === "connected" || this.status === "connecting" && e.message !== this.J?.message;
     this.J = e;
     if (this.status === "connected") this.status = "reconnecting";
     this.w.y((r) => r.once, unavailable(e.message));
-    if (isNew) this.I.status(this.status, e);
+    if (isNew) this.W.status(this.status, e);
   }
   y(code = givenUp) {
     const { U: socket } = this;
     this.U = void 0;
-    this.L.Ct();
-    this.Ue?.();
-    this.Ue = void 0;
+    this.I.Ct();
+    this.Je?.();
+    this.Je = void 0;
     this.o?.abort();
-    clearTimeout(this.He);
+    clearTimeout(this.Ge);
     socket?.close(code);
   }
   It() {
     this.y();
-    void this.Qe();
+    void this.Xe();
   }
   /** One attempt to connect has failed, and the next has not begun. */
   get Wn() {
@@ -807,8 +807,8 @@ var Connection = class {
   }
   O() {
     const time = now();
-    const slept2 = time > this.Os + sleepGap;
-    this.Os = time;
+    const slept2 = time > this.ks + sleepGap;
+    this.ks = time;
     if (slept2 && this.status === "connected") this.wake();
   }
   /** Calls a function later, unless the connection is closed before. */
@@ -821,7 +821,7 @@ var Connection = class {
   }
   /** Leaves the room. The servers remove the peer at once. */
   async leave() {
-    this.Ge = true;
+    this.Qe = true;
     if (this.status === "connected") {
       const left = this.request({ do: "leave" }).catch(() => void 0);
       await Promise.race([left, new Promise((done) => this.we(done, 1e3))]);
@@ -832,12 +832,12 @@ var Connection = class {
   close(error) {
     if (this.status === "closed") return;
     this.status = "closed";
-    clearInterval(this.xs);
+    clearInterval(this.Os);
     this.Kt.forEach(clearTimeout);
     this.y(1e3);
     this.J = error;
     this.w.y(() => true, error ?? roomLeft);
-    this.I.status("closed", error);
+    this.W.status("closed", error);
   }
 };
 var closeCodes = {
@@ -882,13 +882,13 @@ var Lease = class {
     this.P = changed;
     this.Dn = isDetached;
     /** The lease has run out, and the listeners know. Others may have what this peer had. */
-    this.te = false;
+    this.ee = false;
     this.grace = 15e3;
     this.k = 0;
-    this.Xe = -Infinity;
+    this.Ye = -Infinity;
     this.Wt = -Infinity;
     this.Te = Infinity;
-    this.se = /* @__PURE__ */ new Map();
+    this.te = /* @__PURE__ */ new Map();
     this.E = false;
   }
   /** Probes cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
@@ -896,44 +896,44 @@ var Lease = class {
     return this.grace < 1e3 ? 3e3 : this.grace * 0.9;
   }
   /** Reports whether the peer must assume that it has lost its locks and claims. */
-  get ne() {
-    return this.te || now() >= this.k && !this.Fn;
+  get se() {
+    return this.ee || now() >= this.k && !this.Fn;
   }
   /**
    * No probe has failed: none was sent, because nothing was held, or because a hidden tab's timers are throttled. The
    * page has kept receiving frames, so it was not frozen. It may ask the servers before it gives up.
    */
   get Fn() {
-    return this.Wt <= this.Xe && this.n.Pt;
+    return this.Wt <= this.Ye && this.n.Pt;
   }
   /** Reports whether a request that was sent at this time says enough about the present. */
   Nn(sentAt) {
     return now() - sentAt < this.Ce / 2;
   }
   /** How long after its `acquire` a grant needs no confirmation, even if it had to wait. */
-  get Rs() {
+  get _s() {
     return this.Ce / 3;
   }
-  Ye(name, probe2) {
-    this.se.set(name, probe2);
+  Ze(name, probe2) {
+    this.te.set(name, probe2);
     this.O();
   }
   y(name) {
-    if (this.se.delete(name)) this.O();
+    if (this.te.delete(name)) this.O();
   }
   /** The servers have served a request of this peer, which was sent at this time or later. */
-  Ze(sentAt) {
-    if (this.E || sentAt <= this.Xe || this.Dn()) return;
-    this.Xe = sentAt;
+  et(sentAt) {
+    if (this.E || sentAt <= this.Ye || this.Dn()) return;
+    this.Ye = sentAt;
     this.k = Math.max(this.k, sentAt + this.Ce);
-    this.Ft(this.te && now() >= this.k);
+    this.Ft(this.ee && now() >= this.k);
     this.O();
   }
   /** The servers have welcomed this peer. What it holds may have been taken meanwhile, so it asks at once. */
   Tt(helloSentAt, grace = this.grace) {
     this.grace = grace;
-    if (!this.te || !this.se.size) this.Ze(helloSentAt);
-    this.Ms();
+    if (!this.ee || !this.te.size) this.et(helloSentAt);
+    this.Rs();
     this.O();
   }
   Ct() {
@@ -955,24 +955,24 @@ var Lease = class {
   O() {
     clearTimeout(this.p);
     this.Te = Infinity;
-    if (this.E || !this.se.size) return;
+    if (this.E || !this.te.size) return;
     const time = now();
-    if (this.ne) this.Ft(true);
+    if (this.se) this.Ft(true);
     else if (time >= this.k) this.k = time + Math.min(2e3, this.Ce);
-    const askAt = () => Math.max(this.Wt, this.Xe) + this.Ce / 3;
-    if (time >= askAt()) this.Ms();
-    this.Te = Math.min(this.te ? Infinity : this.k, askAt() > time ? askAt() : Infinity);
+    const askAt = () => Math.max(this.Wt, this.Ye) + this.Ce / 3;
+    if (time >= askAt()) this.Rs();
+    this.Te = Math.min(this.ee ? Infinity : this.k, askAt() > time ? askAt() : Infinity);
     clearTimeout(this.p);
     if (this.Te < Infinity && !this.E) this.p = setTimeout(() => this.O(), this.Te - time);
   }
-  Ms() {
-    if (this.n.status !== "connected" || !this.se.size) return;
+  Rs() {
+    if (this.n.status !== "connected" || !this.te.size) return;
     const sentAt = this.Wt = now();
-    for (const probe2 of this.se.values()) {
+    for (const probe2 of this.te.values()) {
       this.ge(probe2.z, { once: true }).then(
         (valid) => {
           if (!valid) probe2.Vn?.();
-          this.Ze(sentAt);
+          this.et(sentAt);
         },
         () => void 0
         // only a response confirms the lease
@@ -999,8 +999,8 @@ var Lease = class {
     }
   }
   Ft(lapsed) {
-    if (lapsed === this.te) return;
-    this.te = lapsed;
+    if (lapsed === this.ee) return;
+    this.ee = lapsed;
     this.P();
   }
 };
@@ -1031,14 +1031,14 @@ var Replica = class {
     this.peers = /* @__PURE__ */ new Map();
     this.locks = /* @__PURE__ */ new Map();
     /** The kept messages by topic, oldest first. An event replaces the list that it changes. */
-    this.W = /* @__PURE__ */ new Map();
+    this.F = /* @__PURE__ */ new Map();
     /** The topics whose lists may lack older messages. */
     this.H = /* @__PURE__ */ new Map();
     /**
      * Orders places by the creation of their entries. A snapshot does not tell the order within one revision, so there
      * the name decides, for everybody. Places without an entry come last, and keep their order.
      */
-    this.$s = (a, b) => {
+    this.Ms = (a, b) => {
       const [x, y] = [this.entries.get(a), this.entries.get(b)];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -1050,7 +1050,7 @@ var Replica = class {
       for (const e of entries) this.entries.set(`${store2}\0${e.key}`, Object.assign(e, { type: "put", store: store2 }));
     }
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.W, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.F, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) {
       this.locks.set(`${l.store}\0${l.key}`, {
         holders: l.holders,
@@ -1061,7 +1061,7 @@ var Replica = class {
   }
   /** Notes which topics of a complete snapshot the servers may have cut to their last messages. */
   zn(last2) {
-    for (const [topic, list] of this.W) if (list.length === last2) this.H.set(topic, { before: list[0].id });
+    for (const [topic, list] of this.F) if (list.length === last2) this.H.set(topic, { before: list[0].id });
   }
   Nt(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
@@ -1069,16 +1069,16 @@ var Replica = class {
       case "put":
         return this.Bn(at, e);
       case "message":
-        return void (e.id && this.W.set(e.topic, [...this.et(e.topic), keptMessage(e)]));
+        return void (e.id && this.F.set(e.topic, [...this.tt(e.topic), keptMessage(e)]));
       case "message_deleted":
         this.H.get(e.topic)?.Dt?.add(e.id);
-        return void this.W.set(e.topic, this.et(e.topic).filter((m) => m.id !== e.id));
+        return void this.F.set(e.topic, this.tt(e.topic).filter((m) => m.id !== e.id));
       case "delete":
         return void this.entries.delete(at);
       case "lock":
         return this.Un(at, e);
       case "session":
-        this.W.clear();
+        this.F.clear();
         this.H.clear();
         return void (this.session = e.state === "started" ? e.session : null);
       case "peer":
@@ -1094,8 +1094,8 @@ var Replica = class {
     }
     this.entries.set(at, e);
   }
-  et(topic) {
-    return this.W.get(topic) ?? none;
+  tt(topic) {
+    return this.F.get(topic) ?? none;
   }
   Un(at, e) {
     const old = this.locks.get(at);
@@ -1127,7 +1127,7 @@ var Assigned = class {
   }
 };
 var roundedReads = /* @__PURE__ */ new Set();
-var inexactError = () => badRequest("a number with more digits than JavaScript can hold cannot be changed or moved");
+var inexactError = () => badRequest("a number with more digits than JavaScript can hold cannot be changed or copied; edit in place, or use set");
 function checkRead(holder, member) {
   const value = holder[member];
   if (exactNumber(holder, member) || isInexact(value)) {
@@ -1147,11 +1147,11 @@ var Draft = class _Draft {
     this.i = /* @__PURE__ */ new Map();
     this.read = /* @__PURE__ */ new Set();
     /** The members that the function has found absent. */
-    this.tt = /* @__PURE__ */ new Set();
-    this.G = /* @__PURE__ */ new Map();
+    this.st = /* @__PURE__ */ new Set();
+    this.ne = /* @__PURE__ */ new Map();
     this.zt = /* @__PURE__ */ new Map();
     /** The function depends on every member, so the whole value is the condition. */
-    this.qs = false;
+    this.$s = false;
     this.Vt = new Proxy(
       {},
       {
@@ -1172,11 +1172,11 @@ var Draft = class _Draft {
     if (this.i.has(k)) return this.i.get(k)?.value;
     if (!has(this.h, k)) {
       if (!onlyOwn && k in Object.prototype) return Object.prototype[k];
-      this.tt.add(k);
+      this.st.add(k);
       return void 0;
     }
     const v = this.h[k];
-    if (isObject(v)) return getOrMake(this.G, k, () => new _Draft(v)).Vt;
+    if (isObject(v)) return getOrMake(this.ne, k, () => new _Draft(v)).Vt;
     checkRead(this.h, k);
     this.read.add(k);
     return Array.isArray(v) ? getOrMake(this.zt, k, () => new Assigned(v, k)).value : v;
@@ -1192,12 +1192,12 @@ var Draft = class _Draft {
     if (has(this.h, k)) this.i.set(k, void 0);
     else {
       this.i.delete(k);
-      this.tt.add(k);
+      this.st.add(k);
     }
     return true;
   }
   keys() {
-    this.qs = true;
+    this.$s = true;
     const all = /* @__PURE__ */ new Set([...Object.keys(this.h), ...this.i.keys()]);
     return [...all].filter((k) => !this.i.has(k) || this.i.get(k));
   }
@@ -1209,31 +1209,29 @@ var Draft = class _Draft {
   }
   /** The function is over: see `Assigned`. */
   q() {
-    for (const part of [this.G, this.zt, this.i]) part.forEach((v) => v?.q());
+    for (const part of [this.ne, this.zt, this.i]) part.forEach((v) => v?.q());
   }
   get P() {
-    return this.Bt().size > 0 || [...this.G].some(([k, d]) => !this.i.has(k) && d.P);
+    return this.Bt().size > 0 || [...this.ne].some(([k, d]) => !this.i.has(k) && d.P);
   }
   /** Returns the value as it is with the changes. Parts without changes keep their reference. */
   value() {
     if (!this.P) return this.h;
     const result = { ...this.h };
-    for (const [k, d] of this.G) put(result, k, d.value());
+    for (const [k, d] of this.ne) put(result, k, d.value());
     for (const [k, v] of this.Bt()) {
       if (v === void 0) delete result[k];
       else put(result, k, copy(v));
     }
     return result;
   }
-  /** Prepares a value that replaces this object. A rounded number that was copied from its place keeps its digits. */
-  Ut(value) {
-    if (!isObject(value)) return value;
-    const result = {};
-    for (const [k, v] of Object.entries(value)) {
-      const isCopied = this.read.has(k) && v === this.h[k] && v !== this.i.get(k)?.value;
-      put(result, k, isCopied ? unround(this.h, k) : this.G.get(k)?.Ut(v) ?? v);
-    }
-    return result;
+  /**
+   * Refuses a replacement for this object, or for one inside it, that repeats a rounded number which was read. Nobody
+   * can tell whether `{ ...o, stock: 10 }` has copied a stock that reads as 10, or means exactly 10.
+   */
+  qs(value) {
+    for (const k of this.read) if (exactNumber(this.h, k) && value?.[k] === this.h[k]) throw inexactError();
+    for (const [k, d] of this.ne) d.qs(value?.[k] ?? this.i.get(k)?.value);
   }
   /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
   As(patch, path, tested = false) {
@@ -1243,17 +1241,17 @@ var Draft = class _Draft {
         patch.re = true;
       else patch.tests.push({ op: "test", path: path2, value });
     };
-    if (this.qs || this.tt.size > patch.Ks) {
+    if (this.$s || this.st.size > patch.Ks) {
       if (path) test(path, this.h);
       else patch.re = true;
       tested = true;
     }
-    for (const k of tested ? [] : this.tt) {
+    for (const k of tested ? [] : this.st) {
       patch.Ks--;
       patch.tests.push({ op: "absent", path: pointer(path, k) });
     }
     for (const k of this.read) test(pointer(path, k), unround(this.h, k));
-    for (const [k, d] of this.G) {
+    for (const [k, d] of this.ne) {
       const { length } = patch.writes;
       const size = () => patch.tests.length + patch.writes.length + Number(patch.re);
       const before2 = size();
@@ -1263,7 +1261,7 @@ var Draft = class _Draft {
     }
     for (const [k, v] of this.Bt()) {
       const at = pointer(path, k);
-      patch.writes.push({ op: v === void 0 ? "remove" : "add", path: at, value: this.G.get(k)?.Ut(v) ?? v });
+      patch.writes.push({ op: v === void 0 ? "remove" : "add", path: at, value: v });
     }
   }
 };
@@ -1325,11 +1323,11 @@ var KeyDraft = class {
     /** A function has read the key through the room, not through its draft. */
     this.Ee = false;
     /** A function depends on the entry being there, whatever its value. */
-    this.st = false;
+    this.nt = false;
     /** The atomic operations of the running function. They apply after all other writes of the transaction. */
     this.ie = [];
     /** A function has assumed the outcome of an earlier one. The result can be shown, but not sent. */
-    this.rt = false;
+    this._e = false;
   }
   /** The value before the transaction. */
   get Ls() {
@@ -1347,19 +1345,19 @@ var KeyDraft = class {
     if (!this.oe) return;
     const { value } = this.oe;
     this.oe = void 0;
-    this.rt = true;
+    this._e = true;
     if (value !== void 0) this.assign(value);
   }
   get() {
     var _a;
     this.N();
-    if (this.i === "deleted" && this.nt === "deleted" && this.absent !== void 0) {
-      this.i = this.nt = this.entry = this.F = void 0;
-      this.rt = true;
+    if (this.i === "deleted" && this.rt === "deleted" && this.absent !== void 0) {
+      this.i = this.rt = this.entry = this.A = void 0;
+      this._e = true;
     }
     const { entry, Ls: old } = this;
     if (!this.i) {
-      if (entry && isObject(old)) return (this[_a = "F"] ?? (this[_a] = new Draft(old))).Vt;
+      if (entry && isObject(old)) return (this[_a = "A"] ?? (this[_a] = new Draft(old))).Vt;
       this.read = true;
       if (entry) checkRead(entry, "value");
       if (old !== void 0) this.value ?? (this.value = new Assigned(old, this.c.key));
@@ -1369,7 +1367,7 @@ var KeyDraft = class {
   /** Reports whether the key exists. If so, the servers must confirm it, since the local copy may be behind. */
   Jn() {
     this.N();
-    if (this.entry && !this.i) this.st = true;
+    if (this.entry && !this.i) this.nt = true;
     return this.exists;
   }
   set(value, options) {
@@ -1398,22 +1396,23 @@ var KeyDraft = class {
   /** The function is over: see `Assigned`. With `hasOperations`, it has also made operations that are never merged. */
   q(hasOperations, before2 = this.absent) {
     var _a;
-    this[_a = "rt"] || (this[_a] = hasOperations && !this.entry && this.nt === "set");
-    this.nt = this.i;
-    this.F?.q();
+    this[_a = "_e"] || (this[_a] = hasOperations && !this.entry && this.rt === "set");
+    this.rt = this.i;
+    this.A?.q();
     this.value?.q();
     if (roundedReads.size) {
       refuseMoved(this.Ws(), before2);
+      if (!this._e) this.A?.qs(this.value?.value);
       for (const op of this.ie) refuseMoved([op.by, op.value, op.values]);
     }
-    if (this.ie.length || roundedReads.size) this.oe = { value: this.A() };
+    if (this.ie.length || roundedReads.size) this.oe = { value: this.K() };
     this.ie = [];
   }
   get exists() {
-    return this.A() !== void 0;
+    return this.K() !== void 0;
   }
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
-  Jt(peer, self = peer) {
+  Ut(peer, self = peer) {
     this.N();
     this.read = true;
     const bound = this.i === "set" ? this.options.bind : this.entry?.bound_to;
@@ -1422,10 +1421,10 @@ var KeyDraft = class {
   /** Reports whether a function has changed the value itself, and not written another. */
   get Fs() {
     if (this.i) return false;
-    return this.F ? this.F.P : !!this.value && !equal(this.value.value, this.Ls);
+    return this.A ? this.A.P : !!this.value && !equal(this.value.value, this.Ls);
   }
   /** A copy of the value as everybody will see it, or `undefined` if there is no entry. */
-  A() {
+  K() {
     let value = this.oe ? this.oe.value : this.Ws();
     for (const op of this.ie) {
       const next = predict(op, value === void 0 ? op.initial : value);
@@ -1435,14 +1434,14 @@ var KeyDraft = class {
   }
   /** The value before the atomic operations. */
   Ws() {
-    if (this.F && !this.i) return this.F.value();
+    if (this.A && !this.i) return this.A.value();
     const value = this.i || this.Fs ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
   /** Adds the operation of this key to `then`, or to `ifs` if the functions have only read it. */
-  Ht(ifs, then, peeks, absentLeft) {
-    const { entry, F: draft, options, fence, i: written, Fs: changedInPlace } = this;
-    const value = draft?.Ut(this.value?.value) ?? this.value?.value;
+  Jt(ifs, then, peeks, absentLeft) {
+    const { entry, A: draft, options, fence, i: written, Fs: changedInPlace } = this;
+    const value = this.value?.value;
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value };
     const patch = { tests: [], writes: [], re: this.read || this.Ee, Ks: absentLeft };
     draft?.As(patch, "", patch.re);
@@ -1451,11 +1450,11 @@ var KeyDraft = class {
       const fits = tests.length && JSON.stringify([ifs, tests]).length < testLength * absentLeft;
       if (fits && !dependsOnRevision) ifs.push({ ...this.c, tests });
       else if (this.read || draft) ifs.push({ ...this.c, ...unchanged });
-      else if (this.st && !this.Ee) ifs.push({ ...this.c, exists: true });
-      else if (this.Ee) (this.st ? ifs : peeks).push({ ...this.c, ...unchanged });
+      else if (this.nt && !this.Ee) ifs.push({ ...this.c, exists: true });
+      else if (this.Ee) (this.nt ? ifs : peeks).push({ ...this.c, ...unchanged });
       return;
     }
-    if (this.st) ifs.push({ ...this.c, exists: true });
+    if (this.nt) ifs.push({ ...this.c, exists: true });
     const patches = !written && draft;
     const depends = patch.re || !patches && patch.tests.length;
     const rest = { ...this.c, if: depends ? unchanged : void 0, fence };
@@ -1521,7 +1520,7 @@ var _Transaction = class _Transaction {
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
   Vs(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.A() : this.h.entry(at)?.value;
+    return key ? key.K() : this.h.entry(at)?.value;
   }
   /** Returns `valueBefore`, and makes the transaction depend on it. */
   zs(at) {
@@ -1576,7 +1575,7 @@ var _Transaction = class _Transaction {
   }
   /** A function needs the outcome of an earlier one, so they cannot be sent together. */
   get Bs() {
-    return [...this.keys.values()].some((k) => k.rt);
+    return [...this.keys.values()].some((k) => k._e);
   }
   /** The state after this transaction, if it is applied. Its revision is not known, so values are the conditions. */
   Xn() {
@@ -1589,7 +1588,7 @@ var _Transaction = class _Transaction {
       entry: (at) => {
         const key = keys.get(placeId(at));
         if (!key) return base.entry(at);
-        const value = key.A();
+        const value = key.K();
         return value === void 0 ? void 0 : { value };
       }
     };
@@ -1597,7 +1596,7 @@ var _Transaction = class _Transaction {
   get size() {
     return this.keys.size + this.others.length + this.it.size + this.ot.size;
   }
-  Ht() {
+  Jt() {
     const ifs = [...this.it.values()];
     const then = [...this.ot.values()];
     const peeks = [];
@@ -1605,7 +1604,7 @@ var _Transaction = class _Transaction {
       const isUnder = (prefixes) => [...prefixes.keys()].some((start) => id.startsWith(start));
       const [ownIfs, ownPeeks] = isUnder(this.it) ? [[], []] : [ifs, peeks];
       const ops = [];
-      k.Ht(ownIfs, ops, ownPeeks, this.h.features?.includes("absent_fields") ? maxAbsentTests : 0);
+      k.Jt(ownIfs, ops, ownPeeks, this.h.features?.includes("absent_fields") ? maxAbsentTests : 0);
       for (const op of ops) {
         if (isUnder(this.ot)) {
           if (op.if) ownIfs.push({ ...k.c, ...op.if });
@@ -1662,25 +1661,25 @@ var Writer = class {
     this.l = [];
     /** They end together, when the last answer is there. */
     this.lt = [];
-    this._e = false;
-    this.Q = false;
+    this.Re = false;
+    this.G = false;
     /** So many calls are sent one by one, because one of them was refused. */
     this.he = 0;
-    this.Re = 0;
+    this.Me = 0;
     this.ut = 0;
     this.Js = [];
     this.d = new Transaction(base);
   }
   /** Reports whether a transaction has been sent and has no answer yet. */
   get Hs() {
-    return this.Q;
+    return this.G;
   }
   /** Reports whether any write has no answer yet. */
   get B() {
-    return this.Q || this.l.length > 0;
+    return this.G || this.l.length > 0;
   }
   get f() {
-    return this.lt.flatMap((f) => f.Me);
+    return this.lt.flatMap((f) => f.$e);
   }
   /** Returns the key with the unanswered writes, if one of them concerns it. */
   Gs(place) {
@@ -1696,16 +1695,16 @@ var Writer = class {
           ae: run,
           Qs: 0,
           optimistic,
-          X: false,
+          Q: false,
           k: performance.now() + deadline,
           resolve,
           reject
         };
-        if (deadline < 2 ** 31) call.p = setTimeout(() => this.Gt(), deadline);
+        if (deadline < 2 ** 31) call.p = setTimeout(() => this.Ht(), deadline);
         if (!this.B) this.ut = 0;
         this.l.push(call);
-        if (optimistic) this.Qt(call);
-        if (!call.X) this.le();
+        if (optimistic) this.Gt(call);
+        if (!call.Q) this.le();
       },
       (e) => this.M.m(e)
     );
@@ -1720,7 +1719,7 @@ var Writer = class {
     }
   }
   /** Shows one more call. Only the keys that it uses can have changed. */
-  Qt(call) {
+  Gt(call) {
     try {
       this.ae(this.d, call);
     } catch (e) {
@@ -1732,7 +1731,7 @@ var Writer = class {
   /** Runs the unanswered writes again, because the state below them has changed. */
   ue() {
     const before2 = this.d;
-    this.d = this.Xs([...this.f, ...this.l].filter((c) => c.optimistic)).$e;
+    this.d = this.Xs([...this.f, ...this.l].filter((c) => c.optimistic)).qe;
     this.M.P(/* @__PURE__ */ new Set([...before2.keys.keys(), ...this.d.keys.keys()]));
   }
   /**
@@ -1753,7 +1752,7 @@ var Writer = class {
           uses.push([...tx.D, ...tx.others.slice(before2)]);
         }
         calls.length = results.length;
-        if (!mustSplit() || calls.length < 2) return { $e: tx, results, Ys: uses };
+        if (!mustSplit() || calls.length < 2) return { qe: tx, results, Ys: uses };
         this.ut++;
         calls.pop();
       } catch (e) {
@@ -1768,25 +1767,25 @@ var Writer = class {
   }
   /** Sends what waits, if nothing is under way. */
   le() {
-    if (!this.M.Xt() || !this.l.length) return;
-    if (this._e) return queueMicrotask(() => this.Yt(this._e));
-    if (this.Q || this.ce) return;
-    this.Q = true;
+    if (!this.M.Qt() || !this.l.length) return;
+    if (this.Re) return queueMicrotask(() => this.Xt(this.Re));
+    if (this.G || this.ce) return;
+    this.G = true;
     queueMicrotask(() => this.lt.length || this.Zs());
   }
   /**
    * While the page goes, writes are sent at once, each on the state that those before it will leave. They are requests
    * like all others. So a page that comes back sends them again under their ids, and they are applied once.
    */
-  Yt(on) {
-    this._e = on;
-    while (on && this.M.Xt() && this.l.length) void this.Zs();
+  Xt(on) {
+    this.Re = on;
+    while (on && this.M.Qt() && this.l.length) void this.Zs();
     this.ft();
     this.le();
   }
   async Zs() {
     const { lt: flights } = this;
-    const base = flights[flights.length - 1]?.$e.Xn();
+    const base = flights[flights.length - 1]?.qe.Xn();
     let calls = this.l.slice(0, this.he > flights.length ? 1 : this.dt);
     const guards = calls[0]?.g;
     const otherAt = calls.findIndex((c) => c.g !== guards);
@@ -1796,15 +1795,15 @@ var Writer = class {
     let body;
     let flight;
     for (; ; ) {
-      flight = { Me: calls, ...this.Xs(calls, maxOperations, base) };
-      body = flight.$e.Ht();
-      const size = flight.$e.size + (guards?.length ?? 0);
-      const isDivisible = !this._e && 2 * body.then.length > calls.length;
+      flight = { $e: calls, ...this.Xs(calls, maxOperations, base) };
+      body = flight.qe.Jt();
+      const size = flight.qe.size + (guards?.length ?? 0);
+      const isDivisible = !this.Re && 2 * body.then.length > calls.length;
       const fits = (isDivisible && this.M.qt?.() || maxBytes) / JSON.stringify(body).length;
       if (calls.length < 2 || size <= maxConditions && fits >= 1) break;
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > maxConditions ? 0.5 : 0.9)));
     }
-    this.Q = true;
+    this.G = true;
     flight.en = body.then;
     flights.push(flight);
     const sent = new Set(calls);
@@ -1822,54 +1821,54 @@ var Writer = class {
           throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         }
         for (const [i, c] of calls.entries())
-          if (c.qe)
+          if (c.Ae)
             flight.results[i] = answer.results[body.then.indexOf(flight.Ys[i][1])]?.value;
-        if (flight.$e.Ds)
+        if (flight.qe.Ds)
           this.M.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.Zt = true;
-    if (flights.every((f) => f.Zt)) this.Yn();
+    flight.Yt = true;
+    if (flights.every((f) => f.Yt)) this.Yn();
   }
   /** Ends the transactions under way: what the servers have said before is applied first. */
   Yn() {
     const flights = this.lt.splice(0);
     if (flights.some((f) => !f.error)) this.dt = void 0;
-    for (const { Me: calls, results } of flights.filter((f) => !f.error)) {
-      this.Re = 0;
+    for (const { $e: calls, results } of flights.filter((f) => !f.error)) {
+      this.Me = 0;
       this.he = Math.max(0, this.he - 1);
       for (const [i, c] of calls.entries()) this.q(c, () => c.resolve(results[i]));
     }
     let overtaken = false;
     for (const flight of flights.reverse()) {
-      const { Me: calls, error } = flight;
+      const { $e: calls, error } = flight;
       if (error && overtaken) this.j(calls, error);
       else if (error) this.be(flight, error);
       overtaken || (overtaken = !error || error.retry === "unknown" || error.code === "unknown_outcome");
     }
-    this.Q = false;
-    this.M.Zt();
-    if (this.l.some((c) => c.tn)) this.Gt();
+    this.G = false;
+    this.M.Yt();
+    if (this.l.some((c) => c.tn)) this.Ht();
     this.le();
     this.ft();
   }
   be(flight, e) {
-    const open = flight.Me.filter((c) => !c.X);
+    const open = flight.$e.filter((c) => !c.Q);
     const isFinal = isAtomicRefusal(flight, e);
     const isStale = e.code === "conflict" && !isHiddenConflict(e) && !isFinal;
-    if (isStale || e.retry === "safe" || e.code === "wrong_type" && !isFinal && this.Re < 3) {
+    if (isStale || e.retry === "safe" || e.code === "wrong_type" && !isFinal && this.Me < 3) {
       this.l.unshift(...open);
-      this.Re++;
+      this.Me++;
       if (isStale) {
-        for (const c of open) if (!c.sn && !c.qe) c.Qs++;
+        for (const c of open) if (!c.sn && !c.Ae) c.Qs++;
         for (const c of this.l) c.tn = true;
-        const atomics = open.findIndex((c) => !c.qe);
+        const atomics = open.findIndex((c) => !c.Ae);
         if (atomics > 0) this.dt = atomics;
       }
       const wait = e.retry === "safe" ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.Re > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Re) : 0;
+      const more = this.Me > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Me) : 0;
       if (!(wait + more)) return;
       clearTimeout(this.ce);
       this.ce = setTimeout(() => {
@@ -1878,7 +1877,7 @@ var Writer = class {
       }, wait + more);
     } else if (open.length > 1 && e.retry === "never" && e.code !== "session_ended" && e.code !== "unknown_outcome") {
       this.l.unshift(...open);
-      const bad = condemned(flight, e).filter((c) => !c.X);
+      const bad = condemned(flight, e).filter((c) => !c.Q);
       if (bad.length) this.dt = Math.min(open.length - bad.length, waryCompany) || void 0;
       else this.he = open.length;
       this.ut = maxSplits;
@@ -1889,25 +1888,25 @@ var Writer = class {
     }
   }
   q(call, how) {
-    if (call.X) return;
-    call.X = true;
+    if (call.Q) return;
+    call.Q = true;
     clearTimeout(call.p);
     how();
   }
   j(calls, e) {
     for (const c of calls) this.q(c, () => c.reject(e));
-    this.l = this.l.filter((c) => !c.X);
+    this.l = this.l.filter((c) => !c.Q);
     this.ft();
   }
   /** Rejects the calls whose time is over, all at once: without a connection, many can wait. */
-  Gt() {
+  Ht() {
     const due = (c) => performance.now() + 5 >= c.k;
-    const isHealthy = this.M.Xt();
+    const isHealthy = this.M.Qt();
     const isGivenUp = (c) => {
       const left = c.k + overtime - performance.now();
-      if (c.X || !c.tn || !isHealthy || left <= 5) return true;
+      if (c.Q || !c.tn || !isHealthy || left <= 5) return true;
       clearTimeout(c.p);
-      c.p = setTimeout(() => this.Gt(), left);
+      c.p = setTimeout(() => this.Ht(), left);
       return false;
     };
     this.j(
@@ -1949,18 +1948,18 @@ var Writer = class {
     });
   }
   ft() {
-    if ((this._e || !this.Q) && !this.l.length) this.Js.splice(0).forEach((done) => done());
+    if ((this.Re || !this.G) && !this.l.length) this.Js.splice(0).forEach((done) => done());
   }
 };
 var isAtomicRefusal = ({ en: operations }, { code, details }) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 function condemned(flight, e) {
-  const { Me: calls, Ys: uses, en: operations } = flight;
+  const { $e: calls, Ys: uses, en: operations } = flight;
   const { code, details } = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex((used) => used.includes(op));
     let end = first + 1;
-    while (calls[first].qe && calls[end]?.qe && equal(uses[end], uses[first])) end++;
+    while (calls[first].Ae && calls[end]?.Ae && equal(uses[end], uses[first])) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = code === "limit_exceeded" ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : (
@@ -1992,10 +1991,10 @@ var Core = class extends Emitter {
     /** What the unanswered writes show. */
     this.d = /* @__PURE__ */ new Map();
     /** Places that have changed in this update, with the value and the entry that were published before. */
-    this.Ae = /* @__PURE__ */ new Map();
+    this.Ke = /* @__PURE__ */ new Map();
     this.rn = 0;
     /** Frames that wait for the answer of the transaction under way. */
-    this.Ke = [];
+    this.Le = [];
     this.yt = false;
     /** Reports whether the last page of the snapshot has arrived. */
     this.V = false;
@@ -2006,7 +2005,7 @@ var Core = class extends Emitter {
         try {
           const sentAt = now();
           const ok = await this.n.request(body);
-          this.u.Ze(sentAt);
+          this.u.et(sentAt);
           return ok;
         } catch (e) {
           const lists = body.if?.some((condition) => "prefix" in condition);
@@ -2021,12 +2020,12 @@ var Core = class extends Emitter {
           }
         }
       },
-      Xt: () => this.n?.status === "connected" && this.V,
+      Qt: () => this.n?.status === "connected" && this.V,
       m: (e) => this.m(e),
       P: (places) => this.update(() => {
-        for (const p of places) this.Qt(p);
+        for (const p of places) this.Gt(p);
       }),
-      Zt: () => this.update(() => {
+      Yt: () => this.update(() => {
         this.yt = false;
         this.on();
         this.r.ue();
@@ -2055,15 +2054,15 @@ var Core = class extends Emitter {
     const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !(peer?.state === "detached" && isSamePerson(self, peer));
   }
-  Qt(place) {
-    this.ts(place);
+  Gt(place) {
+    this.es(place);
     const written = this.r.Gs(place);
-    if (written) this.d.set(place, written.A());
+    if (written) this.d.set(place, written.K());
     else this.d.delete(place);
   }
   /** Notes the published value of a place, before it changes. */
-  ts(place) {
-    if (!this.Ae.has(place)) this.Ae.set(place, [this.value(place), this.t.entries.get(place)]);
+  es(place) {
+    if (!this.Ke.has(place)) this.Ke.set(place, [this.value(place), this.t.entries.get(place)]);
     this.hn(place);
   }
   hn(place) {
@@ -2082,7 +2081,7 @@ var Core = class extends Emitter {
   er() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set();
-    for (const [place, [old, entry]] of this.Ae) {
+    for (const [place, [old, entry]] of this.Ke) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
       if (value !== fresh) {
@@ -2094,8 +2093,8 @@ var Core = class extends Emitter {
       else if (entry?.rev !== this.t.entries.get(place)?.rev) rewritten.add(storeOf(place));
       this.hn(place);
     }
-    const touched = [...this.Ae.keys()];
-    this.Ae.clear();
+    const touched = [...this.Ke.keys()];
+    this.Ke.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of changed) this.a(`key ${p}`);
     for (const p of touched) this.a(`entry ${p}`);
@@ -2123,7 +2122,7 @@ var Core = class extends Emitter {
   }
   // What the connection tells
   rev() {
-    return this.V ? this.es : void 0;
+    return this.V ? this.Zt : void 0;
   }
   Kn(ok, anew) {
     const before2 = this.self;
@@ -2142,7 +2141,7 @@ var Core = class extends Emitter {
     }
     if (!ok.stream_resumed) {
       this.V = false;
-      this.Ke.push({ reset: "reconnected" });
+      this.Le.push({ reset: "reconnected" });
     }
     this.yt = this.r.Hs;
     this.u.Tt(this.n.xe, ok.grace_ms);
@@ -2155,7 +2154,7 @@ var Core = class extends Emitter {
     this.u.end();
     this.r.y(e);
     this.V = false;
-    this.Ke = [];
+    this.Le = [];
     this.yt = false;
   }
   status(status, error) {
@@ -2176,10 +2175,10 @@ var Core = class extends Emitter {
       return this.a("peers");
     }
     for (const e of frame.events ?? []) if (e.type === "lock") this.a("lock received", e);
-    this.Ke.push(frame);
+    this.Le.push(frame);
     if (frame.reset) this.V = false;
     if (typeof frame.rev === "number" && !frame.more) {
-      this.es = frame.rev;
+      this.Zt = frame.rev;
       if (frame.snapshot) this.V = true;
     }
     this.update(() => this.on());
@@ -2197,8 +2196,8 @@ var Core = class extends Emitter {
   on() {
     let frame;
     let below = false;
-    while ((frame = this.Ke[0]) && !this.tr(frame)) {
-      this.Ke.shift();
+    while ((frame = this.Le[0]) && !this.tr(frame)) {
+      this.Le.shift();
       below = this.Nt(frame) || below;
     }
     if (below) this.r.ue();
@@ -2212,7 +2211,7 @@ var Core = class extends Emitter {
       next.add(frame.snapshot);
       if (frame.more) return false;
       this.snapshot = void 0;
-      for (const at of [...this.t.entries.keys(), ...next.entries.keys()]) this.ts(at);
+      for (const at of [...this.t.entries.keys(), ...next.entries.keys()]) this.es(at);
       this.t = next;
       next.zn(this.nn);
       this.mt++;
@@ -2231,7 +2230,7 @@ var Core = class extends Emitter {
       if (e.type === "put" || e.type === "delete") {
         const at = placeId(e);
         before2 = this.t.entries.get(at);
-        this.ts(at);
+        this.es(at);
         below || (below = !!this.r.Gs(at));
       }
       if (e.type === "peer") this.mt++;
@@ -2268,12 +2267,12 @@ var suspiciousWait = 5e3;
 var Locks = class {
   constructor(core) {
     this.e = core;
-    this.Le = /* @__PURE__ */ new Map();
+    this.Ie = /* @__PURE__ */ new Map();
     this.pe = /* @__PURE__ */ new Map();
     core.s("locks lost", () => this.dn(notInRoom));
     core.s("lease", () => {
       const { status } = core.n;
-      if (core.u.ne) this.dn(status === "closed" || core.r.E ? notInRoom : unconfirmed);
+      if (core.u.se) this.dn(status === "closed" || core.r.E ? notInRoom : unconfirmed);
     });
     core.s("lock received", (e) => {
       const held = this.pe.get(placeId(e));
@@ -2283,9 +2282,9 @@ var Locks = class {
       for (const [place, held] of this.pe) {
         if (held.sr && held.fence <= rev && !this.un(place, held.fence)) held.lose(gone);
       }
-      for (const place of core.t.locks.keys()) this.ss(place);
+      for (const place of core.t.locks.keys()) this.ts(place);
     });
-    core.s("locks", (e) => e && this.ss(placeId(e)));
+    core.s("locks", (e) => e && this.ts(placeId(e)));
   }
   un(place, fence) {
     return !!this.e.t.locks.get(place)?.holders.some((h) => h.fence === fence);
@@ -2294,15 +2293,15 @@ var Locks = class {
     for (const h of this.pe.values()) h.lose(why);
   }
   /** Releases a grant that nobody waits for: the wait was abandoned, or the page was loaded again. */
-  ss(place) {
+  ts(place) {
     const { t: replica, self } = this.e;
-    const stray = !this.Le.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
+    const stray = !this.Ie.has(place) && replica.locks.get(place)?.holders.find((h) => h.owner === self);
     if (stray) void this.fn(place, this.release(place, stray.fence));
   }
   async fn(place, turn) {
-    this.Le.set(place, turn);
+    this.Ie.set(place, turn);
     await turn;
-    if (this.Le.get(place) === turn) this.Le.delete(place);
+    if (this.Ie.get(place) === turn) this.Ie.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
@@ -2312,7 +2311,7 @@ var Locks = class {
   async pn(at, work, { wait = Infinity, signal }, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.Le.get(place);
+    const before2 = this.Ie.get(place);
     let release;
     const turn = new Promise((done) => release = done);
     const turnOver = this.fn(
@@ -2351,13 +2350,13 @@ var Locks = class {
       }
     } catch (e) {
       release();
-      void turnOver.then(() => this.ss(place));
+      void turnOver.then(() => this.ts(place));
       throw e;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
     }
-    return this.Ye(at, grant, stop, work, release, lends);
+    return this.Ze(at, grant, stop, work, release, lends);
   }
   /** JavaScript cannot tell whether the function that holds a lock awaits another call for it, or only came first. */
   nr(at) {
@@ -2367,7 +2366,7 @@ var Locks = class {
   /** Asks for a lock. Returns `undefined` if the grant had already ended when it arrived. */
   async acquire(at, wait_ms, signal) {
     const { n: connection, u: lease } = this.e;
-    const options = { vs: true, me: { signal, error: timeout } };
+    const options = { gs: true, me: { signal, error: timeout } };
     let sentAt = now();
     let visible = true;
     let endedFence = 0;
@@ -2382,7 +2381,7 @@ var Locks = class {
         () => void 0
       );
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, lease.Rs * 0.75));
+    const waiting = () => probes ?? (probes = setInterval(probe2, lease._s * 0.75));
     const stop = this.e.s("lock received", (e) => {
       if (endsGrant(e) && placeId(e) === placeId(at)) endedFence = Math.max(endedFence, e.fence);
     });
@@ -2394,7 +2393,7 @@ var Locks = class {
       stop();
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection.xe || now() - sentAt > lease.Rs);
+    const isOldWait = !!probes && (helloSentAt !== connection.xe || now() - sentAt > lease._s);
     let unsure = isOldWait || endedFence >= fence || !this.un(placeId(at), fence);
     while (unsure || !lease.Nn(sentAt)) {
       if (signal.aborted) throw timeout;
@@ -2402,11 +2401,11 @@ var Locks = class {
       if (!await lease.ge({ do: "validate", ...at, fence }, options, () => visible = false)) return void 0;
       unsure = false;
     }
-    lease.Ze(sentAt);
+    lease.et(sentAt);
     return { fence, sr: visible };
   }
   /** Runs the work under a grant, and releases the lock when the work ends or the lock is lost. */
-  async Ye(at, grant, stop, work, endTurn, lends) {
+  async Ze(at, grant, stop, work, endTurn, lends) {
     const { e: core } = this;
     const { fence } = grant;
     const place = placeId(at);
@@ -2430,13 +2429,13 @@ var Locks = class {
     };
     this.pe.set(place, { ...grant, lose });
     if (lends) core.fences.set(place, fence);
-    core.u.Ye(place, { z: { do: "validate", ...at, fence }, Vn: () => lose(gone) });
-    if (core.u.ne) lose(unconfirmed);
+    core.u.Ze(place, { z: { do: "validate", ...at, fence }, Vn: () => lose(gone) });
+    if (core.u.se) lose(unconfirmed);
     let result;
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({ fence, signal: stop.signal }, guard);
-      if (!lends && core.u.ne) lose(unconfirmed);
+      if (!lends && core.u.se) lose(unconfirmed);
     } catch (e) {
       throw !lends && guard.de || e;
     } finally {
@@ -2467,7 +2466,7 @@ async function loadPage(core, topic, older, limit = 50) {
   const { t: replica } = core;
   if (replica.H.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter((m) => !deleted.has(m.id));
-  replica.W.set(topic, [...page, ...replica.et(topic)]);
+  replica.F.set(topic, [...page, ...replica.tt(topic)]);
   if (next) older.before = next;
   else replica.H.delete(topic);
   core.a(`kept ${topic}`);
@@ -2540,17 +2539,17 @@ function watchPage(room, core, self) {
     if (resume?.peer) store(room, { resume, self, joinedAs, user }, !writer.E);
   };
   const hide = () => {
-    writer.Yt(true);
+    writer.Xt(true);
     save();
   };
   const back = () => {
-    writer.Yt(false);
+    writer.Xt(false);
     takeStored(room);
     connection.wake();
   };
   const seen = () => document.visibilityState === "visible" && connection.wake();
   const blocked = (e) => {
-    if (e.effectiveDirective === "connect-src") connection.ks = false;
+    if (e.effectiveDirective === "connect-src") connection.ws = false;
   };
   const stop = new AbortController();
   const { signal } = stop;
@@ -2575,7 +2574,7 @@ var Presence = class {
     this.values = /* @__PURE__ */ new Map();
     this.$ = -Infinity;
     /** Who needs the own value: everybody, or only these peers. */
-    this.Ie = [];
+    this.We = [];
     /** The servers have refused the last value. The app is told once, since cursors move all the time. */
     this.bt = false;
     core.s(`message ${presenceTopic}`, (data, { peer }) => {
@@ -2622,11 +2621,11 @@ var Presence = class {
   send(to, pause = this.$ + interval - now()) {
     var _a;
     if (this.R === void 0 || this.e.n.status !== "connected") return;
-    this.Ie = to === "all" || this.Ie === "all" ? "all" : [...this.Ie, ...to];
+    this.We = to === "all" || this.We === "all" ? "all" : [...this.We, ...to];
     this[_a = "p"] ?? (this[_a] = setTimeout(() => this.ve(), Math.max(0, pause)));
   }
   ve() {
-    const { Ie: audience, e: core } = this;
+    const { We: audience, e: core } = this;
     this.me();
     this.$ = now();
     const to = audience === "all" ? void 0 : { peers: audience };
@@ -2645,7 +2644,7 @@ var Presence = class {
   me() {
     clearTimeout(this.p);
     this.p = void 0;
-    this.Ie = [];
+    this.We = [];
   }
 };
 
@@ -2658,15 +2657,15 @@ var Claim = class {
     this.e = core;
     this.at = at;
     this.o = attempt;
-    this.ns = free;
+    this.ss = free;
     this.yn = false;
     /** Returns `mine` and `holder`. It is the same object until one of them changes. */
     this.getState = () => {
       const holder = this.gn(this.e.entry(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && this.e.u.ne ? free : { mine, holder };
-      if (!equal(now2, this.ns)) this.ns = now2;
-      return this.ns;
+      const now2 = mine && this.e.u.se ? free : { mine, holder };
+      if (!equal(now2, this.ss)) this.ss = now2;
+      return this.ss;
     };
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
@@ -2678,23 +2677,23 @@ var Claim = class {
       const taken = await this.C((key) => {
         const { self } = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.Jt(self.peer);
+        const mine = key.Ut(self.peer);
         const holder = this.gn(key.entry);
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder };
         if (own !== void 0) key.set(own, { bind: true });
-        else if (!mine) key.set(key.exists ? key.A() : self.user ?? true, { bind: true });
+        else if (!mine) key.set(key.exists ? key.K() : self.user ?? true, { bind: true });
         return { mine: true, holder: self };
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
         return this.mine ? this.getState() : { mine: false, holder: {} };
       });
-      const lost = taken.mine && (this.e.u.ne || taken.holder?.peer !== this.e.self);
+      const lost = taken.mine && (this.e.u.se || taken.holder?.peer !== this.e.self);
       return lost ? this.getState() : taken;
     });
     /** Gives the claim back. Does nothing if this client does not have it. */
     this.release = () => this.o(
       () => this.C((key) => {
-        if (key.Jt(this.e.self)) key.delete();
+        if (key.Ut(this.e.self)) key.delete();
       }).catch((e) => {
         if (!isUnreadable(e)) throw e;
       })
@@ -2717,7 +2716,7 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.u.Ye(name, { z: { do: "locks", ...at } });
+      if (core.self && core.entry(at)?.bound_to === core.self) core.u.Ze(name, { z: { do: "locks", ...at } });
       else core.u.y(name);
     };
     core.s(`entry ${placeId(at)}`, follow);
@@ -2738,7 +2737,7 @@ var Claim = class {
     this.yn = true;
     const { mine, holder } = this;
     if (mine || holder?.state !== "detached" || !isSamePerson(this.self, holder)) return;
-    void this.C((key) => key.Jt(holder.peer, this.e.self) && key.set(key.A(), { bind: true }));
+    void this.C((key) => key.Ut(holder.peer, this.e.self) && key.set(key.K(), { bind: true }));
   }
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   C(run) {
@@ -2808,7 +2807,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   };
   const toRead = (key) => {
     const draft = toWrite(key);
-    core.watch.rs(draft.c);
+    core.watch.ns(draft.c);
     return draft;
   };
   const under = (prefix) => {
@@ -2877,12 +2876,12 @@ var Store = class _Store {
     this.b = storeName;
     this.defaults = defaults;
     this.g = guards;
-    this.is = /* @__PURE__ */ new Map();
+    this.rs = /* @__PURE__ */ new Map();
     this.or = /* @__PURE__ */ new Map();
   }
   /** Returns the place of a key that the local copy knows about. */
   at(key) {
-    return this.e.watch.rs(placeOf(this.b, key));
+    return this.e.watch.ns(placeOf(this.b, key));
   }
   /** Returns a value of the local copy, or its default. An equal value always has the same reference. */
   get(key) {
@@ -2934,7 +2933,7 @@ var Store = class _Store {
       return this.list(prefix).map((item2) => this.vn(item2, "value", item2.key));
     }
     const version = this.e.pt.get(this.b) ?? 0;
-    const old = this.is.get(prefix);
+    const old = this.rs.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map((i) => [i.key, i]));
     const items = this.list(prefix).map((item2) => {
@@ -2942,14 +2941,14 @@ var Store = class _Store {
       return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    this.is.set(prefix, { version, items: same ? old.items : items });
+    this.rs.set(prefix, { version, items: same ? old.items : items });
     return same ? old.items : items;
   }
   /** Lists entries. A function of `change` or `transact` gets them without its own writes, unless it asks for those. */
   list(prefix, withOwnWrites = false) {
     const { e: core, b: store2 } = this;
-    core.watch.rs({ store: store2, key: `${prefix}*` });
-    const { entries, $s: byAge } = core.t;
+    core.watch.ns({ store: store2, key: `${prefix}*` });
+    const { entries, Ms: byAge } = core.t;
     const { S: running } = core.r;
     const start = placeId({ store: store2, key: prefix });
     return [.../* @__PURE__ */ new Set([...entries.keys(), ...running?.keys.keys() ?? [], ...core.d.keys()])].filter((place) => place.startsWith(start)).sort(byAge).map((place) => {
@@ -2983,7 +2982,7 @@ var Store = class _Store {
   subscribeAll(listener) {
     const stops = [
       this.bn(`store ${this.b}`, listener),
-      this.e.s(`metadata ${this.b}`, () => this.is.size && listener())
+      this.e.s(`metadata ${this.b}`, () => this.rs.size && listener())
     ];
     return () => stops.forEach((stop) => stop());
   }
@@ -3038,12 +3037,13 @@ var Store = class _Store {
       key,
       (tx) => {
         this.at(key);
-        const before2 = tx.A();
+        const before2 = tx.K();
         const old = tx.get();
         const returned = refusePromise(change(old));
         if (returned === DELETE) return tx.delete(true);
+        if (roundedReads.has(returned)) throw inexactError();
         if (returned === void 0 || returned === old) return;
-        if (!equal(before2, tx.A()))
+        if (!equal(before2, tx.K()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (old != null && returned !== null && kind(old) !== kind(returned)) {
           throw badRequest(
@@ -3078,9 +3078,9 @@ var Store = class _Store {
     return this.o(async () => {
       const at = placeOf(this.b, key);
       const op = operation(verb, operand, options);
-      const fence = this.os().get(placeId(at));
+      const fence = this.is().get(placeId(at));
       const run = (tx) => tx.add(tx.key(at, fence).Is(op));
-      const value = await this.e.r.call(run, options, { g: this.g, qe: true });
+      const value = await this.e.r.call(run, options, { g: this.g, Ae: true });
       return verb === "add" ? value ?? Number.NaN : void 0;
     });
   }
@@ -3088,13 +3088,13 @@ var Store = class _Store {
     return this.o(() => {
       const at = placeOf(this.b, key);
       const place = placeId(at);
-      const fence = this.os().get(place);
+      const fence = this.is().get(place);
       const traits = { g: this.g, sn: isBlind ? place : void 0 };
       return this.e.r.call((tx) => run(tx.key(at, fence)), options, traits);
     });
   }
   /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
-  os() {
+  is() {
     const fences = new Map(this.e.fences);
     for (const { at, fence, de: loss, rr: hasEnded } of this.g ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
@@ -3117,7 +3117,7 @@ var Store = class _Store {
    */
   transact(change, options) {
     return this.o(() => {
-      const fences = this.os();
+      const fences = this.is();
       const run = (tx) => {
         const list = (prefix) => this.list(prefix, true);
         const [state, more] = txArguments(this.e, tx, this.b, this.defaults ?? {}, fences, list);
@@ -3205,7 +3205,7 @@ var Watch = class {
     if (!patterns) filters.push({ types: ["put", "delete", "lock"] });
     for (const [store2, keys2] of Object.entries(patterns ?? {})) if (keys2.length) filters.push({ store: store2, keys: keys2 });
     if (topics?.length !== 0) filters.push({ types: ["message"], topics });
-    this.as = patterns;
+    this.os = patterns;
     this.ln = !!interval2;
     this.hello = {
       watch: patterns || topics ? filters : [{}],
@@ -3218,8 +3218,8 @@ var Watch = class {
     };
   }
   /** Throws unless a key is watched, or all keys of a pattern are. */
-  rs(at) {
-    if (!this.as || matches(this.as[at.store], at.key)) return at;
+  ns(at) {
+    if (!this.os || matches(this.os[at.store], at.key)) return at;
     const option = at.store === "default" ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
@@ -3258,7 +3258,7 @@ var Room = class extends Store {
         WebSocket,
         token: options.token,
         hello: () => ({ ...self, ...lifetime, ...watch.hello }),
-        Ts: (token) => {
+        js: (token) => {
           const saved = savedFor(token);
           if (saved && !equal(saved.self, self)) core.a("self differs");
           return saved?.resume;
@@ -3271,15 +3271,15 @@ var Room = class extends Store {
     this.name = name;
     this.stores = /* @__PURE__ */ new Map();
     this.R = self;
-    this.ds = copy({ name: options.name, ref, data });
-    this.cs = new Presence(core);
+    this.ls = copy({ name: options.name, ref, data });
+    this.hs = new Presence(core);
     this.ready = new Promise((resolve, reject) => {
       core.s("complete", () => resolve(this));
       core.s("status", (s, { error }) => s === "closed" && reject(error ?? roomLeft));
     });
     this.ready.catch(() => void 0);
-    this.ls = watchPage(name, core, self);
-    core.s("self differs", () => this.On({ name: "", data: null, ...this.ds }).catch(() => void 0));
+    this.cs = watchPage(name, core, self);
+    core.s("self differs", () => this.On({ name: "", data: null, ...this.ls }).catch(() => void 0));
   }
   /** How the connection is. */
   get status() {
@@ -3295,11 +3295,11 @@ var Room = class extends Store {
   }
   /** The newest revision of the cluster that this client knows. */
   get rev() {
-    return this.e.es ?? 0;
+    return this.e.Zt ?? 0;
   }
   /** The servers' time in milliseconds: for a countdown that ends for all at once, whatever their clocks show. */
   get time() {
-    return Math.round(now() + this.e.n.Be);
+    return Math.round(now() + this.e.n.Ue);
   }
   /** Calls the listener when the status changes, and with each new reason why it is still `connecting`. */
   onStatus(listener) {
@@ -3332,11 +3332,11 @@ var Room = class extends Store {
   }
   xn() {
     const { mt: version, t: replica } = this.e;
-    if (this.hs?.version !== version) {
+    if (this.as?.version !== version) {
       const peers = [...replica.peers.values()].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.hs = { version, peers, others: peers.filter((p) => this.e.an(p)) };
+      this.as = { version, peers, others: peers.filter((p) => this.e.an(p)) };
     }
-    return this.hs;
+    return this.as;
   }
   /** This peer; `undefined` for an observer. */
   get self() {
@@ -3356,7 +3356,7 @@ var Room = class extends Store {
   }
   /** The entries of all stores as the servers have them, with version and author, and without unanswered writes. */
   allEntries() {
-    const { entries, $s: byAge } = this.e.t;
+    const { entries, Ms: byAge } = this.e.t;
     return [...entries.keys()].sort(byAge).map((place) => entries.get(place));
   }
   /** Calls the listener for each event, in the servers' order. A put or delete also has the entry `before` it. */
@@ -3373,7 +3373,7 @@ var Room = class extends Store {
   }
   async On(self) {
     const own = copy(self, "self");
-    Object.assign(this.ds, own);
+    Object.assign(this.ls, own);
     await ask(this.e, { ...own, do: "set_self" });
     Object.assign(this.R, own);
   }
@@ -3386,7 +3386,7 @@ var Room = class extends Store {
       if (typeof token !== "string") throw badRequest("token: must be a string");
       const { role } = await ask(this.e, { do: "auth", token: token.trim() });
       const { Oe: tokens2 } = this.e.n;
-      if (typeof tokens2.ze === "string") tokens2.ze = token;
+      if (typeof tokens2.Be === "string") tokens2.Be = token;
       return role;
     });
   }
@@ -3441,11 +3441,11 @@ var Room = class extends Store {
    */
   messages(topic) {
     this.e.watch.kt(topic);
-    return this.e.t.et(topic);
+    return this.e.t.tt(topic);
   }
   /** The topics for which `messages` has at least one message. */
   keptTopics() {
-    return [...this.e.t.W].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [...this.e.t.F].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   /** Reports whether the servers may keep older messages than `messages(topic)` has, because of `watch.messages`. */
   hasOlder(topic) {
@@ -3483,12 +3483,12 @@ var Room = class extends Store {
   }
   /** Shows others a value that changes often, like a cursor. It is not stored, and goes with this peer. */
   setPresence(value) {
-    this.cs.set(value);
+    this.hs.set(value);
   }
   /** The presence of the others, by peer. It is the same map until something changes. */
   get presence() {
     this.e.watch.ar();
-    return this.cs.others;
+    return this.hs.others;
   }
   /** Calls the listener when somebody's presence changes. */
   onPresence(listener) {
@@ -3498,14 +3498,14 @@ var Room = class extends Store {
   giveUp() {
     const { n: connection } = this.e;
     connection.close(connection.J ?? unreachable(connection.options.servers));
-    this.ls();
+    this.cs();
   }
   /** Leaves the room, after the writes that are still pending. Nothing of this room runs afterwards. */
   async leave() {
     this.e.r.E = roomLeft;
     await this.e.cn(this.e.r.Zn());
     this.e.u.end(true);
-    this.ls();
+    this.cs();
     await this.e.n.leave();
   }
 };

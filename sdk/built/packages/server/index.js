@@ -198,22 +198,25 @@ var WatchedValue = class {
       this.cleanUps.push(() => Object.getOwnPropertyDescriptor(own, field)?.get && set(value));
     }
   }
-  /** Returns the function's result for `withDigits`, and ends the watching. Refuses a rounded number in a new place. */
+  /** Returns the function's result for `withDigits`, and ends the watching. Refuses a copy of a rounded number. */
   encode(result) {
     this.isEncoding = true;
     try {
-      return this.unround(copy(result), this.entry, "value");
+      const value = copy(result);
+      this.refuseCopies(value, this.entry, "value");
+      return value;
     } finally {
       this.isEncoding = false;
       for (const cleanUp of this.cleanUps) cleanUp();
     }
   }
-  unround(value, stored, field) {
+  /** In a new place, a copy would lose its digits. In its own, it cannot be told from an assignment of that double. */
+  refuseCopies(value, stored, field) {
     const old = stored?.[field];
-    if (value === old) return this.copied.get(stored)?.has(field) ? mark(exactNumber(stored, field)) : value;
-    if (this.reads.has(value)) throw badRequest("a number with more digits than JavaScript can hold cannot be moved");
-    if (isContainer(value)) for (const name of Object.keys(value)) value[name] = this.unround(value[name], old, name);
-    return value;
+    if (value === old ? this.copied.get(stored)?.has(field) : this.reads.has(value)) {
+      throw badRequest("a number with more digits than JavaScript can hold cannot be copied; edit in place, or use set");
+    }
+    if (isContainer(value)) for (const name of Object.keys(value)) this.refuseCopies(value[name], old, name);
   }
 };
 var withDigits = (json) => marker ? json.replace(RegExp(`"${marker}([-+.\\w]+)"`, "g"), "$1") : json;

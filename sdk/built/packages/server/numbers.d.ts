@@ -16,9 +16,10 @@ export declare class WatchedValue {
     });
     /** Uses accessors, because the function could not pass a proxy to `structuredClone`. */
     private watch;
-    /** Returns the function's result for `withDigits`, and ends the watching. Refuses a rounded number in a new place. */
+    /** Returns the function's result for `withDigits`, and ends the watching. Refuses a copy of a rounded number. */
     encode(result: unknown): unknown;
-    private unround;
+    /** In a new place, a copy would lose its digits. In its own, it cannot be told from an assignment of that double. */
+    private refuseCopies;
 }
 /** Replaces the marks of `WatchedValue` in a JSON text with the digits that the servers have. */
 export declare const withDigits: (json: string) => string;
