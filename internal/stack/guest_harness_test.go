@@ -142,8 +142,15 @@ func (w *webinar) refused(want string) func(any, error) {
 	}
 }
 
-// session returns the room as the leader has it.
-func (w *webinar) session() *fsm.Session { return w.Node(w.Leader()).View().Session(webinarRoom) }
+// view has every acknowledged write. The leader's own view may not: a follower can respond before the leader applies.
+func (w *webinar) view() *fsm.View {
+	w.t.Helper()
+	view, err := w.Node(w.Leader()).Read(w.ctx)
+	must(w.t, err)
+	return view
+}
+
+func (w *webinar) session() *fsm.Session { return w.view().Session(webinarRoom) }
 
 func (w *webinar) wantKeys(prefix, want string) {
 	w.t.Helper()

@@ -213,7 +213,7 @@ func TestGuest_WritesAWatchedKeyOften(t *testing.T) {
 			for range fsm.MinOutboxBytes/30_000 + 2 {
 				w.allowed(ada.Put(w.ctx, "ask/ada/1", strings.Repeat("x", 30_000)))
 			}
-			hook := w.Node(w.Leader()).View().Webhook("results")
+			hook := w.view().Webhook("results")
 			oldest := ""
 			hook.Waiting(0, func(n *fsm.Notice) bool {
 				oldest = n.Room
