@@ -82,7 +82,7 @@ export function operation(verb: Verb, operand: unknown, options: object = {}): O
 
 /** Returns the initial value to send for a key's default. Older nodes take none, so it is left out where possible. */
 export function initialFor(op: Obj, fallback: unknown): unknown {
-  return equal(fallback, op.path || op.do === 'update' ? {} : op.do === 'add' ? 0 : []) ? undefined : fallback
+  return equal(fallback, op.path || op.do === 'update' ? {} : op.do === 'add' ? 0 : []) ? undefined : (fallback ?? undefined)
 }
 
 /** Returns what the servers will make of a value, or `undefined` if they will leave it as it is. */

@@ -83,7 +83,10 @@ export class Draft {
   /** The function depends on every member, so the whole value is the condition. */
   dependsOnAll = false
 
-  constructor(private readonly base: Obj) {
+  constructor(
+    private readonly base: Obj,
+    private readonly beforeWrite?: () => void,
+  ) {
     this.proxy = new Proxy<Obj>(
       {},
       {
@@ -109,7 +112,7 @@ export class Draft {
       return undefined
     }
     const v = this.base[k]
-    if (isObject(v)) return getOrMake(this.drafts, k, () => new Draft(v)).proxy
+    if (isObject(v)) return getOrMake(this.drafts, k, () => new Draft(v, this.beforeWrite)).proxy
     checkRead(this.base, k)
     this.read.add(k)
     return Array.isArray(v) ? getOrMake(this.arrays, k, () => new Assigned(v, k)).value : v
@@ -118,12 +121,14 @@ export class Draft {
   private set(k: string | symbol, v: unknown): boolean {
     if (typeof k === 'symbol') throw badRequest('a key cannot be a symbol')
     if (v === undefined) return this.delete(k)
+    this.beforeWrite?.()
     this.written.set(k, new Assigned(v, k))
     return true
   }
 
   private delete(k: string | symbol): boolean {
     if (typeof k === 'symbol') return true
+    this.beforeWrite?.()
     if (has(this.base, k)) this.written.set(k, undefined)
     else {
       this.written.delete(k)
@@ -183,6 +188,10 @@ export class Draft {
         patch.dependsOnRevision = true // a test would compare with the rounded number
       else patch.tests.push({ op: 'test', path, value })
     }
+    // Only an object can lack a member. So this tests that it is still there, and is no array, in which "0" is an index.
+    const isUnused = !(this.read.size + this.missing.size + this.drafts.size + this.written.size)
+    const needsType = isUnused || [...this.written.keys()].some(k => +k >= 0)
+    if (needsType && patch.absentLeft > this.missing.size && !has(this.base, '')) this.missing.add('')
     if (this.dependsOnAll || this.missing.size > patch.absentLeft) {
       if (path) test(path, this.base)
       else patch.dependsOnRevision = true

@@ -9,7 +9,7 @@ export interface Item<V = unknown, K extends string = string> {
   by: By
   /** When it was written; absent until the servers have it. */
   at?: string
-  /** When its time to live ends, on the servers' clock; absent without one, and until the servers have it. */
+  /** When its time to live ends, on the servers' clock; absent without one. It is estimated for a pending write. */
   expires_at?: string
 }
 

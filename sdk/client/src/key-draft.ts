@@ -42,6 +42,10 @@ export class KeyDraft {
   private value?: Assigned
   /** The atomic operations of the running function. They apply after all other writes of the transaction. */
   private atomics: Obj[] = []
+  /** The value on which they work. */
+  private beforeAtomics: unknown
+  /** By the local copy, the servers will refuse one of the atomic operations. */
+  expectsRefusal = false
   /** The expected value after earlier functions that made atomic operations, or read a rounded number. */
   private predicted?: { value: unknown }
   /** How earlier functions have written the key. */
@@ -63,13 +67,17 @@ export class KeyDraft {
   /** Notes an atomic operation, and returns it as it is sent. */
   compute(own: Obj): Obj {
     const op = { initial: initialFor(own, this.absent), ...own, ...this.place, fence: this.fence }
-    this.atomics.push(op)
+    if (this.atomics.push(op) === 1) this.beforeAtomics = this.ownResult()
     return op
+  }
+
+  private refuseAfterAtomic() {
+    if (this.atomics.length) throw badRequest(`${this.place.key} cannot be used after an atomic operation on it`)
   }
 
   /** Call this before any use of the key that is not an atomic operation. */
   adoptPrediction() {
-    if (this.atomics.length) throw badRequest(`${this.place.key} cannot be used after an atomic operation on it`)
+    this.refuseAfterAtomic()
     if (!this.predicted) return
     const { value } = this.predicted
     this.predicted = undefined
@@ -86,7 +94,7 @@ export class KeyDraft {
     }
     const { entry, old } = this
     if (!this.written) {
-      if (entry && isObject(old)) return (this.draft ??= new Draft(old)).proxy
+      if (entry && isObject(old)) return (this.draft ??= new Draft(old, () => this.refuseAfterAtomic())).proxy
       this.read = true
       if (entry) checkRead(entry, 'value')
       if (old !== undefined) this.value ??= new Assigned(old, this.place.key)
@@ -125,6 +133,7 @@ export class KeyDraft {
     this.read ||= dependOnAll
     this.written = 'deleted'
     this.value = undefined
+    this.options = {}
   }
 
   /** The function is over: see `Assigned`. With `hasOperations`, it has also made operations that are never merged. */
@@ -132,6 +141,8 @@ export class KeyDraft {
     // A policy may allow only the creation. Merged with it, a second write would pass, and its operations too.
     this.isGuess ||= hasOperations && !this.entry && this.writtenBefore === 'set'
     this.writtenBefore = this.written
+    // An array is no proxy, so a change of one shows only now.
+    if (this.atomics.length && !equal(this.beforeAtomics, this.ownResult())) this.refuseAfterAtomic()
     this.draft?.settle()
     this.value?.settle()
     if (roundedReads.size) {
@@ -146,6 +157,12 @@ export class KeyDraft {
 
   get exists() {
     return this.result() !== undefined
+  }
+
+  /** When the entry will expire, if the write is applied at this time. */
+  expiry(time: number): string | undefined {
+    const { ttl } = this.options
+    return this.written !== 'set' ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : undefined
   }
 
   /** Reports whether the entry is bound to a peer. The transaction depends on the answer. */
@@ -168,6 +185,7 @@ export class KeyDraft {
     for (const op of this.atomics) {
       const next = predict(op, value === undefined ? op.initial : value)
       if (next !== undefined) value = next
+      else this.expectsRefusal ||= op.do !== 'remove'
     }
     return value
   }
@@ -184,6 +202,7 @@ export class KeyDraft {
     const { entry, draft, options, fence, written, changedInPlace } = this
     const value = this.value?.value
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
+    if (written) absentLeft = 0 // only a patch can have tests
     const patch: Patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked, absentLeft }
     draft?.addTo(patch, '', patch.dependsOnRevision)
     if (!written && !changedInPlace) {

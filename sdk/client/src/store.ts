@@ -15,6 +15,7 @@ import {
   type Verb,
 } from './atomic.js'
 import { Claim } from './claim.js'
+import { now } from './clock.js'
 import type { Core } from './core.js'
 import { inexactError, roundedReads } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
@@ -141,7 +142,10 @@ export class Store<S extends object> {
       .sort(byAge)
       .map((place): Item => {
         const key = place.slice(store.length + 1)
-        const { by, at, expires_at } = entries.get(place) ?? { by: { kind: 'peer', peer: core.self } }
+        const entry = entries.get(place)
+        const { by, at } = entry ?? { by: { kind: 'peer', peer: core.self } }
+        const draft = running ? running.keys.get(place) : core.writer.overlay(place)
+        const expires_at = draft ? draft.expiry(now() + core.connection.ahead) : entry?.expires_at
         const pending = withOwnWrites ? running?.valueNow({ store, key }) : running?.valueBefore({ store, key })
         return { key, value: running ? pending : core.value(place), by, at, ...(expires_at && { expires_at }) }
       })

@@ -23,7 +23,7 @@ export interface Traits {
 interface Call extends Traits {
   run(tx: Transaction): unknown
   conflicts: number
-  /** A conflict has held it up, its own or that of an earlier write. */
+  /** A conflict or a refusal has held it up, its own or that of an earlier write. */
   wasDelayed?: boolean
   optimistic: boolean
   settled: boolean
@@ -78,7 +78,7 @@ const overtime = 2_000
 /**
  * The queue of a room's writes. One transaction is under way at a time. What waits is run in order on the newest state,
  * and sent as the next transaction. So nothing overtakes anything, and only the last of several values is sent.
- * Only a page that goes cannot wait for answers: see `hurry`.
+ * Only a page that goes (see `hurry`) and calls that are beyond their bounds do not wait for answers.
  */
 export class Writer {
   private unsent: Call[] = []
@@ -225,7 +225,22 @@ export class Writer {
     if (this.busy || this.pause) return
     this.busy = true
     // Writes of the same moment go together.
-    queueMicrotask(() => this.flights.length || this.sendNext())
+    queueMicrotask(() => {
+      // After a refusal, calls that are likely to meet a bound too go one by one, but all in the same round trip.
+      while (this.company && this.flights.length < waryCompany && this.expectsRefusal(this.unsent[0]))
+        void this.sendNext(true)
+      if (!this.flights.length) void this.sendNext()
+    })
+  }
+
+  private expectsRefusal(call?: Call) {
+    const tx = new Transaction(this.base)
+    try {
+      if (call) this.run(tx, call)
+    } catch {
+      return false // it fails in its turn
+    }
+    return [...tx.keys.values()].some(k => k.expectsRefusal)
   }
 
   /**
@@ -239,10 +254,10 @@ export class Writer {
     this.flush()
   }
 
-  private async sendNext() {
+  private async sendNext(expectsRefusal?: boolean) {
     const { flights } = this
-    const base = flights[flights.length - 1]?.tx.expected()
-    let calls = this.unsent.slice(0, this.alone > flights.length ? 1 : this.company)
+    const base = expectsRefusal ? undefined : flights[flights.length - 1]?.tx.expected()
+    let calls = this.unsent.slice(0, expectsRefusal || this.alone > flights.length ? 1 : this.company)
     const guards = calls[0]?.guards
     const otherAt = calls.findIndex(c => c.guards !== guards)
     if (otherAt > 0) calls.length = otherAt
@@ -340,8 +355,11 @@ export class Writer {
       }, wait + more)
     } else if (open.length > 1 && e.retry === 'never' && e.code !== 'session_ended' && e.code !== 'unknown_outcome') {
       this.unsent.unshift(...open)
+      for (const c of this.unsent) c.wasDelayed = true
       const bad = condemned(flight, e).filter(c => !c.settled)
-      if (bad.length) this.company = Math.min(open.length - bad.length, waryCompany) || undefined
+      // The calls before a refused atomic operation have passed, and would be refused again with those behind it.
+      const passed = isFinal && open.indexOf(bad[0]!)
+      if (bad.length) this.company = passed || Math.min(open.length - bad.length, waryCompany) || undefined
       else this.alone = open.length
       this.splits = maxSplits
       this.fail(bad, e)

@@ -214,3 +214,97 @@ test('a change that waits behind a delete starts from the default', async () => 
   await Promise.all(writes)
   expect([await room.read('n'), await room.read('list')]).toEqual([11, [1, 2]])
 })
+
+test('a pending write has its own expiry, on which later writes build', async () => {
+  const room = await join()
+  const minutesLeft = () => Math.round((Date.parse(room.entries('timer')[0]!.expires_at!) - room.time) / 60_000)
+  const extend = () =>
+    room.transact((state, tx) => tx.set('timer', state.timer, { ttl: (minutesLeft() + 10) * 60_000 }), patient)
+  await room.set('timer', 1, { ttl: 600_000, ...patient })
+  const writes = [room.set('timer', 2, { ttl: 1_200_000, ...patient }), extend(), extend()]
+  expect(minutesLeft()).toBe(40)
+  await Promise.all(writes)
+  expect(minutesLeft()).toBe(40)
+  const anew = [extend(), room.delete('timer', patient), room.change('timer', () => 3, patient)]
+  expect(room.entries('timer')[0]).not.toHaveProperty('expires_at')
+  await Promise.all(anew)
+  expect(room.entries('timer')).toEqual([{ key: 'timer', value: 3, by: expect.anything(), at: expect.anything() }])
+})
+
+test('a burst beyond a bound does not take a round trip for each call', async () => {
+  const [room, proxy] = await enter({ defaults: { stock: 5 } } as BaseOptions)
+  proxy.delay = 75
+  const buy = (i: number) =>
+    room.transact((state, tx) => {
+      tx.add('stock', -1, { min: 0 })
+      state[`ticket/${100 + i}`] ??= true
+    }, patient)
+  const times = Array.from({ length: 100 }, (_, i) => i)
+  const calls = [...times.map(buy), ...times.map(i => room.append('l', [i], { maxLength: 5, ...patient }))]
+  // Calls that are refused in the same round trip have seen the same frames leave.
+  const trips = new Set<number>()
+  const refused = (e: any) => trips.add(proxy.sent.length) && e.details.reason
+  const outcomes = calls.map(call => call.catch(refused))
+  await room.set('other', 1, patient)
+  const want = times.map(i => (i < 5 ? undefined : 'bound'))
+  expect(await Promise.all(outcomes)).toEqual([...want, ...want])
+  expect(trips.size).toBeLessThan(20)
+  expect([room.get('stock'), room.get('l'), room.entries('ticket/').length]).toEqual([0, [0, 1, 2, 3, 4], 5])
+})
+
+test('a draft that a function still holds cannot be changed after an atomic operation', async () => {
+  const room = await join()
+  await Promise.all([room.set('o', { n: 0, in: {}, list: [1] }, patient), room.set('list', [1], patient)])
+  const late: ((o: any, list: number[]) => unknown)[] = [
+    o => (o.n = 0),
+    o => delete o.in.gone,
+    o => o.list.pop(),
+    (_, list) => list.pop(),
+  ]
+  for (const change of late) {
+    const write = room.transact(({ o, list }, tx) => {
+      tx.add('o', 5, { path: ['n'] })
+      tx.append('list', [2])
+      change(o, list)
+    }, patient)
+    await expect(write, `${change}`).rejects.toThrow('after an atomic operation')
+  }
+  await room.transact(({ o }, tx) => {
+    o.list.pop()
+    o.n = 1
+    tx.add('o', 5, { path: ['n'] })
+  }, patient)
+  expect(await room.read('o')).toEqual({ n: 6, in: {}, list: [] })
+})
+
+test('a default of null counts as none', async () => {
+  const room = await join({ n: null, list: null })
+  await Promise.all([room.add('n', 1, patient), room.append('list', [1], patient)])
+  expect(room.getState()).toEqual({ n: 1, list: [1] })
+})
+
+test('a function that only finds an object depends only on there being one', async () => {
+  const host = await join()
+  const [room, proxy] = await enter()
+  /** Returns how often a function runs if the host is faster. */
+  const runs = async (faster: unknown, look: (state: any) => unknown) => {
+    await room.set('sale', { in: { n: 0 } }, patient)
+    proxy.beforeWrite = () => {
+      proxy.beforeWrite = undefined
+      return host.set('sale', faster, patient)
+    }
+    let count = 0
+    const run = (state: any) => {
+      look(state)
+      state.seen = ++count
+    }
+    await room.transact(run, { optimistic: false, ...patient })
+    return count
+  }
+  expect(await runs({ in: { n: 1 } }, state => !state.sale)).toBe(1)
+  expect(await runs({ in: { n: 1 } }, state => !state.sale.in)).toBe(1)
+  expect(await runs({ in: null }, state => !state.sale.in)).toBe(2)
+  expect(await runs(0, state => !state.sale)).toBe(2)
+  expect(await runs({ in: [7] }, state => (state.sale.in[0] = 1))).toBe(2)
+  expect(await room.read('sale')).toEqual({ in: [1] })
+})
