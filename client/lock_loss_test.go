@@ -112,7 +112,7 @@ func TestLock_watches_are_bounded(t *testing.T) {
 			k.ok(k.next("watch"), `{"rev":12}`)
 		}
 		acquire()
-		k.silent(10 * time.Second)
+		k.silent(2 * watchLossAfter)
 		unlocking := async(func() (bool, error) { return true, locks[0].Unlock(t.Context()) })
 		for range 2 { // in either order
 			if m := k.nextOfAny("unwatch and release"); m.Do == "release" {

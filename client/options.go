@@ -260,7 +260,7 @@ func Unique() WriteOption {
 }
 
 // TTL deletes an entry after d (1 ms or more), unless it is written again. For a lock it is the
-// length of the lease, from 1 s to 24 h. The resolution is 1 ms.
+// length of the lease, from 1 s to 24 h; in a Room, a shorter grace takes its place. The resolution is 1 ms.
 func TTL(d time.Duration) interface {
 	WriteOption
 	LockOption

@@ -8,13 +8,14 @@ import (
 	"conclave/client/wire"
 )
 
-// roomKeeper keeps a lock of the room's peer. A lock without TTL lasts as long as the peer. Its
-// lease is the peer's grace: if the servers confirm that the lock is held, it lasts at least for
-// the grace from then on.
+// roomKeeper keeps a lock of the room's peer. If the servers confirm that the lock is held, it lasts from then on at least
+// for the peer's grace, or for its TTL if that is shorter.
 type roomKeeper struct {
-	r     *Room
-	bound bool
-	delay time.Duration // of LockDelay
+	r              *Room
+	bound          bool          // the lock has no TTL
+	outlastsLease  bool          // the servers keep it beyond its lease if the peer stays in the room
+	outlastsDetach bool          // the servers keep it when the connection breaks
+	delay          time.Duration // of LockDelay
 }
 
 // confirm takes no place in the window: it must not wait behind many writes, and the servers do not
@@ -70,15 +71,15 @@ func (k *roomKeeper) release(ctx context.Context, l *Lock) error {
 	return err
 }
 
-// forget ends the turn of a lost lock. If only the clock of this process says that a lock without TTL is lost, because
-// the program slept for example, the servers keep it as long as the peer is in the room. Then it is released first,
-// after the time for which it should keep others out.
+// forget ends the turn of a lost lock. If only this process says that the lock is lost, because the program slept for
+// example, the servers may still keep it. Then it is released first, after the time for which it should keep others out.
 func (k *roomKeeper) forget(l *Lock) {
 	r := k.r
 	r.mu.Lock()
 	delete(r.locks, l)
 	r.mu.Unlock()
-	if k.bound && errors.Is(l.Err(), ErrExpired) && r.background(func() {
+	mayRemain := k.outlastsLease && errors.Is(l.Err(), ErrExpired) || k.outlastsDetach && errors.Is(l.Err(), errDetached)
+	if mayRemain && r.background(func() {
 		_ = sleep(r.ctx, k.delay)
 		_ = k.release(r.ctx, l)
 	}) {

@@ -23,10 +23,12 @@ type acquire struct {
 	Data     json.RawMessage `json:"data,omitempty"`
 }
 
-// shortestGrace is the shortest grace with which a lock without TTL can be kept over a lost
-// connection: a third of it must be enough for a request. With a shorter grace the lock ends with
-// the connection.
-const shortestGrace = 3 * time.Second
+// Confirmations cannot keep up with a grace below shortestGrace. A lock then ends with the connection, or when it has not
+// been confirmed for gracelessLease.
+const (
+	shortestGrace  = time.Second
+	gracelessLease = 3 * time.Second
+)
 
 // fenced is the body of renew, release and validate.
 type fenced struct {
@@ -40,9 +42,8 @@ type fenced struct {
 // goroutines of this Room, have asked for it. The wait ends with ctx, or after Wait with
 // ErrLockTimeout.
 //
-// With TTL the lock is a lease, which is renewed until Unlock. Without TTL it lasts as long as this
-// peer is in the room. So it survives a lost connection that is shorter than the peer's grace,
-// unless ReleaseOnDetach is given.
+// The lock ends when this peer leaves the room, so its lease is the peer's grace, or the TTL if that is shorter. It is
+// renewed until Unlock, and survives a lost connection within the lease, unless ReleaseOnDetach is given.
 //
 // If ctx ends while the lock may have been granted, the Room releases it in the background.
 func (r *Room) Lock(ctx context.Context, key string, opts ...LockOption) (*Lock, error) {
@@ -182,13 +183,13 @@ func (r *Room) confirmed(
 ) (*Lock, error) {
 	r.mu.Lock()
 	inDoubt := req.waited && req.unsure || req.endedFence >= fence
-	lease, owner, bound := o.ttl, r.peer, o.ttl == 0
-	if bound {
-		lease = max(r.grace, shortestGrace)
-		o.onDetach = o.onDetach || r.grace < shortestGrace
-	}
+	owner, grace := r.peer, r.grace
 	r.mu.Unlock()
-	k := &roomKeeper{r: r, bound: bound, delay: o.delay}
+	lease := peerLease(o.ttl, grace)
+	k := &roomKeeper{
+		r: r, bound: o.ttl == 0, outlastsLease: lease != o.ttl, outlastsDetach: grace > 0 && !o.onDetach, delay: o.delay,
+	}
+	o.onDetach = o.onDetach || grace < shortestGrace
 	probe := &Lock{store: name.store, key: name.key, fence: fence, lease: lease}
 	for done := 0; done == 0 && inDoubt || needsConfirmation(sent, lease, done); done++ {
 		sent = time.Now()
@@ -216,6 +217,17 @@ func (r *Room) confirmed(
 	l.begin(context.Background(), &r.work, k, sent)
 	r.work.Go(func() { r.watchForLoss(l) })
 	return l, nil
+}
+
+// peerLease returns for how long a confirmation shows that a peer's lock is held. ttl is 0 if the lock has none.
+func peerLease(ttl, grace time.Duration) time.Duration {
+	if grace < shortestGrace {
+		grace = gracelessLease
+	}
+	if ttl == 0 {
+		return grace
+	}
+	return min(ttl, grace)
 }
 
 // noteEndedGrants tells the acquires in flight which grants of their locks have ended. The caller holds mu.
