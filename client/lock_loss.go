@@ -35,8 +35,7 @@ func (r *Room) watchForLoss(l *Lock) {
 			return
 		}
 		if why := l.howItEnded(u.Events); why != "" {
-			lost := wire.Errorf(wire.NotHolder, "the lock is not held with fence %d any more", l.fence)
-			l.end(lost.With("reason", why))
+			l.endAs(why)
 			return
 		}
 		if u.Snapshot != nil && !l.isHeldIn(u.Snapshot.Locks) {
@@ -68,6 +67,11 @@ func (l *Lock) howItEnded(events []wire.Event) (how string) {
 		}
 	}
 	return ""
+}
+
+// endAs ends the lock with the state that its event has.
+func (l *Lock) endAs(state string) {
+	l.end(wire.Errorf(wire.NotHolder, "the lock is not held with fence %d any more", l.fence).With("reason", state))
 }
 
 // isHeldIn reports whether the lock is held according to a list of locks.

@@ -125,3 +125,16 @@ func TestLock_watches_are_bounded(t *testing.T) {
 		k.leave(r)
 	})
 }
+
+// The room's own watch for the loss starts only later, and not for every lock.
+func TestLock_ends_with_an_event_right_after_its_grant(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+		r, k := s.join(c, JoinOptions{})
+		l := take(t, r, k, "11")
+		k.send(`{"events":[{"type":"lock","store":"default","key":"stage","state":"broken","owner":"p1","fence":11,"rev":12}],"rev":12}`)
+		if synctest.Wait(); l.Status().Reason != LostBroken {
+			t.Errorf("got %+v, want a broken lock", l.Status())
+		}
+		k.leave(r)
+	})
+}

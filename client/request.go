@@ -33,9 +33,6 @@ type request struct {
 	orphaned  bool // an acquire that has ended with its peer
 	epoch     int  // of the peer, when it was answered
 
-	lock       lockName // of an acquire
-	endedFence uint64   // the newest grant of that lock whose end an event has reported meanwhile
-
 	// queued is called when the request gets an id, and accepted when its answer is ok, both with
 	// mu held. Either may be nil.
 	queued   func(id uint64)

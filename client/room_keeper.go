@@ -8,8 +8,8 @@ import (
 	"conclave/client/wire"
 )
 
-// roomKeeper keeps a lock of the room's peer. If the servers confirm that the lock is held, it lasts from then on at least
-// for the peer's grace, or for its TTL if that is shorter.
+// roomKeeper keeps a lock of the room's peer. If the servers confirm that the lock is held, it lasts from then on at
+// least for the peer's grace, or for its TTL if that is shorter.
 type roomKeeper struct {
 	r              *Room
 	bound          bool          // the lock has no TTL
@@ -72,7 +72,8 @@ func (k *roomKeeper) release(ctx context.Context, l *Lock) error {
 }
 
 // forget ends the turn of a lost lock. If only this process says that the lock is lost, because the program slept for
-// example, the servers may still keep it. Then it is released first, after the time for which it should keep others out.
+// example, the servers may still keep it. Then it is released first, after the time for which it should keep others
+// out.
 func (k *roomKeeper) forget(l *Lock) {
 	r := k.r
 	r.mu.Lock()

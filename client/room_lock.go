@@ -23,8 +23,8 @@ type acquire struct {
 	Data     json.RawMessage `json:"data,omitempty"`
 }
 
-// Confirmations cannot keep up with a grace below shortestGrace. A lock then ends with the connection, or when it has not
-// been confirmed for gracelessLease.
+// Confirmations cannot keep up with a grace below shortestGrace. A lock then ends with the connection, or when it has
+// not been confirmed for gracelessLease.
 const (
 	shortestGrace  = time.Second
 	gracelessLease = 3 * time.Second
@@ -109,7 +109,10 @@ func (r *Room) grant(ctx context.Context, name lockName, o lockOptions, until ti
 		if err != nil {
 			return nil, err
 		}
-		req.acquire, req.lock = true, name
+		req.acquire = true
+		r.mu.Lock()
+		r.turns[name].endedFence = 0 // after a restore, fences can be smaller
+		r.mu.Unlock()
 		sent := time.Now()
 		fence, err := r.acquire(ctx, req, name)
 		if errors.Is(err, ErrNotHolder) && !req.orphaned {
@@ -182,7 +185,7 @@ func (r *Room) confirmed(
 	ctx context.Context, req *request, name lockName, o lockOptions, fence uint64, sent time.Time,
 ) (*Lock, error) {
 	r.mu.Lock()
-	inDoubt := req.waited && req.unsure || req.endedFence >= fence
+	inDoubt := req.waited && req.unsure || r.turns[name].endedFence >= fence
 	owner, grace := r.peer, r.grace
 	r.mu.Unlock()
 	lease := peerLease(o.ttl, grace)
@@ -210,6 +213,9 @@ func (r *Room) confirmed(
 		ended := wire.Errorf(wire.NotHolder, "the lock has ended with the connection that it was granted to")
 		return nil, ended.With("reason", "detached")
 	}
+	if r.turns[name].endedFence >= fence {
+		return nil, wire.Errorf(wire.NotHolder, "the lock is not held with fence %d any more", fence)
+	}
 	l := &Lock{
 		store: name.store, key: name.key, owner: owner, holder: owner, fence: fence, lease: lease, onStatus: o.onStatus,
 	}
@@ -230,16 +236,22 @@ func peerLease(ttl, grace time.Duration) time.Duration {
 	return min(ttl, grace)
 }
 
-// noteEndedGrants tells the acquires in flight which grants of their locks have ended. The caller holds mu.
+// noteEndedGrants ends the locks whose end the events report, and records it for grants that have no Lock yet. The
+// caller holds mu.
 func (r *Room) noteEndedGrants(events []wire.Event) {
 	for i := range events {
 		e := &events[i]
 		if e.Type != EventLock || e.State == LockAcquired || e.State == "queue" || e.Owner != r.peer {
 			continue
 		}
-		for _, req := range r.pending {
-			if req.acquire && req.lock == (lockName{e.Store, e.Key}) {
-				req.endedFence = max(req.endedFence, e.Fence)
+		t := r.turns[lockName{e.Store, e.Key}]
+		if t == nil {
+			continue
+		}
+		t.endedFence = max(t.endedFence, e.Fence)
+		for l := range r.locks {
+			if l.fence == e.Fence && l.store == e.Store && l.key == e.Key {
+				l.endAs(e.State)
 			}
 		}
 	}

@@ -15,6 +15,10 @@ type lockName struct{ store, key string }
 type turn struct {
 	window *window // of size 1
 	users  int     // in it or waiting; the last one removes it. Guarded by mu of the Room
+
+	// endedFence is the peer's newest grant of the lock whose end an event has reported since the last acquire was sent.
+	// Guarded by mu of the Room.
+	endedFence uint64
 }
 
 // takeTurn waits until no other goroutine of the room asks for or holds the lock.
