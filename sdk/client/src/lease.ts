@@ -63,6 +63,8 @@ export class Lease {
   }
 
   hold(name: string, probe: Probe) {
+    // The request that got it counts as the first probe. Later writes do not: they do not show that a lock is held.
+    if (!this.probes.size) this.askedAt = Math.max(this.askedAt, this.confirmedAt)
     this.probes.set(name, probe)
     this.check()
   }
@@ -113,7 +115,7 @@ export class Lease {
     const time = now()
     if (this.over) this.setLapsed(true)
     else if (time >= this.until) this.until = time + Math.min(2_000, this.term)
-    const askAt = () => Math.max(this.askedAt, this.confirmedAt) + this.term / 3
+    const askAt = () => this.askedAt + this.third
     if (time >= askAt()) this.ask()
     this.dueAt = Math.min(this.lapsed ? Infinity : this.until, askAt() > time ? askAt() : Infinity)
     clearTimeout(this.timer) // a listener may have called this method again

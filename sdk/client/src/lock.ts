@@ -52,6 +52,7 @@ const suspiciousWait = 5000
 export class Locks {
   private readonly turns = new Map<string, Promise<void>>()
   private readonly held = new Map<string, Grant & { lose(why: string): void }>()
+  private snapshotRev = 0
 
   constructor(private readonly core: Core) {
     core.on('locks lost', () => this.loseAll(notInRoom))
@@ -64,10 +65,8 @@ export class Locks {
       if (endsGrant(e) && held?.fence === e.fence) held.lose(`the lock was ${e.state}`)
     })
     core.on('replaced', (rev: number) => {
-      // A fence is the revision of its grant, so an older snapshot cannot have the lock.
-      for (const [place, held] of this.held) {
-        if (held.visible && held.fence <= rev && !this.shows(place, held.fence)) held.lose(gone)
-      }
+      this.snapshotRev = rev
+      for (const [place, held] of this.held) if (this.isMissing(place, held)) held.lose(gone)
       for (const place of core.replica.locks.keys()) this.releaseStray(place)
     })
     core.on('locks', e => e && this.releaseStray(placeId(e)))
@@ -75,6 +74,11 @@ export class Locks {
 
   private shows(place: string, fence: number) {
     return !!this.core.replica.locks.get(place)?.holders.some(h => h.fence === fence)
+  }
+
+  /** A fence is the revision of its grant, so an older snapshot cannot have the lock. */
+  private isMissing(place: string, grant: Grant) {
+    return grant.visible && grant.fence <= this.snapshotRev && !this.shows(place, grant.fence)
   }
 
   private loseAll(why: string) {
@@ -120,6 +124,11 @@ export class Locks {
     const aborted = new Promise<void>(done => stop.signal.addEventListener('abort', () => done()))
     const { connection, writer } = this.core
     let grant: Grant | undefined
+    // The end of a grant can arrive before the response that confirms it, or together with it.
+    let endedFence = 0
+    const stopListening = this.core.on('lock received', (e: LockEvent) => {
+      if (endsGrant(e) && placeId(e) === place) endedFence = Math.max(endedFence, e.fence)
+    })
     try {
       if (before && !signal?.aborted) {
         let queued = wait >= longest && !signal && connection.status !== 'closed'
@@ -134,8 +143,11 @@ export class Locks {
       }
       const left = () => Math.min(longest, Math.max(0, Math.round(wait - now() + begun)))
       timer = abortIn(left() + 2000) // without a connection, nobody answers
-      while (!grant) {
+      let replica: unknown // each snapshot replaces it
+      while (!grant || endedFence >= grant.fence || (replica !== this.core.replica && this.isMissing(place, grant))) {
         if (signal?.aborted || stop.signal.aborted) throw timeout
+        endedFence = 0 // after a restore, fences can be smaller
+        replica = this.core.replica
         const askedAt = now()
         grant = await this.acquire(at, left(), stop.signal).catch(e => {
           // The repeat of a request gets this refusal if its response was lost, and its grant has ended since.
@@ -150,6 +162,7 @@ export class Locks {
       throw e
     } finally {
       clearTimeout(timer)
+      stopListening()
       signal?.removeEventListener('abort', abort)
     }
     return this.hold(at, grant, stop, work, release, lends)
@@ -167,7 +180,6 @@ export class Locks {
     const options: RequestOptions = { ofPeer: true, stop: { signal, error: timeout } }
     let sentAt = now()
     let visible = true
-    let endedFence = 0
     let probes: ReturnType<typeof setInterval> | undefined
     let aliveAt = sentAt
     const { helloSentAt } = connection
@@ -181,19 +193,15 @@ export class Locks {
       )
     }
     const waiting = () => (probes ??= setInterval(probe, lease.third * 0.75))
-    const stop = this.core.on('lock received', (e: LockEvent) => {
-      if (endsGrant(e) && placeId(e) === placeId(at)) endedFence = Math.max(endedFence, e.fence)
-    })
     let fence: number
     try {
       fence = (await connection.request({ do: 'acquire', ...at, wait_ms }, { ...options, waiting })).fence
     } finally {
       clearInterval(probes)
-      stop()
     }
     sentAt = aliveAt
     const isOldWait = !!probes && (helloSentAt !== connection.helloSentAt || now() - sentAt > lease.third)
-    let unsure = isOldWait || endedFence >= fence || !this.shows(placeId(at), fence)
+    let unsure = isOldWait || !this.shows(placeId(at), fence)
     // The response to a request that was sent long ago does not say how old the grant is.
     while (unsure || !lease.covers(sentAt)) {
       if (signal.aborted) throw timeout

@@ -83,7 +83,7 @@ test('a healthy connection keeps a lock, and a silent one loses it within the gr
 
 test.each([
   { seconds: 1, reads: true, states: ['acquired'], confirms: false },
-  { seconds: 1, reads: true, states: ['acquired', 'broken'], confirms: true },
+  { seconds: 1, reads: true, states: [], confirms: true },
   { seconds: 12, reads: true, states: ['acquired'], confirms: false },
   { seconds: 5, reads: false, states: ['acquired'], confirms: true },
 ])('a grant is confirmed only if it may be old or over: %j', async ({ seconds, reads, states, confirms }) => {
@@ -104,6 +104,20 @@ test.each([
   socket.say({ rev: 7, events: states.map(state => ({ ...event, state })) })
   socket.say({ id: acquire, ok: { fence: 7 } })
   expect(await held).toBe(confirms)
+})
+
+test('a grant whose end arrives together with its confirmation is asked for again', async () => {
+  await open().ready
+  const fences = [7, 9]
+  const respond = socket.send.bind(socket)
+  socket.send = text => {
+    const { id, do: verb, fence } = JSON.parse(text)
+    if (verb === 'acquire') socket.say({ id, ok: { fence: fences.shift() } })
+    else respond(text)
+    const broken = { type: 'lock', rev: 8, store: 'default', key: 'stage', owner: 'p1', fence, state: 'broken' }
+    if (verb === 'validate' && fence === 7) socket.say({ rev: 8, events: [broken] })
+  }
+  expect(await room.lock('stage', lock => lock.fence)).toBe(9)
 })
 
 const servers = 'http://n1,http://n2,http://n3'
