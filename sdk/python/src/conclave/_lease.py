@@ -24,7 +24,7 @@ class Lease:
     def __init__(self, core: Core) -> None:
         self._core = core
         self._grace = 15.0
-        self._until = self._renewed_at = -math.inf
+        self._until = self._asked_at = -math.inf
         self._probes: dict[Hashable, tuple[Object, Callable[[Object], None]]] = {}
         self._timer: asyncio.TimerHandle | None = None
 
@@ -47,6 +47,9 @@ class Lease:
 
     def hold(self, name: Hashable, probe: Object, on_response: Callable[[Object], None]) -> None:
         """Keep the lease alive with a linearizable read, until `drop`."""
+        # The request that got it counts as the first probe. Later writes do not: they do not show that a lock is held.
+        if not self._probes:
+            self._asked_at = max(self._asked_at, self._until - self._term)
         self._probes[name] = probe, on_response
         self.check()
 
@@ -60,13 +63,12 @@ class Lease:
             return
         lapsed = self.over
         self._until = max(self._until, sent_at + self._term)
-        self._renewed_at = max(self._renewed_at, sent_at)
         if lapsed:
             self.check()
 
     def connected(self, grace: float) -> None:
         """Probe at once, because what this peer holds may have been taken while it was away."""
-        self._grace, self._renewed_at = grace, -math.inf
+        self._grace, self._asked_at = grace, -math.inf
         self.check()
 
     def disconnected(self) -> None:
@@ -87,11 +89,11 @@ class Lease:
             self._core.locks.lose_all("the servers have not confirmed it within the grace period")
         if not self._probes:
             return
-        if time >= self._renewed_at + self._term / 3:
-            self._renewed_at = time
+        if time >= self._asked_at + self._term / 3:
+            self._asked_at = time
             for body, on_response in self._probes.values():
                 self._probe(body, on_response)
-        due = min(self._renewed_at + self._term / 3, self._until if self._until > time else math.inf)
+        due = min(self._asked_at + self._term / 3, self._until if self._until > time else math.inf)
         self._timer = asyncio.get_running_loop().call_later(due - time, self.check)
 
     def _probe(self, body: Object, on_response: Callable[[Object], None]) -> None:

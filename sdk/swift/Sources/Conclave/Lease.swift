@@ -78,10 +78,12 @@ final class Lease {
       core.notify(.lease)
     }
     timer = nil
+    // The request that gets a lock counts as its first probe. Later writes do not show that it is held.
+    if !holdsAnything { askedAt = max(askedAt, confirmedAt) }
     guard holdsAnything, !hasEnded else { return }
-    if now() >= max(askedAt, confirmedAt) + term / 3 { ask() }
+    if now() >= askedAt + term / 3 { ask() }
     let time = now()
-    let due = [until, max(askedAt, confirmedAt) + term / 3].filter { $0 > time }.min()
+    let due = [until, askedAt + term / 3].filter { $0 > time }.min()
     timer = due.map { core.after($0 - time) { [self] in check() } }
   }
 

@@ -17,6 +17,8 @@ final class Locks {
     fileprivate var acquire: Requests.Request?
     /// False if earlier servers neither show nor validate the lock, because this peer may not read the key.
     fileprivate var isVisible = true
+    /// The newest grant of the lock that has ended since the acquire was sent.
+    fileprivate var endedFence = 0
     fileprivate(set) var isInScope = false
     fileprivate var isReleasing = false
     fileprivate var exit: Call<Void>?
@@ -44,6 +46,7 @@ final class Locks {
 
   private unowned let core: Core
   private var queues: [Place: [Turn]] = [:]
+  private var snapshotRev = 0
   /// The fences of the grants that are held.
   private(set) var held: [Place: Int] = [:]
   /// The fences that writes carry. A lost lock's fence stays until its scope ends, so that late writes are refused.
@@ -78,7 +81,9 @@ final class Locks {
   }
 
   func lose(_ place: Place, fence: Int, _ reason: String) {
-    guard held[place] == fence, let turn = queues[place]?.first else { return }
+    guard let turn = queues[place]?.first else { return }
+    turn.endedFence = max(turn.endedFence, fence)
+    guard held[place] == fence else { return }
     turn.loss = ConclaveError(.staleFence, "the lock \(place.key.text) was lost: \(reason)")
     turn.onLoss?()
     release(turn, fence: fence)  // The servers still have it if only the lease has run out.
@@ -95,10 +100,15 @@ final class Locks {
   }
 
   func snapshotArrived(rev: Int) {
-    // A fence is the revision of its grant, so an older snapshot cannot have the lock.
-    for (place, fence) in held where fence <= rev && core.replica.holders[place]?[fence] == nil {
-      if queues[place]?.first?.isVisible == true { lose(place, fence: fence, "the servers no longer have this grant") }
+    snapshotRev = rev
+    for (place, fence) in held where isMissing(place, fence: fence) {
+      lose(place, fence: fence, "the servers no longer have this grant")
     }
+  }
+
+  /// A fence is the revision of its grant, so an older snapshot cannot have the lock.
+  private func isMissing(_ place: Place, fence: Int) -> Bool {
+    queues[place]?.first?.isVisible == true && fence <= snapshotRev && core.replica.holders[place]?[fence] == nil
   }
 
   private func limit(_ turn: Turn, slack: TimeInterval) {
@@ -120,6 +130,7 @@ final class Locks {
     let sentAt = now()
     let wait = min(Self.longestWait, max(0, turn.waitUntil - sentAt))
     var hasWaited = false
+    turn.endedFence = 0  // After a restore, fences can be smaller.
     let body = turn.place.request("acquire", [("wait_ms", JSONValue(Int(wait * 1000)))])
     let request = Requests.Request(body, .ofPeer) { [self] result in
       let isOldWait = hasWaited && (turn.acquire?.repeats != 0 || !core.lease.isRecent(sentAt: sentAt))
@@ -149,6 +160,8 @@ final class Locks {
     if turn.grant.isFinished { return release(turn, fence: fence) }
     // The response to a request that was sent long ago does not say how old the grant is.
     guard core.lease.covers(sentAt: confirmedAt) else { return validate(turn, fence: fence) }
+    // The end of a grant can arrive before the response that confirms it.
+    if turn.endedFence >= fence || isMissing(turn.place, fence: fence) { return acquire(turn) }
     core.lease.confirm(sentAt: confirmedAt)
     turn.timer = nil
     turn.isInScope = true

@@ -100,11 +100,17 @@ final class Locks {
     } finally {
       waiter.stopTimers();
     }
-    return _hold(Grant._(_core, at, fence), body, endTurn, fenced);
+    return _hold(Grant._(_core, at, fence), waiter, body, endTurn, fenced);
   }
 
-  Future<T> _hold<T>(Grant lock, FutureOr<T> Function(Grant) body, void Function() endTurn, bool fenced) async {
-    final Core(:lease, :replica, :hub) = _core;
+  Future<T> _hold<T>(
+    Grant lock,
+    _Waiter waiter,
+    FutureOr<T> Function(Grant) body,
+    void Function() endTurn,
+    bool fenced,
+  ) async {
+    final Core(:lease, :hub) = _core;
     final Grant(:at, :fence) = lock;
     Future<void>? released;
     Future<void> release() {
@@ -119,16 +125,10 @@ final class Locks {
       unawaited(release()); // the servers still have the lock if only this client's clock has run out
     }
 
-    // With earlier servers, the local copy never has the lock of a key that this peer may not read.
-    var seen = false;
     void gone() => lose(_gone.message);
     void check(Object? _) {
       if (lease.isOver) lose('this peer has left the room, or was without a connection for too long');
-      if (replica.hasGrant(at, fence)) {
-        seen = true;
-      } else if (seen) {
-        gone();
-      }
+      if (waiter.hasEnded(fence)) gone();
     }
 
     final stops = [hub.on(Topic.locks, check), hub.on(Topic.lease, check)];
@@ -175,6 +175,9 @@ final class _Waiter {
   Timer? _turnTimer;
   Request? _acquire;
 
+  /// False if earlier servers neither show nor validate the lock, because this peer may not read the key.
+  bool _isVisible = true;
+
   /// Fails when the caller stops waiting.
   Future<int> get abandoned => _abandoned.future;
 
@@ -188,6 +191,10 @@ final class _Waiter {
     _timer?.cancel();
     _turnTimer?.cancel();
   }
+
+  /// Reports whether the local copy shows that a grant has ended. A fence is the revision of its grant, so an older
+  /// copy cannot have the lock.
+  bool hasEnded(int fence) => _isVisible && (_core.replica.rev ?? 0) >= fence && !_core.replica.hasGrant(_at, fence);
 
   /// Returns the fence of a grant, which can arrive after the wait was abandoned.
   Future<int> acquire(Future<void>? turn) async {
@@ -223,9 +230,10 @@ final class _Waiter {
     while (confirmedAt == null || !_core.lease.covers(confirmedAt)) {
       if (_abandoned.isCompleted) return true; // it is released in any case
       confirmedAt = now();
-      if (!await _core.lease.isValid(_request('validate', _at, fence), Delivery.peer)) return false;
+      final probe = _request('validate', _at, fence);
+      if (!await _core.lease.isValid(probe, Delivery.peer, () => _isVisible = false)) return false;
     }
     _core.lease.confirm(confirmedAt);
-    return true;
+    return !hasEnded(fence); // its end can arrive before the response that confirms it
   }
 }

@@ -66,10 +66,14 @@ internal class Lease(private val core: Core) {
         val over = isOver
         if (over) core.locks.loseAll("the servers have not confirmed it within the grace period")
         if (core.state.value.trusted == over) core.state.value = core.state.value.copy(trusted = !over)
-        if (core.locks.active().isEmpty() && ownClaim() == null) return
+        if (core.locks.active().isEmpty() && ownClaim() == null) {
+            // The request that gets a lock counts as its first probe. Later writes do not show that it is held.
+            askedAt = maxOf(askedAt, confirmedAt)
+            return
+        }
         val now = Clock.now()
-        if (now >= maxOf(askedAt, confirmedAt) + term / 3) ask()
-        val next = minOf(if (over) Long.MAX_VALUE else until, maxOf(askedAt, confirmedAt) + term / 3)
+        if (now >= askedAt + term / 3) ask()
+        val next = minOf(if (over) Long.MAX_VALUE else until, askedAt + term / 3)
         // Timers stand still while the device sleeps, so a long one would be late.
         timer = core.later(minOf(next - now, 1_000)) { check() }
     }

@@ -94,6 +94,7 @@ internal class Guard(private val grant: Grant, val fence: Long) {
 /** The locks of a room handle. The servers see one owner, so the callers of one handle take turns here first. */
 internal class Locks(private val core: Core) {
     private val grants = mutableListOf<Grant>()
+    private var snapshotRev = 0L
 
     /** The fences that writes carry. A lost lock stays here until its block has ended, so that late writes fail. */
     val fences: MutableMap<Place, Long> = ConcurrentHashMap()
@@ -237,7 +238,7 @@ internal class Locks(private val core: Core) {
             if (!grant.isValid(fence) { core.requests.persist(it) }) return
             isUnsure = false
         }
-        if (grant.fence == null) return
+        if (grant.fence == null || isMissing(grant)) return
         core.lease.confirm(sentAt)
         grant.isHeld = grant.granted.complete(fence)
         core.lease.check()
@@ -253,10 +254,14 @@ internal class Locks(private val core: Core) {
         if (grant.isHeld) grant.lose(reason) else grant.fence = null
     }
 
+    fun replaced(rev: Long) {
+        snapshotRev = rev
+        active().filter(::isMissing).forEach { it.lose(GONE) }
+    }
+
     /** A fence is the revision of its grant, so only a snapshot of that revision or a later one must have the lock. */
-    fun replaced(rev: Long) = active()
-        .filter { it.isVisible && (it.fence ?: 0) <= rev && core.replica.grants[it.place] != it.fence }
-        .forEach { it.lose(GONE) }
+    private fun isMissing(grant: Grant) =
+        grant.isVisible && (grant.fence ?: 0) <= snapshotRev && core.replica.grants[grant.place] != grant.fence
 }
 
 private suspend fun either(a: Job, b: Job) = select<Unit> {
