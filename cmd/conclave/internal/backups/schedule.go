@@ -35,7 +35,9 @@ type Schedule struct {
 	size     atomic.Int64                 // of the newest backup
 	clusters map[backupfile.Backup]string // of the backups that were last listed; "" for a damaged one
 	future   string                       // the location of a backup whose time has not come
-	crowded  bool                         // backups were deleted for space
+	crowded  bool                         // backups were deleted for space, and the full number does not fit yet
+	short    shortage
+	spaceAt  func(dir string) Space // nil means SpaceAt
 }
 
 // Made is a scheduled backup of this node.
@@ -58,7 +60,8 @@ func (s *Schedule) Run(
 				due, failure = s.step(ctx, view, due.IsZero(), log)
 				s.attempt.Store(nil)
 			}
-			_ = s.makeSpace(ctx, view.Cluster(), 0) // the data grows between backups too; the next one reports an error
+			// The data grows between backups too. The next one reports an error.
+			_ = s.makeSpace(ctx, view.Cluster(), 0, patience, log)
 		}
 		report(failure, s.advice()...)
 		select {
@@ -104,7 +107,7 @@ func (s *Schedule) write(ctx context.Context, view *fsm.View, log *slog.Logger) 
 	name := prefix + now.UTC().Format(backupfile.TimeLayout) + backupfile.Suffix
 	info, err := s.Store.Write(ctx, name, func(to io.Writer) error {
 		return view.WriteBackup(&spaceWriter{to: to, makeSpace: func(unfinished float64) error {
-			return s.makeSpace(ctx, view.Cluster(), unfinished)
+			return s.makeSpace(ctx, view.Cluster(), unfinished, patience, log)
 		}})
 	})
 	if err == nil {

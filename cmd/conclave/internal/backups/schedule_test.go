@@ -99,7 +99,7 @@ func TestSpace_deletes_only_if_it_helps(t *testing.T) {
 		"the backups have filled the disk":    {0, 1e9, 7},
 	} {
 		older := slices.Repeat([]Made{{Backup: backupfile.Backup{Bytes: int64(test.each)}}}, 23)
-		if got, _ := (Space{test.free, 100e9}).toDelete(older, 24*test.each, test.each); len(got) != test.want {
+		if got := (Space{test.free, 100e9}).toDelete(older, 24*test.each, test.each); len(got) != test.want {
 			t.Errorf("%s: %d are deleted, want %d", name, len(got), test.want)
 		}
 	}

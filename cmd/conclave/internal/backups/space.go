@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
+	"time"
 
 	"conclave/cmd/conclave/internal/backupfile"
 )
@@ -18,6 +20,15 @@ const (
 	logReserve       = 2 << 30 // for the log to grow, but at most a quarter of the disk
 	snapshotsReserve = 4       // two are retained, while one arrives and one is written
 )
+
+// A shortage that the node has not caused costs one backup after each of these periods, because it may pass.
+const (
+	patience      = time.Minute
+	startPatience = 3 * time.Second
+)
+
+// slack is how much the node's files may grow during a shortage before that costs a backup.
+const slack = 1 << 20
 
 // clusterFile, in the data directory, tells BeforeStart whose backups are the node's own.
 const clusterFile = "backups-of"
@@ -40,11 +51,18 @@ func (d Space) sharedWith(other Space) bool {
 // least is the free space below which the disk is nearly full, whatever the size of the state.
 func (d Space) least() float64 { return min(logReserve/2, d.Total/10) }
 
-// toDelete returns the first of some expendable backups that have to go, and whether the rest then fits. held is the
-// size of all backups. None goes if something else has filled the disk, so that it would stay nearly full without them.
-func (d Space) toDelete(expendable []Made, held, state float64) (doomed []Made, fits bool) {
-	reserve := min(logReserve, d.Total/4) + snapshotsReserve*state
-	allowed := max(d.Free+held-reserve, (d.Free+held)/10)
+// reserve is the free space that the data should have.
+func (d Space) reserve(state float64) float64 { return min(logReserve, d.Total/4) + snapshotsReserve*state }
+
+// allowance is how much all backups may take. held is their present size.
+func (d Space) allowance(held, state float64) float64 {
+	return max(d.Free+held-d.reserve(state), (d.Free+held)/10)
+}
+
+// toDelete returns the first of some expendable backups that have to go for the rest to fit. held is the size of all
+// backups. None goes if something else has filled the disk, so that it would stay nearly full without them.
+func (d Space) toDelete(expendable []Made, held, state float64) (doomed []Made) {
+	allowed := d.allowance(held, state)
 	if d.Free+sizeOf(expendable) >= d.least() {
 		for _, b := range expendable {
 			if held > allowed {
@@ -52,37 +70,76 @@ func (d Space) toDelete(expendable []Made, held, state float64) (doomed []Made, 
 			}
 		}
 	}
-	return doomed, held <= allowed
+	return doomed
+}
+
+// shortage tells the node's own growth from that of other programs. A node's claim is its data, its backups and the
+// reserve. Its room is its data, its backups and the free space, so only others change that.
+type shortage struct {
+	claim float64   // before the shortage; 0 until the first look
+	due   time.Time // when a lasting shortage costs the next backup; zero if none is to go
+	room  float64   // with less than this, others have taken the space of the backup that was last deleted
 }
 
 func (s *Schedule) isLocal() bool { return !backupfile.IsURL(s.Store.Locate("")) }
 
-// makeSpace deletes backups while the data may need their space, but never the newest. unfinished is the size of a
-// backup that is being written. It returns errNoSpace if that is not enough.
-func (s *Schedule) makeSpace(ctx context.Context, cluster string, unfinished float64) error {
-	disk := SpaceAt(s.Data)
-	if !s.isLocal() || !disk.sharedWith(SpaceAt(s.Store.Locate(""))) {
+func (s *Schedule) space(dir string) Space {
+	if s.spaceAt != nil {
+		return s.spaceAt(dir)
+	}
+	return SpaceAt(dir)
+}
+
+// makeSpace deletes backups while the data may need their space, but never the newest. The node's own growth gets space
+// at once. Any other shortage costs one backup after each wait, as long as the space that this frees stays free.
+// unfinished is the size of a backup that is being written. It returns errNoSpace if there is no space for that.
+func (s *Schedule) makeSpace(
+	ctx context.Context, cluster string, unfinished float64, wait time.Duration, log *slog.Logger,
+) error {
+	disk := s.space(s.Data)
+	if !s.isLocal() || !disk.sharedWith(s.space(s.Store.Locate(""))) {
 		return nil
 	}
 	own, err := s.own(ctx, cluster)
 	if err != nil {
 		return err
 	}
-	doomed, fits := disk.toDelete(s.Keep.expendable(own), sizeOf(own)+unfinished, max(s.stateSize(), unfinished))
+	held, state, data := sizeOf(own)+unfinished, max(s.stateSize(), unfinished), SizeOnDisk(s.Data)
+	allowed, claim, room := disk.allowance(held, state), data+held+disk.reserve(state), data+held+disk.Free
+	s.crowded = s.crowded && held+float64(s.size.Load())*float64(max(0, s.Keep.Latest-len(own))) > allowed
+	if s.short.claim == 0 {
+		s.short.claim = claim
+	}
+	doomed := disk.toDelete(s.Keep.expendable(own), held, state)
+	if len(doomed) == 0 {
+		s.short.due = time.Time{}
+	} else if s.short.due.IsZero() {
+		s.short.due = time.Now().Add(wait)
+	}
 	for _, b := range doomed {
+		size, grown := float64(b.Bytes), claim > s.short.claim+slack
+		if !grown && (time.Now().Before(s.short.due) || room < s.short.room) {
+			break
+		}
 		if err := s.Store.Remove(ctx, b.Name); err != nil {
 			return fmt.Errorf("delete an old backup: %w", err)
 		}
-		s.crowded = true
+		log.Warn("deleted a backup to make space for the data", "file", s.Store.Locate(b.Name), "bytes", b.Bytes)
+		s.crowded, held, claim, disk.Free = true, held-size, claim-size, disk.Free+size
+		if !grown {
+			s.short = shortage{claim: claim, due: time.Now().Add(wait), room: room - size/2}
+		}
 	}
-	if !fits {
+	if held <= allowed {
+		s.short = shortage{claim: claim}
+	} else if claim > s.short.claim+slack || disk.Free < disk.least() {
 		return errNoSpace
 	}
 	return nil
 }
 
 // BeforeStart frees the space that a node with data needs to start. Its backups may have filled the disk.
-func (s *Schedule) BeforeStart(ctx context.Context) error {
+func (s *Schedule) BeforeStart(ctx context.Context, log *slog.Logger) error {
 	if !s.isLocal() {
 		return nil
 	}
@@ -90,7 +147,19 @@ func (s *Schedule) BeforeStart(ctx context.Context) error {
 	if made, _ := s.List(ctx); err != nil && len(made) > 0 { // earlier releases do not write that file
 		cluster = []byte(made[len(made)-1].Cluster)
 	}
-	return errors.Join(s.Store.RemoveUnfinished(ctx, s.prefix()), s.makeSpace(ctx, string(cluster), 0))
+	unfinished := s.Store.RemoveUnfinished(ctx, s.prefix())
+	defer func() { s.short.due = time.Time{} }() // the running node has more patience
+	for {
+		err := s.makeSpace(ctx, string(cluster), 0, startPatience, log)
+		if s.DiskProblem() == "" || !time.Now().Before(s.short.due) {
+			return errors.Join(unfinished, err)
+		}
+		select {
+		case <-ctx.Done():
+			return unfinished
+		case <-time.After(time.Until(s.short.due)):
+		}
+	}
 }
 
 func (s *Schedule) noteCluster(cluster string) {
@@ -99,7 +168,7 @@ func (s *Schedule) noteCluster(cluster string) {
 
 // DiskProblem returns a warning if the data's disk is nearly full, and otherwise "". Backups give way well before that.
 func (s *Schedule) DiskProblem() string {
-	if disk := SpaceAt(s.Data); disk.Total == 0 || disk.Free >= disk.least()+2*s.stateSize() {
+	if disk := s.space(s.Data); disk.Total == 0 || disk.Free >= disk.least()+2*s.stateSize() {
 		return ""
 	}
 	return "the disk of " + s.Data + " is nearly full, and the node stops when it is: free up space, or enlarge the disk"

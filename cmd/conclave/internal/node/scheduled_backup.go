@@ -93,7 +93,7 @@ func (o *backupOptions) beforeStart(ctx context.Context, logger *slog.Logger) {
 	if o.dir == "" {
 		return
 	}
-	if err := o.BeforeStart(ctx); err != nil {
+	if err := o.BeforeStart(ctx, logger); err != nil {
 		logger.Warn("make space for the data", "error", err)
 	}
 }
