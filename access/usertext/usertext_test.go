@@ -101,11 +101,16 @@ func TestCheckPath(t *testing.T) {
 
 func TestURLsIn(t *testing.T) {
 	for message, want := range map[string]string{
-		`Post "http://u:SECRET@h:1/p?k=SECRET x": refused`: `Post "http://h:1/p": refused`,
-		"http://u:SE/CR@ET@h/p: no":                        "http://h/p: no",
-		"https://h/p?mail=a@b&k=SECRET":                    "https://h/p",
-		"http://u:SE#CRET@h":                               "http://…",
-		"see http://[::1]:7400, or ask a@b?":               "see http://[::1]:7400, or ask a@b?",
+		`Post "http://u:SECRET@h:1/p?k=SECRET x": refused`:           `Post "http://h:1/p": refused`,
+		"http://u:SE/CR@ET@h/p: no":                                  "http://h/p: no",
+		"https://h/p?mail=a@b&k=SECRET":                              "https://h/p",
+		`add "restore: s3://b/k?endpoint=http://h:1" to it`:          `add "restore: s3://b/k?endpoint=http://h:1" to it`,
+		"s3://b/k?endpoint=https%3A%2F%2Fh&k=SECRET&region=eu-1: no": "s3://b/k?endpoint=https%3A%2F%2Fh&region=eu-1: no",
+		"s3://b?endpoint=http://u:SECRET%40h&region=SE/CRET":         "s3://b",
+		"s3://b?endpoint=http://u:1&SECRET@h":                        "s3://…",
+		"https://h/p?region=SECRET":                                  "https://h/p",
+		"http://u:SE#CRET@h":                                         "http://…",
+		"see http://[::1]:7400, or ask a@b?":                         "see http://[::1]:7400, or ask a@b?",
 	} {
 		if got := URLsIn(message); got != want {
 			t.Errorf("got %s, want %s", got, want)
