@@ -5,14 +5,18 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -20,6 +24,9 @@ import (
 	"conclave/cmd/conclave/internal/backupfile"
 	"conclave/fsm"
 )
+
+// successFile, in the data directory, has the time of the last success, for a start at which the store is down.
+const successFile = "last-backup"
 
 // Schedule is the backups of one node. Their names have its id and the time, so several nodes can share a store. Only
 // LastSuccess, Overdue and DiskProblem may be called while Run runs.
@@ -52,18 +59,29 @@ type Made struct {
 func (s *Schedule) Run(
 	ctx context.Context, current func() *fsm.View, report func(failure string, advice ...string), log *slog.Logger,
 ) {
-	var due time.Time
-	for failure := ""; ctx.Err() == nil; {
+	s.recallSuccess()
+	var due, pruneDue time.Time
+	for failure, unpruned := "", ""; ctx.Err() == nil; {
 		if view := current(); view != nil {
+			s.attempt.Store(new(time.Now()))
 			if !time.Now().Before(due) {
-				s.attempt.Store(new(time.Now()))
-				due, failure = s.step(ctx, view, due.IsZero(), log)
-				s.attempt.Store(nil)
+				var wrote bool
+				if due, wrote, failure = s.step(ctx, view, due.IsZero(), log); wrote {
+					pruneDue = time.Now()
+				}
 			}
+			if !pruneDue.IsZero() && !time.Now().Before(pruneDue) {
+				pruneDue, unpruned = s.prune(ctx, view.Cluster(), log)
+			}
+			s.attempt.Store(nil)
 			// The data grows between backups too. The next one reports an error.
 			_ = s.makeSpace(ctx, view.Cluster(), 0, patience, log)
 		}
-		report(failure, s.advice()...)
+		if s.isLocal() { // they fill a disk
+			report(cmp.Or(failure, unpruned), s.advice()...)
+		} else {
+			report(failure, append(s.advice(), unpruned)...)
+		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Second):
@@ -73,30 +91,32 @@ func (s *Schedule) Run(
 
 // step writes a backup. The first one is due only when the last success is old enough, so a restart neither makes one
 // too many nor puts one off.
-func (s *Schedule) step(ctx context.Context, view *fsm.View, first bool, log *slog.Logger) (due time.Time, failure string) {
+func (s *Schedule) step(
+	ctx context.Context, view *fsm.View, first bool, log *slog.Logger,
+) (due time.Time, wrote bool, failure string) {
 	if first {
 		s.noteCluster(view.Cluster())
-		if own, _ := s.own(ctx, view.Cluster()); len(own) > 0 { // the write reports a store that fails
+		if own, err := s.own(ctx, view.Cluster()); len(own) > 0 { // the write reports a store that fails
 			newest := own[len(own)-1].At
-			if s.last.Store(newest.UnixMilli()); time.Since(newest) < s.Every {
-				return time.Now().Add(s.Every - max(0, time.Since(newest))), ""
+			if s.noteSuccess(newest.UnixMilli()); time.Since(newest) < s.Every {
+				return time.Now().Add(s.Every - max(0, time.Since(newest))), false, ""
 			}
+		} else if err == nil {
+			s.noteSuccess(0)
 		}
 	}
 	if err := s.write(ctx, view, log); ctx.Err() != nil {
-		return time.Now(), ""
+		return time.Now(), false, ""
 	} else if err != nil {
 		log.Error("a scheduled backup failed", "error", err)
 		remedy := "make " + s.Store.Locate("") + " writable, and free up space there or change --backup-dir"
 		if !s.isLocal() {
 			remedy = "the node tries again every minute"
 		}
-		return time.Now().Add(min(s.Every, time.Minute)), fmt.Sprintf("the last backup failed (%v): %s", withoutPath(err), remedy)
+		failure = fmt.Sprintf("the last backup failed (%v): %s", withoutPath(err), remedy)
+		return time.Now().Add(min(s.Every, time.Minute)), false, failure
 	}
-	if err := s.prune(ctx, view.Cluster()); err != nil && ctx.Err() == nil {
-		failure = fmt.Sprintf("old backups cannot be deleted: %v", withoutPath(err))
-	}
-	return time.Now().Add(s.Every), failure
+	return time.Now().Add(s.Every), true, ""
 }
 
 func (s *Schedule) write(ctx context.Context, view *fsm.View, log *slog.Logger) error {
@@ -111,22 +131,39 @@ func (s *Schedule) write(ctx context.Context, view *fsm.View, log *slog.Logger) 
 		}})
 	})
 	if err == nil {
-		s.last.Store(now.UnixMilli())
+		s.noteSuccess(now.UnixMilli())
 		log.Info("wrote a backup",
 			"file", s.Store.Locate(name), "bytes", info.Bytes, "rev", info.Rev, "rooms", info.Rooms, "entries", info.Entries)
 	}
 	return err
 }
 
-func (s *Schedule) prune(ctx context.Context, cluster string) error {
+// prune deletes the outdated backups. If it cannot, it returns when to try again, and why.
+func (s *Schedule) prune(ctx context.Context, cluster string, log *slog.Logger) (retry time.Time, problem string) {
 	own, err := s.own(ctx, cluster)
 	s.crowded = s.crowded && len(own) < s.Keep.Latest
 	for _, b := range s.Keep.outdated(own) {
-		if err := s.Store.Remove(ctx, b.Name); err != nil {
-			return err
+		if err = s.Store.Remove(ctx, b.Name); err != nil {
+			break
 		}
+		log.Info("deleted an outdated backup", "file", s.Store.Locate(b.Name))
 	}
-	return err
+	if err == nil || ctx.Err() != nil {
+		return time.Time{}, ""
+	}
+	return time.Now().Add(time.Minute), fmt.Sprintf("old backups cannot be deleted: %v", withoutPath(err))
+}
+
+func (s *Schedule) noteSuccess(unixMs int64) {
+	s.last.Store(unixMs)
+	_ = os.WriteFile(filepath.Join(s.Data, successFile), fmt.Append(nil, unixMs), 0o600) // the log reports a failing disk
+}
+
+func (s *Schedule) recallSuccess() {
+	text, _ := os.ReadFile(filepath.Join(s.Data, successFile)) // there may have been none
+	if unixMs, err := strconv.ParseInt(string(text), 10, 64); err == nil {
+		s.last.Store(unixMs)
+	}
 }
 
 // LastSuccess returns when the newest backup was made, in Unix ms, or 0.

@@ -107,3 +107,59 @@ func TestSpace_deletes_only_if_it_helps(t *testing.T) {
 		t.Error("two datasets of a pool are not told from two disks")
 	}
 }
+
+// remoteStore is a directory that looks like a bucket, and can be made to fail.
+type remoteStore struct {
+	backupfile.Store
+	down, readOnly bool
+}
+
+func (*remoteStore) Locate(name string) string { return "s3://bucket/" + name }
+
+func (s *remoteStore) List(ctx context.Context) ([]backupfile.Backup, error) {
+	if s.down {
+		return nil, os.ErrDeadlineExceeded
+	}
+	return s.Store.List(ctx)
+}
+
+func (s *remoteStore) RemoveUnfinished(ctx context.Context, _ string) error {
+	_, err := s.List(ctx)
+	return err
+}
+
+func (s *remoteStore) Remove(ctx context.Context, name string) error {
+	if s.readOnly {
+		return os.ErrPermission
+	}
+	return s.Store.Remove(ctx, name)
+}
+
+func TestSchedule_with_a_failing_bucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		view, _ := backupOf(t, "ours")
+		dir, _ := backupfile.OpenStore(t.TempDir())
+		store, data, began, told := &remoteStore{Store: dir, readOnly: true}, t.TempDir(), time.Now(), ""
+		run := func(duration time.Duration, report func(string, ...string)) *Schedule {
+			s := &Schedule{Store: store, Node: "n1", Data: data, Every: 10 * time.Minute, Keep: Retention{Latest: 1}}
+			ctx, cancel := context.WithTimeout(t.Context(), duration)
+			defer cancel()
+			s.Run(ctx, func() *fsm.View { return view }, report, slog.New(slog.DiscardHandler))
+			return s
+		}
+		run(12*time.Minute, func(failure string, advice ...string) {
+			if told = strings.Join(advice, ""); failure != "" {
+				t.Fatalf("no data is at risk, but got the failure %q", failure)
+			} else if strings.Contains(told, "cannot be deleted") {
+				store.readOnly = false
+			}
+		})
+		if left, _ := dir.List(t.Context()); len(left) != 1 || told != "" {
+			t.Errorf("two minutes after a failed deletion, got %v and %q", left, told)
+		}
+		store.down = true
+		if got := run(time.Second, func(string, ...string) {}).LastSuccess(); got != began.Add(10*time.Minute).UnixMilli() {
+			t.Errorf("after a restart without the store, the last success is at %v", time.UnixMilli(got))
+		}
+	})
+}

@@ -52,7 +52,9 @@ func (d Space) sharedWith(other Space) bool {
 func (d Space) least() float64 { return min(logReserve/2, d.Total/10) }
 
 // reserve is the free space that the data should have.
-func (d Space) reserve(state float64) float64 { return min(logReserve, d.Total/4) + snapshotsReserve*state }
+func (d Space) reserve(state float64) float64 {
+	return min(logReserve, d.Total/4) + snapshotsReserve*state
+}
 
 // allowance is how much all backups may take. held is their present size.
 func (d Space) allowance(held, state float64) float64 {
