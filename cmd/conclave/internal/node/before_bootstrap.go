@@ -6,12 +6,14 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"conclave/cluster"
 	"conclave/cluster/disk"
 	"conclave/cluster/tcp"
 	"conclave/cmd/conclave/cli"
+	"conclave/cmd/conclave/internal/backupfile"
 	"conclave/cmd/conclave/internal/backups"
 	"conclave/fsm"
 )
@@ -118,8 +120,30 @@ func (o *serveOptions) whyWait(ctx context.Context) string {
 	} else if newest == nil {
 		return ""
 	}
-	return fmt.Sprintf(startedEmpty+`, so it waits. To restore the newest, add the line "restore: %s" to its settings `+
-		"and restart it. To start with no rooms, move the backups away", o.backups.dir, o.backups.Store.Locate(newest.Name))
+	return fmt.Sprintf(startedEmpty+", so it waits. %s. To start with no rooms, move the backups away",
+		o.backups.dir, o.backups.howToRestore(ctx, newest.Name))
+}
+
+// howToRestore names the node's newest backup, unless there are several clusters: the newest may then be a copy's. It
+// reads the head of every backup, so it keeps its result until there is another newest one.
+func (o *backupOptions) howToRestore(ctx context.Context, newest string) string {
+	if advice, known := o.restoreAdvice[newest]; known {
+		return advice
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	all, err := backupfile.Survey(ctx, o.dir, func(error) {}) // a restore reports those
+	if err != nil {
+		return fmt.Sprintf("They cannot be read: %v", err)
+	}
+	advice := fmt.Sprintf(`To restore the newest, add the line "restore: %s" to its settings and restart it`,
+		o.Store.Locate(newest))
+	if choices := backupfile.NewestOfEach(all); len(choices) > 1 {
+		advice = fmt.Sprintf("There are backups of %d clusters, and these are the newest of each: %s. Choose one, add it "+
+			"to the node's settings as restore, and restart it", len(choices), strings.Join(choices, "; "))
+	}
+	o.restoreAdvice = map[string]string{newest: advice}
+	return advice
 }
 
 const startedEmpty = "this node started without data, but %s has backups that it made earlier"

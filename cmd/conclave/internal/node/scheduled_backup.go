@@ -21,6 +21,8 @@ type backupOptions struct {
 	backups.Schedule
 	dir     string
 	earlier string // the cluster of the backups beside which the node started without data
+
+	restoreAdvice map[string]string // the last result of howToRestore, by its argument
 }
 
 func (o *backupOptions) flags(cmd *cobra.Command) {
