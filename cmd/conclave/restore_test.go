@@ -12,6 +12,7 @@ import (
 	"conclave/client"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/internal/tier"
 )
 
 // A cluster is lost with all its disks. A new one begins with the backup that a node has written by itself. The flag
@@ -153,6 +154,37 @@ func TestServe_begins_a_new_cluster_with_a_backup(t *testing.T) {
 		}
 		if e, err := first.http1().Get(t.Context(), "demo", "x"); err != nil || string(e.Value) != `"after"` {
 			t.Errorf("with a lost disk %v: %+v, %v", lost, e, err)
+		}
+	}
+}
+
+func TestRestore_without_a_usable_backup_waits_for_the_other_nodes(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c := prepareCluster(t, 3)
+	c.found("--timeout", "500ms")
+	for _, n := range c.nodes {
+		n.kill()
+		n.args = append(n.args, "--restore", t.TempDir())
+	}
+	first := c.nodes[0]
+	noError(t, os.RemoveAll(first.data))
+	first.start()
+	eventually(t, "the node has looked for a backup", func() bool { return strings.Contains(first.since(), "no complete backup") })
+	c.nodes[1].start()
+	c.nodes[2].start()
+	first.ready()
+
+	for _, n := range c.nodes {
+		n.kill()
+		noError(t, os.RemoveAll(n.data))
+	}
+	for _, n := range c.nodes {
+		n.start()
+	}
+	for _, n := range c.nodes {
+		if code := n.wait(); code != cli.ExitUsage {
+			t.Errorf("when all nodes are empty, %s exits with %d", n.id, code)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -61,15 +62,13 @@ func (o *serveOptions) restoreBackup(ctx context.Context, logger *slog.Logger) (
 }
 
 // restoreInTurn waits until all other nodes in --join respond. It returns the cluster of any of them, which one may
-// have restored meanwhile. Otherwise it restores the backup.
+// have restored meanwhile. Otherwise it restores the backup. One that cannot be used is an error only then.
 func (o *serveOptions) restoreInTurn(
 	ctx context.Context, dir *disk.Folder, c certificates, probes *restoreProbes, logger *slog.Logger,
 ) (found string, err error) {
-	backup, err := backupfile.Find(ctx, o.restore, func(err error) { logger.Warn("skipped a backup", "error", err) })
-	if backupfile.IsDamaged(err) {
-		return "", cli.Usagef("--restore: %w", err)
-	} else if err != nil {
-		return "", fmt.Errorf("--restore: %w", err)
+	backup, unusable := o.findBackup(ctx, logger)
+	if unusable != nil && len(slices.Concat(o.otherNodes(ctx)...)) == 0 {
+		return "", unusable
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.peer)
 	if err != nil {
@@ -81,18 +80,33 @@ func (o *serveOptions) restoreInTurn(
 	if err != nil {
 		return "", err
 	}
-	turn := asker.RestoreTurn(o.id, fmt.Sprintf("revision %d of %s", backup.Rev, backup.Cluster), o.bootstrapExpect)
+	offer := fmt.Sprintf("revision %d of %s", backup.Rev, backup.Cluster)
+	if unusable != nil {
+		offer = "" // the others take this node for an empty one, so nobody waits for it to restore
+		logger.Warn("this node cannot restore, and asks the nodes in --join for a cluster", "error", unusable)
+	}
+	turn := asker.RestoreTurn(o.id, offer, o.bootstrapExpect)
 	for {
 		others := o.otherNodes(ctx)
-		round, cancel := context.WithTimeout(ctx, 2*max(time.Second, o.timeout)*time.Duration(len(slices.Concat(others...))))
+		limit := 2 * max(time.Second, o.timeout) * time.Duration(len(slices.Concat(others...)))
+		round, cancel := context.WithTimeout(ctx, limit)
 		found, why := turn.Try(round, others)
 		cancel()
-		if found != "" || ctx.Err() != nil {
+		switch {
+		case found != "" || ctx.Err() != nil:
 			return found, nil
-		} else if why == nil {
+		case why == nil && unusable != nil:
+			// Keep responding for one round of the others, or they would wait for this node instead of failing too.
+			select {
+			case <-ctx.Done():
+			case <-time.After(limit + time.Second):
+			}
+			return "", unusable
+		case why == nil:
 			probes.waitFor("--restore reads the backup")
 			return "", o.restoreInto(ctx, dir, backup, logger)
 		}
+		why = errors.Join(why, unusable)
 		if probes.waitLongFor("--restore waits until all nodes in --join respond: " + why.Error()) {
 			logger.Warn("--restore waits until all nodes in --join respond, because one of them may have a cluster: "+
 				"start them without data, and take machines that are gone out of --join",
@@ -103,6 +117,16 @@ func (o *serveOptions) restoreInTurn(
 		case <-time.After(time.Second):
 		}
 	}
+}
+
+func (o *serveOptions) findBackup(ctx context.Context, logger *slog.Logger) (backupfile.Found, error) {
+	backup, err := backupfile.Find(ctx, o.restore, func(err error) { logger.Warn("skipped a backup", "error", err) })
+	if backupfile.IsDamaged(err) {
+		return backup, cli.Usagef("--restore: %w", err)
+	} else if err != nil {
+		return backup, fmt.Errorf("--restore: %w", err)
+	}
+	return backup, nil
 }
 
 func (o *serveOptions) restoreInto(ctx context.Context, dir *disk.Folder, info backupfile.Found, logger *slog.Logger) error {
