@@ -45,6 +45,8 @@ type inquiry struct {
 	addr string // host and port
 	done chan struct{}
 	step atomic.Pointer[time.Time] // when its current step began
+
+	named bool // the server has named its cluster; guarded by census.mu
 }
 
 func (q *inquiry) advance() { q.step.Store(new(time.Now())) }
@@ -90,6 +92,7 @@ func takeCensus(ctx context.Context, cfg client.Config, servers []*client.HTTP) 
 				c.mu.Lock()
 				defer c.mu.Unlock()
 				c.clusters[cluster] = append(c.clusters[cluster], usertext.URL(cfg.Servers[i]))
+				q.named = true
 				begun()
 			}
 		})
@@ -183,12 +186,17 @@ func inOneCluster(cmd *cobra.Command, cfg client.Config, f func(*client.HTTP) er
 	count, stop := takeCensus(ctx, cfg, servers)
 	defer stop()
 	var warning sync.Once
-	reads, silence := onlyReads(cmd), silentAfter
+	reads, silence, local := onlyReads(cmd), silentAfter, restoringNode(cmd)
 	if reads {
 		silence = silentForReads
 	}
 	cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		count.await(ctx, addr, silence)
+		if !reads && count.onlyOthersRespond(ctx, local) {
+			err := refuseOthers()
+			refuse(err)
+			return nil, err
+		}
 		if mixture := count.mixture(); mixture != "" && reads {
 			warning.Do(func() { PrintLine(cmd.ErrOrStderr(), "warning: %s. Only one of them is shown", mixture) })
 		} else if mixture != "" {
