@@ -3,6 +3,7 @@ package setup
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"conclave/access/usertext"
 	"conclave/cmd/conclave/cli"
 	"conclave/cmd/conclave/internal/backupfile"
+	"conclave/cmd/conclave/internal/declared"
 )
 
 // addCredentials saves the variables with which the nodes reach a store. The service manager reads that file, so only
@@ -107,6 +109,9 @@ When all of them run, one node restores the backup, and the others join it.`,
 			s, err := d.files.settings()
 			if err = errors.Join(err, d.files.useCredentials()); err != nil {
 				return &cli.UsageError{Err: err}
+			}
+			if _, err := declared.Read(existing(policyFile), existing(webhooksDir), io.Discard); err != nil {
+				return cli.Usagef("%w; fix the file, because the nodes would not start with it", err)
 			}
 			location := append(args, s.Backups)[0]
 			if !backupfile.IsURL(location) {

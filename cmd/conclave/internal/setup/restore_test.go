@@ -34,3 +34,16 @@ func TestRestore_does_not_take_a_load_balancer_for_the_only_machine(t *testing.T
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestRestore_refuses_a_policy_with_which_no_node_would_start(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{settingsFile: "id: a\n", policyFile: "roles: {guest: {jion: true}}\n"} {
+		if err := writeFile(".", name, []byte(text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cmd := restoreCommand()
+	if err := cmd.RunE(cmd, nil); !strings.Contains(fmt.Sprint(err), "jion") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -128,12 +128,6 @@ func (d *directory) follow(ctx context.Context, h *client.HTTP) (all members, er
 
 // followDeclared replaces the policy and the webhooks that differ from the cluster's. The others keep their comments.
 func (d *directory) followDeclared(ctx context.Context, h *client.HTTP) error {
-	existing := func(name string) string {
-		if cli.Exists(name) {
-			return name
-		}
-		return ""
-	}
 	local, err := declared.Read(existing(policyFile), existing(webhooksDir), io.Discard)
 	if err != nil {
 		return cli.Usagef("%w; fix the file, or remove it to get the cluster's version", err)
@@ -170,6 +164,14 @@ func (d *directory) followDeclared(ctx context.Context, h *client.HTTP) error {
 		}
 	}
 	return nil
+}
+
+// existing returns the name of a file, or "" if there is none.
+func existing(name string) string {
+	if cli.Exists(name) {
+		return name
+	}
+	return ""
 }
 
 // followPolicy takes the cluster's policy. If there is none, the file stays, because the node needs one.
