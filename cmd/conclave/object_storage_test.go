@@ -191,6 +191,10 @@ func TestDrill_cannot_affect_production(t *testing.T) {
 	copied := &testNode{t: t, http: loopbackAddr(port)}
 	copied.warns("")
 	(&testCluster{t, []*testNode{copied}}).says(0, "4242", "get", "r", "k")
+	if _, errs, _ := c.conclave([]string{copied.url()}, "cluster", "join", n.id, n.peer, "--patience", "0"); !strings.Contains(
+		errs, "a drill contacts no other node") {
+		t.Errorf("cluster join: got %s", errs)
+	}
 
 	// On a busy machine, a server can seem to be silent.
 	mixed := []string{n.url(), copied.url()}

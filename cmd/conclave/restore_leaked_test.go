@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
@@ -56,4 +57,17 @@ func TestRestore_a_leaked_keys_peer_cannot_resume(t *testing.T) {
 	if g.logged("revoked a key that is listed") {
 		t.Error("the key was valid until the first check of the running node")
 	}
+}
+
+func TestStatus_names_a_key_in_the_keys_file_that_is_revoked_for_good(t *testing.T) {
+	t.Parallel()
+	g := prepareGuarded(t)
+	g.restart("--policy", g.in("policy.yaml"))
+	operator := g.sign("ops", "operator")
+	g.says(operator, "revoked", "policy", "revoke", "--key", "app-2", "--leaked")
+	g.says(operator, "the key app-2 .*revoked for good.*policy unrevoke --key app-2", "cluster", "status")
+	eventually(t, "/statusz is 200, because this is only advice", func() bool {
+		response, err := http.Get(g.url() + "/statusz")
+		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+	})
 }

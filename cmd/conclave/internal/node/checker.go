@@ -26,6 +26,7 @@ const (
 type checker struct {
 	o            *serveOptions
 	node         *cluster.Node
+	peerAddr     string // as the node advertises it
 	front        *api.Server
 	certificates certificates
 	keys         *token.Verifier // nil without a keys file
@@ -53,6 +54,7 @@ func (c *checker) run(ctx context.Context) {
 			ignored, left := c.ignoredRestore(ctx)
 			w.set(c.log, "members", risk, ignored, c.revokeLeakedKeys(ctx))
 			w.advise(c.log, "members", append(advice, left)...)
+			w.advise(c.log, "keys", c.revokedKeys()...)
 		}
 		for range checkEvery / readyEvery {
 			select {
@@ -91,13 +93,7 @@ func (c *checker) monitorProblem() string {
 // membershipProblems compares the members with the settings that the node would use after it has lost its data.
 func (c *checker) membershipProblems(ctx context.Context) (risk string, all []string) {
 	next, ofInit := c.o.next.membership, c.o.ofInit()
-	var members, missing []string
-	for _, m := range c.node.OwnStatus().Members {
-		members = append(members, m.PeerAddr)
-		if m.ID != c.node.ID() && !slices.Contains(next.join, m.PeerAddr) {
-			missing = append(missing, m.PeerAddr)
-		}
-	}
+	members, missing := compareJoin(c.node.OwnStatus().Members, next.join, c.node.ID(), c.peerAddr)
 	step := func(byHand string) string {
 		if ofInit {
 			return "run conclave init update in this node's directory, and in your private copy"
@@ -124,6 +120,20 @@ func (c *checker) membershipProblems(ctx context.Context) (risk string, all []st
 			": "+step("list the present members in --join"))
 	}
 	return risk, all
+}
+
+// compareJoin returns the members' addresses, and those of the other members that join lacks. The node's own address is
+// the one that it advertises, because a restored cluster begins with a placeholder.
+func compareJoin(all []cluster.Member, join []string, self, addr string) (members, missing []string) {
+	for _, m := range all {
+		if m.ID == self {
+			m.PeerAddr = addr
+		} else if !slices.Contains(join, m.PeerAddr) {
+			missing = append(missing, m.PeerAddr)
+		}
+		members = append(members, m.PeerAddr)
+	}
+	return members, missing
 }
 
 // withoutMember returns the addresses of join that are no member's, under any name.

@@ -1,8 +1,11 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/signal"
 	"syscall"
@@ -71,4 +74,11 @@ func drill(cmd *cobra.Command, location, addr string) error {
 		return err
 	}
 	return serve(ctx, o, logger, io.Discard)
+}
+
+// noPeers is a drill's dialer. Without it, `cluster join` would make the copy call a node.
+type noPeers struct{}
+
+func (noPeers) DialContext(context.Context, string, string) (net.Conn, error) {
+	return nil, errors.New("a drill contacts no other node")
 }

@@ -64,3 +64,22 @@ func (c *checker) revoke(ctx context.Context, ids []string) error {
 	}
 	return nil
 }
+
+// revokedKeys returns advice about each key in the keys file whose tokens the cluster refuses for good.
+func (c *checker) revokedKeys() (advice []string) {
+	if c.keys == nil {
+		return nil
+	}
+	for _, k := range c.keys.Keys() {
+		if !c.node.View().KeyLeaked(k.ID) {
+			continue
+		}
+		replace := "replace it by a key with a new id"
+		if c.o.ofInit() {
+			replace = "run conclave init rotate-key " + k.ID + " --leaked, and copy the files to every machine"
+		}
+		advice = append(advice, fmt.Sprintf("the key %s in the keys file is revoked for good, so its tokens are refused: "+
+			"%s. If it has not leaked, run conclave policy unrevoke --key %[1]s instead", k.ID, replace))
+	}
+	return advice
+}

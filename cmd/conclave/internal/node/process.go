@@ -92,7 +92,11 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		return err
 	}
 	defer ports.close() // the servers close them too, which is harmless
-	network := tcp.New(ports.peer, certificates.forPeers(&o.tls, tcp.Options{Timeout: o.timeout, Logger: logger}))
+	peers := tcp.Options{Timeout: o.timeout, Logger: logger}
+	if o.drill != nil {
+		peers.Dialer = noPeers{}
+	}
+	network := tcp.New(ports.peer, certificates.forPeers(&o.tls, peers))
 	defer closing(&err, "close network", network.Close)
 	defer InBackground(func(ctx context.Context) { certificates.watch(ctx, network) })()
 
@@ -171,7 +175,9 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	defer InBackground(func(ctx context.Context) { o.files.run(ctx, front, node, &o.warnings, logger) })()
 	defer InBackground(func(ctx context.Context) { tellSystemd(ctx, node, &o.warnings) })()
 	defer InBackground(func(ctx context.Context) { o.backups.run(ctx, node, &o.warnings, logger) })()
-	checks := &checker{o: o, node: node, front: front, certificates: certificates, keys: verifier, log: logger}
+	checks := &checker{
+		o: o, node: node, peerAddr: ports.peerAddr, front: front, certificates: certificates, keys: verifier, log: logger,
+	}
 	defer InBackground(checks.run)()
 	if o.drill == nil {
 		defer InBackground(func(ctx context.Context) { front.DeliverWebhooks(ctx, node, o.timeout/2) })()
