@@ -10,8 +10,9 @@ export async function pollResult(backend: Backend, request: Request, secret: str
   const state = event.data.stores?.default
   if (!state) throw new Error(`the result of ${event.data.room} was too large for the outbox`)
   const votes = Object.keys(state).filter(key => key.startsWith('vote/'))
-  const counts = Object.values(state)
-    .flatMap(entry => (entry?.key.startsWith('choice/') ? entry : []))
-    .map(({ key, value }) => [value, votes.filter(vote => vote.endsWith(key.slice('choice'.length))).length])
-  return { id: event.id, room: event.data.room, counts: Object.fromEntries(counts) }
+  const choices = Object.keys(state).filter(key => key.startsWith('choice/')).sort().map(key => {
+    const id = key.slice('choice/'.length)
+    return { id, text: state[`choice/${id}`]!.value, votes: votes.filter(vote => vote.endsWith(`/${id}`)).length }
+  })
+  return { id: event.id, room: event.data.room, choices }
 }

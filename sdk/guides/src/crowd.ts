@@ -5,14 +5,18 @@ export type Show = RoomType<{
   state: {
     poll?: 'single' | 'multiple'
     [text: `${'ask' | 'q' | 'choice'}/${string}`]: string
-    [mark: `${'up' | 'vote'}/${string}`]: true
+    [mark: `${'up' | 'vote' | 'muted'}/${string}`]: true
   }
   messages: { chat: string }
 }>
 
 export const options = (me: string) => ({
   servers: 'http://127.0.0.1:7400',
-  watch: { keys: ['q/*', 'poll*', 'choice/*', 'ask/*', `up/${me}/*`, `vote/${me}/*`], topics: ['chat'], messages: 50 },
+  watch: {
+    keys: ['q/*', 'poll*', 'choice/*', 'ask/*', 'muted/*', `up/${me}/*`, `vote/${me}/*`],
+    topics: ['chat'],
+    messages: 50,
+  },
 }) satisfies RoomOptions<Show>
 
 const shortId = () => crypto.randomUUID().slice(0, 8)

@@ -24,12 +24,12 @@ const refused = (reason: string) => ({ code: 'forbidden', details: { reason } })
 const tooMany = { code: 'limit_exceeded', details: { limit: 'max_keys' } }
 
 let conclave: TestConclave
-const results = new Map<string, object>()
+const results = new Map<string, { id: string; text: string; votes: number }[]>()
 const receiver = createServer(async (incoming, response) => {
   const init = { method: 'POST', body: await text(incoming), headers: incoming.headers as Record<string, string> }
   const backend = createBackend({ servers: conclave.servers, key: conclave.key })
   const result = await pollResult(backend, new Request('https://app.example', init), secret)
-  if (result?.room === 'polls') results.set(result.id, result.counts)
+  if (result?.room === 'polls') results.set(result.id, result.choices)
   response.end()
 })
 
@@ -88,7 +88,8 @@ test('the chat has slow mode and muting, and guests delete only their own messag
   const { id } = await until(() => bob.messages('chat')[0])
   await expect(bob.deleteMessage('chat', id)).rejects.toMatchObject(refused('own'))
   await ada.deleteMessage('chat', id)
-  await (host as Room<any>).set('muted/bob', true)
+  await host.set('muted/bob', true)
+  expect(host.get('muted/bob')).toBe(true)
   await expect(bob.send('chat', 'Three')).rejects.toMatchObject({ code: 'forbidden' })
 })
 
@@ -101,7 +102,7 @@ test('the backend gets the result of a poll that was replaced, closed, or has re
   await vote(ada, 'ada', soup)
   await expect(vote(ada, 'ada', idOf('pizza'))).rejects.toMatchObject(tooMany)
 
-  await startPoll(host, 'multiple', ['tea', 'milk'], 600_000)
+  await startPoll(host, 'multiple', ['tea', 'milk', 'tea'], 600_000)
   await expect(vote(bob, 'bob', soup)).rejects.toMatchObject(refused('exists'))
   await Promise.all([vote(ada, 'ada', idOf('tea')), vote(ada, 'ada', idOf('milk')), vote(bob, 'bob', idOf('tea'))])
   await expect(ada.read(`vote/bob/${idOf('tea')}`)).rejects.toMatchObject({ code: 'forbidden' })
@@ -116,7 +117,9 @@ test('the backend gets the result of a poll that was replaced, closed, or has re
   await startPoll(host, 'single', ['yes'], 1000)
   await until(() => results.size === 3)
   await expect(vote(ada, 'ada', idOf('yes'))).rejects.toMatchObject({ code: 'forbidden' })
-  expect([...results.values()]).toEqual([{ pizza: 0, soup: 1 }, { tea: 2, milk: 1 }, { yes: 0 }])
+  const counts = [...results.values()].map(choices => choices.map(({ text, votes }) => `${text} ${votes}`))
+  expect(counts).toEqual([['pizza 0', 'soup 1'], ['tea 2', 'milk 1', 'tea 0'], ['yes 0']])
+  expect([...results.values()][0]![1]!.id).toBe(soup)
 })
 
 test('choices keep their order, and the upvotes of deleted questions are given back', async () => {
