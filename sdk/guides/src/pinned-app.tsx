@@ -10,8 +10,8 @@ function Pinned() {
   return (
     <>
       <button type="button" onClick={() => pinMessage(room, { message: 'm1', text: 'Welcome' })}>Pin</button>
-      {pins.map(({ message, text }) => (
-        <button type="button" key={message} onClick={() => unpinMessage(room, message)}>Unpin {text}</button>
+      {pins.map(pin => (
+        <button type="button" key={pin.message} onClick={() => unpinMessage(room, pin)}>Unpin {pin.text}</button>
       ))}
     </>
   )

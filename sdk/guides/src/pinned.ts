@@ -13,10 +13,6 @@ export interface State {
 export const options = { servers: 'http://127.0.0.1:7400', defaults: { pinned: [] } }
 export const join = (name: string) => joinRoom<State>('standup', { ...options, name })
 
-export const pinMessage = (room: Room<State>, pin: Pin) =>
-  room.change('pinned', pins => {
-    if (!pins.some(p => p.message === pin.message)) pins.push(pin)
-  })
+export const pinMessage = (room: Room<State>, pin: Pin) => room.append('pinned', [pin], { unique: true })
 
-export const unpinMessage = (room: Room<State>, message: string) =>
-  room.change('pinned', pins => pins.filter(p => p.message !== message))
+export const unpinMessage = (room: Room<State>, pin: Pin) => room.remove('pinned', [pin])

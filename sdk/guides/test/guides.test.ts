@@ -40,7 +40,7 @@ test('pins of several people at once are all there', async () => {
   await Promise.all(rooms.flatMap((r, i) => [0, 1].map(j => pinMessage(r, { message: `m${i}${j}`, text: 'x' }))))
   await pinMessage(rooms[0]!, { message: 'm00', text: 'x' })
   await allSee(r => r.get('pinned').length === 6)
-  await Promise.all(rooms.map((r, i) => unpinMessage(r, `m${i}0`)))
+  await Promise.all(rooms.map((r, i) => unpinMessage(r, { message: `m${i}0`, text: 'x' })))
   await allSee(r => r.get('pinned').length === 3)
 })
 
