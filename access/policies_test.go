@@ -112,11 +112,11 @@ func TestPolicy_a_classroom(t *testing.T) {
 	ada := access.Who{User: "ada", Role: "student", Vars: map[string]string{"group": "red"}}
 	check{
 		who: ada, state: entries{"pen": `"ada"`, "board": `{}`},
-		can:    "join, read lesson/1, read board, read answer/ada/1, read group/red/notes, create answer/ada/1, change group/red/notes, change board",
-		cannot: "read answer/bob/1, read group/blue/notes, create group/blue/notes, read pen, change pen, create board, delete board, create lesson/1",
+		can:    "join, read lesson/1, read board, read pen, read answer/ada/1, read group/red/notes, create answer/ada/1, change group/red/notes, create board, change board",
+		cannot: "read answer/bob/1, read group/blue/notes, create group/blue/notes, change pen, delete board, create lesson/1",
 	}.run(t, p)
 	for _, pen := range []string{`"bob"`, `null`, `["ada"]`, `""`} {
-		check{who: ada, state: entries{"pen": pen}, cannot: "change board"}.run(t, p)
+		check{who: ada, state: entries{"pen": pen}, cannot: "create board, change board"}.run(t, p)
 	}
 	check{who: ada, state: entries{}, cannot: "change board"}.run(t, p)
 	// Without a group, the keys of no group are open, and without a user, nobody's pen is his.

@@ -1,9 +1,10 @@
 # A classroom. Only the student who has the pen may change the board.
-reserve: 10%   # students cannot fill the room
+reserve: 10%
 roles:
   teacher: {all: true}
   student:
     join: true
-    read: [lesson/*, board, answer/$user/*, group/$group/*]
+    read: [lesson/*, board, pen, answer/$user/*, group/$group/*]
     write: [{key: answer/$user/*, max_keys: 20}, {key: group/$group/*, max_keys: 50}]
+    create: {key: board, while: {pen: $user}}
     change: {key: board, while: {pen: $user}}

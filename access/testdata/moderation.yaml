@@ -1,5 +1,5 @@
 # Moderation. Everybody sees who is muted; only moderators change it; muted users cannot write to the chat.
-reserve: 10%   # guests cannot fill the room
+reserve: 10%
 roles:
   moderator: {all: true}
   guest:

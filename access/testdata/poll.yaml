@@ -1,5 +1,5 @@
 # A secret poll. One final vote per user, only while the poll is open.
-reserve: 10%   # guests cannot fill the room
+reserve: 10%
 roles:
   host: {all: true}
   guest:

@@ -1,5 +1,5 @@
 # Seats. Guests take a free seat and give it back. They sign up for a talk in their own name only.
-reserve: 10%   # guests cannot fill the room
+reserve: 10%
 roles:
   host: {all: true}
   guest:

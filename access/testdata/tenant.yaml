@@ -1,5 +1,5 @@
 # A tenant of a SaaS product, set for the rooms acme:*
-reserve: 10%   # members cannot fill the room
+reserve: 10%
 roles:
   owner: {all: true}
   member:

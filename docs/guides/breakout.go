@@ -4,78 +4,62 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"conclave/client"
 )
 
-// ErrOtherPlan says that the plan has changed since the caller saw it.
-var ErrOtherPlan = errors.New("another host has changed the plan")
+// ErrMoved says that a user is not in the group in which the caller has seen them.
+var ErrMoved = errors.New("somebody else has moved the user")
 
-// Rooms are the peers of each breakout room.
-type Rooms map[string][]string
+// Each group is a key under breakout/ that lists user IDs, which survive a rejoin, unlike peer IDs.
+var groups = []string{"red", "blue"}
 
-// PlanBreakout replaces the whole plan. seen is the revision of the plan that the caller has seen, 0 for none. If
-// somebody has changed the plan since then, nothing happens and the error is ErrOtherPlan. Everybody sees either the
-// old rooms or the new ones.
-func PlanBreakout(ctx context.Context, room *client.Room, rooms Rooms, seen uint64) (rev uint64, err error) {
-	members := map[string]any{}
-	for name, peers := range rooms {
-		members["breakout/room/"+name] = peers
-	}
-	result, err := room.Txn(ctx, client.Txn{
-		If: []client.Cond{client.RevIs("breakout/plan", seen)},
-		Then: []client.Op{
-			client.DeletePrefixOp("breakout/room/"),
-			client.MergeOp(members),
-			client.PutOp("breakout/plan", len(rooms)),
-		},
+// MoveUser moves a user to another group. from is the group in which the caller has seen the user, "" for none. If the
+// user is elsewhere by now, nothing happens and the error is ErrMoved.
+func MoveUser(ctx context.Context, room *client.Room, user, from, to string) error {
+	_, err := client.Transact(ctx, room, func(tx *client.Tx) error {
+		for _, group := range groups {
+			users, _, err := client.GetAs[[]string](ctx, tx, "breakout/"+group)
+			if err != nil {
+				return err
+			}
+			if slices.Contains(users, user) != (group == from) {
+				return ErrMoved
+			}
+			users = slices.DeleteFunc(users, func(other string) bool { return other == user })
+			if group == to {
+				users = append(users, user)
+			}
+			if group == from || group == to {
+				if err := tx.Put("breakout/"+group, users); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
 	})
-	switch {
-	case err != nil:
-		return 0, err
-	case !result.Applied:
-		return 0, ErrOtherPlan
-	}
-	return result.Rev, nil
-}
-
-// MovePeer moves a peer from one room to another, if both rooms are still as the caller has seen them.
-func MovePeer(ctx context.Context, room *client.Room, peer string, from, to client.Entry) error {
-	result, err := room.Txn(ctx, client.Txn{
-		If:   []client.Cond{client.RevIs(from.Key, from.Rev), client.RevIs(to.Key, to.Rev)},
-		Then: []client.Op{client.RemoveOp(from.Key, []string{peer}), client.AppendOp(to.Key, []string{peer})},
-	})
-	if err == nil && !result.Applied {
-		err = ErrOtherPlan
-	}
 	return err
 }
 
 func playBreakout(ctx context.Context, peers []*client.Room, say func(string, ...any)) error {
-	ada, bob, eve := peers[0].Peer(), peers[1].Peer(), peers[2].Peer()
-	if _, err := PlanBreakout(ctx, peers[0], Rooms{"red": {ada, bob}, "blue": {eve}}, 0); err != nil {
+	ada, bob := peers[0], peers[1]
+	if err := MoveUser(ctx, ada, "eve", "", "red"); err != nil {
 		return err
 	}
-	say("Ada has planned two rooms")
-	_, err := PlanBreakout(ctx, peers[1], Rooms{"green": {ada, bob, eve}}, 0)
+	say("Ada has moved Eve to red")
+	err := MoveUser(ctx, bob, "eve", "", "blue")
+	if !errors.Is(err, ErrMoved) {
+		return fmt.Errorf("a move that missed Ada's: %v", err)
+	}
 	say("Bob did not see that: %v", err)
-	red, err := peers[0].Get(ctx, "breakout/room/red")
-	if err != nil {
+	if err := MoveUser(ctx, bob, "eve", "red", "blue"); err != nil {
 		return err
 	}
-	blue, err := peers[0].Get(ctx, "breakout/room/blue")
-	if err != nil {
-		return err
+	blue, _, err := client.GetAs[[]string](ctx, peers[2], "breakout/blue")
+	if err != nil || !slices.Equal(blue, []string{"eve"}) {
+		return fmt.Errorf("the blue group has %v, want eve: %v", blue, err)
 	}
-	if err := MovePeer(ctx, peers[0], bob, *red, *blue); err != nil {
-		return err
-	}
-	if blue, err = peers[2].Get(ctx, "breakout/room/blue"); err != nil {
-		return err
-	}
-	if got, want := fmt.Sprint(*decode[[]string](blue.Value)), fmt.Sprint([]string{eve, bob}); got != want {
-		return fmt.Errorf("the blue room has %s, want %s", got, want)
-	}
-	say("Bob has moved from red to blue")
+	say("Bob has moved Eve from red to blue")
 	return nil
 }

@@ -283,63 +283,46 @@ func raceBreakout(t *testing.T, th *theatre) {
 		t.Fatal(err)
 	}
 	defer mirror.Close()
-	// A watcher never sees rooms of two plans.
-	mirror.OnChange(func(u client.Update) {
-		rooms, plans := mirror.Entries("breakout/room/"), map[string]bool{}
-		for _, room := range rooms {
-			name := strings.TrimPrefix(room.Key, "breakout/room/")
-			plans[name[:strings.LastIndex(name, "-")]] = true
+	members := func(group string) []string {
+		if entry, ok := mirror.Get("breakout/" + group); ok {
+			return *decode[[]string](entry.Value)
 		}
-		if plan, _ := mirror.Get("breakout/plan"); len(plans) > 1 || len(rooms) > 0 && len(rooms) != *decode[int](plan.Value) {
-			t.Errorf("at %d there are the rooms %v, %s in the plan", u.Rev, rooms, plan.Value)
-		}
-	})
-	const rounds = 4
-	var seen uint64
-	for round := range rounds {
-		revs := make([]uint64, 5)
-		race(peers[:5], func(i int, host *client.Room) {
-			// Each host's plan has rooms of its own name, i+1 of them.
-			rooms := Rooms{}
-			for n := range i + 1 {
-				rooms[fmt.Sprintf("%d-%d-%d", round, i, n)] = []string{host.Peer()}
-			}
-			var err error
-			if revs[i], err = PlanBreakout(ctx, host, rooms, seen); err != nil && !errors.Is(err, ErrOtherPlan) {
-				t.Error(err)
-			}
-		})
-		if slices.Sort(revs); revs[4] == 0 || revs[3] != 0 {
-			t.Fatalf("round %d: plans at %v, want one", round, revs)
-		}
-		seen = revs[4]
+		return nil
 	}
-	if err := mirror.Until(ctx, func() bool { return mirror.Rev() >= seen }); err != nil {
-		t.Error(err)
-	}
-	mirror.Close() // the plans below have other names
 
-	// Two moves that saw the same rooms: one is made.
-	if _, err := PlanBreakout(ctx, peers[0], Rooms{"red": {"a", "b"}, "blue": {}}, seen); err != nil {
-		t.Fatal(err)
-	}
-	red, err := peers[0].Get(ctx, "breakout/room/red")
-	if err != nil {
-		t.Fatal(err)
-	}
-	blue, err := peers[0].Get(ctx, "breakout/room/blue")
-	if err != nil {
-		t.Fatal(err)
-	}
-	moved := make([]bool, 2)
-	race(peers[:2], func(i int, host *client.Room) {
-		err := MovePeer(ctx, host, []string{"a", "b"}[i], *red, *blue)
-		if moved[i] = err == nil; err != nil && !errors.Is(err, ErrOtherPlan) {
+	// Of the hosts who place one user at once, one succeeds.
+	placed := make([]bool, 5)
+	race(peers[:5], func(i int, host *client.Room) {
+		err := MoveUser(ctx, host, "u0", "", "red")
+		if placed[i] = err == nil; err != nil && !errors.Is(err, ErrMoved) {
 			t.Error(err)
 		}
 	})
-	if moved[0] == moved[1] {
-		t.Errorf("of two moves that saw the same rooms, %v were made", moved)
+	if first := slices.Index(placed, true); first < 0 || slices.Contains(placed[first+1:], true) {
+		t.Errorf("the user was placed by %v", placed)
+	}
+	race(peers[1:5], func(i int, host *client.Room) {
+		if err := MoveUser(ctx, host, fmt.Sprint("u", i+1), "", "red"); err != nil {
+			t.Error(err)
+		}
+	})
+	if err := mirror.Until(ctx, func() bool { return len(members("red")) == 5 }); err != nil {
+		t.Fatal(err)
+	}
+
+	// Moves of different users all succeed, and a watcher never sees a user in both groups or in neither.
+	mirror.OnChange(func(u client.Update) {
+		if red, blue := members("red"), members("blue"); len(red)+len(blue) != 5 {
+			t.Errorf("at %d the groups are %v and %v", u.Rev, red, blue)
+		}
+	})
+	race(peers[:5], func(i int, host *client.Room) {
+		if err := MoveUser(ctx, host, fmt.Sprint("u", i), "red", "blue"); err != nil {
+			t.Error(err)
+		}
+	})
+	if err := mirror.Until(ctx, func() bool { return len(members("blue")) == 5 }); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -1,6 +1,6 @@
 'use client'
 import { createRoomHooks } from '@conclave/react'
-import { options, groupOf, groups, moveUser, type State } from './breakout'
+import { options, groupOf, moveUser, type State } from './breakout'
 
 const main = createRoomHooks<State>()
 const side = createRoomHooks()
@@ -13,14 +13,17 @@ function Group() {
 function Breakout({ me = 'ada', token }: Props) {
   const room = main.useRoom()
   const state = main.useSelect(state => state)
+  const [self] = main.useSelf()
+  const users = new Set([me, ...main.useOthers().flatMap(peer => peer.user ?? [])])
   const mine = groupOf(state, me)
+  const move = (user: string) => {
+    const from = groupOf(state, user)
+    moveUser(room, user, from, from === 'red' ? 'blue' : 'red').catch(alert)
+  }
   return (
     <>
-      {groups.map(group => ( // show these buttons to hosts, for each user
-        <button type="button" key={group} onClick={() => moveUser(room, me, mine, group)}>
-          {group}: {state[`breakout/${group}`].length}
-        </button>
-      ))}
+      {self?.role !== 'guest' &&
+        [...users].map(user => <button type="button" key={user} onClick={() => move(user)}>Move {user}</button>)}
       {mine && (
         <side.RoomProvider room={`standup:${mine}`} servers={options.servers} token={token}><Group /></side.RoomProvider>
       )}

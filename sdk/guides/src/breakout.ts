@@ -4,7 +4,7 @@ import { joinRoom, type Room } from '@conclave/client'
 export const groups = ['red', 'blue'] as const
 type Group = (typeof groups)[number]
 
-// The lists have users, because somebody who rejoins is a new peer.
+// Each group lists user IDs, which survive a rejoin, unlike peer IDs.
 export interface State {
   'breakout/red': string[]
   'breakout/blue': string[]

@@ -11,7 +11,7 @@ export const join = (name: string) => joinRoom<State>('standup', { ...options, n
 
 export const raiseHand = (room: Room<State>) => room.set(`hand/${room.self!.peer}`, true, { absent: true, bind: true })
 
-export const callFirstHand = (room: Room<State>) => {
+export const callFirstHand = async (room: Room<State>) => {
   const first = room.entries('hand/')[0]?.key
   if (!first) return
   return room.transact(state => {

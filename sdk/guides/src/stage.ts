@@ -8,12 +8,16 @@ export interface State {
 export const options = { servers: 'http://127.0.0.1:7400', defaults: {} }
 export const join = (name: string) => joinRoom<State>('standup', { ...options, name })
 
+// If the stage is lost, the signal aborts, and this rejects with stale_fence.
 export const onStage = (room: Room<State>, act: (signal: AbortSignal) => Promise<void>) =>
   room.fenced('stage', async ({ store, signal }) => {
     await store.set('stage', room.self!.peer, { bind: true })
-    await act(signal) // aborts if the stage is lost
-    await store.delete('stage')
+    await act(signal).finally(() => store.delete('stage'))
   })
 
-// For a moderator. The holder's signal aborts, and the next in line gets the stage.
-export const clearStage = (room: Room<State>) => room.breakLock('stage')
+export async function clearStage(room: Room<State>) {
+  await room.breakLock('stage')
+  await room.delete('stage').catch(e => {
+    if (e.code !== 'locked') throw e // otherwise the next in line has the stage
+  })
+}

@@ -3,6 +3,7 @@ import { joinRoom, type Room } from '@conclave/client'
 
 export interface State {
   timer?: number
+  paused?: number
 }
 
 export const options = { servers: 'http://127.0.0.1:7400', defaults: {} }

@@ -4,9 +4,11 @@ import { join } from 'node:path'
 import { joinRoom } from '@conclave/client'
 import { build } from 'esbuild'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { parse } from 'yaml'
 import { hasBrowser, serveFiles, startBrowser } from '../../test/browser.js'
 import { Cluster } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
+import { clusterWithTokens, setPolicy, sign } from '../../test/tokens.js'
 import { tokenFor } from '../src/token.js'
 
 const sources = join(import.meta.dirname, '../src')
@@ -34,9 +36,17 @@ test('the servers accept the signed token, if the file of the secret ends with a
   await room.leave()
 })
 
+/** Writes app.html, which runs this code against a cluster. */
+async function bundle(contents: string, cluster: Cluster) {
+  const stdin = { contents, loader: 'tsx', resolveDir: sources } as const
+  const { outputFiles } = await build({ stdin, bundle: true, jsx: 'automatic', write: false })
+  writeFileSync(join(folder, 'app.js'), outputFiles[0]!.text.replaceAll('http://127.0.0.1:7400', cluster.servers[0]!))
+  writeFileSync(join(folder, 'app.html'), '<!doctype html><div id="root"></div><script src="app.js"></script>')
+}
+
 /** For each component: the texts that a person clicks one after the other. Each must appear. */
 const clicks = {
-  breakout: ['red: 0', '1 in standup:red', 'blue: 0', '1 in standup:blue', 'red: 0', 'red: 1'],
+  breakout: ['Move ada', '1 in standup:red', 'Move ada', '1 in standup:blue'],
   chat: ['Send', 'Ada: Hello', 'Delete'],
   crowd: ['Why? (0)', 'Why? (1)', 'Why? (0)', 'Older', 'Message 0', 'Applaud', 'Bravo!'],
   election: ['Lead', 'Next', 'Slide 2'],
@@ -44,7 +54,7 @@ const clicks = {
   pinned: ['Pin', 'Unpin Welcome'],
   queue: ['Add', '1 waiting, 0 done', 'Work', '0 waiting, 1 done'],
   spotlight: ['Show Ada', 'Ada is in the spotlight'],
-  stage: ['Ask for the stage', 'On stage: Ada'],
+  stage: ['Ask for the stage', 'On stage: Ada', 'Clear', 'Ask for the stage'],
   timer: ['Start', /\d+ seconds left/],
 }
 
@@ -63,16 +73,52 @@ test.skipIf(!hasBrowser)('the components work', async () => {
   const contents = `import { createRoot } from 'react-dom/client'
     ${names.map((name, i) => `import App${i} from './${name}-app'`).join('\n')}
     createRoot(root).render(<>${names.map((name, i) => `<div id="${name}"><App${i} /></div>`).join('')}</>)`
-  const stdin = { contents, loader: 'tsx', resolveDir: sources } as const
-  const { outputFiles } = await build({ stdin, bundle: true, jsx: 'automatic', write: false })
-  writeFileSync(join(folder, 'app.js'), outputFiles[0]!.text.replaceAll('http://127.0.0.1:7400', cluster.servers[0]!))
-  writeFileSync(join(folder, 'app.html'), '<!doctype html><div id="root"></div><script src="app.js"></script>')
+  await bundle(contents, cluster)
   const page = await browser.newPage()
   const errors: string[] = []
   page.on('pageerror', e => errors.push(String(e)))
   await page.goto(`${files.url}/app.html`)
   for (const [name, texts] of Object.entries(clicks)) {
     for (const text of texts) await page.locator(`#${name}`).getByText(text, { exact: true }).first().click()
+  }
+  expect(errors).toEqual([])
+})
+
+/** For the components with a button for hosts: where their policy is, and who clicks which text in turn. */
+const turns = {
+  hands: ['access', 'Raised hands', 'guest Raise', 'host Waiting: Ada', 'host Call', 'guest Speaking: Ada'],
+  stage: ['stage', 'Who may write', 'guest Ask for the stage', 'host On stage: Ada', 'host Clear', 'guest Ask for the stage'],
+  breakout: ['breakout', 'Who may write', 'host Move guest', 'guest 1 in standup:red'],
+}
+
+test.skipIf(!hasBrowser)('under their policies, the components show the buttons of hosts only to hosts', async () => {
+  const files = await serveFiles(folder)
+  onTestFinished(() => void files.close())
+  const cluster = await clusterWithTokens(['--cors-localhost'])
+  onTestFinished(() => cluster.stop())
+  const browser = await startBrowser()
+  onTestFinished(() => browser.close())
+  const errors: string[] = []
+  for (const [name, [source, heading, ...steps]] of Object.entries(turns)) {
+    const text = readFileSync(join(sources, `../../../docs/guides/${source}.md`), 'utf8')
+    await setPolicy(cluster, 'standup*', parse(/```yaml\n(.*?)```/s.exec(text.split(`# ${heading}\n`)[1]!)![1]!))
+    const apps = ['host', 'guest'].map(id => `<div id="${id}"><App me="${id}" token="${sign(id, id)}" /></div>`)
+    await bundle(
+      `import { createRoot } from 'react-dom/client'
+      import App from './${name}-app'
+      createRoot(root).render(<>${apps.join('')}</>)`,
+      cluster,
+    )
+    const page = await browser.newPage()
+    page.on('pageerror', e => errors.push(String(e)))
+    page.on('dialog', dialog => errors.push(dialog.message()) && dialog.dismiss())
+    await page.goto(`${files.url}/app.html`)
+    for (const step of steps) {
+      const [role, ...words] = step.split(' ')
+      await page.locator(`#${role}`).getByText(words.join(' '), { exact: true }).click()
+    }
+    expect(await page.locator('#guest').getByRole('button', { name: /Call|Clear|Move/ }).count()).toBe(0)
+    await page.close()
   }
   expect(errors).toEqual([])
 })

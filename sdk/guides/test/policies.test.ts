@@ -37,7 +37,8 @@ async function enter(name: string, role: string, options: object = {}): Promise<
 async function under(page: string, heading = 'Who may write', options: object = {}) {
   const text = readFileSync(join(import.meta.dirname, `../../../docs/guides/${page}.md`), 'utf8')
   const name = `room${++rooms}.`
-  await setPolicy(cluster, `${name}*`, parse(/```yaml\n(.*?)```/s.exec(text.split(`# ${heading}\n`)[1]!)![1]!))
+  const policy = /```yaml\n(.*?)```/s.exec(text.split(`# ${heading}\n`)[1]!)![1]!
+  await setPolicy(cluster, `${name}*`, parse(policy.replace('teacher:', 'host:').replace('student:', 'guest:')))
   return { host: await enter(name, 'host', options), guest: await enter(name, 'guest', options) }
 }
 
@@ -59,6 +60,14 @@ test('pins and the spotlight', async () => {
   await until(() => guest.get('pinned').length && guest.get('spotlight'))
 })
 
+test('a student sees who has the pen, and draws on an empty board', async () => {
+  const { host, guest } = await under('access', 'A classroom')
+  await forbidden(guest.set('board', [1]))
+  await host.set('pen', 'guest')
+  await until(() => guest.get('pen') === 'guest')
+  for (const board of [[1], [1, 2]]) await guest.set('board', board)
+})
+
 test('seats', async () => {
   const { host, guest } = await under('access', 'Seats')
   await host.set('seat/3', 'host', { bind: true })
@@ -77,7 +86,25 @@ test('a moderator clears the stage', async () => {
     await until(() => signal.aborted)
   })
   await expect(act).rejects.toMatchObject({ code: 'stale_fence' })
-  await onStage(host, async () => {})
+  expect(host.get('stage')).toBeUndefined()
+  await expect(onStage(host, () => Promise.reject(new Error('no camera')))).rejects.toThrow('no camera')
+  expect(host.get('stage')).toBeUndefined()
+})
+
+test('the next in line gets a stage that was cleared', async () => {
+  const { host, guest } = await under('stage')
+  const next = await enter(host.name, 'guest')
+  const untilCleared = (room: Room<any>) =>
+    onStage(room, async signal => void (await until(() => signal.aborted))).catch(e => e.code)
+  const acts = [untilCleared(guest)]
+  await until(() => host.get('stage') === guest.self!.peer)
+  acts.push(untilCleared(next))
+  await until(() => host.lockOf('stage')?.waiting)
+  await clearStage(host)
+  await until(() => host.get('stage') === next.self!.peer)
+  await clearStage(host)
+  expect(await Promise.all(acts)).toEqual(['stale_fence', 'stale_fence'])
+  expect(host.get('stage')).toBeUndefined()
 })
 
 test('a guest who rejoins keeps their group, and enters its room', async () => {
@@ -95,7 +122,11 @@ test('the timer', async () => {
   for (const room of [guest, guest, host]) await startTimer(room, 600_000)
   expect(timeLeft(guest)).toBeGreaterThan(0)
   await forbidden(guest.set('agenda', 1))
-  await host.delete('timer')
+  await guest.transact(state => {
+    state.paused = timeLeft(guest)
+    delete state.timer
+  })
+  await until(() => host.get('paused') > 0 && !host.get('timer'))
 })
 
 test('an election', async () => {
