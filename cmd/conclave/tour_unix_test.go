@@ -78,7 +78,7 @@ func TestServe_says_which_port_join_wants(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c := startCluster(t, 1, "--timeout", "200ms")
-	n := c.add("n2", "--join", c.nodes[0].http)
+	n := c.add("n2", "--join", c.nodes[0].http, "--log-level", "error")
 	n.start()
 	eventually(t, "the log names the peer address", func() bool {
 		return strings.Contains(n.log.String(), "use --join "+c.nodes[0].peer)

@@ -24,6 +24,9 @@ func WithPort(addr string, port int) (string, error) {
 		return "", fmt.Errorf("empty address; want HOST:PORT, such as 127.0.0.1:%d", port)
 	}
 	if _, rest, isURL := strings.Cut(usertext.URL(addr), "://"); isURL {
+		if port == DefaultPeerPort { // a URL has the port for clients
+			return "", fmt.Errorf("want a node's --peer address (HOST:PORT, port %d by default), not its URL", port)
+		}
 		rest, _, _ = strings.Cut(rest, "/")
 		return "", fmt.Errorf("want HOST:PORT, not a URL: write %s", rest)
 	}

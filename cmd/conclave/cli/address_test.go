@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 )
 
@@ -24,6 +25,17 @@ func TestWithPort_completes_addresses(t *testing.T) {
 		got, err := WithPort(in, 7400)
 		if got != want || (err != nil) != (want == "") {
 			t.Errorf("withPort(%q) = %q, %v, want %q", in, got, err, want)
+		}
+	}
+}
+
+func TestWithPort_does_not_suggest_the_port_of_a_URL_as_a_peer_port(t *testing.T) {
+	for port, want := range map[int]string{
+		DefaultHTTPPort: "write 127.0.0.1:7400",
+		DefaultPeerPort: "--peer address (HOST:PORT, port 7500 by default), not its URL",
+	} {
+		if _, err := WithPort("http://127.0.0.1:7400", port); err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("for port %d: got %v, want %q", port, err, want)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func (c *checker) run(ctx context.Context) {
 		w.set(c.log, "disk", c.o.backups.DiskProblem(), c.o.backups.Overdue())
 		w.set(c.log, "another cluster", c.node.SplitBrain())
 		w.set(c.log, "lost data", c.o.backups.lostDataProblem(c.node.View()))
-		w.set(c.log, "join", c.wrongJoinPort(ctx))
+		w.setError(c.log, "join", c.wrongJoinPort(ctx))
 		w.advise(c.log, "clients", c.front.ClientWarnings()...)
 		ready := len(c.node.WhyNotReady()) == 0
 		if ready { // otherwise it may not know the members

@@ -21,15 +21,20 @@ type subject struct {
 
 // set replaces the warnings about a subject, and logs those that are new. Empty sentences are left out.
 func (w *warnings) set(logger *slog.Logger, name string, sentences ...string) {
-	w.replace(logger, subject{name, false}, sentences)
+	w.replace(logger.Warn, subject{name, false}, sentences)
+}
+
+// setError is like set, for what keeps the node from ever becoming ready. It is logged at every level.
+func (w *warnings) setError(logger *slog.Logger, name string, sentences ...string) {
+	w.replace(logger.Error, subject{name, false}, sentences)
 }
 
 // advise is like set, for what puts neither the service nor data at risk. It does not fail /statusz.
 func (w *warnings) advise(logger *slog.Logger, name string, sentences ...string) {
-	w.replace(logger, subject{name, true}, sentences)
+	w.replace(logger.Warn, subject{name, true}, sentences)
 }
 
-func (w *warnings) replace(logger *slog.Logger, about subject, sentences []string) {
+func (w *warnings) replace(log func(string, ...any), about subject, sentences []string) {
 	sentences = slices.DeleteFunc(sentences, func(s string) bool { return s == "" })
 	w.mu.Lock()
 	before := w.bySubject[about]
@@ -40,7 +45,7 @@ func (w *warnings) replace(logger *slog.Logger, about subject, sentences []strin
 	w.mu.Unlock()
 	for _, sentence := range sentences {
 		if !slices.Contains(before, sentence) {
-			logger.Warn(sentence)
+			log(sentence)
 		}
 	}
 }
