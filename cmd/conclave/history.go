@@ -24,7 +24,8 @@ func newHistory() *cobra.Command {
 		Long: `Show who changed or deleted a key, or any key of a room, oldest first. A node keeps
 about a megabyte of a room's events, until the room has been inactive for ten minutes or
 the node restarts. For an inactive persistent room, it keeps the last 16 KiB.`,
-		Args: cobra.RangeArgs(1, 2),
+		Example: `  conclave history demo seat`,
+		Args:    cobra.RangeArgs(1, 2),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) (err error) {
 			if q.Key, err = optionalKey(args); err != nil {
 				return err

@@ -17,9 +17,10 @@ import (
 func newCluster() *cobra.Command {
 	var conn cli.Connection
 	cmd := &cobra.Command{
-		Use:   "cluster",
-		Short: "Show the cluster's status and manage its members",
-		Args:  cobra.NoArgs,
+		Use:     "cluster",
+		Short:   "Show the cluster's status and manage its members",
+		Example: `  conclave cluster status`,
+		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return cli.Usagef("want one of status, limits, join, remove, promote, demote, transfer, finish-upgrade")
 		},

@@ -30,6 +30,7 @@ joined with. A detached peer has lost its connection and may still reconnect.
 
 remove disconnects a peer and bans its user until the session ends. unbar lifts the ban.
 message sends JSON to one peer, like conclave send.`,
+		Example: `  conclave peers demo`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) > 1 && len(args) != peerActions[args[1]] {
 				return errors.New("want ROOM, alone or before remove PEER, unbar USER, or message PEER TOPIC DATA")

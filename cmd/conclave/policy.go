@@ -21,9 +21,10 @@ import (
 func newPolicy() *cobra.Command {
 	var conn cli.Connection
 	cmd := &cobra.Command{
-		Use:   "policy",
-		Short: "Manage access policies and revoke tokens (operators only)",
-		Args:  cobra.NoArgs,
+		Use:     "policy",
+		Short:   "Manage access policies and revoke tokens (operators only)",
+		Example: `  conclave policy set meeting.yaml`,
+		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return cli.Usagef("want one of get, set, delete, test, revoke, unrevoke")
 		},

@@ -17,9 +17,10 @@ import (
 func newRoom() *cobra.Command {
 	var conn cli.Connection
 	cmd := &cobra.Command{
-		Use:   "room",
-		Short: "Open, show, list and end rooms",
-		Args:  cobra.NoArgs,
+		Use:     "room",
+		Short:   "Open, show, list and end rooms",
+		Example: `  conclave room show demo`,
+		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			return cli.Usagef("want one of open, show, list, end, ended, find, refusals")
 		},

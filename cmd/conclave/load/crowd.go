@@ -70,9 +70,9 @@ and memory from /metrics.
   object   everybody patches one object, and watches everything, with deltas
   lock     everybody waits for a shared lock, and watches everything but the others' locks
 
-With --plain the people ask for none of this, like the clients of earlier releases, and
-count the votes themselves. All people connect from this machine, so start the nodes
-with --address-share 100. The flags --size, --duration and --warm-up do not apply.`,
+With --plain the people ask for none of this, and count the votes themselves. All
+people connect from this machine, so start the nodes with --address-share 100. The flags
+--size, --duration and --warm-up do not apply.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := errors.Join(b.check(cmd), c.check()); err != nil {

@@ -9,7 +9,7 @@ export interface By {
   peer?: string
   ref?: string
   user?: string
-  /** The author's role at that time. Servers of earlier releases do not tell it. */
+  /** The author's role at that time. */
   role?: string
 }
 
