@@ -15,8 +15,8 @@ const stems = new Map<string, string | null>([...filler].map(word => [word, null
 
 export function stemOf(word: string): string | null {
   const lower = word.toLowerCase()
-  // The stemmer would take these for plurals, and HTTPS would become HTTP.
-  if (!stems.has(lower)) stems.set(lower, /^(https|ios|cors|\d+ms)$/.test(lower) ? lower : stemmer(lower))
+  // The stemmer would turn these into other words: HTTPS into HTTP, and contention into content.
+  if (!stems.has(lower)) stems.set(lower, /^(https|ios|cors|contention|\d+ms)$/.test(lower) ? lower : stemmer(lower))
   return stems.get(lower)!
 }
 

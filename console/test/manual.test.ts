@@ -40,6 +40,10 @@ test.each(Object.entries(questions))('%s', (question, answers) => {
   ).not.toEqual([])
 })
 
+test.each(['contention', 'hot key'])('%s finds the section on contention first', question => {
+  expect(search(question)[0]?.url).toBe('writes.html#contention-counters-and-hot-keys')
+})
+
 test('nine in ten of a broad set of questions are answered by one of the first three results', () => {
   const missed = broadQuestions.filter(([question, answers]) => {
     return !search(question)
