@@ -100,6 +100,7 @@ export interface RoomInfo {
   profile: string
   lasting?: boolean
   ends_at?: string
+  idle_timeout_ms?: number
   limits: { peers: number; session_bytes: number; keys_per_store: number; locks: number }
   counts: { peers: number; bytes: number; locks: number }
 }

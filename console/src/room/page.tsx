@@ -138,7 +138,8 @@ function Head({ name, seen, info }: { name: string; seen: Seen; info?: RoomInfo 
               {info.lasting && <span>persistent</span>}
               {info.ends_at && (
                 <span>
-                  deleted <In at={info.ends_at} /> unless somebody joins
+                  deleted <In at={info.ends_at} /> unless{' '}
+                  {info.lasting || info.idle_timeout_ms ? 'it is used' : 'somebody joins'}
                 </span>
               )}
               <span>session {info.session}</span>

@@ -158,6 +158,8 @@ function describe(event: PastEvent, by: By | undefined, watch: RoomWatch): React
     words.WAITING = event.waiting ? ['now ', ...next.flatMap((name, i) => (i ? [', ', name] : name)), rest] : 'empty'
   }
   const kind = `${event.type} ${kindOf(event)}`
+  // A join without a token has no author yet, so it looks like the request of a server.
+  if (kind === 'session started' && !(by?.user ?? by?.ref ?? by?.peer)) return 'The session started'
   const parts = (sentences[kind] ?? kind).split(/([A-Z]{3,})/)
   // biome-ignore lint/suspicious/noArrayIndexKey: the parts of a sentence have no other name
   return parts.map((part, i) => <Fragment key={i}>{i % 2 ? words[part] : part}</Fragment>)
