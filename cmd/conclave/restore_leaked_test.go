@@ -67,7 +67,8 @@ func TestStatus_names_a_key_in_the_keys_file_that_is_revoked_for_good(t *testing
 	g.says(operator, "revoked", "policy", "revoke", "--key", "app-2", "--leaked")
 	g.says(operator, "the key app-2 .*revoked for good.*policy unrevoke --key app-2", "cluster", "status")
 	eventually(t, "/statusz is 200, because this is only advice", func() bool {
-		response, err := http.Get(g.url() + "/statusz")
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, g.url()+"/statusz", nil)
+		response, err := http.DefaultClient.Do(request)
 		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 	})
 }
