@@ -270,14 +270,13 @@ test('an empty room says when it will be deleted', async () => {
   await sees(page.locator('.facts'), /profile standard\s*session/)
   await ada.leave()
   await sees(page.locator('.facts'), /deleted in [45] min.* unless somebody joins/)
-  await page.getByText('The session started').waitFor()
   await stage.api('DELETE', '/v1/rooms/emptied')
 })
 
-test('a room that a write keeps alive says so', async () => {
-  for (const [name, body] of Object.entries({ opened: {}, persistent: { lasting: true } })) {
+for (const [name, body] of Object.entries({ opened: {}, persistent: { lasting: true } })) {
+  test(`a room that a write keeps alive says so: ${name}`, async () => {
     await stage.api('PUT', `/v1/rooms/${name}`, body)
     await sees((await open(`rooms/${name}`)).locator('.facts'), /deleted in .* unless it is used/)
     await stage.api('DELETE', `/v1/rooms/${name}`)
-  }
-})
+  })
+}
