@@ -1,7 +1,8 @@
 // Builds the client: one module whose internal members have short names, and one file with the public types.
-import { readFileSync, rmSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { build, transform } from 'esbuild'
+import { minify } from 'terser'
 import { internalNames } from '../internals.mjs'
 import { writePublicTypes } from '../public-types.mjs'
 
@@ -22,6 +23,18 @@ const options = {
 const { mangleCache } = await build({ ...options, minifyIdentifiers: true, mangleCache: {}, write: false })
 await build({ ...options, mangleCache })
 writePublicTypes()
+
+// Terser finds simplifications that the minifiers of most bundlers miss. Functions keep their names for stack traces.
+const simplified = await minify(readFileSync('dist/index.js', 'utf8'), {
+  module: true,
+  ecma: 2020,
+  mangle: false,
+  compress: { passes: 2, join_vars: false, inline: 0, reduce_funcs: false, collapse_vars: false },
+  format: { beautify: true, indent_level: 2, preserve_annotations: true },
+  sourceMap: { content: readFileSync('dist/index.js.map', 'utf8'), url: 'index.js.map', includeSources: true },
+})
+writeFileSync('dist/index.js', `${simplified.code}\n`)
+writeFileSync('dist/index.js.map', simplified.map)
 
 const { code } = await transform(readFileSync('dist/index.js', 'utf8'), { minify: true, format: 'esm', target })
 console.log(`@conclave/client: ${(gzipSync(code, { level: 9 }).length / 1000).toFixed(2)} kB minified and gzipped`)

@@ -28,7 +28,7 @@ export async function askAsWrite(core: Core, body: RequestOf) {
   checkOptions(body)
   let response: Promise<unknown> | undefined
   // The queue must not see the request's error, because it would send the request again.
-  const request = () => (response = ask(core, body)).catch(() => undefined)
-  await core.writer.call(() => undefined, {}, { request })
+  const sendAlone = () => (response = ask(core, body)).catch(() => undefined)
+  await core.writer.call(() => undefined, {}, { sendAlone })
   await response
 }

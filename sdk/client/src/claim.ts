@@ -38,7 +38,7 @@ export class Claim<S = object> implements ClaimState<S> {
   ) {
     const name = `claim ${placeId(at)}`
     const follow = () => {
-      if (core.self && core.entry(at)?.bound_to === core.self) core.lease.hold(name, { body: { do: 'locks', ...at } })
+      if (core.self && core.entryAt(at)?.bound_to === core.self) core.lease.hold(name, { body: { do: 'locks', ...at } })
       else core.lease.drop(name)
     }
     core.on(`entry ${placeId(at)}`, follow)
@@ -55,7 +55,7 @@ export class Claim<S = object> implements ClaimState<S> {
 
   /** Returns `mine` and `holder`. It is the same object until one of them changes. */
   getState = (): ClaimState<S> => {
-    const holder = this.holderOf(this.core.entry(this.at))
+    const holder = this.holderOf(this.core.entryAt(this.at))
     const mine = !!holder?.peer && holder.peer === this.core.self
     const now = mine && this.core.lease.over ? free : { mine, holder }
     if (!equal(now, this.last)) this.last = now
@@ -130,7 +130,7 @@ export class Claim<S = object> implements ClaimState<S> {
 
   /** The write is not shown before its answer: both people in a race would see that they have won. */
   private write<T>(run: (key: KeyDraft) => T): Promise<T> {
-    const fence = this.core.fences.get(placeId(this.at))
+    const fence = this.core.heldFences.get(placeId(this.at))
     return this.core.writer.call(tx => run(tx.key(this.at, fence)), { optimistic: false })
   }
 

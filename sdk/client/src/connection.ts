@@ -114,7 +114,7 @@ export class Connection {
       backlog: () => this.requests.backlog(),
       sendPing: () => this.askTime(0),
       startSearch: () => this.race(this.server + 1, socket => this.move(socket)),
-      giveUp: () => this.lost(),
+      dropSocket: () => this.lost(),
     })
     this.server = Math.floor(Math.random() * options.servers.length)
     this.ticker = setInterval(() => this.check(), 1_000)

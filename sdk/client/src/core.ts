@@ -37,12 +37,12 @@ export class Core extends Emitter implements Base, Handler {
   replica = new Replica()
   self?: string
   /** The fences of the locks that are held, by place. */
-  readonly fences = new Map<string, number>()
+  readonly heldFences = new Map<string, number>()
   /** Counts the changes of each store, so that lists of it can be kept until the next one. */
   readonly versions = new Map<string, number>()
   /** The node that serves this client. */
   node = ''
-  features: string[] = []
+  nodeFeatures: string[] = []
   /** The number of peers, if the node sends it in place of the list. */
   peerCount?: number | null
   /** To how many messages the node cuts each topic of a snapshot. */
@@ -63,12 +63,12 @@ export class Core extends Emitter implements Base, Handler {
   receivedRev?: number
   /** Reports whether the last page of the snapshot has arrived. */
   private complete = false
-  private detail: StatusDetail = {}
+  private statusDetail: StatusDetail = {}
 
   constructor(
     options: ConnectionOptions,
     readonly watch: Watch,
-    readonly absent: (at: Place) => unknown,
+    readonly defaultAt: (at: Place) => unknown,
   ) {
     super()
     this.writer = new Writer(this, {
@@ -116,7 +116,7 @@ export class Core extends Emitter implements Base, Handler {
 
   // The state
 
-  entry(at: Place): Entry | undefined {
+  entryAt(at: Place): Entry | undefined {
     return this.replica.entries.get(placeId(at))
   }
 
@@ -197,7 +197,7 @@ export class Core extends Emitter implements Base, Handler {
 
   /** A node that lacks a feature refuses its requests as malformed. Returns an error that names the real cause. */
   explain(e: ConclaveError, feature: string) {
-    return e.code === 'bad_request' && !this.features.includes(feature) ? this.tooOld(feature) : e
+    return e.code === 'bad_request' && !this.nodeFeatures.includes(feature) ? this.tooOld(feature) : e
   }
 
   /** The error for a feature that the node lacks. */
@@ -220,7 +220,7 @@ export class Core extends Emitter implements Base, Handler {
     const before = this.self
     this.self = ok.peer
     this.node = ok.node
-    this.features = ok.features ?? []
+    this.nodeFeatures = ok.features ?? []
     this.keptLast = ok.ignored?.includes('kept_last') ? undefined : this.watch.chosen.messages
     this.peersVersion++
     if (!ok.options?.includes('peer_count')) this.peerCount = undefined
@@ -228,7 +228,7 @@ export class Core extends Emitter implements Base, Handler {
     if (ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)))
       this.report(this.tooOld('lasting, grace and linger'))
     if (anew && before) {
-      this.detail.newPeer = true
+      this.statusDetail.newPeer = true
       this.emit('locks lost')
     }
     if (!ok.stream_resumed) {
@@ -244,7 +244,7 @@ export class Core extends Emitter implements Base, Handler {
   }
 
   sessionLost(e: ConclaveError) {
-    this.detail.newSession = true
+    this.statusDetail.newSession = true
     this.lease.end()
     this.writer.drop(e)
     this.complete = false
@@ -256,8 +256,8 @@ export class Core extends Emitter implements Base, Handler {
     if (status === 'closed' || !this.connection.resume?.peer) this.lease.end(status === 'closed')
     else if (status === 'reconnecting') this.lease.disconnected()
     if (status === 'closed') this.writer.end(error ?? roomLeft)
-    const { detail } = this
-    if (status !== 'connecting') this.detail = {}
+    const detail = this.statusDetail
+    if (status !== 'connecting') this.statusDetail = {}
     this.emit('status', status, { ...detail, ...(error && { error }) } satisfies StatusDetail)
     this.writer.flush()
   }

@@ -7,7 +7,7 @@ export type PatchOp = { op: 'test' | 'add' | 'remove' | 'absent'; path: string; 
 /** What a draft sends. @inMemory */
 export interface Patch {
   tests: PatchOp[]
-  writes: PatchOp[]
+  edits: PatchOp[]
   /** The condition is that the whole entry has not changed. */
   dependsOnRevision: boolean
   /** How many more members may be tested for their absence. Beyond that, their whole object is the condition. */
@@ -46,7 +46,7 @@ export class Assigned {
 export const roundedReads = new Set<unknown>()
 
 export const inexactError = () =>
-  badRequest('a number with more digits than JavaScript can hold cannot be changed or copied; edit in place, or use set')
+  badRequest('a number with more digits than JavaScript can hold cannot be changed or copied')
 
 /**
  * Call this before a function gets a member that is no draft. A number of which only the fraction was rounded passes,
@@ -203,17 +203,17 @@ export class Draft {
     }
     for (const k of this.read) test(pointer(path, k), unround(this.base, k))
     for (const [k, d] of this.drafts) {
-      const { length } = patch.writes
-      const size = () => patch.tests.length + patch.writes.length + Number(patch.dependsOnRevision)
+      const { length } = patch.edits
+      const size = () => patch.tests.length + patch.edits.length + Number(patch.dependsOnRevision)
       const before = size()
       d.addTo(patch, pointer(path, k), tested)
       // Without any, the function has only looked whether the object is there.
       if (size() === before) test(pointer(path, k), this.base[k])
-      if (this.written.has(k)) patch.writes.length = length
+      if (this.written.has(k)) patch.edits.length = length
     }
     for (const [k, v] of this.changes()) {
       const at = pointer(path, k)
-      patch.writes.push({ op: v === undefined ? 'remove' : 'add', path: at, value: v })
+      patch.edits.push({ op: v === undefined ? 'remove' : 'add', path: at, value: v })
     }
   }
 }

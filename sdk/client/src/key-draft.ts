@@ -56,17 +56,17 @@ export class KeyDraft {
   constructor(
     readonly place: Place,
     public entry: Entry | undefined,
-    private readonly absent: unknown,
+    private readonly fallback: unknown,
   ) {}
 
   /** The value before the transaction. */
   private get old() {
-    return this.entry ? this.entry.value : this.absent
+    return this.entry ? this.entry.value : this.fallback
   }
 
   /** Notes an atomic operation, and returns it as it is sent. */
   compute(own: Obj): Obj {
-    const op = { initial: initialFor(own, this.absent), ...own, ...this.place, fence: this.fence }
+    const op = { initial: initialFor(own, this.fallback), ...own, ...this.place, fence: this.fence }
     if (this.atomics.push(op) === 1) this.beforeAtomics = this.ownResult()
     return op
   }
@@ -87,7 +87,7 @@ export class KeyDraft {
 
   get(): unknown {
     this.adoptPrediction()
-    if (this.written === 'deleted' && this.writtenBefore === 'deleted' && this.absent !== undefined) {
+    if (this.written === 'deleted' && this.writtenBefore === 'deleted' && this.fallback !== undefined) {
       // This function starts from the default, as it would after the response to the delete.
       this.written = this.writtenBefore = this.entry = this.draft = undefined
       this.isGuess = true
@@ -137,7 +137,7 @@ export class KeyDraft {
   }
 
   /** The function is over: see `Assigned`. With `hasOperations`, it has also made operations that are never merged. */
-  settle(hasOperations: boolean, before = this.absent) {
+  settle(hasOperations: boolean, before = this.fallback) {
     // A policy may allow only the creation. Merged with it, a second write would pass, and its operations too.
     this.isGuess ||= hasOperations && !this.entry && this.writtenBefore === 'set'
     this.writtenBefore = this.written
@@ -203,7 +203,7 @@ export class KeyDraft {
     const value = this.value?.value
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
     if (written) absentLeft = 0 // only a patch can have tests
-    const patch: Patch = { tests: [], writes: [], dependsOnRevision: this.read || this.peeked, absentLeft }
+    const patch: Patch = { tests: [], edits: [], dependsOnRevision: this.read || this.peeked, absentLeft }
     draft?.addTo(patch, '', patch.dependsOnRevision)
     if (!written && !changedInPlace) {
       const { tests, dependsOnRevision } = patch
@@ -219,7 +219,7 @@ export class KeyDraft {
     const depends = patch.dependsOnRevision || (!patches && patch.tests.length)
     const rest = { ...this.place, if: depends ? unchanged : undefined, fence }
     if (patches) {
-      then.push({ do: 'patch', ops: [...patch.tests, ...patch.writes], ...rest })
+      then.push({ do: 'patch', ops: [...patch.tests, ...patch.edits], ...rest })
     } else if (written === 'deleted') {
       then.push({ do: 'delete', ...rest })
     } else if (entry && written !== 'set') {

@@ -15,7 +15,7 @@ export interface Watched {
   sendPing(): void
   /** Starts to look for another server, and returns a function that ends this. */
   startSearch(): () => void
-  giveUp(): void
+  dropSocket(): void
 }
 
 /** Notices that a socket has fallen silent: it pings, then looks for another server, and at last gives up. */
@@ -100,7 +100,7 @@ export class Liveness {
     const { heardAt, watched } = this
     const time = now()
     this.checkAt = Infinity
-    if (time >= this.giveUpAt) return watched.giveUp()
+    if (time >= this.giveUpAt) return watched.dropSocket()
     if (time >= this.searchAt) {
       this.searchAt = Infinity
       this.endSearch = watched.startSearch()

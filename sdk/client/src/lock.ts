@@ -241,7 +241,7 @@ export class Locks {
       void release() // the servers may still have it, if only the lease has run out
     }
     this.held.set(place, { ...grant, lose })
-    if (lends) core.fences.set(place, fence)
+    if (lends) core.heldFences.set(place, fence)
     core.lease.hold(place, { body: { do: 'validate', ...at, fence }, invalid: () => lose(gone) })
     if (core.lease.over) lose(unconfirmed)
     let result: T
@@ -254,7 +254,7 @@ export class Locks {
     } finally {
       guard.hasEnded = true
       // From here on, writes carry no fence any more. The release comes after those that were made before.
-      core.fences.delete(place)
+      core.heldFences.delete(place)
       // Without a connection, the release comes later, and nobody waits for it.
       await core.whileConnected(release().then(endTurn))
     }

@@ -38,7 +38,7 @@ export class Presence {
       if (e.type !== 'peer') return
       if (e.peer.peer === core.self) this.retry()
       // Nodes of earlier releases remember no values, so peers tell a newcomer themselves while they are few.
-      else if (/^(joined|attached)$/.test(e.state) && !core.features.includes('presence'))
+      else if (/^(joined|attached)$/.test(e.state) && !core.nodeFeatures.includes('presence'))
         if (core.replica.peers.size <= 100) this.send([e.peer.peer])
     })
   }

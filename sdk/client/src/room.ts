@@ -301,7 +301,7 @@ export class Room<S extends object = Record<string, any>> extends Store<S> {
     const { core } = this
     core.watch.checkTopic(topic)
     const stops = [`kept ${topic}`, 'snapshot', 'session'].map(event => core.on(event, listener))
-    const check = () => core.features.includes('kept_messages') || core.report(core.tooOld('kept_messages'))
+    const check = () => core.nodeFeatures.includes('kept_messages') || core.report(core.tooOld('kept_messages'))
     this.ready.then(check, () => undefined)
     return () => stops.forEach(stop => stop())
   }

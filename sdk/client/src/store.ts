@@ -316,7 +316,7 @@ export class Store<S extends object> {
 
   /** Returns the fences that writes carry now, by place. It throws if this is the handle of a lock that has ended. */
   private heldFences() {
-    const fences = new Map(this.core.fences)
+    const fences = new Map(this.core.heldFences)
     for (const { at, fence, loss, hasEnded } of this.guards ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError('stale_fence', `the lock of ${at.key} is no longer held`)
       fences.set(placeId(at), fence)

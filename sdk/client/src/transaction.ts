@@ -25,13 +25,13 @@ const maxAbsentTests = 100
 
 /** What a transaction needs to know of the room. @inMemory */
 export interface Base {
-  entry(at: Place): Entry | undefined
+  entryAt(at: Place): Entry | undefined
   /** What an absent key reads as. */
-  absent(at: Place): unknown
+  defaultAt(at: Place): unknown
   /** The entries whose keys begin with `at.key`. */
   entriesUnder(at: Place): Entry[]
   /** What the servers support. */
-  features?: string[]
+  nodeFeatures?: string[]
 }
 
 /** Several writes that are applied together, or not at all. Their functions run in order, on the same state. */
@@ -41,7 +41,7 @@ export class Transaction {
   readonly keys = new Map<string, KeyDraft>()
   /** The keys that were used by the last function. */
   readonly touched = new Set<string>()
-  readonly others: Obj[] = []
+  readonly laterOps: Obj[] = []
   /** The prefixes that the functions have listed, each with the condition that nothing under it has changed. */
   private readonly listed = new Map<string, Obj>()
   /** The prefixes that the functions have deleted, each with its operation. */
@@ -64,7 +64,7 @@ export class Transaction {
     const id = placeId(at)
     if (!this.touched.has(id)) this.earlier.set(id, this.valueBefore(at))
     this.touched.add(id)
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.base.entry(at), this.base.absent(at)))
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.base.entryAt(at), this.base.defaultAt(at)))
     k.fence = fence ?? k.fence
     return k
   }
@@ -78,7 +78,7 @@ export class Transaction {
   /** The value of a key with all writes so far, or `undefined` if there is no entry. */
   valueNow(at: Place): unknown {
     const key = this.keys.get(placeId(at))
-    return key ? key.result() : this.base.entry(at)?.value
+    return key ? key.result() : this.base.entryAt(at)?.value
   }
 
   /** Returns `valueBefore`, and makes the transaction depend on it. */
@@ -114,9 +114,9 @@ export class Transaction {
     roundedReads.clear()
     Transaction.running = true
     try {
-      const { length } = this.others
+      const { length } = this.laterOps
       const result = call(this)
-      for (const id of this.touched) this.keys.get(id)!.settle(this.others.length > length, this.earlier.get(id))
+      for (const id of this.touched) this.keys.get(id)!.settle(this.laterOps.length > length, this.earlier.get(id))
       this.noteCreated()
       return result
     } finally {
@@ -134,7 +134,7 @@ export class Transaction {
 
   /** Adds an operation that follows the drafts' writes: an atomic one, a message, or the release of a lock. */
   add(op: Obj) {
-    this.others.push(op)
+    this.laterOps.push(op)
   }
 
   /** A function needs the outcome of an earlier one, so they cannot be sent together. */
@@ -146,13 +146,13 @@ export class Transaction {
   expected(): Base {
     const { base, keys } = this
     return {
-      absent: at => base.absent(at),
-      features: base.features,
+      defaultAt: at => base.defaultAt(at),
+      nodeFeatures: base.nodeFeatures,
       // What this transaction writes has no revision yet, so a condition on a prefix holds only if it is empty.
       entriesUnder: at => base.entriesUnder(at).map(e => ({ ...e, rev: 0 })),
-      entry: at => {
+      entryAt: at => {
         const key = keys.get(placeId(at))
-        if (!key) return base.entry(at)
+        if (!key) return base.entryAt(at)
         const value = key.result()
         return value === undefined ? undefined : ({ value } as Entry)
       },
@@ -160,7 +160,7 @@ export class Transaction {
   }
 
   get size() {
-    return this.keys.size + this.others.length + this.listed.size + this.cleared.size
+    return this.keys.size + this.laterOps.length + this.listed.size + this.cleared.size
   }
 
   encode(): { if?: Obj[]; then: Obj[] } {
@@ -172,7 +172,7 @@ export class Transaction {
       // The condition on a prefix replaces those on its keys.
       const [ownIfs, ownPeeks] = isUnder(this.listed) ? [[], []] : [ifs, peeks]
       const ops: Obj[] = []
-      k.encode(ownIfs, ops, ownPeeks, this.base.features?.includes('absent_fields') ? maxAbsentTests : 0)
+      k.encode(ownIfs, ops, ownPeeks, this.base.nodeFeatures?.includes('absent_fields') ? maxAbsentTests : 0)
       for (const op of ops) {
         if (isUnder(this.cleared)) {
           // The operation's own condition would be checked after the prefix is deleted.
@@ -186,7 +186,7 @@ export class Transaction {
     // A function may read more keys through the room than a transaction has conditions. It must not fail for that.
     ifs.push(...peeks.splice(0, maxConditions - ifs.length))
     this.unchecked = peeks.length
-    then.push(...this.others)
+    then.push(...this.laterOps)
     return ifs.length ? { if: ifs, then } : { then }
   }
 }

@@ -9,7 +9,7 @@ import { type Base, maxConditions, type Place, placeId, Transaction } from './tr
 /** What the queue knows about a write besides its function. @inMemory */
 export interface Traits {
   /** Sends a request that is not a transaction. It goes alone, once, in this call's turn, and never rejects. */
-  request?: () => Promise<unknown>
+  sendAlone?: () => Promise<unknown>
   /** The locks that must be held when it is applied. Only calls with the same list go together. */
   guards?: Guard[]
   /** The place that it writes, if it reads nothing. */
@@ -199,9 +199,9 @@ export class Writer {
         const splits = enough < Infinity && this.splits < maxSplits
         const mustSplit = () => (splits && tx.reorders) || (enough < Infinity && tx.hasGuessed)
         while (results.length < calls.length && tx.size < enough && !mustSplit()) {
-          const before = tx.others.length
+          const before = tx.laterOps.length
           results.push(this.run(tx, calls[results.length]!))
-          uses.push([...tx.touched, ...tx.others.slice(before)])
+          uses.push([...tx.touched, ...tx.laterOps.slice(before)])
         }
         calls.length = results.length
         if (!mustSplit() || calls.length < 2) return { tx, results, uses }
@@ -261,7 +261,7 @@ export class Writer {
     const guards = calls[0]?.guards
     const otherAt = calls.findIndex(c => c.guards !== guards)
     if (otherAt > 0) calls.length = otherAt
-    const requestAt = calls.findIndex(c => c.request)
+    const requestAt = calls.findIndex(c => c.sendAlone)
     if (requestAt >= 0) calls.length = requestAt || 1 // the writes before the request, or else the request alone
     let body: { if?: Obj[]; then: Obj[] }
     let flight: Flight
@@ -281,7 +281,7 @@ export class Writer {
     const sent = new Set(calls)
     this.unsent = this.unsent.filter(c => !sent.has(c))
     try {
-      if (requestAt === 0) await calls[0]!.request!()
+      if (requestAt === 0) await calls[0]!.sendAlone!()
       else if (body.then.length || body.if) {
         const hasRead = body.if
         if (guards) body.if = [...guards.map(({ at, fence }) => ({ ...at, fence })), ...(hasRead ?? [])]

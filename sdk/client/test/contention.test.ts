@@ -17,7 +17,7 @@ test.each([
     return new Promise<Obj>(done => response && setTimeout(done, 300, response))
   }
   const writer = new Writer(
-    { entry: nothing, absent: nothing, entriesUnder: () => [] },
+    { entryAt: nothing, defaultAt: nothing, entriesUnder: () => [] },
     { send, isReady: () => true, report: nothing, changed: nothing, answered: nothing },
   )
   const outcome = writer

@@ -33,10 +33,10 @@ function draftOf(base: Obj, change: (d: any) => void, absentLeft = 2) {
   const draft = new Draft(base)
   change(draft.proxy)
   draft.settle()
-  const patch: Patch = { tests: [], writes: [], dependsOnRevision: false, absentLeft }
+  const patch: Patch = { tests: [], edits: [], dependsOnRevision: false, absentLeft }
   draft.addTo(patch, '')
   if (patch.dependsOnRevision) patch.tests.push({ op: 'test', path: '', value: base })
-  return { draft, ops: [...patch.tests, ...patch.writes], tests: patch.tests }
+  return { draft, ops: [...patch.tests, ...patch.edits], tests: patch.tests }
 }
 
 test('an absent member is tested by itself, if the servers can do that', () => {
@@ -50,7 +50,7 @@ test('a key that is only read depends on its revision if the servers cannot test
   const at = { store: 'default', key: 'poll' }
   const conditions = (features: string[]) => {
     const entry = () => ({ rev: 7, value: { ada: 'yes' } }) as Entry
-    const tx = new Transaction({ entry, absent: () => undefined, entriesUnder: () => [], features })
+    const tx = new Transaction({ entryAt: entry, defaultAt: () => undefined, entriesUnder: () => [], nodeFeatures: features })
     tx.run(() => ((tx.key(at).get() as Obj).ada ??= 'yes'))
     return tx.encode().if
   }

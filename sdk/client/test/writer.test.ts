@@ -5,7 +5,7 @@ import { Writer } from '../src/writer.js'
 function offline() {
   let shown = 0
   const writer = new Writer(
-    { entry: () => undefined, absent: () => undefined, entriesUnder: () => [] },
+    { entryAt: () => undefined, defaultAt: () => undefined, entriesUnder: () => [] },
     {
       send: () => Promise.reject(new Error('there is no connection')),
       isReady: () => false,
@@ -36,7 +36,7 @@ test.each([
 ])('a refused write of a page that goes %s', async (_, answers, values, first) => {
   const sent: unknown[] = []
   const writer = new Writer(
-    { entry: () => undefined, absent: () => undefined, entriesUnder: () => [] },
+    { entryAt: () => undefined, defaultAt: () => undefined, entriesUnder: () => [] },
     {
       send: async (body: any) => ({ applied: answers[sent.push(body.then[0].value) - 1] }),
       isReady: () => true,
