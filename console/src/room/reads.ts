@@ -1,6 +1,6 @@
 // What the events of a room do not tell is read over HTTP, again after each event that may have changed it.
 import type { ConclaveError } from '@conclave/client'
-import { useEffect, useMemo, useState } from 'react'
+import { useEffect, useMemo, useRef, useState } from 'react'
 import useSWR, { type SWRResponse } from 'swr'
 import { ask, now, path, stale, useRead } from '../api.js'
 import type { Lock, Locks, RoomInfo } from '../shapes.js'
@@ -9,7 +9,9 @@ import type { Seen } from './watch.js'
 
 /** Reads again when a count changes, at most once in so many ms. */
 function useAgain(again: () => unknown, changes: number, ms: number): void {
-  const soon = useMemo(() => throttle(() => void again(), ms), [again, ms])
+  const isMounted = useRef(true) // the last call may come after the page has gone, when SWR can throw
+  useEffect(() => () => void (isMounted.current = false), [])
+  const soon = useMemo(() => throttle(() => void (isMounted.current && again()), ms), [again, ms])
   useEffect(() => {
     if (changes > 1) soon() // the first is the snapshot with which the page begins
   }, [soon, changes])
