@@ -327,7 +327,7 @@ func (n *Node) mayPromise(ctx context.Context, held promiseRequest, data []byte,
 
 // waitsFor tells an operator what a node that holds this promise waits for.
 func (n *Node) waitsFor(held promiseRequest) string {
-	return fmt.Sprintf("%s has promised to found a cluster with %s at %s, and waits for it: "+
+	return fmt.Sprintf("%s has promised to bootstrap a cluster with %s at %s, and waits for it: "+
 		"start that node with its data directory; if the directory is lost, rename the directory of %s, too",
 		n.self.Node, held.By, held.founderAddr(), n.self.Node)
 }

@@ -143,7 +143,7 @@ func testPromise_IsReplacedOnlyOnceItsFounderHasLeftIt(t *testing.T) {
 	ask(first, a1, "")
 	ask(first, a1, "")
 	second.holds.Store(&b1)
-	ask(second, b1, "n5 has promised to found a cluster with n1.11 at "+first.at)
+	ask(second, b1, "n5 has promised to bootstrap a cluster with n1.11 at "+first.at)
 
 	first.holds.Store(&a2) // it asks anew
 	ask(first, a2, "")
@@ -183,7 +183,7 @@ func testRegression_TheFounderIsGone(t *testing.T) {
 	}
 	says := func(empty string) {
 		t.Helper()
-		want := "n2 has promised to found a cluster with n1.11 at " + founder.at
+		want := "n2 has promised to bootstrap a cluster with n1.11 at " + founder.at
 		eventually(t, "n2 says what it waits for", func() bool {
 			reasons := strings.Join(n2.WhyNotReady(), "\n")
 			return strings.Contains(reasons, empty) && strings.Contains(reasons, want) && strings.Contains(reasons, "rename the directory of n2")

@@ -21,7 +21,7 @@ const (
 	hall  = "hall"  // has one session, in which people work
 	lobby = "lobby" // has sessions that end, and visitors whose grace period is short
 
-	hallGrace  = 3 * time.Second // the shortest with which the Go client keeps a lock through a reconnect
+	hallGrace  = 3 * time.Second // long enough for the Go client to keep a lock through a reconnect
 	lobbyGrace = 300 * time.Millisecond
 )
 
