@@ -167,7 +167,7 @@ export interface By {
     peer?: string;
     ref?: string;
     user?: string;
-    /** The author's role at that time. Servers of earlier releases do not tell it. */
+    /** The author's role at that time. */
     role?: string;
 }
 /** What has happened to the connection. */
@@ -210,7 +210,7 @@ export interface Item<V = unknown, K extends string = string> {
     by: By;
     /** When it was written; absent until the servers have it. */
     at?: string;
-    /** When its time to live ends, on the servers' clock; absent without one, and until the servers have it. */
+    /** When its time to live ends, on the servers' clock; absent without one. It is estimated for a pending write. */
     expires_at?: string;
 }
 /** The entries of a state whose keys begin with a prefix. */
