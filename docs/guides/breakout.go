@@ -50,7 +50,7 @@ func playBreakout(ctx context.Context, peers []*client.Room, say func(string, ..
 	say("Ada has moved Eve to red")
 	err := MoveUser(ctx, bob, "eve", "", "blue")
 	if !errors.Is(err, ErrMoved) {
-		return fmt.Errorf("a move that missed Ada's: %v", err)
+		return fmt.Errorf("a move that missed Ada's: %w", err)
 	}
 	say("Bob did not see that: %v", err)
 	if err := MoveUser(ctx, bob, "eve", "red", "blue"); err != nil {
@@ -58,7 +58,7 @@ func playBreakout(ctx context.Context, peers []*client.Room, say func(string, ..
 	}
 	blue, _, err := client.GetAs[[]string](ctx, peers[2], "breakout/blue")
 	if err != nil || !slices.Equal(blue, []string{"eve"}) {
-		return fmt.Errorf("the blue group has %v, want eve: %v", blue, err)
+		return fmt.Errorf("the blue group has %v, want eve: %w", blue, err)
 	}
 	say("Bob has moved Eve from red to blue")
 	return nil
