@@ -51,7 +51,7 @@ build: ## bin/conclave, a static binary
 	CGO_ENABLED=0 go build -trimpath -tags nomsgpack -ldflags '$(LDFLAGS)' -o bin/conclave ./cmd/conclave
 
 test: ## every guarantee, with short storms and three real processes; needs only Go
-	@go run ./internal/tier/report -short -vet=off -p 4 $(TESTFLAGS) ./...
+	@go run ./internal/tier/report -short -vet=off -timeout 30m -p 4 $(TESTFLAGS) ./...
 
 quick: test
 
@@ -71,7 +71,10 @@ test-all: ## everything, before a release; `.ci/run test-all` also installs the 
 # make lint runs vet.
 GO_TEST   = go test -vet=off -timeout 30m $(TESTFLAGS)
 RACE_TEST = $(if $(RACE),CGO_ENABLED=1) $(GO_TEST) $(RACE)
-RACE_SHORT = $(if $(RACE),CGO_ENABLED=1) go run ./internal/tier/report -short -vet=off -p 2 -skip '_NoRace$$' $(RACE)
+RACE_SHORT = $(if $(RACE),CGO_ENABLED=1) go run ./internal/tier/report -short -vet=off -timeout 30m -p 2 $(RACE) \
+  -skip '_NoRace$$|^Test($(ONE_AT_A_TIME))'
+# These send many requests one after the other, which is slow with the race detector. test-go runs them with it.
+ONE_AT_A_TIME = G13_Each|OpenAPI_|Samples_|LiveKit_ARecorded|Ephemeral_DoesNotKeep|Stores_pages|Kept_PagesBack|Profile_Is
 LIBRARIES = $(filter-out $(shell go list $(PROGRAMS) ./sdk/scenarios) %/charttest,$(shell go list ./...))
 
 # Compilers, linters and simulations spend a quarter of their CPU time on garbage collection. The tests that measure the
