@@ -12,30 +12,51 @@ import (
 
 // RestoreTurn lets empty nodes that are all set to restore a backup agree on the one that does. The others then join it.
 //
-// The node with the lowest name restores, once all others have voted for it. Each process votes only once, so two nodes
-// do not both restore if DNS has shown them different, overlapping parts of the cluster. The parts overlap because a node
-// must see as many nodes as the cluster has. So it refuses if neither the expected size nor its list says how many.
+// The node with the lowest name restores, once all others have voted for it, including those that are not set to
+// restore. Each process votes only once, so two nodes do not both restore if they see overlapping parts of the cluster.
+// The parts overlap because a node must see a majority of the expected size, unless its list names each node.
 type RestoreTurn struct {
 	asker        Asker
 	node, backup string
 	expect       int
-
-	mu   sync.Mutex
-	vote string
+	vote         restoreVote
 }
 
-// restoreProbe is a probe that a running node takes for an ordinary one.
+// restoreVote is a process's only vote.
+type restoreVote struct {
+	mu   sync.Mutex
+	node string
+}
+
+// cast votes for node unless the vote is cast already, and returns who has it.
+func (v *restoreVote) cast(node string) string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.node = cmp.Or(v.node, node)
+	return v.node
+}
+
+// restoreProbe is a probe that a node of an earlier release takes for an ordinary one.
 type restoreProbe struct {
 	From      string `cbor:"100,keyasint"`
 	WantsVote bool   `cbor:"101,keyasint,omitempty"`
 }
 
-// restoreAnswer has a probeAnswer if the node runs, and the other fields if it waits to restore.
+// restoreAnswer has a probeAnswer if the node runs, and Node if it waits to restore. Backup is empty if it cannot.
 type restoreAnswer struct {
 	probeAnswer
 	Node   string `cbor:"100,keyasint,omitempty"`
 	Backup string `cbor:"101,keyasint,omitempty"`
 	Vote   string `cbor:"102,keyasint,omitempty"`
+}
+
+// serveProbe is the response of a running node to any probe.
+func (n *Node) serveProbe(ctx context.Context, probe restoreProbe) (any, error) {
+	self, err := n.describeSelf(ctx)
+	if err != nil || !probe.WantsVote {
+		return self, err
+	}
+	return restoreAnswer{probeAnswer: self, Vote: n.restoreVote.cast(probe.From)}, nil
 }
 
 // RestoreTurn responds to other nodes until the network is closed. backup describes what this node would restore, and
@@ -50,73 +71,97 @@ func (a Asker) RestoreTurn(node, backup string, expect int) *RestoreTurn {
 		}
 		answer := restoreAnswer{Node: node, Backup: backup}
 		if probe.WantsVote {
-			answer.Vote = t.voteFor(probe.From)
+			answer.Vote = t.vote.cast(probe.From)
 		}
 		reply(encode(answer), nil)
 	})
 	return t
 }
 
-func (t *RestoreTurn) voteFor(node string) (vote string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.vote = cmp.Or(t.vote, node)
-	return t.vote
+// restoreView is what one round of probes has shown.
+type restoreView struct {
+	addrs         map[string]string // of the empty nodes, by name
+	set           map[string]bool   // those that are set to restore, and whether they can
+	namesEachNode bool              // --join has one item for each node
 }
 
 // Try asks the nodes once. Each item of join has the addresses that one name stands for. It returns the cluster of any
 // node, or an error that says what to wait for. With neither, this node is to restore.
 func (t *RestoreTurn) Try(ctx context.Context, join [][]string) (cluster string, err error) {
-	waiting, empty := map[string]string{}, map[string]bool{t.node: true} // by name; waiting has the addresses
-	namesEachNode := len(join) > 1                                       // a single name may show one node of many
+	// A single name may show one node of many.
+	seen := restoreView{addrs: map[string]string{}, set: map[string]bool{}, namesEachNode: len(join) > 1}
 	var reasons []error
 	for _, addrs := range join {
 		first := ""
 		for _, addr := range addrs {
-			answer, err := t.ask(ctx, addr, false)
+			name, answer, err := t.ask(ctx, addr, false)
 			switch {
 			case err != nil:
 				reasons = append(reasons, err)
 			case answer.Cluster != "" || answer.Logged != "":
 				return cmp.Or(answer.Cluster, answer.Logged), nil
-			case answer.Backup == "":
-				empty[answer.Node] = true
-			case answer.Backup != t.backup:
+			case answer.Backup != "" && t.backup != "" && answer.Backup != t.backup:
 				reasons = append(reasons, fmt.Errorf("%s would restore %s, and this node %s: give them the same backup",
-					answer.Node, answer.Backup, t.backup))
-			default:
-				waiting[answer.Node], empty[answer.Node] = addr, true
+					name, answer.Backup, t.backup))
+			case answer.Node != "":
+				seen.set[name] = answer.Backup != ""
 			}
-			first = cmp.Or(first, answer.Node)
-			namesEachNode = namesEachNode && answer.Node == first
+			seen.addrs[name] = addr
+			first = cmp.Or(first, name)
+			seen.namesEachNode = seen.namesEachNode && name == first
 		}
 	}
 	if reasons != nil {
 		return "", errors.Join(reasons...)
 	}
-	// A name in DNS may not have all its addresses yet, and may even lead only here.
-	if least := cmp.Or(t.expect, 2); len(waiting) > 0 && len(empty) < least {
-		return "", fmt.Errorf("only %d of %d nodes respond: start the others, or set --bootstrap-expect", len(empty), least)
+	if err := t.checkSize(seen); err != nil && t.backup != "" {
+		return "", err
 	}
-	if delete(waiting, t.node); len(waiting) > 0 && t.expect < 2 && !namesEachNode {
-		return "", errors.New("several nodes are set to restore, and --join does not say how many there are, so two " +
-			"might do it: set --bootstrap-expect to the number of nodes, or give each node an address of its own in --join")
-	}
-	return "", t.collectVotes(ctx, waiting)
+	return "", t.collectVotes(ctx, seen)
 }
 
-func (t *RestoreTurn) collectVotes(ctx context.Context, waiting map[string]string) error {
-	names := slices.Sorted(maps.Keys(waiting))
-	if len(names) > 0 && names[0] < t.node {
-		return fmt.Errorf("%s restores the backup, and this node then joins it", names[0])
+// checkSize refuses a view that another node's view need not overlap. A name in DNS may not have all its addresses yet,
+// and may even lead only here.
+func (t *RestoreTurn) checkSize(seen restoreView) error {
+	others := len(seen.addrs)
+	if _, self := seen.addrs[t.node]; self {
+		others--
 	}
-	vote := t.voteFor(t.node)
+	least, several := 0, false
+	for name := range seen.set {
+		least, several = cmp.Or(t.expect, 2), several || name != t.node
+	}
+	if !several && len(seen.addrs) > 0 && !seen.namesEachNode && t.expect > 1 {
+		least = t.expect/2 + 1
+	}
+	if others+1 < least {
+		return fmt.Errorf("only %d of %d nodes respond: start the others, or set --bootstrap-expect",
+			others+1, max(least, t.expect))
+	}
+	if several && t.expect < 2 && !seen.namesEachNode {
+		return errors.New("several nodes are set to restore, and --join does not say how many there are, so two " +
+			"might do it: set --bootstrap-expect to the number of nodes, or give each node an address of its own in --join")
+	}
+	return nil
+}
+
+func (t *RestoreTurn) collectVotes(ctx context.Context, seen restoreView) error {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(seen.addrs)), func(name string) bool { return name == t.node })
+	for _, name := range names {
+		if seen.set[name] && (name < t.node || t.backup == "") {
+			return fmt.Errorf("%s restores the backup, and this node then joins it", name)
+		}
+	}
+	if t.backup == "" { // votes for a node that cannot restore would keep the others from it
+		return nil
+	}
+	vote := t.vote.cast(t.node)
 	for i := 0; i < len(names) && vote == t.node; i++ {
-		answer, err := t.ask(ctx, waiting[names[i]], true)
+		_, answer, err := t.ask(ctx, seen.addrs[names[i]], true)
 		if err != nil {
 			return err
 		}
-		vote = cmp.Or(answer.Vote, "another node")
+		vote = cmp.Or(answer.Vote, t.node) // nodes of earlier releases do not vote
 	}
 	if vote != t.node {
 		return fmt.Errorf("%s was chosen to restore the backup. If it does not, restart all nodes", vote)
@@ -124,14 +169,13 @@ func (t *RestoreTurn) collectVotes(ctx context.Context, waiting map[string]strin
 	return nil
 }
 
-func (t *RestoreTurn) ask(ctx context.Context, addr string, vote bool) (answer restoreAnswer, err error) {
+func (t *RestoreTurn) ask(ctx context.Context, addr string, vote bool) (name string, answer restoreAnswer, err error) {
 	who, data, err := t.asker.channel.Dial(ctx, addr, methodProbe, encode(restoreProbe{t.node, vote}))
 	if err == nil {
 		err = decode(data, &answer)
 	}
 	if err != nil {
-		return answer, fmt.Errorf("%s does not respond: %w", addr, err)
+		return "", answer, fmt.Errorf("%s does not respond: %w", addr, err)
 	}
-	answer.Node = cmp.Or(answer.Node, who.Node)
-	return answer, nil
+	return cmp.Or(answer.Node, who.Node), answer, nil
 }

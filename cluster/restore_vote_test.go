@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"conclave/internal/memnet"
+)
+
+// n0 and n1 can restore, u0 and u1 have an unusable backup, and e0 and e1 are ordinary empty nodes.
+func TestRestoreTurn_AmongNodesThatDoNotRestore(t *testing.T) {
+	type join []string // for each item, the nodes that DNS shows; none for the own address
+	for _, test := range []struct {
+		name     string
+		expect   int
+		joins    [2]join
+		restores []string
+		says     string
+	}{
+		{"both list only the same empty node", 0, [2]join{{"e0"}, {"e0"}}, []string{"n0"}, "n0 was chosen"},
+		{"a name shows overlapping majorities", 3, [2]join{{"n0 e0"}, {"n1 e0"}}, []string{"n0"}, "n0 was chosen"},
+		{"a name shows two halves of a known size", 4, [2]join{{"n0 e0"}, {"n1 e1"}}, nil, "only 2 of 4"},
+		{"a name hides the node that asks", 4, [2]join{{"e0"}, {"e1"}}, nil, "only 2 of 4"},
+		{"the others cannot use their backup", 0, [2]join{{"n0 u0"}, {"n1 u1"}}, nil, "set --bootstrap-expect"},
+		{"one of them has asked first", 0, [2]join{{"u0", "e0"}}, []string{"n0"}, ""},
+		{"a list without the machines that are gone", 5, [2]join{{"", "e0"}}, []string{"n0"}, ""},
+		{"one node is set to restore, and the size is unknown", 0, [2]join{{"n0 e0 e1"}}, []string{"n0"}, ""},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			memnet.Bubble(t, func(t *testing.T) {
+				turns, addrs := mixedNodes(t, test.expect)
+				if _, err := turns["u0"].Try(t.Context(), [][]string{{addrs["e0"]}}); err != nil {
+					t.Fatal(err)
+				}
+				var restores []string
+				for i, node := range []string{"n0", "n1"} {
+					if test.joins[i] == nil {
+						continue
+					}
+					list := make([][]string, len(test.joins[i]))
+					for item, shown := range test.joins[i] {
+						for name := range strings.FieldsSeq(shown) {
+							list[item] = append(list[item], addrs[name])
+						}
+					}
+					if _, err := turns[node].Try(t.Context(), list); err == nil {
+						restores = append(restores, node)
+					} else if !strings.Contains(err.Error(), test.says) {
+						t.Errorf("%s: got %q, want %q", node, err, test.says)
+					}
+				}
+				if !slices.Equal(restores, test.restores) {
+					t.Errorf("nodes that restore: got %v, want %v", restores, test.restores)
+				}
+			})
+		})
+	}
+}
+
+func mixedNodes(t *testing.T, expect int) (turns map[string]*RestoreTurn, addrs map[string]string) {
+	t.Helper()
+	g := startGroup(t, 0)
+	turns, addrs = map[string]*RestoreTurn{}, map[string]string{}
+	for _, name := range []string{"e0", "e1"} {
+		addrs[name] = g.newcomer(name, "127.0.0.1:0").addr
+		g.open(name)
+	}
+	for name, backup := range map[string]string{"n0": "a backup", "n1": "a backup", "u0": "", "u1": ""} {
+		listener := g.listen("127.0.0.1:0")
+		network := NewTCP(listener, 0)
+		t.Cleanup(func() { network.Close() })
+		asker, err := NewAsker(network, name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		turns[name], addrs[name] = asker.RestoreTurn(name, backup, expect), listener.Addr().String()
+	}
+	return turns, addrs
+}
