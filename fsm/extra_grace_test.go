@@ -36,3 +36,43 @@ func TestNodeGone_LeavingTheCallEndsTheExtraGrace(t *testing.T) {
 		t.Error("the peer is still there")
 	}
 }
+
+func TestDetach_AShortGraceLastsAsLongAsAClientTrustsItsLock(t *testing.T) {
+	for _, test := range []struct {
+		name        string
+		rules       int
+		grace, want int64
+		lock        *LockRequest
+	}{
+		{"no grace", holdersGetGrace, 0, 3000, &LockRequest{}},
+		{"a short grace", holdersGetGrace, 999, 3000, &LockRequest{}},
+		{"a grace that clients keep up with", holdersGetGrace, 1000, 1000, &LockRequest{}},
+		{"no lock", holdersGetGrace, 0, 0, nil},
+		{"a lock that ends with the connection", holdersGetGrace, 0, 0, &LockRequest{OnDetach: true}},
+		{"earlier rules", FifthRules, 0, 0, &LockRequest{}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			w, join := newWorldAt(t, test.rules), joinCommand("a")
+			join.Open.Grace = test.grace
+			joined := w.must(join)
+			ada, bob := Caller{Kind: CallerPeer, Peer: joined.Peer, Gen: joined.Gen}, w.joined("a")
+			acquire := func(by Caller, lock *LockRequest) Result {
+				return w.one(single("a", by, Operation{Kind: OpAcquire, Key: "k", Lock: lock}))
+			}
+			if test.lock != nil && acquire(ada, test.lock).Refusal != nil {
+				t.Fatal("the lock was refused")
+			}
+			w.detach(ada)
+			if w.restart(); test.want > 0 {
+				w.now += test.want - 1
+				if w.due(); acquire(bob, &LockRequest{}).Refusal == nil {
+					t.Fatalf("the lock changed hands before %d ms", test.want)
+				}
+				w.now++
+			}
+			if w.due(); w.s.Publish().Session("a").Peer(ada.Peer) != nil || acquire(bob, &LockRequest{}).Refusal != nil {
+				t.Errorf("the peer or its lock remains after %d ms", test.want)
+			}
+		})
+	}
+}

@@ -87,6 +87,8 @@ const (
 
 	computingHasOptions = 6 // see ComputeOptions
 	patchesTestAbsence  = 6 // the step "absent", and Condition.Tests
+
+	holdersGetGrace = 6 // see graceForLocks
 )
 
 // has reports whether a rule is in force.

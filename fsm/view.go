@@ -56,8 +56,8 @@ type Peer struct {
 	// connection can tell a late hello from a newer one.
 	Hello uint64 `cbor:"20,keyasint,omitempty"`
 
-	// ExtraGrace is the part of a detached peer's Deadline, in ms, that it got because its node fell silent: its client
-	// needs that time to notice.
+	// ExtraGrace is the part of a detached peer's Deadline, in ms, that it got because its node fell silent, or for
+	// its locks: its client needs that time to notice.
 	ExtraGrace int64 `cbor:"21,keyasint,omitempty"`
 }
 
