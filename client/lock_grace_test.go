@@ -36,7 +36,7 @@ func TestG5_a_peers_lease_is_the_lesser_of_TTL_and_grace(t *testing.T) {
 		{0, 2 * second, 2 * second, true},
 		{time.Minute, second / 2, 0, true},
 		{0, second / 2, 0, true},
-		{time.Minute, 0, 0, false},
+		{time.Minute, 0, 0, true}, // the servers may not have seen the connection end
 	} {
 		t.Run(fmt.Sprint("TTL ", tt.ttl, " grace ", tt.grace), func(t *testing.T) {
 			inBubble(t, func(t *testing.T, s *scripted, c *Client) {
@@ -79,4 +79,25 @@ func TestLock_with_a_long_TTL_is_confirmed_after_a_third_of_the_grace(t *testing
 		}
 		k.leave(r)
 	})
+}
+
+// Either the grant becomes a Lock that is lost at once, or the call fails. The servers keep it in both cases.
+func TestRegression_AGrantJustBeforeACutIsReleasedAfterAShortGrace(t *testing.T) {
+	for range 20 {
+		inBubble(t, func(t *testing.T, s *scripted, c *Client) {
+			r, k := joinWithGrace(t, s, c, time.Second/2)
+			taking := async(func() (*Lock, error) { return r.TryLock(t.Context(), "stage") })
+			k.ok(k.next("acquire"), `{"fence":11}`)
+			s.setDown(true)
+			k.drop()
+			if l, err := taking.wait(); err == nil {
+				<-l.Done()
+			}
+			s.setDown(false)
+			k = s.connection()
+			k.welcome("p1", true)
+			k.ok(k.next("release"), `{"rev":12}`)
+			k.leave(r)
+		})
+	}
 }

@@ -14,7 +14,7 @@ type roomKeeper struct {
 	r              *Room
 	bound          bool          // the lock has no TTL
 	outlastsLease  bool          // the servers keep it beyond its lease if the peer stays in the room
-	outlastsDetach bool          // the servers keep it when the connection breaks
+	outlastsDetach bool          // the servers may keep it when the connection breaks, if only because they do not notice
 	delay          time.Duration // of LockDelay
 }
 

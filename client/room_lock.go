@@ -71,19 +71,22 @@ func (r *Room) lock(ctx context.Context, key string, wait time.Duration, opts []
 		return nil, err
 	}
 	until := time.Now().Add(o.wait)
-	if err := r.takeTurn(ctx, name, o.wait); err != nil {
-		return nil, err
+	for left := o.wait; ; {
+		if err := r.takeTurn(ctx, name, left); err != nil {
+			return nil, err
+		}
+		l, err := r.grant(ctx, name, o, until)
+		var undo *undoing
+		if !errors.As(err, &undo) {
+			if err != nil {
+				r.giveTurn(name)
+			}
+			return l, err
+		}
+		if left = time.Until(until); !errors.Is(undo.error, ErrNotHolder) || left <= 0 {
+			return nil, undo.error
+		}
 	}
-	l, err := r.grant(ctx, name, o, until)
-	var undo *undoing
-	switch {
-	case errors.As(err, &undo):
-		return nil, undo.error
-	case err != nil:
-		r.giveTurn(name)
-		return nil, err
-	}
-	return l, nil
 }
 
 // errWaitOver is the ErrLockTimeout of a request that has waited for its whole time.
@@ -190,7 +193,7 @@ func (r *Room) confirmed(
 	r.mu.Unlock()
 	lease := peerLease(o.ttl, grace)
 	k := &roomKeeper{
-		r: r, bound: o.ttl == 0, outlastsLease: lease != o.ttl, outlastsDetach: grace > 0 && !o.onDetach, delay: o.delay,
+		r: r, bound: o.ttl == 0, outlastsLease: lease != o.ttl, outlastsDetach: !o.onDetach, delay: o.delay,
 	}
 	o.onDetach = o.onDetach || grace < shortestGrace
 	probe := &Lock{store: name.store, key: name.key, fence: fence, lease: lease}
@@ -210,8 +213,13 @@ func (r *Room) confirmed(
 		return nil, r.err
 	}
 	if r.epoch != req.epoch || o.onDetach && r.conn == nil {
-		ended := wire.Errorf(wire.NotHolder, "the lock has ended with the connection that it was granted to")
-		return nil, ended.With("reason", "detached")
+		ended := wire.Errorf(wire.NotHolder, "the lock has ended with the connection that it was granted to").
+			With("reason", "detached")
+		if r.epoch != req.epoch || !k.outlastsDetach {
+			return nil, ended
+		}
+		r.work.Go(func() { _ = k.release(r.ctx, probe) }) // the peer may resume, and the servers then still have it
+		return nil, &undoing{ended}
 	}
 	if r.turns[name].endedFence >= fence {
 		return nil, wire.Errorf(wire.NotHolder, "the lock is not held with fence %d any more", fence)
