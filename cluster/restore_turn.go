@@ -14,7 +14,8 @@ import (
 //
 // The node with the lowest name restores, once all others have voted for it, including those that are not set to
 // restore. Each process votes only once, so two nodes do not both restore if they see overlapping parts of the cluster.
-// The parts overlap because a node must see a majority of the expected size, unless its list names each node.
+// If all nodes are set to restore, the parts overlap because each must see as many nodes as the cluster has. So it refuses
+// if neither the expected size nor its list says how many.
 type RestoreTurn struct {
 	asker        Asker
 	node, backup string
@@ -131,7 +132,7 @@ func (t *RestoreTurn) checkSize(seen restoreView) error {
 	for name := range seen.set {
 		least, several = cmp.Or(t.expect, 2), several || name != t.node
 	}
-	if !several && len(seen.addrs) > 0 && !seen.namesEachNode && t.expect > 1 {
+	if !several && least > 2 { // only this node restores, so the others may come later
 		least = t.expect/2 + 1
 	}
 	if others+1 < least {
@@ -161,7 +162,10 @@ func (t *RestoreTurn) collectVotes(ctx context.Context, seen restoreView) error 
 		if err != nil {
 			return err
 		}
-		vote = cmp.Or(answer.Vote, t.node) // nodes of earlier releases do not vote
+		// Nodes of earlier releases do not vote. A vote lapses if its node has started again without a backup.
+		if _, runs := seen.addrs[answer.Vote]; answer.Vote != "" && (!runs || seen.set[answer.Vote]) {
+			vote = answer.Vote
+		}
 	}
 	if vote != t.node {
 		return fmt.Errorf("%s was chosen to restore the backup. If it does not, restart all nodes", vote)

@@ -21,7 +21,7 @@ func TestRestoreTurn_AmongNodesThatDoNotRestore(t *testing.T) {
 		{"both list only the same empty node", 0, [2]join{{"e0"}, {"e0"}}, []string{"n0"}, "n0 was chosen"},
 		{"a name shows overlapping majorities", 3, [2]join{{"n0 e0"}, {"n1 e0"}}, []string{"n0"}, "n0 was chosen"},
 		{"a name shows two halves of a known size", 4, [2]join{{"n0 e0"}, {"n1 e1"}}, nil, "only 2 of 4"},
-		{"a name hides the node that asks", 4, [2]join{{"e0"}, {"e1"}}, nil, "only 2 of 4"},
+		{"one node restores, and lists one of five", 5, [2]join{{"e0"}}, []string{"n0"}, ""},
 		{"the others cannot use their backup", 0, [2]join{{"n0 u0"}, {"n1 u1"}}, nil, "set --bootstrap-expect"},
 		{"one of them has asked first", 0, [2]join{{"u0", "e0"}}, []string{"n0"}, ""},
 		{"a list without the machines that are gone", 5, [2]join{{"", "e0"}}, []string{"n0"}, ""},
@@ -56,6 +56,19 @@ func TestRestoreTurn_AmongNodesThatDoNotRestore(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRestoreTurn_AVoteLapsesWhenItsNodeNoLongerRestores(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		turns, addrs := mixedNodes(t, 0)
+		failed := turns["n1"].asker.RestoreTurn("e1", "a backup", 0) // e1 before it started again as an ordinary node
+		if _, err := failed.Try(t.Context(), [][]string{{addrs["e0"]}}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := turns["n0"].Try(t.Context(), [][]string{{addrs["e0"]}, {addrs["e1"]}}); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func mixedNodes(t *testing.T, expect int) (turns map[string]*RestoreTurn, addrs map[string]string) {
