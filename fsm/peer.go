@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"conclave/access"
-	"conclave/lock"
 )
 
 // join makes a peer, or gives the peer with the token's fixed id a new connection. A repeated join gets the peer that
@@ -77,7 +76,7 @@ func (c *change) replaceKey(peer, key string) {
 // attach gives a peer a new connection: after a loss, within its grace, or in place of an older one. The peer needs no
 // token for it. If its user shows one, that counts from now on.
 func (c *change) attach(a *Attach, hello uint64, r *Result) *Refusal {
-	old, t := c.ses.Peer(a.Peer), c.caller.Token
+	old, t := c.ses.Resumable(a.Peer, c.s.now), c.caller.Token
 	switch {
 	case old == nil:
 		return c.ses.gone(a.Peer)
@@ -140,38 +139,18 @@ func (c *change) detach(old *Peer, extraGrace int64) {
 	c.endPeerLocks(old.ID, "detached", true)
 	p := *old
 	p.Attached, p.Gen, p.Node, p.Incarnation, p.TTL = false, c.rev, "", 0, 0
-	forLocks := c.graceForLocks(p.ID)
-	if c.ses.Grace+forLocks == 0 || c.ses.barred(p.User) {
+	asHolder := c.holdersGrace(&p)
+	if c.ses.Grace+asHolder == 0 || c.ses.barred(p.User) {
 		c.leave(&p, "grace")
 		return
 	}
 	if c.has(silentNodesGiveGrace) && c.ses.Grace > 0 {
 		p.ExtraGrace = extraGrace
 	}
-	p.ExtraGrace = max(p.ExtraGrace, forLocks)
+	p.ExtraGrace = max(p.ExtraGrace, asHolder)
 	p.Deadline = c.s.now + c.ses.Grace + p.ExtraGrace
 	c.setPeerState(&p, "detached")
 	c.deadline(peerDeadline(&p))
-}
-
-// No client can confirm its locks within a grace below shortestGrace. It trusts them for holderGrace instead. Both in ms.
-const (
-	shortestGrace = 1000
-	holderGrace   = 3000
-)
-
-// graceForLocks returns how much longer than the session's grace a detached peer must stay, so that nobody gets a lock
-// that its client still trusts. The client may not know that its connection has ended.
-func (c *change) graceForLocks(peer string) int64 {
-	if c.ses.Grace >= shortestGrace || !c.has(holdersGetGrace) {
-		return 0
-	}
-	for _, at := range placesOf(&c.ses.peerLocks, peer) {
-		if c.ses.Lock(splitPlace(at)).Holder(lock.Owner{Peer: peer}) != nil {
-			return holderGrace - c.ses.Grace
-		}
-	}
-	return 0
 }
 
 // setPeerState stores a peer and emits an event with its state.

@@ -88,7 +88,7 @@ const (
 	computingHasOptions = 6 // see ComputeOptions
 	patchesTestAbsence  = 6 // the step "absent", and Condition.Tests
 
-	holdersGetGrace = 6 // see graceForLocks
+	holdersGetGrace = 6 // see short_grace.go
 )
 
 // has reports whether a rule is in force.

@@ -62,6 +62,7 @@ func (c *change) txn(t *Txn, r *Result) *Refusal {
 		no.Message = "an operation does not work on a value that the caller may not read"
 		return no
 	}
+	c.noteClaims(t, ops)
 	return nil
 }
 

@@ -57,8 +57,9 @@ type Peer struct {
 	Hello uint64 `cbor:"20,keyasint,omitempty"`
 
 	// ExtraGrace is the part of a detached peer's Deadline, in ms, that it got because its node fell silent, or for
-	// its locks: its client needs that time to notice.
+	// what it holds: its client needs that time to notice.
 	ExtraGrace int64 `cbor:"21,keyasint,omitempty"`
+	HasClaimed bool  `cbor:"22,keyasint,omitempty"` // only with a short grace: see noteClaims
 }
 
 // View is the state as of one revision. It is immutable, and any number of goroutines may read it without a mutex.

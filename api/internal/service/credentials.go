@@ -196,8 +196,9 @@ func joinedWithoutToken(peer string) error {
 // checkPeerKey returns the peer whose key is right. This node may be behind, so it refuses only after a linearizable
 // read. If the request names a session that has ended, the error says so instead of "no such peer".
 func (s *Service) checkPeerKey(ctx context.Context, room, session, peer, key string) (*fsm.Peer, error) {
-	if sess := s.node.View().Session(room); sess != nil {
-		if p := sess.Peer(peer); p != nil && sameSecret(p.Key, fsm.HashKey(key)) {
+	view := s.node.View()
+	if sess := view.Session(room); sess != nil {
+		if p := sess.Resumable(peer, view.Now()); p != nil && sameSecret(p.Key, fsm.HashKey(key)) {
 			return p, nil
 		}
 	}
@@ -209,7 +210,7 @@ func (s *Service) checkPeerKey(ctx context.Context, room, session, peer, key str
 	if err != nil {
 		return nil, err
 	}
-	p := sess.Peer(peer)
+	p := sess.Resumable(peer, view.Now())
 	if p == nil {
 		return nil, wire.Errorf(wire.NotFound, "there is no peer %s in this session", peer).With("peer", peer)
 	}
