@@ -158,11 +158,12 @@ func (l *largeFigures) snapshots(ctx context.Context, r *running) error {
 	return nil
 }
 
-// await waits until each node has written a new snapshot, and none is being written.
+// await waits until each node has written a new snapshot, and none has been written for a while. Otherwise there might
+// be no puts to compare with.
 func await(ctx context.Context, watched []*snapshotFolder) error {
 	ctx, cancel := context.WithTimeout(ctx, 4*time.Minute)
 	defer cancel()
-	for {
+	for lastBusy := time.Now(); ; {
 		missing := 0
 		for _, w := range watched {
 			if err := w.look(time.Now()); err != nil {
@@ -172,7 +173,9 @@ func await(ctx context.Context, watched []*snapshotFolder) error {
 				missing++
 			}
 		}
-		if missing == 0 {
+		if missing > 0 {
+			lastBusy = time.Now()
+		} else if time.Since(lastBusy) > 5*time.Second {
 			return nil
 		}
 		select {
