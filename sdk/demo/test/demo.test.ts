@@ -58,13 +58,14 @@ describe.skipIf(!hasBrowser)('the demo of conclave dev', () => {
     await page.close()
   })
 
-  test('a phone shows both people at once, and the lines to paste work', async () => {
-    const page = await browser.newPage({ viewport: { width: 375, height: 720 } })
+  test('a phone shows the two big buttons first, has room for both people at once, and the lines to paste work', async () => {
+    const page = await browser.newPage({ viewport: { width: 375, height: 667 } })
     await page.goto(url)
-    for (const name of ['Bob', 'Ada']) {
-      const box = (await page.getByLabel(name, { exact: true }).boundingBox())!
-      expect(box.y + box.height).toBeLessThanOrEqual(720)
+    for (const button of ['button.primary', 'button.danger']) {
+      const box = (await page.locator(button).boundingBox())!
+      expect(box.y + box.height).toBeLessThanOrEqual(667)
     }
+    expect((await page.locator('.people').boundingBox())!.height).toBeLessThanOrEqual(667)
     expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(375)
     const lines = await page.locator('pre').first().innerText()
     await page.addScriptTag({ type: 'module', content: lines.replace(/<\/?script.*>/g, '') })
