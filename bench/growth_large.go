@@ -51,9 +51,9 @@ const (
 func (g *grower) large(ctx context.Context, l *largeFigures) error {
 	l.Entries, l.Rate = min(largeEntries, g.most), largeRate
 	l.Rooms = max(1, l.Entries/largePerRoom)
-	// Every 30 to 60 s raft takes a snapshot if there are enough new entries. With this threshold there always are.
+	// At this threshold, the load causes snapshots with some time between them.
 	// Comparing the replicas' states is as much work as a snapshot, so it must not run during the measurement.
-	shape := conclaveShape{voters: nodes, flags: []string{"--snapshot-threshold", "1000", "--compare-interval", "0"}}
+	shape := conclaveShape{voters: nodes, flags: []string{"--snapshot-threshold", "15000", "--compare-interval", "0"}}
 	return g.cluster(ctx, shape, 10*time.Minute, func(ctx context.Context, r *running) error {
 		begun := time.Now()
 		if err := r.fill(ctx, l.Rooms, l.Entries/l.Rooms); err != nil {
