@@ -33,6 +33,13 @@ const slack = 1 << 20
 // clusterFile, in the data directory, tells BeforeStart whose backups are the node's own.
 const clusterFile = "backups-of"
 
+// roomFile keeps shortage.room for roomMemory. A full disk makes a node start again and again, and each start would
+// otherwise give another backup to the program that has filled it.
+const (
+	roomFile   = "backups-room"
+	roomMemory = time.Hour
+)
+
 var errNoSpace = errors.New("the data needs the space that is left on its disk")
 
 // Space is how much a process that is not root may still write to a file system, and its size.
@@ -130,9 +137,13 @@ func (s *Schedule) makeSpace(
 		s.crowded, held, claim, disk.Free = true, held-size, claim-size, disk.Free+size
 		if !grown {
 			s.short = shortage{claim: claim, due: time.Now().Add(wait), room: room - size/2}
+			s.noteRoom()
 		}
 	}
 	if held <= allowed {
+		if s.short.room != 0 {
+			_ = os.Remove(filepath.Join(s.Data, roomFile)) // it expires in any case
+		}
 		s.short = shortage{claim: claim}
 	} else if claim > s.short.claim+slack || disk.Free < disk.least() {
 		return errNoSpace
@@ -150,6 +161,7 @@ func (s *Schedule) BeforeStart(ctx context.Context, log *slog.Logger) error {
 		cluster = []byte(made[len(made)-1].Cluster)
 	}
 	unfinished := s.Store.RemoveUnfinished(ctx, s.prefix())
+	s.short.room = s.recallRoom()
 	defer func() { s.short.due = time.Time{} }() // the running node has more patience
 	for {
 		err := s.makeSpace(ctx, string(cluster), 0, startPatience, log)
@@ -166,6 +178,21 @@ func (s *Schedule) BeforeStart(ctx context.Context, log *slog.Logger) error {
 
 func (s *Schedule) noteCluster(cluster string) {
 	_ = os.WriteFile(filepath.Join(s.Data, clusterFile), []byte(cluster), 0o600) // the log reports a failing disk
+}
+
+func (s *Schedule) noteRoom() {
+	note := fmt.Appendf(nil, "%d %.0f\n", time.Now().Unix(), s.short.room)
+	_ = os.WriteFile(filepath.Join(s.Data, roomFile), note, 0o600) // a backup has just made space for it
+}
+
+// recallRoom returns 0 unless a backup has recently been deleted for another program.
+func (s *Schedule) recallRoom() (room float64) {
+	var at int64
+	note, _ := os.ReadFile(filepath.Join(s.Data, roomFile)) // usually there is none
+	if _, err := fmt.Sscan(string(note), &at, &room); err != nil || time.Since(time.Unix(at, 0)).Abs() > roomMemory {
+		return 0
+	}
+	return room
 }
 
 // DiskProblem returns a warning if the data's disk is nearly full, and otherwise "". Backups give way well before that.

@@ -120,3 +120,21 @@ func TestSpace_a_start_frees_only_what_it_needs(t *testing.T) {
 		})
 	}
 }
+
+func TestSpace_repeated_starts_do_not_feed_another_program(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newSmallDisk(t)
+		d.greedy = true
+		start := func() {
+			d.short = shortage{}
+			_ = d.BeforeStart(t.Context(), d.logger())
+		}
+		for range 10 {
+			start()
+		}
+		d.lost(1, "after ten starts")
+		time.Sleep(2 * roomMemory)
+		start()
+		d.lost(2, "when that is long ago")
+	})
+}
