@@ -14,8 +14,8 @@ import (
 //
 // The node with the lowest name restores, once all others have voted for it, including those that are not set to
 // restore. Each process votes only once, so two nodes do not both restore if they see overlapping parts of the cluster.
-// If all nodes are set to restore, the parts overlap because each must see as many nodes as the cluster has. So it refuses
-// if neither the expected size nor its list says how many.
+// If all nodes are set to restore, the parts overlap because each must see as many nodes as the cluster has. So it
+// refuses if neither the expected size nor its list says how many.
 type RestoreTurn struct {
 	asker        Asker
 	node, backup string
