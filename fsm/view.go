@@ -36,7 +36,8 @@ type Peer struct {
 	Name        string `cbor:"6,keyasint,omitempty"`
 	Data        []byte `cbor:"7,keyasint,omitempty"`
 	Attached    bool   `cbor:"8,keyasint,omitempty"`
-	Gen         uint64 `cbor:"9,keyasint"` // generation: revision of its last join, attach or detach
+	HasClaimed  bool   `cbor:"22,keyasint,omitempty"` // see noteClaims; beside Attached, it takes no memory
+	Gen         uint64 `cbor:"9,keyasint"`            // generation: revision of its last join, attach or detach
 	Node        string `cbor:"10,keyasint,omitempty"`
 	Incarnation uint64 `cbor:"11,keyasint,omitempty"`
 	TTL         int64  `cbor:"12,keyasint,omitempty"` // ms; only for a peer without a socket
@@ -59,7 +60,6 @@ type Peer struct {
 	// ExtraGrace is the part of a detached peer's Deadline, in ms, that it got because its node fell silent, or for
 	// what it holds: its client needs that time to notice.
 	ExtraGrace int64 `cbor:"21,keyasint,omitempty"`
-	HasClaimed bool  `cbor:"22,keyasint,omitempty"` // only with a short grace: see noteClaims
 }
 
 // View is the state as of one revision. It is immutable, and any number of goroutines may read it without a mutex.
