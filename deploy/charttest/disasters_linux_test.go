@@ -36,7 +36,8 @@ func surviveDisasters(t *testing.T) {
 	write("1111")
 	run(t, strings.NewReplacer("=3", "=1", "s3://my-bucket/rooms", "/data/backups").Replace(restore))
 	awaitRollout(t, 1)
-	eventually(t, "the bucket exists", prints(t, "curl -fsS --noproxy '*' -X POST 10.244.0.1:9006/buckets/my-bucket/", ""))
+	eventually(t, "the bucket exists", prints(t, // 409 if it is there already
+		"curl -sS --noproxy '*' -w ' %{http_code}' -X POST 10.244.0.1:9006/buckets/my-bucket/ | grep -E ' (201|409)$'", ""))
 	run(t, upgrade+"replicas=3,bootstrapExpect=3,backups.restore=,backups.url=s3://my-bucket/rooms")
 	serves("4242")
 
