@@ -75,7 +75,6 @@ type Node struct {
 	removed     atomic.Bool   // the cluster has said that this node is no member
 	unique      atomic.Bool   // see ruleOutOriginal
 	promiseLock chan struct{} // holds one while the promise is read or changed: see lockPromise
-	restoreVote restoreVote
 	removedCh   chan struct{} // closed when removed is set; see Removed
 	excluded    error         // set before removedCh is closed; see Excluded
 

@@ -23,7 +23,10 @@ type RestoreTurn struct {
 	vote         restoreVote
 }
 
-// restoreVote is a process's only vote.
+// restoreVoteKey holds the vote of an ordinary node in the stable store, because those who ask it may not see each other.
+var restoreVoteKey = []byte("conclave.restoring")
+
+// restoreVote is the only vote of a process that waits to restore.
 type restoreVote struct {
 	mu   sync.Mutex
 	node string
@@ -57,7 +60,13 @@ func (n *Node) serveProbe(ctx context.Context, probe restoreProbe) (any, error) 
 	if err != nil || !probe.WantsVote {
 		return self, err
 	}
-	return restoreAnswer{probeAnswer: self, Vote: n.restoreVote.cast(probe.From)}, nil
+	defer n.lockPromise()()
+	vote, err := n.stable.Get(restoreVoteKey)
+	if isNotFound(err) || err == nil && len(vote) == 0 {
+		vote = []byte(probe.From)
+		err = n.stable.Set(restoreVoteKey, vote)
+	}
+	return restoreAnswer{probeAnswer: self, Vote: string(vote)}, err
 }
 
 // RestoreTurn responds to other nodes until the network is closed. backup describes what this node would restore, and
@@ -168,7 +177,8 @@ func (t *RestoreTurn) collectVotes(ctx context.Context, seen restoreView) error 
 		}
 	}
 	if vote != t.node {
-		return fmt.Errorf("%s was chosen to restore the backup. If it does not, restart all nodes", vote)
+		return fmt.Errorf("%s was chosen to restore the backup. If it is gone for good, stop the other nodes, "+
+			"rename their data directories, and start them again", vote)
 	}
 	return nil
 }

@@ -71,6 +71,23 @@ func TestRestoreTurn_AVoteLapsesWhenItsNodeNoLongerRestores(t *testing.T) {
 	})
 }
 
+func TestRestoreTurn_AVoteSurvivesARestart(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		turns, _ := mixedNodes(t, 0)
+		g := startGroup(t, 0)
+		join := [][]string{{g.newcomer("voter", "127.0.0.1:0").addr}}
+		g.open("voter")
+		if _, err := turns["n0"].Try(t.Context(), join); err != nil {
+			t.Fatal(err)
+		}
+		g.stop("voter")
+		g.open("voter")
+		if _, err := turns["n1"].Try(t.Context(), join); err == nil || !strings.Contains(err.Error(), "n0 was chosen") {
+			t.Errorf("got %v, want a refusal", err)
+		}
+	})
+}
+
 func mixedNodes(t *testing.T, expect int) (turns map[string]*RestoreTurn, addrs map[string]string) {
 	t.Helper()
 	g := startGroup(t, 0)
