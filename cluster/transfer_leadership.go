@@ -39,10 +39,13 @@ func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
 	case !v.Healthy():
 		return refuse(fsm.CodeConflict, "%s is unhealthy: %s", nodeOf(to.ID), v.Reason)
 	}
-	if !l.transferring.TryLock() {
+	if !l.transferring.CompareAndSwap(false, true) {
 		return errNotLeader // another transfer is under way: the caller asks again
 	}
-	defer l.transferring.Unlock()
+	defer func() {
+		l.transferring.Store(false)
+		l.wake.send()
+	}()
 	ctx, cancel := context.WithTimeout(ctx, 2*l.n.timeout)
 	defer cancel()
 	if err := l.handOver(ctx, to); err != nil && l.n.leadsTerm(l.term) {
@@ -53,8 +56,8 @@ func (l *leadership) transfer(ctx context.Context, to raft.Server) error {
 
 // handOver returns nil when the term is over. If ctx ends first, the error says what it waited for.
 func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
-	// With every slot taken, no entry is in flight and none can follow. While this node is sick, the entries in
-	// flight may not end; then it is enough that none can follow.
+	// With every slot taken, no entry is in flight. While this node is sick, the entries in flight may not end; then it
+	// is enough that they have reached the log.
 	look := time.NewTicker(l.n.timeout / 20)
 	defer look.Stop()
 	for taken := 0; taken < cap(l.entrySlots); {
@@ -64,7 +67,7 @@ func (l *leadership) handOver(ctx context.Context, to raft.Server) error {
 			defer func() { <-l.entrySlots }()
 		case <-look.C:
 			if !l.health.of(l.n.self.ServerID()).Healthy() {
-				taken = len(l.entrySlots)
+				taken = cap(l.entrySlots)
 			}
 		case <-l.ctx.Done():
 			return nil

@@ -171,6 +171,24 @@ func TestLimp_LeadershipDoesNotCircle_NoRace(t *testing.T) {
 	})
 }
 
+// An entry that follows the request to stand for election costs the successor its votes, and the cluster a timeout.
+func TestLimp_TheSuccessorOfASlowLeaderWins_NoRace(t *testing.T) {
+	tier.Long(t)
+	for sync := 300 * time.Millisecond; sync < 400*time.Millisecond; sync += 10 * time.Millisecond {
+		inBubble(t, distant(219, 80*time.Millisecond), func(t *testing.T, c *Cluster, _ *History) {
+			leader := c.settled()
+			term := c.term(leader)
+			throttle(sync)(c, leader)
+			stop := c.keepWriting()
+			time.Sleep(8 * time.Second)
+			stop()
+			if elections := c.term(c.Leader()) - term; elections != 1 {
+				t.Errorf("syncs of %v: got %d elections", sync, elections)
+			}
+		})
+	}
+}
+
 func TestLimp_TheCheckerFindsANodeThatKeepsLeading(t *testing.T) {
 	s, opts := CompactStorm(4)
 	s.Roles, s.Schedule = []string{}, Schedule{{Kind: wrongMTU, Victim: -1}}
