@@ -227,9 +227,14 @@ func TestRegression_AnEntryAfterASnapshotThatIsReplaced(t *testing.T) {
 		c.Net.Heal()
 		_, _, last := c.logOf(0)
 		c.Await("n3 to have everything", func() bool { return c.Node(2).View().Index() >= last })
+		if snapshot, _, end := c.logOf(2); snapshot != last || end >= last {
+			t.Fatalf("n3 has a snapshot of %d and a log up to %d, want only the snapshot of %d", snapshot, end, last)
+		}
 		armed.Store(true)
-		go c.Node(0).Transfer(context.Background(), "n3")
-		c.Await("n3 to be elected and cut off", func() bool { return !armed.Load() })
+		c.Await("n3 to be elected and cut off", func() bool {
+			_ = c.Node(0).Transfer(t.Context(), "n3") // refused until n3 has reported its progress
+			return !armed.Load()
+		})
 		time.Sleep(5 * time.Second)
 		c.Net.Heal()
 		k.put("after")
@@ -243,6 +248,7 @@ func TestRegression_AnEntryAfterASnapshotThatIsReplaced(t *testing.T) {
 // outrunExactly is outrun; n1's log ends with its newest snapshot then.
 func (c *Cluster) outrunExactly(i int, k *Client) {
 	c.t.Helper()
+	time.Sleep(15 * time.Second) // until n1's pipeline has timed out: its entries would arrive late, and spare the snapshot
 	c.outrun(i, k)
 	key := "k"
 	c.Await("n1's snapshot to be of its whole log", func() bool {
