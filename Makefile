@@ -60,6 +60,7 @@ quick: test
 CLIENTS = $(patsubst sdk/%/check,test-%,$(wildcard sdk/*/check))
 ALWAYS  = lint $(CLIENTS) upgrade lint-new scenarios apidiff bench-build
 
+ci: export CHECKS_kotlin = test
 ci: ## what .ci/run runs once it has installed the tools
 	@MAKE='$(MAKE)' .ci/parts sdk-build race-build -- test -- \
 	  test-race test-typescript-core test-processes test-long $(ALWAYS) -- test-hostile-sample
@@ -72,10 +73,15 @@ test-all: ## everything, before a release; `.ci/run test-all` also installs the 
 GO_TEST   = go test -vet=off -timeout 30m $(TESTFLAGS)
 RACE_TEST = $(if $(RACE),CGO_ENABLED=1) $(GO_TEST) $(RACE)
 RACE_SHORT = $(if $(RACE),CGO_ENABLED=1) go run ./internal/tier/report -short -vet=off -timeout 30m -p 2 $(RACE) \
-  -skip '_NoRace$$|^Test($(ONE_AT_A_TIME))'
-# These send many requests one after the other, which is slow with the race detector. test-go runs them with it.
-ONE_AT_A_TIME = G13_Each|OpenAPI_|Samples_|LiveKit_ARecorded|Ephemeral_DoesNotKeep|Stores_pages|Kept_PagesBack|Profile_Is
+  -skip '_NoRace$$|^Test($(MANY_REQUESTS)|$(LARGE_REQUESTS))'
+# These send many requests, or large ones, which is slow with the race detector. test-go runs them with it.
+MANY_REQUESTS  = G13_Each|OpenAPI_|Samples_|LiveKit_ARecorded|Ephemeral_DoesNotKeep|Stores_pages|Kept_PagesBack|Profile_Is
+LARGE_REQUESTS = G12_(Stalled|Unread|AnAddressReads|Regression_)|Webhooks_TenThousand|Regression_AnswersAboutALock
 LIBRARIES = $(filter-out $(shell go list $(PROGRAMS) ./sdk/scenarios) %/charttest,$(shell go list ./...))
+# Linking with the race detector takes seconds for each package, so CI takes only those that import sync or sync/atomic.
+CONCURRENT = $(shell go list -f '{{.ImportPath}} {{.Imports}}' $(LIBRARIES) | awk '/[[ ]sync[] \/]/ { print $$1 }')
+# These try thousands of cases of one kind. test-go-norace runs them.
+EXHAUSTIVE = CatchBrokenBuilds|Sim_Folders|WhateverInterruptsTheFirstStart|NoRequestIsTooMuchWork|ARestoredReplicaDrops
 
 # Compilers, linters and simulations spend a quarter of their CPU time on garbage collection. The tests that measure the
 # memory of real nodes keep the default.
@@ -86,18 +92,18 @@ bench-build lint lint-platforms lint-new apidiff upgrade: export GOGC = 400
 race-build:
 	$(if $(RACE),CGO_ENABLED=1) go build $(RACE) ./cluster/...
 
-test-long: ## the Go packages with their long tests, except those that need a broken build
-	$(GO_TEST) -p 2 -skip CatchBrokenBuilds $(LIBRARIES)
+test-long: ## the long tests of the Go packages, except the exhaustive ones
+	@.ci/long-tests $(LIBRARIES) -- $(GO_TEST) -p 2 -skip '$(EXHAUSTIVE)'
 
-# lock and access start no goroutines, and fsm only in the tests that are named here.
+# fsm starts goroutines only in the tests that are named here.
 test-race: ## the short tests of concurrent code with the race detector, and a few storms
 	@test -n "$(RACE)" || echo "LEFT OUT: the race detector, which needs a C compiler"
-	$(RACE_SHORT) $(filter-out conclave/lock conclave/access conclave/fsm% conclave/cluster/sim,$(LIBRARIES))
+	$(RACE_SHORT) $(filter-out conclave/fsm conclave/cluster/sim conclave/docs/%,$(CONCURRENT))
 	$(RACE_SHORT) -run '^Test(Sim$$|Machine|Ring|Frame|View)' ./cluster/sim ./fsm
 	$(RACE_TEST) -run G1_mixed_load ./cmd/conclave
 
-test-processes: ## real processes and the command line, without the production set-ups
-	$(GO_TEST) -p 1 -skip 'hostile_clients|^TestProduction_' $(PROGRAMS)
+test-processes: ## the long tests of real processes and the command line, without the production set-ups
+	@.ci/long-tests $(PROGRAMS) -- $(GO_TEST) -p 1 -skip 'hostile_clients|^TestProduction_'
 
 test-hostile-sample: ## three hostile loads
 	$(GO_TEST) -run faults_of_hostile_clients ./cmd/conclave
@@ -142,7 +148,7 @@ bench-build: ## compiles the module bench with its tests
 	cd bench && go vet ./...
 
 $(CLIENTS): test-%: bin/conclave $(NPM_CI) ## one client: linters, tests, installation
-	CONCLAVE=$(CURDIR)/bin/conclave sdk/$*/check
+	CONCLAVE=$(CURDIR)/bin/conclave sdk/$*/check $(CHECKS_$*)
 
 bin/conclave:
 	go build -o $@ ./cmd/conclave
