@@ -66,7 +66,7 @@ func (n *Node) heartbeat() heartbeat {
 		Late: r.Late, LateAsLeader: r.LateAsLeader, Stopping: r.Stopping,
 	}
 	if n.vitals.watchesProgress() {
-		b.Typical, b.Pending, b.Idle = r.Typical, r.Pending, r.Idle
+		b.Typical, b.Last, b.Pending, b.Idle = r.Typical, r.Last, r.Pending, r.Idle
 		b.Aside, b.LosesPackets, b.Yields = r.Aside, r.LosesPackets, r.Yields
 	}
 	return b
@@ -76,7 +76,7 @@ func (b heartbeat) report() health.Report {
 	return health.Report{
 		Applied: b.Applied, Disk: time.Duration(b.DiskMicros) * time.Microsecond, Addr: b.PeerAddr,
 		Late: b.Late, LateAsLeader: b.LateAsLeader, Stopping: b.Stopping,
-		Typical: b.Typical, Pending: b.Pending, Idle: b.Idle,
+		Typical: b.Typical, Last: b.Last, Pending: b.Pending, Idle: b.Idle,
 		Aside: b.Aside, LosesPackets: b.LosesPackets, Yields: b.Yields,
 	}
 }

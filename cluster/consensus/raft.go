@@ -143,6 +143,9 @@ func (r *Raft) DropLogUpTo(index uint64) { r.log.dropUpTo(index) }
 // DiskLatency returns how long a write takes.
 func (r *Raft) DiskLatency() time.Duration { return r.watchdog.writeTime() }
 
+// LastDiskWrite returns how long the latest completed write took.
+func (r *Raft) LastDiskWrite() time.Duration { return r.watchdog.lastWrite() }
+
 // DiskTimes returns how long a write usually waits, the age of the oldest one in progress, and for how long
 // there has been none.
 func (r *Raft) DiskTimes() (typical, pending, idle time.Duration) { return r.watchdog.times() }

@@ -52,6 +52,13 @@ func (w *watchdog) writeTime() time.Duration {
 	return max(w.latency, w.longest())
 }
 
+// lastWrite returns how long the latest completed write took.
+func (w *watchdog) lastWrite() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.recent[0]
+}
+
 // times returns how long a write usually waits, the age of the oldest one under way, and for how long there has been
 // none.
 func (w *watchdog) times() (typical, pending, idle time.Duration) {

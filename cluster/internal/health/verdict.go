@@ -52,6 +52,7 @@ type Report struct {
 
 	Disk    time.Duration // the moving average of its writes, or Pending if that is longer
 	Typical time.Duration // what a write usually waits for; a single slow one does not count
+	Last    time.Duration // what its latest completed write took
 	Pending time.Duration // the age of its oldest write in progress
 	Idle    time.Duration // for how long it has had nothing to write
 
