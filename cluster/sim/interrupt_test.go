@@ -75,7 +75,8 @@ func (c *Cluster) sendSnapshot() (sender int) {
 		time.Sleep(time.Second)
 		snapshot, _, last := c.logOf(behind) // only now: a snapshot may have been on its way
 		_, first, _ := c.logOf(leader)
-		return first > max(snapshot, last)+1
+		const repeated = 16 // the leader keeps trying its last request, with up to so many entries
+		return first > max(snapshot, last)+repeated+1
 	})
 	half := c.Net.Midway()
 	c.Net.Heal()
