@@ -244,9 +244,12 @@ func (p *plain) recover() {
 
 func (p *plain) check(acknowledged []string) {
 	p.t.Helper()
-	await(p.t, "a last line", func() bool { return p.apply("last") })
 	var want []string
 	await(p.t, "all to have the same lines", func() bool {
+		// Plain raft cannot replace an entry that directly follows a snapshot, so a follower may need a later snapshot.
+		// Nodes do not: see TestRegression_AnEntryAfterASnapshotThatIsReplaced.
+		p.apply("last")
+		time.Sleep(500 * time.Millisecond)
 		want = p.fsms[p.names[0]].all()
 		return slices.Contains(want, "last") && slices.Equal(p.fsms[p.names[1]].all(), want) &&
 			slices.Equal(p.fsms[p.names[2]].all(), want)
