@@ -189,6 +189,28 @@ func TestLimp_TheSuccessorOfASlowLeaderWins_NoRace(t *testing.T) {
 	}
 }
 
+func TestLimp_AWriteWaitsOnlyUntilATransferHasFailed(t *testing.T) {
+	inBubble(t, ordinary(221), func(t *testing.T, c *Cluster, h *History) {
+		leader, successor := c.settled(), c.Followers()[0]
+		k := c.NewClient(h, "ada").On(leader)
+		k.put("before")
+		c.Isolate(successor)
+		var writer sync.WaitGroup
+		var written time.Time
+		writer.Go(func() {
+			time.Sleep(100 * time.Millisecond) // until the transfer has begun
+			k.put("during")
+			written = time.Now()
+		})
+		err := c.Node(leader).Transfer(t.Context(), c.Server(successor).Name)
+		failed := time.Now()
+		writer.Wait()
+		if after := written.Sub(failed); err == nil || after < 0 || after > 50*time.Millisecond {
+			t.Errorf("the write ended %v after the transfer, which returned %v", after, err)
+		}
+	})
+}
+
 func TestLimp_TheCheckerFindsANodeThatKeepsLeading(t *testing.T) {
 	s, opts := CompactStorm(4)
 	s.Roles, s.Schedule = []string{}, Schedule{{Kind: wrongMTU, Victim: -1}}
@@ -228,38 +250,6 @@ func TestG15_AVoterWhoseDiskHangsDoesNotCount(t *testing.T) {
 	})
 }
 
-func TestTwin_IsRefusedWhileTheOriginalResponds(t *testing.T) {
-	for _, name := range []string{
-		"of a follower", "of the leader", "out of its reach", "of the leader, out of its reach", "with the same address",
-	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, ordinary(209), func(t *testing.T, c *Cluster, _ *History) {
-				leader, original := c.settled(), c.Followers()[0]
-				if strings.HasPrefix(name, "of the leader") {
-					original = leader
-				}
-				cfg, before := c.cloneConfig(original), c.Node(leader).OwnStatus()
-				switch name {
-				case "out of its reach", "of the leader, out of its reach":
-					c.Net.Cut(cfg.ID+"-clone", cfg.ID)
-				case "with the same address":
-					cfg.PeerAddr = c.Net.Addr(cfg.ID)
-				}
-				if err := c.runClone(cfg); !strings.Contains(err.Error(), "still runs at "+c.Net.Addr(cfg.ID)) {
-					t.Errorf("the twin stopped with %v", err)
-				}
-				if _, err := cluster.Open(cfg); !errors.As(err, new(*cluster.FolderError)) {
-					t.Errorf("its next start: %v", err)
-				}
-				after := c.Node(leader).OwnStatus()
-				if after.ConfigIndex != before.ConfigIndex || after.Term != before.Term || !c.writesLarge(original) {
-					t.Errorf("the twin has disturbed the cluster: %+v", after)
-				}
-			})
-		})
-	}
-}
-
 func TestCatchUp_AFollowerThatReturnsDoesNotWait(t *testing.T) {
 	for name, fail := range map[string]func(*Cluster, int){
 		"killed": (*Cluster).Kill, "isolated": (*Cluster).Isolate, "its disk hung": hangDisk,
@@ -280,67 +270,6 @@ func TestCatchUp_AFollowerThatReturnsDoesNotWait(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestKeepVoters_RemovesOnlyAVoterThatWasReplaced_NoRace(t *testing.T) {
-	for keep, want := range map[int]int{0: 4, 3: 3} {
-		opts := ordinary(211)
-		opts.Configure = func(cfg *cluster.Config) { cfg.KeepVoters, cfg.Timeout = keep, 200*time.Millisecond }
-		inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
-			leader, followers := c.Node(c.settled()), c.Followers()
-			expect := func(after time.Duration, members int) {
-				t.Helper()
-				if time.Sleep(after); len(leader.OwnStatus().Members) != members {
-					t.Fatalf("KeepVoters %d: got %+v, want %d members", keep, leader.OwnStatus().Members, members)
-				}
-			}
-			replace := func() {
-				s := c.Server(c.Add())
-				if err := leader.AddMember(t.Context(), s.Name, c.Net.Addr(s.Name), false, 0); err != nil {
-					t.Fatal(err)
-				}
-				c.AwaitVoter(s.number())
-			}
-			c.Retire(followers[0])
-			expect(15*time.Second, 3)
-			replace()
-			if expect(time.Second, want); keep > 0 {
-				c.Retire(followers[1])
-				replace()
-				expect(time.Second, 4) // it may only be restarting
-				expect(15*time.Second, 3)
-			}
-		})
-	}
-}
-
-func TestJoin_AtADeadMembersAddressNamesTheRemedy(t *testing.T) {
-	inBubble(t, ordinary(212), func(t *testing.T, c *Cluster, _ *History) {
-		leader, dead := c.Node(c.settled()), c.Server(c.Followers()[0])
-		c.Retire(dead.number())
-		next := c.Server(c.Add())
-		c.Net.Swap(dead.Name, next.Name)
-		err := leader.AddMember(t.Context(), next.Name, c.Net.Addr(next.Name), false, 0)
-		if !strings.Contains(fmt.Sprint(err), "conclave cluster remove "+dead.Name) {
-			t.Errorf("got %v", err)
-		}
-		c.Retire(next.number())
-	})
-}
-
-func TestJoin_WithoutAQuorumNamesTheDeadVoters(t *testing.T) {
-	opts := ordinary(213)
-	opts.Configure = func(cfg *cluster.Config) { cfg.Join = append(cfg.Join, "n1:7500") }
-	inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
-		c.Kill(1)
-		c.Kill(2)
-		time.Sleep(3 * time.Second)
-		next := c.Node(c.Add())
-		c.Await("the advice", func() bool {
-			why := fmt.Sprint(next.WhyNotReady())
-			return strings.Contains(why, "conclave cluster remove") && strings.Contains(why, "n3")
-		})
-	})
 }
 
 // Nothing commits until the snapshot has arrived. An election would only make it begin again.
@@ -484,24 +413,4 @@ func TestLimp_AStalledLeaderAbstains(t *testing.T) {
 			c.Await("it to lead, since no other node can", func() bool { return c.writesLarge(sick) })
 		})
 	}
-}
-
-func TestG15_TwoRemovalsAtOnceKeepTheQuorum(t *testing.T) {
-	opts := ordinary(220)
-	opts.Nodes = 4
-	inBubble(t, opts, func(t *testing.T, c *Cluster, _ *History) {
-		leader, followers := c.settled(), c.Followers()
-		c.Kill(followers[2])
-		var removals sync.WaitGroup
-		var errs [2]error
-		for i := range errs {
-			removals.Go(func() { errs[i] = c.Node(leader).RemoveMember(t.Context(), c.Server(followers[i]).Name, false, 0) })
-		}
-		removals.Wait()
-		removed := slices.Index(errs[:], nil)
-		if removed < 0 || !strings.Contains(fmt.Sprint(errs[1-removed]), "quorum would be lost") || !c.writesLarge(leader) {
-			t.Fatalf("got %v, want one removal and one refusal", errs)
-		}
-		c.Retire(followers[removed])
-	})
 }

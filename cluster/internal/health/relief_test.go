@@ -13,6 +13,7 @@ func TestRelief_WithAFollowerThatOnlySeemsUnable(t *testing.T) {
 	restoring := voter("c", StaysBehind, Report{})
 	restoring.Restoring = true
 	hangs := voter("a", DiskHangs, Report{Pending: 5 * time.Second})
+	justSlow := voter("c", OK, Report{Disk: 400 * time.Millisecond, Last: 3 * time.Second})
 	for name, test := range map[string]struct {
 		leader, third Verdict
 		want          bool
@@ -20,7 +21,7 @@ func TestRelief_WithAFollowerThatOnlySeemsUnable(t *testing.T) {
 		"it waits for a stalled leader's snapshot": {voter("a", Stalled, Report{}), restoring, true},
 		"its disk was slow, and is idle":           {hangs, voter("c", SlowDisk, Report{Disk: time.Second, Idle: time.Minute}), true},
 		"its disk is about as slow":                {hangs, voter("c", SlowDisk, Report{Disk: 3 * time.Second, Idle: time.Minute}), false},
-		"its disk has just become as slow":         {hangs, voter("c", OK, Report{Disk: 400 * time.Millisecond, Last: 3 * time.Second}), false},
+		"its disk has just become as slow":         {hangs, justSlow, false},
 	} {
 		to, ok := Verdicts{test.leader, voter("b", OK, Report{}), test.third}.Relief("a", time.Minute, time.Second)
 		if ok != test.want || ok && to.ID != "b" {
