@@ -23,7 +23,7 @@ LDFLAGS   = -X main.version=$(VERSION)
 TESTFLAGS ?=
 SOAK     ?= 120
 BUSY     ?= 1m
-FROM     ?= 0.5.0
+FROM     ?= 0.6.0
 
 # LiveKit's server is built once for each version, outside of this repository: its modules are none of ours.
 LIVEKIT_VERSION = v1.13.5

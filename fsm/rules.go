@@ -14,7 +14,8 @@ const (
 	ThirdRules  = 3 // of the release bc2f171
 	FourthRules = 4 // of the release 08240aa
 	FifthRules  = 5 // of the release ca49010
-	NewestRules = 6 // of this program, which knows all earlier ones, too
+	SixthRules  = 6 // of the release e2a427a
+	NewestRules = 7 // of this program, which knows all earlier ones, too
 )
 
 // Each change of a rule, with the number that began it. Lines of released numbers never change.

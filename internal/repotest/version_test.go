@@ -81,7 +81,8 @@ func TestVersion_has_a_heading_and_releases_have_commits(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"0.1.0": "3b41128", "0.2.0": "41fff5e", "0.3.0": "bc2f171", "0.4.0": "08240aa", "0.5.0": "ca49010",
-		"a/b": "a/b",
+		"0.6.0": "e2a427a",
+		"a/b":   "a/b",
 	} {
 		got, err := exec.CommandContext(t.Context(), "sh", ".ci/commit-of", name).Output()
 		if err != nil || strings.TrimSpace(string(got)) != want {

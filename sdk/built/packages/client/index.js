@@ -574,7 +574,7 @@ var Connection = class {
     }), this.Ce = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
-      agent: "js/0.6.0",
+      agent: "js/0.7.0",
       client,
       ...options.hello(),
       ...this.hello,
