@@ -78,8 +78,10 @@ RACE_SHORT = $(if $(RACE),CGO_ENABLED=1) go run ./internal/tier/report -short -v
 MANY_REQUESTS  = G13_Each|OpenAPI_|Samples_|LiveKit_ARecorded|Ephemeral_DoesNotKeep|Stores_pages|Kept_PagesBack|Profile_Is
 LARGE_REQUESTS = G12_(Stalled|Unread|AnAddressReads|Regression_)|Webhooks_TenThousand|Regression_AnswersAboutALock
 LIBRARIES = $(filter-out $(shell go list $(PROGRAMS) ./sdk/scenarios) %/charttest,$(shell go list ./...))
-# Linking with the race detector takes seconds for each package, so CI takes only those that import sync or sync/atomic.
-CONCURRENT = $(shell go list -f '{{.ImportPath}} {{.Imports}}' $(LIBRARIES) | awk '/[[ ]sync[] \/]/ { print $$1 }')
+# Linking with the race detector takes seconds for each package, so CI takes only those that import sync or sync/atomic,
+# and the Go client's tests against real nodes.
+CONCURRENT = $(shell go list -f '{{.ImportPath}} {{.Imports}}' $(LIBRARIES) | awk '/[[ ]sync[] \/]/ { print $$1 }') \
+  conclave/client/integration
 # These try thousands of cases of one kind. test-go-norace runs them.
 EXHAUSTIVE = CatchBrokenBuilds|Sim_Folders|WhateverInterruptsTheFirstStart|NoRequestIsTooMuchWork|ARestoredReplicaDrops
 

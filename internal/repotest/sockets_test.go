@@ -14,7 +14,7 @@ var opensSocket = regexp.MustCompile(`\bnet\.(Listen|Dial)\w*|httptest\.New\w*Se
 func TestArch_only_real_tests_open_sockets(t *testing.T) {
 	t.Chdir(root)
 	found := 0
-	for _, dir := range []string{"api", "client"} {
+	for _, dir := range []string{"api", "client", "client/integration"} {
 		files, _ := filepath.Glob(dir + "/*_test.go") // the pattern is valid
 		for _, file := range files {
 			text, err := os.ReadFile(file)
