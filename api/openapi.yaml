@@ -366,8 +366,8 @@ paths:
       description: >-
         `stores` is the session's initial content. Empty stores count towards the limit, and if any value is refused, no
         session is opened. Until the first peer joins, the session ends once no lock is held and nothing has been
-        written for the idle timeout. A room that is already open is left unchanged, except that `lasting` makes it
-        persistent.
+        written for the idle timeout. A room that is already open is left unchanged, except for `lasting`, `raise`
+        and `keep`.
       parameters:
         - {$ref: "#/components/parameters/Idempotency-Key"}
         - {$ref: "#/components/parameters/Idempotency-Floor"}
@@ -1745,7 +1745,8 @@ components:
       in: query
       description: >-
         Opens a persistent session if the room has none, and makes a live one persistent. Either step needs the `open`
-        permission. It excludes `open_ms`.
+        permission. It excludes `open_ms`. A session that a server's write or lock opens has no inactivity timeout, unless
+        its profile names one.
       allowEmptyValue: true
       schema: {$ref: "#/components/schemas/Flag"}
 
@@ -2048,7 +2049,7 @@ components:
             `bounds` (also `path` and `initial`), `absent_fields` (in a JSON patch; also `tests` in a condition),
             `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
-            (LiveKit's `DeleteRoom` and shutdown). Backends: `lock_instances`, `request_floors`.
+            (LiveKit's `DeleteRoom` and shutdown). Backends: `raise`, `lock_instances`, `request_floors`.
         cluster: {type: string, description: "The id of the node's cluster, once it is in one."}
       required: [v, version, node, features]
     Ready:
@@ -2220,6 +2221,11 @@ components:
       type: object
       properties:
         profile: {type: string, description: "`standard`, `100ms`, `realtimekit`, `daily`, `large`, or a custom profile."}
+        raise:
+          type: boolean
+          description: >-
+            Gives a live session the limits of `profile`, too. It is refused if a limit would shrink (`conflict`), or if
+            the policy names another profile or the caller is no server (`forbidden`).
         linger_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000}
         grace_ms: {type: integer, format: int64, minimum: 0, maximum: 600000}
         idle_timeout_ms: {type: integer, format: int64, minimum: 1, maximum: 86400000, default: 300000}
@@ -2233,10 +2239,9 @@ components:
           format: int64
           minimum: 0
           maximum: 315360000000
-          default: 7776000000
           description: >-
             The inactivity timeout of a persistent room (`lasting`), which only servers may set. It is at least 1000, or
-            0 for no timeout.
+            0 for no timeout. The default is the profile's, otherwise 90 days, or none if a server sends `stores`.
         stores: {type: object, propertyNames: {$ref: "#/components/schemas/Store"}, additionalProperties: {$ref: "#/components/schemas/Values"}}
         keep: {$ref: "#/components/schemas/Keep"}
       additionalProperties: false

@@ -183,6 +183,7 @@ func (f *form) open(cmd *Command) {
 	}
 	f.text("profile", o.Profile)
 	f.keep(cmd)
+	f.check("raise", !o.Raise || cmd.Kind == CommandOpen)
 	f.check("salt", len(o.Salt) <= MaxNameBytes)
 	f.duration("grace_ms", o.Grace)
 	f.duration("linger_ms", o.Linger)

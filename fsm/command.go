@@ -257,6 +257,8 @@ type Open struct {
 	NewIdle  bool `cbor:"10,keyasint,omitempty"` // with AlsoLive: Idle also counts for a session that lasts already
 
 	Keep []Keep `cbor:"11,keyasint,omitempty"` // sorted by Topics; also for a live session; needs the right open
+
+	Raise bool `cbor:"12,keyasint,omitempty"` // of CommandOpen: a live session gets Profile and Limits, too
 }
 
 // Join makes a peer. Key is the hash of its resume key (see HashKey), which package api draws. A peer with a socket has

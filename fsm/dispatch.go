@@ -151,6 +151,11 @@ func (c *change) perform(cmd *Command) Result {
 func (c *change) dispatch(cmd *Command, r *Result) *Refusal {
 	switch cmd.Kind {
 	case CommandOpen:
+		if cmd.Open != nil && cmd.Open.Raise && c.has(limitsCanBeRaised) {
+			if no := c.raiseLimits(cmd.Open); no != nil {
+				return no
+			}
+		}
 		if cmd.Txn == nil || len(c.events) == 0 { // the session was open before: it stays as it is
 			return nil
 		}

@@ -43,6 +43,7 @@ var features = []feature{
 	{"conflict_skips", conflictsSkip, skipsIn},
 	{"bounds", computingHasOptions, computeOptionsIn},
 	{"absent_fields", patchesTestAbsence, fieldTestsIn}, // in a patch, earlier rules refuse the step
+	{"raise", limitsCanBeRaised, raiseIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

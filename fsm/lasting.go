@@ -40,6 +40,13 @@ func (s *Session) SilentSince() int64 {
 	return s.usedAt
 }
 
+// opensWithoutTimeout reports whether a command opens a lasting session that no silence ends: a backend's data may be
+// only read for years. Idle then applies only if the command finds a live session, and makes that last. Earlier rules
+// ignore Chosen outside of a join, so a node need not know which rules will apply its command.
+func (c *change) opensWithoutTimeout(o *Open, byJoin bool) bool {
+	return o.Lasting && o.Chosen && !o.NewIdle && !byJoin && c.has(backendDataStays)
+}
+
 // makesLasting reports whether the command makes a session last that has begun without this: a guest may have come
 // before the host. It also reports a new silence for one that lasts.
 func (c *change) makesLasting(cmd *Command) bool {

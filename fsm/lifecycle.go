@@ -10,6 +10,9 @@ func (c *change) open(o *Open, byJoin bool) *Refusal {
 		Profile: o.Profile, Limits: o.Limits, Grace: o.Grace, Linger: o.Linger, Idle: o.Idle, salt: o.Salt,
 		Lasting: o.Lasting, contents: contents{gen: c.s.gen},
 	}
+	if c.opensWithoutTimeout(o, byJoin) {
+		s.Idle = 0
+	}
 	if no := c.checkProfile(o); no != nil {
 		return no
 	}

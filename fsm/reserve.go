@@ -56,6 +56,9 @@ func (c *change) checkProfile(o *Open) *Refusal {
 	if name == "" || name == o.Profile {
 		return nil
 	}
+	if o.Raise { // the caller has chosen it, not the node
+		return c.mayRaiseTo(o.Profile)
+	}
 	return &Refusal{
 		Code: CodeUnavailable, Message: fmt.Sprintf("the policy of this room has just chosen the profile %q", name),
 		Details: Details{Reason: "profile"},

@@ -90,6 +90,9 @@ const (
 	patchesTestAbsence  = 6 // the step "absent", and Condition.Tests
 
 	holdersGetGrace = 6 // see short_grace.go
+
+	backendDataStays  = 7 // see change.opensWithoutTimeout
+	limitsCanBeRaised = 7 // see Open.Raise
 )
 
 // has reports whether a rule is in force.

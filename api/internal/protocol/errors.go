@@ -66,6 +66,8 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 	case r.Details.Limit == "request_memory":
 		message += ": each Idempotency-Key is kept for ten minutes; let a current client choose the keys, " +
 			"or number them and send Idempotency-Floor"
+	case code == wire.LimitExceeded && r.Details.Reason == "" && isOfProfile(r.Details.Limit):
+		message += howToRaise(&r.Details)
 	}
 	e := wire.Errorf(code, "%s", message)
 	d := &r.Details
@@ -111,6 +113,15 @@ func Refusal(r *fsm.Refusal) *wire.Error {
 		e.With("index", *d.Index)
 	}
 	return e
+}
+
+// howToRaise continues the message of a refusal for a limit of the room's profile.
+func howToRaise(d *fsm.Details) string {
+	numbers := fmt.Sprintf(": %d is more than %d", d.Actual, d.Max)
+	if d.Actual == 0 { // the caller may not know it
+		numbers = fmt.Sprintf(": at most %d", d.Max)
+	}
+	return numbers + "; a backend can give the room a larger profile, as in: conclave room open ROOM --profile large --raise"
 }
 
 // Outcome is the error of a command: err if it did not get a result, else its refusal.

@@ -62,6 +62,11 @@ var Limits = []struct {
 	{"writes_burst", 100_000, func(l *wire.Limits) *int { return &l.WritesBurst }},
 }
 
+// isOfProfile reports whether a profile sets the limit that a refusal names.
+func isOfProfile(limit string) bool {
+	return limit == "lock_holders" || limit == "lock_places" || new(Profile).Set(limit, 0)
+}
+
 // BuiltinProfile returns a profile of the protocol, which an operator's profile can start from.
 func BuiltinProfile(name string) (p Profile, ok bool) {
 	p, ok = Builtin[name]

@@ -1,6 +1,7 @@
 package rooms
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -39,13 +40,18 @@ func wireRoom(sess *fsm.Session, rev uint64, n fsm.Counts) wire.Room {
 }
 
 // PutRoom answers PUT /v1/rooms/{room}: it opens a session, optionally with initial entries. If the room
-// has a session, nothing changes, except that `lasting` makes it last and `keep` applies.
+// has a session, nothing changes, except that `lasting` makes it last, and `raise` and `keep` apply.
 func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
 	cmd := web.NewCommand(in, fsm.CommandOpen)
 	o := in.Object()
 	profile, _ := o.Str("profile")
 	// The session has an idle timeout, so that it ends if nobody joins.
-	open := s.front.OpenFor(in, profile, protocol.DefaultIdle)
+	var open *fsm.Open
+	if o.Flag("raise") {
+		open = s.raiseTo(in, profile)
+	} else {
+		open = s.front.OpenFor(in, profile, protocol.DefaultIdle)
+	}
 	life := o.Lifetime()
 	switch ms, ok := o.Number("idle_timeout_ms", 1, protocol.MaxSessionTime); {
 	case ok && life.Lasting:
@@ -57,7 +63,9 @@ func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
 		in.Fault.Err = bad
 	}
 	cmd.Open, open.Keep = open, o.Keep()
-	cmd.Txn = initialStores(o, &open.Limits)
+	if cmd.Txn = initialStores(o, &open.Limits); cmd.Txn != nil {
+		s.svc.KeepData(open, s.front.SenderOf(c.Request))
+	}
 	o.Done()
 	r, err := s.front.Do(in, cmd, "")
 	if err != nil {
@@ -80,6 +88,23 @@ func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
 	// them.
 	return web.Answer(c, status, r.Rev,
 		protocol.Marshal(map[string]any{"room": cmd.Room, "session": r.Session, "rev": r.Rev}))
+}
+
+// raiseTo returns the settings of a request with `raise`. The state machine compares the profile with the policy's,
+// because this node may not know the newest policy yet.
+func (s *Handlers) raiseTo(in *web.Input, profile string) *fsm.Open {
+	open, known := s.svc.NewSession(profile, protocol.DefaultIdle)
+	switch {
+	case profile == "":
+		in.Refuse("raise", "needs a profile")
+	case !s.front.SenderOf(in.Request()).IsBackend():
+		in.Fault.Err = cmp.Or(in.Fault.Err,
+			wire.Errorf(wire.Forbidden, "only a server raises the limits of a room").With("action", "profile"))
+	case !known:
+		in.Refuse("profile", "there is no profile %q", profile)
+	}
+	open.Raise = true
+	return open
 }
 
 // initialStores takes `stores`: the initial entries of a new session, nil if it is absent. It refuses at once what the

@@ -12,8 +12,7 @@ import (
 // Arrival says how a command has come.
 type Arrival struct {
 	From    limit.Remote
-	Session string      // of the peer that sent it, "" if none did
-	Quota   limit.Quota // of that peer's writes
+	Session string // of the peer that sent it, "" if none did
 	// Repeat: the log may have applied it already. It gets some slack, because rate_limited says "not applied".
 	Repeat bool
 	// Pipelined: earlier writes of its connection are under way, and may change what it may do.

@@ -37,13 +37,18 @@ func (s *Service) charge(c *fsm.Command, a Arrival, t *Ticket) *wire.Error {
 		slack = protocol.Window
 	}
 	v := s.node.View()
-	t.work = v.Session(c.Room).Cost(c.Txn, func(store, key string) int {
+	sess := v.Session(c.Room)
+	t.work = sess.Cost(c.Txn, func(store, key string) int {
 		return s.limits.Meter.Pending(c.Room, store, key)
 	}) + v.PolicyCost(c) + t.logWork
 	var draws [limit.MaxDraws]limit.Draw
 	list := draws[:0]
 	if a.Place <= 1 {
-		list = limit.AppendWrites(list, by, c.Room, a.Session, a.Quota, s.TokenQuota, false)
+		var quota limit.Quota
+		if sess != nil { // as it is now, because a backend may have raised it
+			quota = limit.QuotaOf(sess)
+		}
+		list = limit.AppendWrites(list, by, c.Room, a.Session, quota, s.TokenQuota, false)
 	}
 	list = s.AppendWork(list, by, c.Room, a.Session, t.used, t.used+t.work)
 	if bad := s.limits.Meter.Take(slack, list...); bad != nil {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"conclave/access"
-	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/service"
 	"conclave/client/wire"
@@ -246,9 +245,6 @@ func (h *handshake) startStream() {
 	if h.entered != nil {
 		k.session = h.entered.Session
 		st.Pinned, st.Session, st.Self = true, h.entered.Session, h.entered.Peer
-		if sess := k.handler.node.View().Session(k.room); sess != nil {
-			k.quota = limit.QuotaOf(sess)
-		}
 	}
 	k.mu.Lock()
 	k.joined = true

@@ -85,11 +85,10 @@ type Socket struct {
 // they have seen joined, or have been handed a later request.
 type identity struct {
 	caller         fsm.Caller
-	session        string      // "" for an observer
-	quota          limit.Quota // of the session, if this is a peer
-	client         string      // the client's name for itself
-	helloID        uint64      // id of the request hello
-	forgetsRepeats bool        // see mustRepeat
+	session        string // "" for an observer
+	client         string // the client's name for itself
+	helloID        uint64 // id of the request hello
+	forgetsRepeats bool   // see mustRepeat
 }
 
 // work measures what one goroutine of a socket does. Its calls to the node take ctx, so that their waits do not count.

@@ -131,7 +131,7 @@ func (k *Socket) admit(r *request, c *fsm.Command) bool {
 	submitted, completed := k.order.Writes()
 	var err error
 	r.ticket, err = k.handler.svc.Admit(k.reader.ctx, c, service.Arrival{
-		From: k.remote, Session: k.session, Quota: k.quota, Repeat: r.repeat, Pipelined: submitted > completed,
+		From: k.remote, Session: k.session, Repeat: r.repeat, Pipelined: submitted > completed,
 	})
 	if err != nil {
 		k.refuse(r, k.clientError(r, err))
@@ -188,7 +188,7 @@ func (k *Socket) writes(r *request) {
 	k.reader.lastID, r.writes = max(k.reader.lastID, last), true
 	s := &series.Series{
 		Node: k.handler.node, Service: k.handler.svc, Limits: k.handler.limits, Lane: k.lane, Room: k.room,
-		Arrival:   service.Arrival{From: k.remote, Session: k.session, Quota: k.quota, Repeat: r.repeat},
+		Arrival:   service.Arrival{From: k.remote, Session: k.session, Repeat: r.repeat},
 		Translate: func(err error) *wire.Error { return k.clientError(r, err) },
 	}
 	held := 0

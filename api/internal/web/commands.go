@@ -14,7 +14,7 @@ func (s *Front) arrivalOf(in *Input, c *fsm.Command) service.Arrival {
 	a := service.Arrival{From: in.Remote}
 	if c.Caller.Kind == fsm.CallerPeer {
 		if sess := s.node.View().Session(c.Room); sess != nil {
-			a.Session, a.Quota = sess.ID, limit.QuotaOf(sess)
+			a.Session = sess.ID
 		}
 	}
 	return a
@@ -39,6 +39,9 @@ func (s *Front) WithOpen(in *Input, cmd *fsm.Command) *fsm.Command {
 	if opens || life.Lasting {
 		cmd.Open = s.OpenFor(in, "", ms)
 		in.Fault.Err = cmp.Or(in.Fault.Err, s.svc.SetLifetime(cmd.Open, life, s.SenderOf(in.Request())))
+		if cmd.Kind != fsm.CommandJoin {
+			s.svc.KeepData(cmd.Open, s.SenderOf(in.Request()))
+		}
 	}
 	return cmd
 }
