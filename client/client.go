@@ -102,6 +102,7 @@ type JoinOptions struct {
 // ErrBadRequest for a bad name for example. While no server can be reached, it tries again until
 // ctx ends. From then on the Room keeps itself connected.
 func (c *Client) Join(ctx context.Context, room string, opts JoinOptions) (*Room, error) {
+	opts.Lasting = opts.Lasting || c.cfg.isLasting(room)
 	return c.open(ctx, room, opts, false)
 }
 

@@ -32,8 +32,12 @@ type Config struct {
 	// "10.0.0.1:7400". One is enough, because every node serves every room. Name several to survive
 	// the loss of one. A path, a user and a password are kept, for proxies.
 	Servers []string
-	// Token returns the token; nil sends none. See StaticToken.
+	// Token returns the token; nil sends none. See ServerToken and StaticToken.
 	Token TokenSource
+	// LastingRooms names a backend's persistent rooms; a name may end in "*". Writes and locks in them act as with
+	// OpenLasting, and a join as with JoinOptions.Lasting. Until one is opened, it reads as empty instead of failing
+	// with ErrNoSession.
+	LastingRooms []string
 	// TLS configures https servers; nil means the defaults.
 	TLS *tls.Config
 	// DialContext makes network connections; nil means a net.Dialer.

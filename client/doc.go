@@ -15,7 +15,8 @@
 //   - Let one program at a time do something: Room.WithFencedLock, Room.Lock.
 //   - Tell others something that is not state: Room.Send.
 //   - Do all this from a server or a script, which is not a peer: NewHTTP. HTTP has the same methods,
-//     with the same options.
+//     with the same options. A backend sets Config.LastingRooms, and signs its tokens with ServerToken.
+//   - Test against a real node: package conclavetest. Runnable examples are in client/integration.
 //
 // Every call takes a context, which bounds how long it waits. While a connection is lost, calls wait
 // for the next one. A request whose answer was lost is sent again, and the servers apply it once. A

@@ -8,13 +8,23 @@ import (
 // Get reads an entry, as Room.Get does.
 func (h *HTTP) Get(ctx context.Context, room, key string, opts ...ReadOption) (*Entry, error) {
 	q := newRead("get", key, opts)
-	return read[Entry](ctx, h, roomPath(room, "stores", q.takeStore(), "keys", key), q)
+	store := q.takeStore()
+	entry, err := read[Entry](ctx, h, roomPath(room, "stores", store, "keys", key), q)
+	if h.isUnopened(room, err) {
+		return nil, notFound(store, key)
+	}
+	return entry, err
 }
 
-// List reads a page of a store, as Room.List does.
+// List reads a page of a store, as Room.List does. In Config.LastingRooms, a store that does not exist is empty.
 func (h *HTTP) List(ctx context.Context, room string, opts ...ListOption) (*Entries, error) {
 	q := newQuery("list", opts)
-	return read[Entries](ctx, h, roomPath(room, "stores", q.takeStore()), q)
+	store := q.takeStore()
+	page, err := read[Entries](ctx, h, roomPath(room, "stores", store), q)
+	if h.isUnopened(room, err) || h.cfg.isLasting(room) && isMissingStore(err) {
+		return &Entries{Store: store, Entries: []Entry{}}, nil
+	}
+	return page, err
 }
 
 // takeStore takes the store out of the options, for the path.

@@ -41,6 +41,7 @@ func (h *HTTP) TryLock(ctx context.Context, room, key string, opts ...LockOption
 
 func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, opts []LockOption) (*Lock, error) {
 	o, err := newHTTPLockOptions(wait, opts)
+	o.request = h.opening(room, o.request)
 	if err == nil && !o.shared && o.permits <= 1 { // over HTTP, each call is an owner of its own
 		err = heldKey{h, room, lockName{storeName(o.store), key}}.refuseNested(ctx, h.log, o)
 	}
@@ -139,6 +140,7 @@ func (h *HTTP) Acquire(ctx context.Context, room, key string, opts ...LockOption
 	if err != nil {
 		return nil, err
 	}
+	o.request = h.opening(room, o.request)
 	g, _, err := h.acquireInTime(ctx, room, key, o)
 	return g, err
 }
@@ -258,12 +260,13 @@ func (h *HTTP) Release(ctx context.Context, room, key string, fence uint64, owne
 func (h *HTTP) Break(ctx context.Context, room, key string, in ...StoreOption) error {
 	c := newCall(http.MethodDelete, lockPath(room, key, in), nil)
 	c.query.Set("break", "true")
-	return h.do(ctx, c.write(""), nil)
+	return h.unopenedAs(wire.NotHolder, room, h.do(ctx, c.write(""), nil))
 }
 
 // LockInfo shows who holds a lock and who waits for it. If nobody does, the error is ErrNotFound.
 func (h *HTTP) LockInfo(ctx context.Context, room, key string, in ...StoreOption) (*LockInfo, error) {
-	return get[LockInfo](ctx, h, lockPath(room, key, in))
+	info, err := get[LockInfo](ctx, h, lockPath(room, key, in))
+	return info, h.unopenedAs(wire.NotFound, room, err)
 }
 
 // Validate reports whether a lock is held with this fence now.
@@ -271,6 +274,9 @@ func (h *HTTP) Validate(ctx context.Context, room, key string, fence uint64, in 
 	c := newCall(http.MethodGet, lockPath(room, key, in), nil)
 	c.query.Set("fence", strconv.FormatUint(fence, 10))
 	a, err := answer[wire.Valid](ctx, h, c)
+	if h.isUnopened(room, err) {
+		return false, nil
+	}
 	if err != nil {
 		return false, err
 	}

@@ -22,7 +22,7 @@ func (h *HTTP) Room(ctx context.Context, room string) (*RoomInfo, error) {
 }
 
 // OpenOption says what a new session is like: Profile, Grace, Linger, IdleTimeout, Lasting,
-// LastingFor, Content. What is not given is as the profile and the server say.
+// LastingFor, Content, RaiseLimits. What is not given is as the profile and the server say.
 type OpenOption interface{ open(*opening) }
 
 type openFunc func(*opening)
@@ -39,6 +39,7 @@ type opening struct {
 	Silence     *int64                    `json:"silence_ms,omitempty"`
 	Stores      map[string]map[string]any `json:"stores,omitempty"`
 	Keep        map[string]int            `json:"keep,omitempty"`
+	Raise       bool                      `json:"raise,omitempty"`
 
 	err error // of an option
 }
@@ -54,6 +55,10 @@ func duration(name string, d time.Duration, set func(o *opening, ms int64)) Open
 // Profile names the profile of limits, "standard" or "large" for example. "" means the server's
 // default.
 func Profile(name string) OpenOption { return openFunc(func(o *opening) { o.Profile = name }) }
+
+// RaiseLimits gives a live session the limits of Profile, too. The error is ErrConflict if a limit would shrink, and
+// ErrForbidden if the room's policy names another profile. It is for servers and operators.
+func RaiseLimits() OpenOption { return openFunc(func(o *opening) { o.Raise = true }) }
 
 // Grace is how long a peer whose connection is lost may take to come back, at most 10 minutes. With
 // 0 it leaves at once.
@@ -73,8 +78,8 @@ func IdleTimeout(d time.Duration) OpenOption {
 }
 
 // Lasting makes a session that does not end with its last peer. It ends by EndRoom, or after 90 days
-// without peers and writes, unless its profile has another time. A live session lasts from now on.
-// Lasting excludes Linger and IdleTimeout.
+// without peers and writes, unless its profile has another time, or a backend opens it with Content.
+// A live session lasts from now on. Lasting excludes Linger and IdleTimeout.
 func Lasting() OpenOption { return openFunc(func(o *opening) { o.Lasting = true }) }
 
 // LastingFor is Lasting with another time of silence, at most 3650 days. With 0, only EndRoom ends
@@ -94,7 +99,7 @@ func Content(store string, data map[string]any) OpenOption {
 }
 
 // OpenRoom opens a session before a peer joins. If the room has a live session already, that one
-// is returned. Only Lasting, LastingFor and Keep change it.
+// is returned. Only Lasting, LastingFor, RaiseLimits and Keep change it.
 func (h *HTTP) OpenRoom(ctx context.Context, room string, opts ...OpenOption) (*RoomInfo, error) {
 	var body opening
 	for _, o := range opts {
@@ -123,6 +128,9 @@ func (h *HTTP) EndRoom(ctx context.Context, room string, opts ...RequestOption) 
 // Stores returns the stores of a room, with the number and the size of their keys.
 func (h *HTTP) Stores(ctx context.Context, room string) ([]StoreInfo, error) {
 	page, err := get[wire.Stores](ctx, h, roomPath(room, "stores"))
+	if h.isUnopened(room, err) {
+		return []StoreInfo{{Store: storeName("")}}, nil
+	}
 	if err != nil {
 		return nil, err
 	}

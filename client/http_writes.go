@@ -81,7 +81,7 @@ func (h *HTTP) txn(ctx context.Context, room string, t Txn, o requestOptions) (*
 	h.shortTimes.check(h.log, o.open, t.Then...)
 	h.shortTimes.check(h.log, 0, t.Else...)
 	c := newCall(http.MethodPost, roomPath(room, "txn"), withThen(t))
-	o.set(c)
+	h.opening(room, o).set(c)
 	return answer[TxnResult](ctx, h, c)
 }
 
@@ -91,6 +91,7 @@ func (h *HTTP) write(ctx context.Context, room string, op operation, opts []Writ
 	if err != nil {
 		return nil, err
 	}
+	change.request = h.opening(room, change.request)
 	if !change.hasRoute() {
 		return h.writeAsTxn(ctx, room, change)
 	}

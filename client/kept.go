@@ -53,7 +53,11 @@ func (h *HTTP) DeleteMessage(ctx context.Context, room, topic, id string, opts .
 
 // Messages reads a page of the kept messages of a topic. After and Before take the id of a message.
 func (h *HTTP) Messages(ctx context.Context, room, topic string, opts ...ListOption) (*MessagesPage, error) {
-	return read[MessagesPage](ctx, h, roomPath(room, "messages", topic), newQuery("messages", opts))
+	page, err := read[MessagesPage](ctx, h, roomPath(room, "messages", topic), newQuery("messages", opts))
+	if h.isUnopened(room, err) {
+		return new(MessagesPage), nil
+	}
+	return page, err
 }
 
 // Messages returns the kept messages of a topic, the oldest first. The Mirror needs a KeptMessages filter for it.

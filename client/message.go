@@ -95,6 +95,9 @@ func (h *HTTP) Send(ctx context.Context, room, topic string, data any, opts ...S
 		To        *wire.Recipients `json:"to,omitempty"`
 		Ephemeral bool             `json:"ephemeral,omitempty"`
 	}{m.Topic, m.Data, m.To, m.Ephemeral})
+	if !m.Ephemeral { // such a message cannot open a session
+		m.request = h.opening(room, m.request)
+	}
 	m.request.set(c)
 	if m.Ephemeral { // the servers do not remember it, so it must not be repeated
 		c.repeat, c.ownKey = false, false

@@ -77,6 +77,9 @@ func (c Config) flat() Config {
 	if c.Servers == nil {
 		c.Servers = inner.Servers
 	}
+	if c.LastingRooms == nil {
+		c.LastingRooms = inner.LastingRooms
+	}
 	if c.Token == nil {
 		c.Token = inner.Token
 	}

@@ -112,7 +112,11 @@ func (h *HTTP) AllPeers(ctx context.Context, room string, opts ...ListOption) it
 
 // PeersPage reads a page of the peers of a room.
 func (h *HTTP) PeersPage(ctx context.Context, room string, opts ...ListOption) (*PeersPage, error) {
-	return read[PeersPage](ctx, h, roomPath(room, "peers"), newQuery("peers", opts))
+	page, err := read[PeersPage](ctx, h, roomPath(room, "peers"), newQuery("peers", opts))
+	if h.isUnopened(room, err) {
+		return new(PeersPage), nil
+	}
+	return page, err
 }
 
 // Locks returns all locks of a room, sorted by store and key.
@@ -128,7 +132,11 @@ func (h *HTTP) AllLocks(ctx context.Context, room string, opts ...ListOption) it
 
 // LocksPage reads a page of the locks of a room.
 func (h *HTTP) LocksPage(ctx context.Context, room string, opts ...ListOption) (*LocksPage, error) {
-	return read[LocksPage](ctx, h, roomPath(room, "locks"), newQuery("locks", opts))
+	page, err := read[LocksPage](ctx, h, roomPath(room, "locks"), newQuery("locks", opts))
+	if h.isUnopened(room, err) {
+		return new(LocksPage), nil
+	}
+	return page, err
 }
 
 // AllRooms yields all rooms with a live session, sorted by name.
