@@ -45,7 +45,7 @@ build archives: export GOFLAGS := $(OWN_FLAGS)
 .PHONY: test-generated test-only-go test-kubernetes manifest
 .PHONY: sdk sdk-build race-build bench-build bin/conclave
 .PHONY: livekit livekit-server soak sim faults upgrade bench bench-peers bench-network bench-clients fuzz lint lint-new apidiff
-.PHONY: lint-platforms version archives release dev clean
+.PHONY: lint-platforms version rename archives release dev clean
 
 build: ## bin/conclave, a static binary
 	CGO_ENABLED=0 go build -trimpath -tags nomsgpack -ldflags '$(LDFLAGS)' -o bin/conclave ./cmd/conclave
@@ -105,7 +105,7 @@ test-race: ## the short tests of concurrent code with the race detector, and a f
 	$(RACE_TEST) -run G1_mixed_load ./cmd/conclave
 
 test-processes: ## the long tests of real processes and the command line, without the production set-ups
-	@.ci/long-tests $(PROGRAMS) -- $(GO_TEST) -p 1 -skip 'hostile_clients|^TestProduction_'
+	@.ci/long-tests $(PROGRAMS) -- $(GO_TEST) -p 1 -skip 'hostile_clients|^TestProduction_|^TestRename_'
 
 test-hostile-sample: ## three hostile loads
 	$(GO_TEST) -run faults_of_hostile_clients ./cmd/conclave
@@ -263,6 +263,9 @@ lint-new: ## golangci-lint on what is new since 0.3.0; .ci/toolchains installs i
 
 version: ## writes the number in the file VERSION into every package's manifest
 	go test -count=1 -run TestVersion ./internal/repotest -update
+
+rename: ## gives the Go module its public path: make rename MODULE=host/owner/conclave
+	go run ./internal/rename . "$$MODULE"
 
 apidiff: ## the exported Go API against that of the newest release: make apidiff FROM=0.2.0
 	.ci/apidiff $(APIDIFF) "$$(.ci/commit-of $(FROM))"

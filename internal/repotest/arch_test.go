@@ -43,6 +43,7 @@ var allowed = map[string][]string{
 	"conclave/internal/defect":   {},
 	"conclave/internal/ledger":   {},
 	"conclave/internal/errno":    {},
+	"conclave/internal/rename":   {},
 	"conclave/fsm":               {"conclave/fsm/jsontext", "conclave/lock", "conclave/access", "conclave/internal/ledger"},
 	// It judges what it is told, without raft or I/O.
 	"conclave/cluster/internal/health": {},
@@ -132,6 +133,7 @@ var allowed = map[string][]string{
 	"conclave/docs/guides/backends": {"conclave/client"},
 	// Support for tests, never part of a binary (see testSupport).
 	"conclave/cluster/sim":          {"conclave/cluster", "conclave/cluster/consensus", "conclave/cluster/disk", "conclave/fsm", "conclave/lock"},
+	"conclave/conclavetest":         {"conclave", "conclave/api", "conclave/client", "conclave/cluster/sim"},
 	"conclave/internal/memnet":      {},
 	"conclave/internal/tier":        {},
 	"conclave/internal/tier/report": {},
@@ -169,6 +171,7 @@ const maxFilesInAPI = 20
 // import testing: the simulated cluster fails the test that it serves.
 var testSupport = []string{
 	"conclave/cluster/sim", "conclave/internal/memnet", "conclave/internal/stack", "conclave/internal/tier",
+	"conclave/conclavetest",
 }
 
 // stdOnly may import nothing but the standard library and each other: lock and
@@ -281,6 +284,24 @@ func TestArch_only_service_reads_tokens(t *testing.T) {
 	}
 }
 
+// `go mod tidy` follows the tests of the packages that an app imports, so their imports end up in the app's go.sum.
+func TestArch_the_clients_tests_import_no_server(t *testing.T) {
+	light := append([]string{
+		"conclave/client", "conclave/client/wire", "conclave/internal/memnet", "github.com/google/go-cmp/cmp",
+	}, clientDeps...)
+	for _, p := range list(t) {
+		if !slices.Contains(light, p.ImportPath) || p.ImportPath == "conclave/internal/memnet" {
+			continue
+		}
+		for _, path := range slices.Concat(p.TestImports, p.XTestImports) {
+			first, _, _ := strings.Cut(path, "/")
+			if (strings.HasPrefix(path, "conclave") || strings.Contains(first, ".")) && !slices.Contains(light, path) {
+				t.Errorf("a test of %s imports %s: move it to client/integration", p.ImportPath, path)
+			}
+		}
+	}
+}
+
 func TestArch_the_binary_holds_no_test_code(t *testing.T) {
 	// Not testing itself: hashicorp/raft has a helper file that imports it.
 	banned := append([]string{"pgregory.net/rapid", "github.com/anishathalye/porcupine", "github.com/google/go-cmp/cmp", "github.com/santhosh-tekuri/jsonschema/v6"}, testSupport...)
@@ -310,7 +331,7 @@ func TestArch_dependencies_have_reasons(t *testing.T) {
 	}
 	for _, p := range list(t) {
 		for _, path := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
-			if first, _, _ := strings.Cut(path, "/"); !strings.Contains(first, ".") {
+			if first, _, _ := strings.Cut(path, "/"); !strings.Contains(first, ".") || strings.HasPrefix(path, "conclave") {
 				continue // the standard library, or ours
 			}
 			module := ""
