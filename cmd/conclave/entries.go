@@ -21,11 +21,11 @@ import (
 // newGet makes `conclave get`.
 func newGet() *cobra.Command {
 	var (
-		conn   cli.Connection
-		store  string
-		stale  bool
-		minRev uint64
-		raw    bool
+		conn           cli.Connection
+		store, prefix  string
+		stale, lasting bool
+		minRev         uint64
+		raw, text      bool
 	)
 	cmd := &cobra.Command{
 		Use:   "get ROOM [KEY]",
@@ -33,22 +33,34 @@ func newGet() *cobra.Command {
 		Long: `Read a key of a room, or the whole store if KEY is omitted. Reads are linearizable on
 every node, unless you pass --stale.`,
 		Example: `  conclave get demo
-  conclave get demo seat --raw`,
+  conclave get demo seat --string
+  conclave get flags --prefix checkout/ --lasting --json`,
 		Args: cobra.RangeArgs(1, 2),
+		PreRunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case len(args) == 2 && cmd.Flags().Changed("prefix"):
+				return cli.Usagef("KEY and --prefix exclude each other")
+			case len(args) == 1 && text:
+				return cli.Usagef("--string needs a KEY; for a list, use --json")
+			case lasting:
+				conn.LastingRooms = args[:1]
+			}
+			return nil
+		},
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
 			read := []client.ReadOption{client.InStore(store), client.MinRev(minRev)}
 			if stale {
 				read = append(read, client.Stale())
 			}
 			if len(args) == 1 {
-				return listStore(cmd, h, &conn, args[0], read)
+				return listStore(cmd, h, &conn, args[0], prefix, read)
 			}
 			entry, err := h.Get(cmd.Context(), args[0], args[1], read...)
 			if err != nil {
 				return err
 			}
-			if raw {
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s\n", entry.Value)
+			if raw || text {
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s\n", bareValue(entry.Value, text, cmd.OutOrStdout()))
 				return err
 			}
 			return conn.Print(cmd.OutOrStdout(), entry, func(w io.Writer) { printEntry(w, entry) })
@@ -59,9 +71,25 @@ every node, unless you pass --stale.`,
 	f.StringVar(&store, "store", "default", "`name` of the store")
 	f.BoolVar(&stale, "stale", false, "read the node's local state, which may lag behind the leader's")
 	f.Uint64Var(&minRev, "min-rev", 0, "wait until the node has applied this `revision`")
-	f.BoolVar(&raw, "raw", false, "print only the value")
+	f.BoolVar(&raw, "raw", false, "print only the value, as JSON")
+	f.BoolVar(&text, "string", false, "like --raw, but print a string without its quotes and escapes")
+	f.StringVar(&prefix, "prefix", "", "list only the keys that begin with this `prefix`")
+	f.BoolVar(&lasting, "lasting", false, "read a room that nobody has opened yet as empty")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
 	return cmd
+}
+
+// bareValue returns a value for --raw, or with unquote for --string. A terminal gets no control characters from the
+// latter, which the escapes of JSON would have hidden.
+func bareValue(value json.RawMessage, unquote bool, out io.Writer) string {
+	var text *string
+	if !unquote || json.Unmarshal(value, &text) != nil || text == nil {
+		return string(value)
+	}
+	if cli.IsTerminal(out) {
+		return cli.Printable(*text)
+	}
+	return *text
 }
 
 // printEntry prints an entry without its key.
@@ -90,8 +118,10 @@ func author(by *wire.By) string {
 }
 
 // listStore reads a store page by page and prints it. The store may change between two pages.
-func listStore(cmd *cobra.Command, h *client.HTTP, conn *cli.Connection, room string, read []client.ReadOption) error {
-	var page []client.ListOption
+func listStore(
+	cmd *cobra.Command, h *client.HTTP, conn *cli.Connection, room, prefix string, read []client.ReadOption,
+) error {
+	page := []client.ListOption{client.Prefix(prefix)}
 	for _, o := range read {
 		page = append(page, o)
 	}
@@ -240,7 +270,11 @@ func argument(arg string, text bool, stdin io.Reader) (json.RawMessage, error) {
 		return nil, cli.Usagef("the value is not UTF-8: set the terminal or the script to UTF-8")
 	}
 	if text {
-		return json.Marshal(string(value))
+		var quoted bytes.Buffer
+		enc := json.NewEncoder(&quoted)
+		enc.SetEscapeHTML(false) // the store keeps the bytes that it is sent
+		err := enc.Encode(string(value))
+		return bytes.TrimSpace(quoted.Bytes()), err
 	}
 	if wrong, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(value, new(json.RawMessage))); ok {
 		return nil, cli.Usagef("the value is not JSON; %s", whyNotJSON(value, wrong))

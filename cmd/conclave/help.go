@@ -13,7 +13,7 @@ type task struct{ title, names string }
 
 var commandTasks = []task{
 	{"Get started", "dev new docs"},
-	{"Read, write and lock", "get put update delete watch lock send"},
+	{"Read, write and lock", "get put update add delete watch lock send"},
 	{"Inspect rooms", "room peers locks history top console"},
 	{"Control access and webhooks", "token policy webhook apply"},
 	{"Run a cluster", "init serve cert cluster health"},

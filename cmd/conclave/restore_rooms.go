@@ -124,6 +124,9 @@ const unusedFor = time.Hour
 // openingBytes is how much content a room is opened with, in one step. The rest follows entry by entry.
 const openingBytes = 1 << 20
 
+// openingEntryBytes bounds what each of those entries takes in the log besides its key and value.
+const openingEntryBytes = 256
+
 // restore opens a room with the entries of a session.
 func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, s *fsm.Session, replace bool) error {
 	present, err := h.Room(ctx, s.Room)
@@ -154,7 +157,7 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 			case e.Bound != "":
 				out.BoundEntries++
 			case e.Expires == 0 && bytes+len(e.Value) < openingBytes:
-				bytes += len(e.Key) + len(e.Value)
+				bytes += openingEntryBytes + len(e.Key) + len(e.Value)
 				first[store.Store][e.Key] = json.RawMessage(e.Value)
 			default:
 				rest = append(rest, late{store.Store, e})

@@ -18,16 +18,16 @@ func newRoom() *cobra.Command {
 	var conn cli.Connection
 	cmd := &cobra.Command{
 		Use:     "room",
-		Short:   "Open, show, list and end rooms",
+		Short:   "Open, show, list, export, import and end rooms",
 		Example: `  conclave room show demo`,
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			return cli.Usagef("want one of open, show, list, end, ended, find, refusals")
+			return cli.Usagef("want one of open, show, list, export, import, end, ended, find, refusals")
 		},
 	}
 	conn.Flags(cmd)
 	cmd.AddCommand(newRoomOpen(&conn), newRoomShow(&conn), newRoomList(&conn), newRoomEnd(&conn),
-		newRoomEnded(&conn), newRoomFind(&conn), newRoomRefusals(&conn))
+		newRoomExport(&conn), newRoomImport(&conn), newRoomEnded(&conn), newRoomFind(&conn), newRoomRefusals(&conn))
 	return cmd
 }
 
@@ -35,7 +35,7 @@ func newRoom() *cobra.Command {
 func newRoomOpen(conn *cli.Connection) *cobra.Command {
 	var (
 		profile, stores, silence string
-		lasting                  bool
+		lasting, raise           bool
 		idle, grace, linger      time.Duration
 	)
 	cmd := &cobra.Command{
@@ -46,7 +46,10 @@ it has had no peers, locks or writes for --idle. If the room already has a sessi
 session is shown and left unchanged.
 
 --lasting makes the room persistent: the session survives its last peer, until somebody
-ends it or it has been inactive for --silence. This also works on a live session.`,
+ends it or it has been inactive for --silence. This also works on a live session.
+
+--raise gives a live session the limits of --profile, even while peers are connected. It is
+refused if a limit would shrink, or if the room's policy names another profile.`,
 		Example: `  conclave room open demo --stores '{"default":{"stage":null},"polls":{"1":{"q":"Pizza?"}}}'`,
 		Args:    cobra.ExactArgs(1),
 		RunE: conn.Call(func(cmd *cobra.Command, h *client.HTTP, args []string) error {
@@ -60,6 +63,12 @@ ends it or it has been inactive for --silence. This also works on a live session
 			}
 			if lasting {
 				opts = append(opts, client.Lasting())
+			}
+			if raise && profile == "" {
+				return cli.Usagef("--raise needs --profile")
+			}
+			if raise {
+				opts = append(opts, client.RaiseLimits())
 			}
 			if cmd.Flags().Changed("silence") {
 				d, err := cli.ParseSilence(silence)
@@ -90,13 +99,15 @@ ends it or it has been inactive for --silence. This also works on a live session
 	}
 	f := cmd.Flags()
 	f.StringVar(&profile, "profile", "", "`name` of the limits profile; default: the server's --profile")
+	f.BoolVar(&raise, "raise", false, "raise the limits of a live session to those of --profile")
 	f.DurationVar(&idle, "idle", 0, "end the session when it is unused for this long; 0: the server's default")
 	f.DurationVar(&grace, "grace", 0, "how long a disconnected peer has to reconnect; default: the profile's")
 	f.DurationVar(&linger, "linger", 0,
 		"how long the session lasts after its last peer has left; default: the profile's")
 	f.BoolVar(&lasting, "lasting", false, "make the room persistent: keep the session after its last peer has left")
 	f.StringVar(&silence, "silence", "",
-		"like --lasting, but end the session after this `time` of inactivity: 30d, 12h or never; default: 90d")
+		"like --lasting, but end the session after this `time` of inactivity: 30d, 12h or never; default: 90d, "+
+			"or never for a session that is opened with --stores")
 	f.StringVar(&stores, "stores", "", "initial content as `JSON`: {store: {key: value}}; -: read it from standard input")
 	conn.Completes(cmd, cli.CompleteRooms)
 	return cmd
@@ -153,6 +164,9 @@ func printRoom(w io.Writer, r *client.RoomInfo) {
 	}
 	if r.IdleMs != 0 {
 		cli.Row(w, "idle", millis(r.IdleMs))
+	}
+	if r.Lasting && r.EndsAt != "" {
+		cli.Row(w, "deleted at", r.EndsAt+" unless it is written to; room open --silence never keeps it")
 	}
 	cli.Row(w)
 	cli.Row(w, "", "NOW", "LIMIT")

@@ -27,8 +27,10 @@ func openRoom(cmd *cobra.Command, h *client.HTTP, name string, opts []client.Ope
 		return nil, err
 	}
 	var kept []string
+	remedy := ""
 	if asked, _ := cmd.Flags().GetString("profile"); asked != "" && asked != room.Profile {
 		kept = append(kept, fmt.Sprintf("profile %s (not %s)", room.Profile, asked))
+		remedy = howToRaise(asked)
 	}
 	for _, has := range []struct {
 		flag string
@@ -44,7 +46,13 @@ func openRoom(cmd *cobra.Command, h *client.HTTP, name string, opts []client.Ope
 		kept = append(kept, "its content (not --stores)")
 	}
 	if len(kept) > 0 {
-		cli.PrintLine(cmd.ErrOrStderr(), "warning: the room was open already, and keeps %s", strings.Join(kept, ", "))
+		cli.PrintLine(cmd.ErrOrStderr(), "warning: the room was open already, and keeps %s%s",
+			strings.Join(kept, ", "), remedy)
 	}
 	return room, nil
+}
+
+// howToRaise ends a message about a room whose profile is too small.
+func howToRaise(profile string) string {
+	return "; to raise its limits, run: conclave room open ROOM --profile " + profile + " --raise"
 }

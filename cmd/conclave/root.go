@@ -88,7 +88,7 @@ Exit codes:
 	addVersionFlag(root)
 	root.AddCommand(
 		newNew(), dev.Command(), setup.Command(), node.ServeCommand(), node.RecoverCommand(), node.DrillCommand(),
-		newGet(), newPut(), newUpdate(), newDelete(), newWatch(), newLock(),
+		newGet(), newPut(), newUpdate(), newAdd(), newDelete(), newWatch(), newLock(),
 		newRoom(), newPeers(), newSend(), newHistory(), newLocks(), newTop(), newConsole(), newDocs(),
 		newCluster(), newHealth(), newLogLevel(), newDebug(), newSnapshot(),
 		newToken(), newPolicy(), newApply(), newWebhook(), newCert(), load.Command(), newVersion(),

@@ -38,11 +38,7 @@ The server computes the new value, so concurrent updates never overwrite each ot
 				return err
 			}
 			p.warnOfShortSession(cmd, h, args[0])
-			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) {
-				cli.Row(w, "value", cli.OneLine(done.Value))
-				cli.Row(w, "version", done.Version)
-				cli.Row(w, "rev", done.Rev)
-			})
+			return conn.Print(cmd.OutOrStdout(), done, func(w io.Writer) { printComputed(w, done) })
 		}),
 	}
 	conn.Flags(cmd)
@@ -52,4 +48,10 @@ The server computes the new value, so concurrent updates never overwrite each ot
 	cmd.Flags().BoolVar(&text, "string", false, "treat VALUE as a plain string instead of JSON")
 	conn.Completes(cmd, cli.CompleteRooms, cli.CompleteKeys)
 	return cmd
+}
+
+func printComputed(w io.Writer, done *client.Computed) {
+	cli.Row(w, "value", cli.OneLine(done.Value))
+	cli.Row(w, "version", done.Version)
+	cli.Row(w, "rev", done.Rev)
 }

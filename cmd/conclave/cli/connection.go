@@ -39,15 +39,20 @@ type Connection struct {
 	Patience    time.Duration
 	AsJSON      bool
 	Logger      *slog.Logger // of the client
+
+	LastingRooms []string       // of the client
+	cmd          *cobra.Command // that has the flags, if any
 }
 
 // Flags adds the flags to a command and its subcommands.
 func (c *Connection) Flags(cmd *cobra.Command) {
+	c.cmd = cmd
 	f := cmd.PersistentFlags()
 	f.StringSliceVar(&c.Servers, "server", []string{"http://127.0.0.1:7400"},
 		"`URLs` of nodes; if one does not respond, the next one is tried")
 	f.StringVar(&c.TokenFile, "token-file", "",
-		"a `file` with your token, reread for each request; default: the token in "+TokenVariable)
+		"a `file` with your token, reread for each request; default: the token in "+TokenVariable+
+			", or one signed with "+keyVariable+" and "+secretVariable)
 	f.StringVar(&c.tokenText, "token", "", "your token; other users of this machine can see it in the process list")
 	f.Lookup("token").Hidden = true
 	f.StringVar(&c.CA, "ca", "",
@@ -69,6 +74,7 @@ func (c *Connection) Flags(cmd *cobra.Command) {
 // port of serve.
 func (c *Connection) Config() (client.Config, error) {
 	cfg := client.Config{Agent: "conclave-cli/" + Version, Patience: c.Patience, Logger: c.Logger}
+	cfg.LastingRooms = c.LastingRooms
 	if c.Patience <= 0 {
 		cfg.Patience = -1 // for the client, 0 is the default and a negative value means one attempt
 	}
@@ -131,8 +137,11 @@ func (c *Connection) token() (client.TokenSource, error) {
 		if text == "" && c.operatorKey != "" {
 			return c.operatorToken()
 		}
-		if text == "" {
+		if text == "" && c.monitorFile != "" {
 			return c.monitorSecret()
+		}
+		if text == "" {
+			return c.appToken(), nil
 		}
 		token, err := onlyToken(text)
 		if err != nil {

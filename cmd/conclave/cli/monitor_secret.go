@@ -38,11 +38,8 @@ func (c *Connection) TakesMonitorSecret(cmd *cobra.Command) {
 		"a `file` with the nodes' monitoring secret, if you have no token")
 }
 
-// monitorSecret returns the first secret of that file as a token, nil without a file.
+// monitorSecret returns the first secret of that file as a token.
 func (c *Connection) monitorSecret() (client.TokenSource, error) {
-	if c.monitorFile == "" {
-		return nil, nil
-	}
 	secrets, err := ReadMonitorSecrets(c.monitorFile)
 	if err != nil {
 		return nil, err

@@ -75,6 +75,8 @@ func counts(cmd *cobra.Command, f *pflag.Flag, value string) bool {
 	switch setting := settingName(cmd, f); setting {
 	case "dev --auth":
 		return !slices.Contains([]string{"", AuthNone, AuthTokens}, usertext.Unquote(value))
+	case "get --prefix", "get --string": // scripts set these for delete and put
+		return false
 	case "delete --prefix":
 		return cmd.Flags().NArg() < 2
 	case "policy revoke --key", "policy revoke --user", "policy unrevoke --key", "policy unrevoke --user":

@@ -20,7 +20,8 @@ const ignoredNote = "ignored"
 // twoMeanings are flags that change data, and whose names mean something else to another command. A variable that was
 // set for that one reaches these, too. It still counts, because a program may have meant it so.
 var twoMeanings = []string{
-	"put --ttl", "update --ttl", "delete --prefix", "room open --grace", "cluster limits --rooms",
+	"put --ttl", "update --ttl", "add --ttl", "delete --prefix", "room open --grace",
+	"cluster limits --rooms",
 	"cluster limits --peers", "cluster join --replace", "snapshot restore --replace", "policy revoke --key",
 	"policy revoke --user", "policy unrevoke --key", "policy unrevoke --user", "policy set --yes",
 	"apply --yes",

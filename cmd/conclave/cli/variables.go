@@ -15,6 +15,7 @@ func WarnOfVariables(serve *cobra.Command, environment []string, logger *slog.Lo
 	// conclave lock sets the first three.
 	known := map[string]bool{
 		"CONCLAVE_LOCK_FENCE": true, "CONCLAVE_LOCK_OWNER": true, HeldVariable: true, TokenVariable: true,
+		secretVariable: true,
 	}
 	for name := range FlagNames(serve.Root()) { // one environment may serve several commands
 		known[Variable(name)] = true

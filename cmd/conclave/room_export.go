@@ -1,0 +1,136 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"conclave/client"
+	"conclave/cmd/conclave/cli"
+)
+
+// roomFile is what `room export` writes and `room import` reads. It has no revisions or times, so that it changes only
+// with the room's content.
+type roomFile struct {
+	Profile string                                `json:"profile,omitempty"`
+	Lasting bool                                  `json:"lasting,omitempty"`
+	Stores  map[string]map[string]json.RawMessage `json:"stores"`           // as in `room open --stores`
+	TTLMs   map[string]map[string]int64           `json:"ttl_ms,omitempty"` // the time left, by store and key
+}
+
+// snapshotLimit bounds the time for a room's snapshot, in addition to --patience.
+const snapshotLimit = 2 * time.Minute
+
+// newRoomExport makes `room export`.
+func newRoomExport(conn *cli.Connection) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "export ROOM",
+		Short: "Print a room's entries as JSON, for room import",
+		Long: `Print all entries of a room at one revision, sorted by key, with exact numbers and the time
+left on each TTL. The JSON also has the room's profile, and whether it is persistent.
+Locks, peers and the entries bound to peers are left out.`,
+		Example: `  conclave room export flags > flags.json`,
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cfg, err := conn.Config()
+			if err != nil {
+				return err
+			}
+			if err := cli.CheckOneCluster(cmd.Context(), cfg); err != nil {
+				return err
+			}
+			file, bound, err := exportRoom(cmd.Context(), cfg, args[0])
+			if err != nil {
+				return err
+			}
+			if bound > 0 {
+				cli.PrintLine(cmd.ErrOrStderr(), "warning: entries that are bound to peers are left out: %d", bound)
+			}
+			out := json.NewEncoder(cmd.OutOrStdout())
+			out.SetEscapeHTML(false)
+			out.SetIndent("", "  ")
+			return out.Encode(file)
+		},
+	}
+	conn.Completes(cmd, cli.CompleteRooms)
+	return cmd
+}
+
+// exportRoom reads a room, and counts the entries that it leaves out because they are bound to peers.
+func exportRoom(ctx context.Context, cfg client.Config, room string) (_ *roomFile, bound int, _ error) {
+	h, err := client.NewHTTP(cfg)
+	if err != nil {
+		return nil, 0, &cli.UsageError{Err: err}
+	}
+	defer h.Close()
+	info, err := h.Room(ctx, room) // it also refuses a caller who may read only a part of the room
+	if err != nil {
+		return nil, 0, err
+	}
+	snapshot, now, err := observeOnce(ctx, cfg, room)
+	if err != nil {
+		return nil, 0, err
+	}
+	if snapshot.Session != info.Session {
+		return nil, 0, errors.New("the room's session has ended during the export")
+	}
+	file := &roomFile{
+		Profile: info.Profile, Lasting: info.Lasting,
+		Stores: map[string]map[string]json.RawMessage{}, TTLMs: map[string]map[string]int64{},
+	}
+	for store, entries := range snapshot.Stores {
+		for _, e := range entries {
+			if e.BoundTo != "" {
+				bound++
+				continue
+			}
+			setIn(file.Stores, store, e.Key, e.Value)
+			if e.ExpiresAt == "" {
+				continue
+			}
+			expires, err := time.Parse(time.RFC3339, e.ExpiresAt)
+			if err != nil {
+				return nil, 0, fmt.Errorf("the expiry of %q: %w", e.Key, err)
+			}
+			setIn(file.TTLMs, store, e.Key, max(1, expires.Sub(now).Milliseconds()))
+		}
+	}
+	return file, bound, nil
+}
+
+// observeOnce returns a room at one revision, and the servers' time, by which its entries expire.
+func observeOnce(ctx context.Context, cfg client.Config, room string) (_ *client.Snapshot, now time.Time, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, cfg.Patience+snapshotLimit)
+	defer cancel()
+	c, err := client.Dial(ctx, cfg)
+	if err != nil {
+		return nil, now, err
+	}
+	defer c.Close()
+	observer, err := c.Observe(ctx, room, nil)
+	if err != nil {
+		return nil, now, err
+	}
+	watch, err := observer.Watch(ctx)
+	if err != nil {
+		return nil, now, err
+	}
+	defer watch.Close()
+	first, err := watch.Next(ctx) // a watch begins with a snapshot
+	if err != nil {
+		return nil, now, err
+	}
+	now, err = observer.Time(ctx)
+	return first.Snapshot, now, err
+}
+
+func setIn[T any](stores map[string]map[string]T, store, key string, value T) {
+	if stores[store] == nil {
+		stores[store] = map[string]T{}
+	}
+	stores[store][key] = value
+}

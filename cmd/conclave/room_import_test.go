@@ -1,0 +1,52 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"conclave/client"
+	"conclave/conclavetest"
+)
+
+// fileOf returns a persistent room with so many keys, of which the first 200 have a TTL.
+func fileOf(profile string, keys int, value string) *roomFile {
+	f := &roomFile{
+		Profile: profile, Lasting: true,
+		Stores: map[string]map[string]json.RawMessage{}, TTLMs: map[string]map[string]int64{},
+	}
+	for i := range keys {
+		if setIn(f.Stores, "default", fmt.Sprint("k", i), json.RawMessage(value)); i < 200 {
+			setIn(f.TTLMs, "default", fmt.Sprint("k", i), 3_600_000)
+		}
+	}
+	return f
+}
+
+func TestRoomImport_MoreThanOneRequest(t *testing.T) {
+	t.Parallel()
+	cfg := conclavetest.Start(t)
+	h := newClient(t, cfg)
+	if _, _, err := importRoom(t.Context(), h, "full", fileOf("large", 20_000, "1"), false); err != nil {
+		t.Fatal(err)
+	}
+	got, _, err := exportRoom(t.Context(), cfg, "full")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if keys, ttls := len(got.Stores["default"]), len(got.TTLMs["default"]); keys != 20_000 || ttls != 200 {
+		t.Errorf("got %d keys and %d TTLs", keys, ttls)
+	}
+
+	if _, err := h.Put(t.Context(), "small", "old", 1, client.OpenLasting()); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range []*roomFile{fileOf("", 1001, "1"), fileOf("", 300, `"`+strings.Repeat("x", 60_000)+`"`)} {
+		_, _, err := importRoom(t.Context(), h, "small", file, true)
+		if room, _ := h.Room(t.Context(), "small"); !errors.Is(err, client.ErrLimitExceeded) || room.Counts.Keys != 1 {
+			t.Errorf("an import beyond a limit: %v, and the room has %+v", err, room.Counts)
+		}
+	}
+}
