@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 
+	"conclave/access/token"
+	"conclave/api"
 	"conclave/internal/tier"
 )
 
@@ -22,7 +24,18 @@ func TestBackends(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", dir, "conclave/cmd/conclave", "./backends").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	th := newTheatre(t)
+	t.Setenv("CONCLAVE_KEY", "app")
+	t.Setenv("CONCLAVE_SECRET", strings.Repeat("s", 32))
+	keys := filepath.Join(dir, "keys.yaml")
+	if err := os.WriteFile(keys, []byte("keys: [{id: app, secret_env: CONCLAVE_SECRET}]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	verifier, err := token.Open(keys, token.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { verifier.Close() })
+	th := newTheatreWith(t, api.Config{Auth: verifier})
 	command := func(name string, args ...string) *exec.Cmd {
 		cmd := exec.CommandContext(patience(t), name, args...)
 		cmd.Dir, cmd.Stderr = dir, t.Output()
@@ -49,13 +62,21 @@ func TestBackends(t *testing.T) {
 		t.Errorf("the job has run as %q, %v", runs, err)
 	}
 
-	if err := command("sh", "-ec", scripts[1]).Run(); err != nil {
+	if err := command("sh", "-ec", "conclave put flags checkout true --lasting\n"+scripts[1]).Run(); err != nil {
+		t.Errorf("export and import: %v", err)
+	}
+	const sign = `TOKEN=$(conclave token new --keys keys.yaml --user job --role server --room services)`
+	if err := command("sh", "-ec", sign+"\n"+scripts[2]).Run(); err != nil {
 		t.Errorf("curl: %v", err)
 	}
 
-	program, err := os.ReadFile("backends/main.go")
-	if _, blocks := page(t, "backends", "go"); err != nil || !strings.HasSuffix(string(program), blocks[0]) {
-		t.Errorf("backends/main.go does not have what its page shows: %v", err)
+	recipes, errRecipes := os.ReadFile("backends/recipes.go")
+	unitTest, errTest := os.ReadFile("backends/main_test.go")
+	_, blocks := page(t, "backends", "go")
+	for _, block := range blocks {
+		if !strings.Contains(string(recipes)+string(unitTest), block) {
+			t.Errorf("backends/ does not have what its page shows (%v, %v):\n%s", errRecipes, errTest, block)
+		}
 	}
 	var fences [2]string
 	for i := range fences {

@@ -25,10 +25,15 @@ type theatre struct {
 
 func newTheatre(t *testing.T) *theatre {
 	t.Helper()
+	return newTheatreWith(t, api.Config{Version: "test"})
+}
+
+func newTheatreWith(t *testing.T, cfg api.Config) *theatre {
+	t.Helper()
 	c := sim.NewCluster(t, 3)
 	th := &theatre{t: t}
 	for i := range 3 {
-		s := api.New(api.Config{Version: "test"}, api.NodeOf(c.Node(i)))
+		s := api.New(cfg, api.NodeOf(c.Node(i)))
 		h := httptest.NewServer(s.Handler())
 		t.Cleanup(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)

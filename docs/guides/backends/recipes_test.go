@@ -1,0 +1,122 @@
+package main
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"conclave/access/token"
+	"conclave/api"
+	"conclave/client"
+	"conclave/cluster/sim"
+	"conclave/internal/memnet"
+	"conclave/internal/stack"
+)
+
+// withTokens runs a test in virtual time against a node that checks tokens. start connects one more process.
+func withTokens(t *testing.T, test func(t *testing.T, start func() *client.HTTP)) {
+	t.Setenv("CONCLAVE_KEY", "app")
+	t.Setenv("CONCLAVE_SECRET", strings.Repeat("s", 32))
+	keys := filepath.Join(t.TempDir(), "keys.yaml")
+	if err := os.WriteFile(keys, []byte("keys: [{id: app, secret_env: CONCLAVE_SECRET}]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	memnet.Bubble(t, func(t *testing.T) {
+		verifier, err := token.Open(keys, token.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { verifier.Close() })
+		cfg := stack.Start(t, stack.Options{Sim: sim.Options{Nodes: 1}, API: api.Config{Auth: verifier}}).Config()
+		cfg.Token = fromEnvironment().Token
+		test(t, func() *client.HTTP {
+			h, err := connect(cfg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { h.Close() })
+			return h
+		})
+	})
+}
+
+func TestRecipes_ADeadProcessIsNeitherLeaderNorListed(t *testing.T) {
+	withTokens(t, func(t *testing.T, start func() *client.HTTP) {
+		observer := start()
+		want := func(key string, names ...string) {
+			t.Helper()
+			if got, err := holders(t.Context(), observer, key); err != nil || !slices.Equal(got, names) {
+				t.Errorf("%s: got %v, %v, want %v", key, got, err, names)
+			}
+		}
+		var processes []*client.HTTP
+		for _, name := range []string{"a", "b"} {
+			h := start()
+			processes = append(processes, h)
+			go func() { _ = register(t.Context(), h, name) }()
+			go func() {
+				_ = lead(t.Context(), h, name, func(ctx context.Context, _ uint64) error { <-ctx.Done(); return nil })
+			}()
+			time.Sleep(time.Second)
+		}
+		before, err := observer.Room(t.Context(), "services")
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		want("leader", "a")
+		want("api", "a", "b")
+		if after, err := observer.Room(t.Context(), "services"); err != nil || after.Rev != before.Rev {
+			t.Errorf("renewals have changed the room: %+v, %v", after, err)
+		}
+
+		processes[0].Close() // it renews nothing from now on
+		time.Sleep(25 * time.Second)
+		want("leader", "b")
+		want("api", "b")
+	})
+}
+
+func TestRecipes_AFlagIsFollowedFromBeforeItsFirstWrite(t *testing.T) {
+	withTokens(t, func(t *testing.T, start func() *client.HTTP) {
+		isOn, err := followFlag(t.Context(), start(), "checkout")
+		if err != nil || isOn() {
+			t.Fatalf("a flag that nobody has set is on, or %v", err)
+		}
+		writer := start()
+		for _, on := range []bool{true, false} {
+			if _, err := writer.Put(t.Context(), "flags", "checkout", on); err != nil {
+				t.Fatal(err)
+			}
+			if time.Sleep(time.Second); isOn() != on {
+				t.Errorf("the flag has not become %t", on)
+			}
+		}
+	})
+}
+
+func TestRecipes_TheLimiterNeverRefusesASteadyCaller(t *testing.T) {
+	withTokens(t, func(t *testing.T, start func() *client.HTTP) {
+		h := start()
+		allowed := func(user string) bool {
+			ok, err := allow(t.Context(), h, user, 3)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return ok
+		}
+		for range 5 {
+			if !allowed("ada") {
+				t.Fatal("a caller with two calls a minute was refused")
+			}
+			time.Sleep(30 * time.Second)
+		}
+		if got := []bool{allowed("bob"), allowed("bob"), allowed("bob"), allowed("bob")}; slices.Index(got, false) != 3 {
+			t.Errorf("four calls at once: %v", got)
+		}
+	})
+}
