@@ -34,6 +34,9 @@ export function span(ms: number): string {
 /** The time of day where the reader is, such as 14:05:09. */
 export const clock = (at: string | number): string => new Date(at).toTimeString().slice(0, 8)
 
+/** The day where the reader is, such as Jul 01 2026. */
+export const day = (at: string): string => new Date(at).toDateString().slice(4)
+
 /** The day and the time where the reader is, such as Wed Jul 01 2026 14:05:09. */
 export const moment = (at: string): string => `${new Date(at).toDateString()} ${clock(at)}`
 

@@ -15,8 +15,11 @@ export interface InRoom {
 /** An act is meant for the session that the operator has seen, and not for the next one of the room. */
 export const inSession = (session: string): Record<string, string> => ({ 'Conclave-Session': session })
 
-export const ownerName = (owner: Owner): string =>
-  owner.name || owner.user || owner.peer || (owner.address ? `A server at ${owner.address}` : 'A server')
+/** Backends often share a user or an address, so their names end with the start of the id that the API shows. */
+export function ownerName({ owner, name, user, peer, address }: Omit<Owner, 'since'>): string {
+  if (peer) return name || user || peer
+  return `${user || 'Server'} ${owner.slice(0, 8)}${address ? ` at ${address}` : ''}`
+}
 
 /** Without a peer, the message is for everybody. */
 export function SendMessage({ room, session, to }: InRoom & { to?: Peer }) {

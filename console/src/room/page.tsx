@@ -3,7 +3,7 @@ import { useSWRConfig } from 'swr'
 import { nodeAnswers } from '../api.js'
 import { useMay } from '../caller.js'
 import { statusPath, useCluster } from '../cluster/status.js'
-import { bytes, clock, sentence } from '../format.js'
+import { bytes, clock, day, sentence } from '../format.js'
 import { EndRoom } from '../rooms/acts.js'
 import { link, useTitle } from '../route.js'
 import type { RoomInfo } from '../shapes.js'
@@ -138,8 +138,11 @@ function Head({ name, seen, info }: { name: string; seen: Seen; info?: RoomInfo 
               {info.lasting && <span>persistent</span>}
               {info.ends_at && (
                 <span>
-                  deleted <In at={info.ends_at} /> unless{' '}
-                  {info.lasting || info.idle_timeout_ms ? 'it is used' : 'somebody joins'}
+                  deleted {info.lasting && `on ${day(info.ends_at)}, `}
+                  <In at={info.ends_at} />
+                  {info.lasting
+                    ? ', unless somebody writes or joins'
+                    : ` unless ${info.idle_timeout_ms ? 'it is used' : 'somebody joins'}`}
                 </span>
               )}
               <span>session {info.session}</span>

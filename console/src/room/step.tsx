@@ -9,6 +9,7 @@ import { Json, Key, Text } from '../ui/text.js'
 import { Tree } from '../ui/tree.js'
 import { AdmitUser } from './acts.js'
 import type { Step } from './timeline.js'
+import { ownerName } from './acts.js'
 import { nameOf, type RoomWatch } from './watch.js'
 
 interface Props {
@@ -151,7 +152,7 @@ function describe(event: PastEvent, by: By | undefined, watch: RoomWatch): React
   if ('topic' in event) words.KEY = <Key store="default" name={event.topic} />
   if (event.type === 'peer') words.OWNER = person(nameOf(event.peer))
   if (event.type === 'lock') {
-    const named = (owner: string) => watch.names.get(owner) ?? (owner.startsWith('h:') ? 'A server' : owner)
+    const named = (owner: string) => watch.names.get(owner) ?? (owner.startsWith('h:') ? ownerName({ owner }) : owner)
     const next = (event.next ?? []).slice(0, 3).map(owner => <Text key={owner}>{named(owner)}</Text>)
     const rest = event.waiting > next.length && ` and ${count(event.waiting - next.length)} more`
     words.OWNER = person(named(event.owner ?? ''))

@@ -29,11 +29,11 @@ test('a room shows its state, people, locks and timeline, and an operator acts o
   await switchToAct(page)
   await expectAccessible(page)
 
-  await press(button(page, 'Break: stage, held by olga'))
-  await sees(page.getByRole('dialog'), /Break the lock of stage\?.*olga loses it.*Bob is next/)
+  await press(page.getByRole('button', { name: /^Break: stage, held by olga h:/ }))
+  await sees(page.getByRole('dialog'), /Break the lock of stage\?.*olga h:\S{6} loses it.*Bob is next/)
   await confirm(page, 'Break the lock', { action: 'break_lock', room: 'call', key: 'stage' })
   await sees(locks.getByRole('list', { name: 'Holders' }), 'Bob')
-  await sees(timeline, 'eve broke the lock that olga had on stage')
+  await sees(timeline, /eve broke the lock that olga h:\S{6} had on stage/)
 
   await press(button(page, 'Message: Bob'))
   await type(page.getByLabel('Topic'), 'notice')
@@ -131,6 +131,15 @@ test('an act whose answer is lost says so, also after a second attempt and after
   await press(page.getByRole('link', { name: 'All rooms' }))
   await sees(page.getByRole('alert'), /Delete k\?.*The outcome is unknown/)
   await press(button(page, 'Dismiss'))
+})
+
+test('backends that share a user are told apart, and a persistent room shows when it is deleted', async () => {
+  await stage.api('PUT', '/v1/rooms/services', { lasting: true })
+  const page = await open('rooms/services')
+  await sees(page.getByRole('main'), /deleted on \w{3} \d\d \d{4}, in (89|90) days, unless somebody writes or joins/)
+  const acquire = () => stage.api('POST', '/v1/rooms/services/locks/default/api', { ttl_ms: 600_000, mode: 'shared' })
+  for (const { holder } of [await acquire(), await acquire()])
+    await sees(part(page, 'Locks'), `olga ${holder.slice(0, 8)}`)
 })
 
 /** Lets a lease expire that has a long delay, and opens the dialog that ends the delay. */
