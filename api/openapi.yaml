@@ -2045,7 +2045,7 @@ components:
           description: >-
             The features that the cluster supports beyond version 1. Policies: `claims_and_values`, `tally`, `app_rules`.
             Revoking tokens: `unrevoke`, `leaked_keys`. Rooms: `lasting` (also `grace_ms` and `linger_ms` in `hello`),
-            `conflict_skips` (`stop_on_conflict` costs no extra log entry),
+            `conflict_skips` (`stop_on_conflict` costs no extra log entry), `stop_unless_bound`, `sums_only`,
             `bounds` (also `path` and `initial`), `absent_fields` (in a JSON patch; also `tests` in a condition),
             `prefix_conditions`, `large_stores` (more than 10,000 keys in one write). Messages: `kept_messages`,
             `message_pages`, `presence`. Webhooks: `webhooks`, `max_body`, `session_changed`, `key_ended`, `call_endings`
@@ -2468,8 +2468,12 @@ components:
         if: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Condition"}}
         then: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Operation"}}
         else: {type: array, maxItems: 128, items: {$ref: "#/components/schemas/Operation"}}
+        sums_only: {$ref: "#/components/schemas/SumsOnly"}
       required: [then]
       additionalProperties: false
+    SumsOnly:
+      description: The results of `update`, `append`, `remove` and `patch` have no `value`. It needs the feature `sums_only`.
+      type: boolean
     Initial:
       description: The value that an absent key counts as, for `add`, `append`, `remove` and `update`.
     FieldPath:
@@ -3294,6 +3298,7 @@ components:
       properties:
         id: {$ref: "#/components/schemas/RequestID"}
         do: {const: writes}
+        sums_only: {$ref: "#/components/schemas/SumsOnly"}
         writes:
           type: array
           minItems: 1
@@ -3304,6 +3309,7 @@ components:
             properties:
               do: {type: string}
               stop_on_conflict: {type: boolean, description: "After a `conflict`, or a `txn` that is not `applied`, the later writes are not attempted."}
+              stop_unless_bound: {type: boolean, description: "Like `stop_on_conflict`, except after a `conflict` with the reason `bound`. It needs the feature of this name."}
             additionalProperties: true
       required: [id, do, writes]
       additionalProperties: false
@@ -3312,7 +3318,7 @@ components:
       properties:
         outcomes:
           description: >-
-            The outcomes of the first writes, at least one. The others were not attempted, because of `stop_on_conflict`,
+            The outcomes of the first writes, at least one. The others were not attempted, because of a conflict,
             a limit of work, or 1 MiB of returned values. A repeat gets the same outcomes, but without values that have
             changed since, and without the details of a `forbidden` that no longer applies.
           type: array

@@ -88,9 +88,9 @@ func (s *socketServer) repeatWrites(old *wsClient, w sentWrites) *wsClient {
 	return c
 }
 
-// onEachLane runs a test on a lane that takes one command at a time, and on a cluster under the last two rules.
+// onEachLane runs a test on a lane that takes one command at a time, and on a cluster under the last three rules.
 func onEachLane(t *testing.T, test func(*testing.T, *socketServer, *keyFile)) {
-	for _, rules := range []int{0, fsm.FifthRules, fsm.NewestRules} {
+	for _, rules := range []int{0, fsm.FifthRules, fsm.SixthRules, fsm.NewestRules} {
 		t.Run(fmt.Sprint("rules ", rules), func(t *testing.T) {
 			memnet.Bubble(t, func(t *testing.T) {
 				if rules == 0 {
@@ -246,5 +246,64 @@ func TestSocket_SpeaksTheSamplesOfWrites(t *testing.T) {
 		v.say(`{"id":2,"do":"writes","writes":[{"do":"add","key":"n","by":1},` +
 			`{"do":"put","key":"n","value":3,"if":{"value":2},"stop_on_conflict":true},{"do":"delete","key":"n"}]}`)
 		compareSamples(t, "ws_writes.json", v.samples)
+	})
+}
+
+func TestWrites_ABoundNeedNotStopTheRest_AlsoInARepeat(t *testing.T) {
+	onEachLane(t, func(t *testing.T, s *socketServer, keys *keyFile) {
+		c := s.joinToRepeat(keys.hello("ada", "host"))
+		const (
+			take  = `"do":"txn","then":[{"do":"put","key":"ticket","value":1},{"do":"add","key":"stock","by":-1,"min":0}]`
+			read  = `"do":"txn","if":[{"key":"ticket","value":1}],"then":[]`
+			count = `"do":"add","key":"n","by":1`
+			pass  = `,"stop_unless_bound":true`
+		)
+		if !slices.Contains(c.hello.Features, "stop_unless_bound") {
+			refusal := c.outcomes(c.sendWrites(count+pass), "bad_request")[0].Error
+			if refusal.Details["feature"] != "stop_unless_bound" {
+				t.Errorf("got %v, want the name of the feature", refusal)
+			}
+			return
+		}
+		for want, items := range map[string][]string{
+			"conflict ok conflict ok": {take + pass, count, take + pass, read + pass, count},
+			"conflict ok":             {take + pass, count},
+			"ok conflict":             {count, take + `,"stop_on_conflict":true`, count},
+			"ok ok conflict":          {`"do":"delete","key":"k"`, count, count + `,"if":{"value":-1}` + pass, count},
+		} {
+			c.must(nil, "put", `"key":"n","value":0`)
+			w := c.sendWrites(items...)
+			c.outcomes(w, want)
+			c = s.repeatWrites(c, w)
+			c.outcomes(w, want)
+			c.wantStored("n", "1")
+		}
+	})
+}
+
+func TestWrites_SumsOnlyOmitsOtherValues_AlsoInARepeat(t *testing.T) {
+	onEachLane(t, func(t *testing.T, s *socketServer, keys *keyFile) {
+		c := s.joinToRepeat(keys.hello("ada", "host"))
+		c.must(nil, "put", `"key":"list","value":["`+strings.Repeat("x", 30_000)+`"]`)
+		items := strings.Repeat(`{"do":"append","key":"list","values":[1]},`, 90) + `{"do":"add","key":"n","by":1}`
+		w := sentWrites{c.id + 1, fmt.Sprintf(`{"id":%d,"do":"writes","sums_only":true,"writes":[%s]}`, c.id+1, items)}
+		c.id += 91
+		c.write(w.text)
+		if !slices.Contains(c.hello.Features, "sums_only") {
+			c.outcomes(w, strings.Repeat("bad_request ", 90)+"bad_request")
+			return
+		}
+		for range 2 {
+			got := c.outcomes(w, strings.Repeat("ok ", 90)+"ok")
+			if got[89].OK.Value != nil || got[90].OK.Value != 1.0 {
+				t.Errorf("got the list %.20v and the sum %v, want none and 1", got[89].OK.Value, got[90].OK.Value)
+			}
+			c = s.repeatWrites(c, w)
+		}
+		var txn wire.TxnResult
+		c.must(&txn, "txn", `"sums_only":true,"then":[`+items+`,{"do":"get","key":"n"}]`)
+		if r := txn.Results; r[89].Value != nil || string(r[90].Value) != "2" || r[91].Entry == nil {
+			t.Errorf("got the results %.100v, want no list, the sum 2 and an entry", r[89:])
+		}
 	})
 }

@@ -82,7 +82,7 @@ func (f *Fenced) Txn(ctx context.Context, t Txn) (*TxnResult, error) {
 	case slices.ContainsFunc(t.Else, func(op Op) bool { return op.Do != "get" }):
 		return nil, wire.Errorf(wire.BadRequest, "txn: under a lock, Else can only read")
 	}
-	under := Txn{If: append(slices.Clone(t.If), l.Cond()), Else: t.Else}
+	under := Txn{If: append(slices.Clone(t.If), l.Cond()), Else: t.Else, SumsOnly: t.SumsOnly}
 	for _, op := range t.Then {
 		under.Then = append(under.Then, f.withFence(op))
 	}

@@ -193,6 +193,10 @@ func (r *Room) answered(f *wire.Frame) {
 		e := *f.Error
 		e.Retry = wire.RetryUnknown
 		r.finish(req, nil, &e)
+	case !req.read && !req.acquire && req.unsure && f.Error.Code == wire.BadRequest:
+		// Another node may have accepted the first copy.
+		r.finish(req, nil, wire.Errorf(wire.UnknownOutcome,
+			"the write may be applied; its repeat was refused: %s", f.Error.Message))
 	default:
 		r.finish(req, nil, refusalError(f.Error))
 		if f.Error.Code == wire.Unavailable && !req.once {

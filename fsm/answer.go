@@ -154,7 +154,7 @@ func (c *change) withValues(cmd *Command, r *Result) {
 		case e == nil || e.Rev != op.Rev || !c.mayRead(asked.Store, e.Key):
 		case asked.Kind == OpGet:
 			op.Entry, op.Version, op.Rev = e, 0, 0 // as in the first answer
-		case asked.Kind.Computes() && !asked.addsToField():
+		case cmd.Txn.Returns(asked.Kind) && !asked.addsToField():
 			op.Value = e.Value
 		}
 	}

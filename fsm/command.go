@@ -303,6 +303,9 @@ type Txn struct {
 	Else   []Operation `cbor:"3,keyasint,omitempty"`
 	Single bool        `cbor:"4,keyasint,omitempty"`
 	Skips  uint64      `cbor:"5,keyasint,omitempty"` // after a conflict, so many next commands of the batch do not run
+
+	PassesBounds bool `cbor:"6,keyasint,omitempty"` // a conflict with the reason "bound" skips nothing
+	SumsOnly     bool `cbor:"7,keyasint,omitempty"` // of the computed values, only sums are returned
 }
 
 // Condition is a condition on a key (If, Fence, Tests) or, if Session is set, on the session. With Prefix it is one on

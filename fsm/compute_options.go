@@ -170,8 +170,10 @@ func checkSum(sum, bound []byte, side int, message string) *Refusal {
 	return nil
 }
 
+const reasonBound = "bound"
+
 func beyondBound(message string) *Refusal {
-	return &Refusal{Code: CodeConflict, Message: message, Details: Details{Reason: "bound"}}
+	return &Refusal{Code: CodeConflict, Message: message, Details: Details{Reason: reasonBound}}
 }
 
 func computeOptionsIn(cmd *Command) string {

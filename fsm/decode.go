@@ -233,6 +233,10 @@ func (d *decoder) txn() *Txn {
 			t.Single = d.bool()
 		case 5:
 			t.Skips = d.uint()
+		case 6:
+			t.PassesBounds = d.bool()
+		case 7:
+			t.SumsOnly = d.bool()
 		default:
 			d.bad = true
 		}

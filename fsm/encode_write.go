@@ -56,6 +56,8 @@ func (e *writeEncoder) txn(t *Txn) {
 	e.operations(3, t.Else)
 	e.bool(4, t.Single)
 	e.uint(5, t.Skips)
+	e.bool(6, t.PassesBounds)
+	e.bool(7, t.SumsOnly)
 }
 
 func (e *writeEncoder) operations(key byte, ops []Operation) {

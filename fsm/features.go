@@ -44,6 +44,8 @@ var features = []feature{
 	{"bounds", computingHasOptions, computeOptionsIn},
 	{"absent_fields", patchesTestAbsence, fieldTestsIn}, // in a patch, earlier rules refuse the step
 	{"raise", limitsCanBeRaised, raiseIn},
+	{"stop_unless_bound", boundsNeedNotSkip, passesBoundsIn},
+	{"sums_only", valuesCanBeOmitted, sumsOnlyIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

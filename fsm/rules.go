@@ -93,6 +93,9 @@ const (
 
 	backendDataStays  = 7 // see change.opensWithoutTimeout
 	limitsCanBeRaised = 7 // see Open.Raise
+
+	boundsNeedNotSkip  = 7 // see Txn.PassesBounds
+	valuesCanBeOmitted = 7 // see Txn.SumsOnly
 )
 
 // has reports whether a rule is in force.

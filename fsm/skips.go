@@ -3,13 +3,19 @@ package fsm
 // MaySkip reports whether a transaction may have Skips.
 func (v *View) MaySkip() bool { return v.s.has(conflictsSkip) }
 
-// Conflicts reports whether this result of a transaction says that one of its conditions did not hold.
-func (r *Result) Conflicts() bool { return r.Refusal == nil && !r.Applied || r.code() == CodeConflict }
+// StopsAt reports whether this result of the transaction is a conflict after which later writes must wait. The state
+// machine and the node that builds the response both ask here, so they agree on which writes were attempted.
+func (t *Txn) StopsAt(r *Result) bool {
+	if r.Refusal == nil {
+		return !r.Applied
+	}
+	return r.Refusal.Code == CodeConflict && (!t.PassesBounds || r.Refusal.Details.Reason != reasonBound)
+}
 
 // skips returns how many commands of the batch are not attempted after this result. A remembered result counts too, so
 // that a repeat skips the same ones.
 func (c *change) skips(cmd *Command, r *Result) uint64 {
-	if cmd.Txn == nil || cmd.Txn.Skips == 0 || !c.has(conflictsSkip) || !r.Conflicts() {
+	if cmd.Txn == nil || cmd.Txn.Skips == 0 || !c.has(conflictsSkip) || !cmd.Txn.StopsAt(r) {
 		return 0
 	}
 	return cmd.Txn.Skips
@@ -18,6 +24,13 @@ func (c *change) skips(cmd *Command, r *Result) uint64 {
 // skipped is the result of a command that was not attempted. It is not remembered.
 func (c *change) skipped() Result {
 	return Result{Rev: c.s.rev, Refusal: refuse(CodeUnavailable, "an earlier write had a conflict"), Cost: commandCost}
+}
+
+func passesBoundsIn(cmd *Command) string {
+	if cmd.Txn != nil && cmd.Txn.PassesBounds {
+		return "stop_unless_bound"
+	}
+	return ""
 }
 
 func skipsIn(cmd *Command) string {

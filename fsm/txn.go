@@ -39,6 +39,9 @@ func (c *change) txn(t *Txn, r *Result) *Refusal {
 		c.operationAt = i
 		// Each operation sees what the earlier ones wrote.
 		no, next := c.operation(&ops[i], &r.Ops[i]), i
+		if !t.Returns(ops[i].Kind) {
+			r.Ops[i].Value = nil
+		}
 		if total += r.Ops[i].returned(); no == nil && total > maxResultBytes {
 			no, next = overLimit("result_bytes", maxResultBytes, total), i+1
 		}
@@ -64,6 +67,18 @@ func (c *change) txn(t *Txn, r *Result) *Refusal {
 	}
 	c.noteClaims(t, ops)
 	return nil
+}
+
+// Returns reports whether the result of such an operation has a value in this transaction.
+func (t *Txn) Returns(kind OpKind) bool {
+	return kind == OpGet || kind == OpAdd || kind.Computes() && !t.SumsOnly
+}
+
+func sumsOnlyIn(cmd *Command) string {
+	if cmd.Txn != nil && cmd.Txn.SumsOnly {
+		return "sums_only"
+	}
+	return ""
 }
 
 // at adds the index of an operation to its refusal.

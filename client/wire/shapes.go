@@ -254,6 +254,9 @@ type Txn struct {
 	If   []Cond `json:"if,omitempty"`
 	Then []Op   `json:"then,omitzero"` // an empty branch is [], not absent
 	Else []Op   `json:"else,omitempty"`
+
+	// SumsOnly omits the computed values from the results, except those of add. It needs the feature "sums_only".
+	SumsOnly bool `json:"sums_only,omitempty"`
 }
 
 // OpResult is the result of one operation of a transaction. Entry and Value are absent, and Version is set, if the

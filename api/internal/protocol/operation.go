@@ -171,7 +171,7 @@ func (o *Object) LockRequest(by fsm.Caller) *fsm.LockRequest {
 
 // Transaction takes the members of a transaction.
 func (o *Object) Transaction(by fsm.Caller) *fsm.Txn {
-	t := &fsm.Txn{}
+	t := &fsm.Txn{SumsOnly: o.Flag("sums_only")}
 	for _, c := range o.objects("if", MaxOperations) {
 		t.If = append(t.If, c.txnCondition())
 		c.Done()
@@ -276,11 +276,13 @@ func (o *Object) Writes(by fsm.Caller) []Write {
 	if len(items) == 0 {
 		o.Refuse("writes", "must have at least one item")
 	}
+	sumsOnly := o.Flag("sums_only")
 	writes := make([]Write, len(items))
 	for i, item := range items {
 		item.Path, item.Fault = "", new(Fault) // its error reads as if it had been sent alone
 		w := &writes[i]
-		w.StopOnConflict = item.Flag("stop_on_conflict")
+		always, unlessBound := item.Flag("stop_on_conflict"), item.Flag("stop_unless_bound")
+		w.StopOnConflict = always || unlessBound
 		switch do, _ := item.Str("do"); do {
 		case "":
 			item.Refuse("do", "is missing")
@@ -293,7 +295,10 @@ func (o *Object) Writes(by fsm.Caller) []Write {
 		}
 		if w.Fault = item.Done(); w.Fault != nil {
 			w.Txn = nil
+			continue
 		}
+		w.Txn.PassesBounds = unlessBound && !always
+		w.Txn.SumsOnly = w.Txn.SumsOnly || sumsOnly
 	}
 	return writes
 }

@@ -42,7 +42,7 @@ func AnswerSize(t *fsm.Txn) int {
 	values := 0
 	for _, branch := range [][]fsm.Operation{t.Then, t.Else} {
 		for i := range branch {
-			if kind := branch[i].Kind; kind == fsm.OpGet || kind.Computes() {
+			if t.Returns(branch[i].Kind) {
 				values++
 			}
 		}

@@ -229,7 +229,7 @@ func (s *Series) apply(ctx context.Context, group []int) *wire.Error {
 		if st.result = res; no != nil {
 			st.refusal = s.explain(ctx, no)
 		}
-		if res.Conflicts() && s.stops(i) {
+		if s.stops(i) && st.command.Txn.StopsAt(res) {
 			s.steps = s.steps[:i+1]
 			return nil
 		}
