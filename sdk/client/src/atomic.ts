@@ -1,5 +1,6 @@
+import { inexactError } from './draft.js'
 import { badRequest } from './errors.js'
-import { copy, equal, has, isObject, type Obj } from './json.js'
+import { copy, equal, has, isObject, isRounded, type Obj, unround } from './json.js'
 import type { KeyOf } from './room-type.js'
 
 /** The field names that lead into nested objects, such as `['votes', 'pizza']`. */
@@ -77,8 +78,18 @@ export function operation(verb: Verb, operand: unknown, options: object = {}): O
   if (verb === 'add' ? typeof operand !== 'number' : verb !== 'update' && !Array.isArray(operand))
     throw badRequest(`${verb} needs ${verb === 'add' ? 'a number' : 'an array of items'}`)
   if (!Array.isArray(rest.path ?? [])) throw badRequest('path must be an array of field names')
-  return { ...copy({ max_length: maxLength, ...rest }, 'options'), do: verb, [field]: copy(operand) }
+  // The servers compare all digits, so an item from the room must go back with those that it came with.
+  const own = copy(operand, undefined, verb === 'remove' ? unround : undefined)
+  return { ...copy({ max_length: maxLength, ...rest }, 'options'), do: verb, [field]: own }
 }
+
+/** Refuses to remove an item that equals a stored one only after rounding, which the servers would not find. */
+export function checkRemoval(op: Record<string, any>, list: any) {
+  for (const name of op.path ?? []) list = list?.[name]
+  if (Array.isArray(list) && list.some((item, i) => isRounded(list, i) && isIn(op.values, item))) throw inexactError()
+}
+
+const isIn = (list: unknown[], item: unknown) => list.some(other => equal(other, item))
 
 /** Returns the initial value to send for a key's default. Older nodes take none, so it is left out where possible. */
 export function initialFor(op: Obj, fallback: unknown): unknown {
@@ -102,7 +113,6 @@ export function predict(op: Record<string, any>, old: any, path: Path = op.path 
     return Number.isFinite(sum) && !(sum < op.min || sum > op.max) ? sum : undefined
   }
   if (old !== undefined && !Array.isArray(old)) return undefined
-  const isIn = (list: unknown[], item: unknown) => list.some(other => equal(other, item))
   if (op.do === 'remove') return old?.filter((item: unknown) => !isIn(op.values, item))
   const list = [...(old ?? [])]
   for (const item of op.values) if (!op.unique || !isIn(list, item)) list.push(item)

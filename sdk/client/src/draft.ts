@@ -1,5 +1,5 @@
 import { badRequest } from './errors.js'
-import { copy, equal, exactNumber, getOrMake, has, isContainer, isInexact, isObject, type Obj, put, unround } from './json.js'
+import { copy, equal, getOrMake, has, isInexact, isObject, isRounded, type Obj, put, unround, unsafe } from './json.js'
 
 /** One operation of a JSON patch. */
 export type PatchOp = { op: 'test' | 'add' | 'remove' | 'absent'; path: string; value?: unknown }
@@ -42,29 +42,12 @@ export class Assigned {
   }
 }
 
-/** The rounded numbers that the running function has read. */
-export const roundedReads = new Set<unknown>()
-
 export const inexactError = () =>
   badRequest('a number with more digits than JavaScript can hold cannot be changed or copied')
 
-/**
- * Call this before a function gets a member that is no draft. A number of which only the fraction was rounded passes,
- * because `add` makes such sums. Other rounded numbers are refused, and so are those in arrays, whose items move.
- */
+/** Call this before a function gets a member that is no draft. It may see a rounded fraction, but no rounded integer. */
 export function checkRead(holder: any, member: string) {
-  const value = holder[member]
-  if (exactNumber(holder, member) || isInexact(value)) {
-    if (Array.isArray(value) || Math.abs(value) >= 2 ** 53) throw inexactError()
-    roundedReads.add(value)
-  }
-}
-
-/** Refuses a value that has one of `roundedReads` in a new place, where it would lose its digits. */
-export function refuseMoved(value: unknown, old?: any) {
-  if (value === old) return
-  if (roundedReads.has(value)) throw inexactError()
-  if (isContainer(value)) for (const [k, v] of Object.entries(value)) refuseMoved(v, old?.[k])
+  if (isRounded(holder, member, unsafe)) throw inexactError()
 }
 
 /**
@@ -107,9 +90,8 @@ export class Draft {
   private get(k: string, onlyOwn?: boolean): unknown {
     if (this.written.has(k)) return this.written.get(k)?.value
     if (!has(this.base, k)) {
-      if (!onlyOwn && k in Object.prototype) return (Object.prototype as unknown as Obj)[k]
       this.missing.add(k)
-      return undefined
+      return onlyOwn ? undefined : (Object.prototype as Obj)[k]
     }
     const v = this.base[k]
     if (isObject(v)) return getOrMake(this.drafts, k, () => new Draft(v, this.beforeWrite)).proxy
@@ -172,49 +154,34 @@ export class Draft {
   }
 
   /**
-   * Refuses a replacement for this object, or for one inside it, that repeats a rounded number which was read. Nobody
-   * can tell whether `{ ...o, stock: 10 }` has copied a stock that reads as 10, or means exactly 10.
+   * Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. If it `isReplaced`, its
+   * own writes are left out.
    */
-  refuseCopied(value: any) {
-    for (const k of this.read) if (exactNumber(this.base, k) && value?.[k] === this.base[k]) throw inexactError()
-    for (const [k, d] of this.drafts) d.refuseCopied(value?.[k] ?? this.written.get(k)?.value)
-  }
-
-  /** Adds the tests of what was read, and the writes. `path` is a JSON pointer to this object. */
-  addTo(patch: Patch, path: string, tested = false) {
+  addTo(patch: Patch, path: string, tested = false, isReplaced = false) {
     const test = (path: string, value: unknown) => {
       if (tested) return
       if (isInexact(value))
         patch.dependsOnRevision = true // a test would compare with the rounded number
       else patch.tests.push({ op: 'test', path, value })
     }
-    // Only an object can lack a member. So this tests that it is still there, and is no array, in which "0" is an index.
-    const isUnused = !(this.read.size + this.missing.size + this.drafts.size + this.written.size)
-    const needsType = isUnused || [...this.written.keys()].some(k => +k >= 0)
-    if (needsType && patch.absentLeft > this.missing.size && !has(this.base, '')) this.missing.add('')
-    if (this.dependsOnAll || this.missing.size > patch.absentLeft) {
+    const changes = isReplaced ? [] : [...this.changes()]
+    // The function has seen that this is an object. Any step on a member confirms that, unless an array could have it.
+    const used = [...this.read, ...this.drafts.keys(), ...changes.map(([k]) => k)]
+    const missing = [...this.missing]
+    if (!missing.length && used.every(k => /^(\d+|-)$/.test(k))) missing.push('') // only an object can lack a member
+    if (this.dependsOnAll || missing.length > patch.absentLeft || missing.some(k => has(this.base, k))) {
       if (path) test(path, this.base)
       else patch.dependsOnRevision = true
       tested = true
     }
-    for (const k of tested ? [] : this.missing) {
+    for (const k of tested ? [] : missing) {
       patch.absentLeft--
       patch.tests.push({ op: 'absent', path: pointer(path, k) })
     }
     for (const k of this.read) test(pointer(path, k), unround(this.base, k))
-    for (const [k, d] of this.drafts) {
-      const { length } = patch.edits
-      const size = () => patch.tests.length + patch.edits.length + Number(patch.dependsOnRevision)
-      const before = size()
-      d.addTo(patch, pointer(path, k), tested)
-      // Without any, the function has only looked whether the object is there.
-      if (size() === before) test(pointer(path, k), this.base[k])
-      if (this.written.has(k)) patch.edits.length = length
-    }
-    for (const [k, v] of this.changes()) {
-      const at = pointer(path, k)
-      patch.edits.push({ op: v === undefined ? 'remove' : 'add', path: at, value: v })
-    }
+    for (const [k, d] of this.drafts) d.addTo(patch, pointer(path, k), tested, isReplaced || this.written.has(k))
+    for (const [k, value] of changes)
+      patch.edits.push({ op: value === undefined ? 'remove' : 'add', path: pointer(path, k), value })
   }
 }
 

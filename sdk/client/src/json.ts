@@ -42,9 +42,9 @@ export function getOrMake<K, V>(map: Map<K, V>, k: K, make: () => V): V {
 
 /**
  * Copies a value as JSON would write it. Members that are `undefined` are left out. What JSON would change silently is
- * refused: `NaN`, infinity, functions, and `undefined` in an array.
+ * refused: `NaN`, infinity, functions, and `undefined` in an array. `read` returns each member.
  */
-export function copy<T>(value: T, at = 'the value', depth = 0): T {
+export function copy<T>(value: T, at = 'the value', read = (o: any, k: string) => o[k], depth = 0): T {
   if (depth > 128) throw badRequest(`${at.slice(0, 80)}… is nested too deeply, or contains itself`)
   switch (typeof value) {
     case 'string':
@@ -55,15 +55,15 @@ export function copy<T>(value: T, at = 'the value', depth = 0): T {
       break
     case 'object': {
       if (value === null) return value
-      if (Array.isArray(value)) return Array.from(value, (v, i) => copy(v, `${at}[${i}]`, depth + 1)) as T
+      if (Array.isArray(value)) return Array.from(value, (_, i) => copy(read(value, `${i}`), `${at}[${i}]`, read, depth + 1)) as T
       const json = (value as Obj).toJSON
-      if (typeof json === 'function') return copy(json.call(value), at, depth + 1)
+      if (typeof json === 'function') return copy(json.call(value), at, read, depth + 1)
       const prototype = Object.getPrototypeOf(value)
       if (prototype && Object.getPrototypeOf(prototype)) break // a Map, a Promise or an instance of a class
       const result: Obj = {}
       for (const k of Object.keys(value)) {
-        const v = (value as Obj)[k]
-        if (v !== undefined) put(result, k, copy(v, `${at}.${k}`, depth + 1))
+        const v = read(value, k)
+        if (v !== undefined) put(result, k, copy(v, `${at}.${k}`, read, depth + 1))
       }
       return result as T
     }
@@ -116,8 +116,18 @@ const inexact = new WeakMap<object, Map<string, string>>()
 const marker = `inexact ${Math.random()}` // no value has a member of this name
 const tokens = /"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g
 
+/** Reports whether a member is or contains a rounded number of at least this magnitude. */
+export function isRounded(holder: any, member: string | number, least = 0): boolean {
+  const value = holder[member]
+  if (isContainer(value)) return Object.keys(value).some(k => isRounded(value, k, least))
+  return !!exactNumber(holder, `${member}`) && Math.abs(value) >= least
+}
+
+/** From here on, a rounded number has lost more than a part of its fraction. */
+export const unsafe = 2 ** 53
+
 /** Reports whether an object or array has a rounded number anywhere. */
-export const isInexact = (o: unknown): boolean => isContainer(o) && (inexact.has(o) || Object.values(o).some(isInexact))
+export const isInexact = (o: unknown) => isRounded([o], 0)
 
 /**
  * Returns the digits that the servers have for a member of an object or array, if JavaScript has rounded that number.

@@ -1,9 +1,9 @@
-import { initialFor, predict } from './atomic.js'
-import { Assigned, checkRead, Draft, type Patch, refuseMoved, roundedReads } from './draft.js'
+import { checkRemoval, initialFor, predict } from './atomic.js'
+import { Assigned, checkRead, Draft, type Patch } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
-import { copy, equal, isObject, type Obj } from './json.js'
+import { byteLength, copy, equal, isObject, type Obj } from './json.js'
 import type { Entry } from './replica.js'
-import type { Place } from './transaction.js'
+import { type Place, refuseLate } from './transaction.js'
 import { warnOfShortTtl } from './ttl.js'
 import type { CallOptions } from './writer.js'
 
@@ -42,11 +42,13 @@ export class KeyDraft {
   private value?: Assigned
   /** The atomic operations of the running function. They apply after all other writes of the transaction. */
   private atomics: Obj[] = []
+  /** The number of atomic operations of all functions. */
+  private computations = 0
   /** The value on which they work. */
   private beforeAtomics: unknown
   /** By the local copy, the servers will refuse one of the atomic operations. */
   expectsRefusal = false
-  /** The expected value after earlier functions that made atomic operations, or read a rounded number. */
+  /** The expected value after earlier functions that made atomic operations. */
   private predicted?: { value: unknown }
   /** How earlier functions have written the key. */
   private writtenBefore?: KeyDraft['written']
@@ -67,8 +69,15 @@ export class KeyDraft {
   /** Notes an atomic operation, and returns it as it is sent. */
   compute(own: Obj): Obj {
     const op = { initial: initialFor(own, this.fallback), ...own, ...this.place, fence: this.fence }
+    if (own.do === 'remove') checkRemoval(own, this.old)
     if (this.atomics.push(op) === 1) this.beforeAtomics = this.ownResult()
+    this.computations++
     return op
+  }
+
+  /** About how many bytes the servers compute for the atomic operations. */
+  get work() {
+    return this.computations && this.computations * byteLength(JSON.stringify([this.result()]))
   }
 
   private refuseAfterAtomic() {
@@ -93,8 +102,14 @@ export class KeyDraft {
       this.isGuess = true
     }
     const { entry, old } = this
+    // After the delete of a prefix, a key with a default reads as absent only if it had an entry.
+    this.read ||= this.written === 'deleted' && this.fallback !== undefined
     if (!this.written) {
-      if (entry && isObject(old)) return (this.draft ??= new Draft(old, () => this.refuseAfterAtomic())).proxy
+      const beforeWrite = () => {
+        refuseLate()
+        this.refuseAfterAtomic()
+      }
+      if (entry && isObject(old)) return (this.draft ??= new Draft(old, beforeWrite)).proxy
       this.read = true
       if (entry) checkRead(entry, 'value')
       if (old !== undefined) this.value ??= new Assigned(old, this.place.key)
@@ -137,7 +152,7 @@ export class KeyDraft {
   }
 
   /** The function is over: see `Assigned`. With `hasOperations`, it has also made operations that are never merged. */
-  settle(hasOperations: boolean, before = this.fallback) {
+  settle(hasOperations: boolean) {
     // A policy may allow only the creation. Merged with it, a second write would pass, and its operations too.
     this.isGuess ||= hasOperations && !this.entry && this.writtenBefore === 'set'
     this.writtenBefore = this.written
@@ -145,13 +160,7 @@ export class KeyDraft {
     if (this.atomics.length && !equal(this.beforeAtomics, this.ownResult())) this.refuseAfterAtomic()
     this.draft?.settle()
     this.value?.settle()
-    if (roundedReads.size) {
-      refuseMoved(this.ownResult(), before)
-      if (!this.isGuess) this.draft?.refuseCopied(this.value?.value)
-      for (const op of this.atomics) refuseMoved([op.by, op.value, op.values])
-    }
-    // Merged with this function, a later one could not be told from it when it assigns or moves the rounded number.
-    if (this.atomics.length || roundedReads.size) this.predicted = { value: this.result() }
+    if (this.atomics.length) this.predicted = { value: this.result() }
     this.atomics = []
   }
 
@@ -202,23 +211,22 @@ export class KeyDraft {
     const { entry, draft, options, fence, written, changedInPlace } = this
     const value = this.value?.value
     const unchanged = !entry ? { absent: true } : entry.rev ? { rev: entry.rev } : { value: entry.value }
-    if (written) absentLeft = 0 // only a patch can have tests
-    const patch: Patch = { tests: [], edits: [], dependsOnRevision: this.read || this.peeked, absentLeft }
+    // Only a patch can have tests. Any other write depends on the whole entry, if a function has seen it.
+    const dependsOnRevision = this.read || this.peeked || !!(written && draft)
+    const patch: Patch = { tests: [], edits: [], dependsOnRevision, absentLeft }
     draft?.addTo(patch, '', patch.dependsOnRevision)
     if (!written && !changedInPlace) {
-      const { tests, dependsOnRevision } = patch
+      const { tests } = patch
       const fits = tests.length && JSON.stringify([ifs, tests]).length < testLength * absentLeft
-      if (fits && !dependsOnRevision) ifs.push({ ...this.place, tests })
+      if (fits && !patch.dependsOnRevision) ifs.push({ ...this.place, tests })
       else if (this.read || draft) ifs.push({ ...this.place, ...unchanged })
       else if (this.foundTaken && !this.peeked) ifs.push({ ...this.place, exists: true })
       else if (this.peeked) (this.foundTaken ? ifs : peeks).push({ ...this.place, ...unchanged })
       return
     }
     if (this.foundTaken) ifs.push({ ...this.place, exists: true })
-    const patches = !written && draft
-    const depends = patch.dependsOnRevision || (!patches && patch.tests.length)
-    const rest = { ...this.place, if: depends ? unchanged : undefined, fence }
-    if (patches) {
+    const rest = { ...this.place, if: patch.dependsOnRevision ? unchanged : undefined, fence }
+    if (!written && draft) {
       then.push({ do: 'patch', ops: [...patch.tests, ...patch.edits], ...rest })
     } else if (written === 'deleted') {
       then.push({ do: 'delete', ...rest })

@@ -330,6 +330,7 @@ export interface components {
             if?: components["schemas"]["Condition"][];
             then: components["schemas"]["Operation"][];
             else?: components["schemas"]["Operation"][];
+            sums_only?: components["schemas"]["SumsOnly"];
             id: components["schemas"]["RequestID"];
             /** @constant */
             do: "txn";
@@ -534,15 +535,20 @@ export interface components {
          * @default 0
          */
         Delay: number;
+        /** @description The results of `update`, `append`, `remove` and `patch` have no `value`. It needs the feature `sums_only`. */
+        SumsOnly: boolean;
         /** @description Applies several independent writes in order, each with its own revision and outcome. They use one id each, from `id` on. The request counts as one write for rate limits, and is charged for all of its work. */
         WritesRequest: {
             id: components["schemas"]["RequestID"];
             /** @constant */
             do: "writes";
+            sums_only?: components["schemas"]["SumsOnly"];
             writes: ({
                 do?: string;
                 /** @description After a `conflict`, or a `txn` that is not `applied`, the later writes are not attempted. */
                 stop_on_conflict?: boolean;
+                /** @description Like `stop_on_conflict`, except after a `conflict` with the reason `bound`. It needs the feature of this name. */
+                stop_unless_bound?: boolean;
             } & {
                 [key: string]: unknown;
             })[];
@@ -1252,7 +1258,7 @@ export interface components {
             }[];
         };
         WritesResult: {
-            /** @description The outcomes of the first writes, at least one. The others were not attempted, because of `stop_on_conflict`, a limit of work, or 1 MiB of returned values. A repeat gets the same outcomes, but without values that have changed since, and without the details of a `forbidden` that no longer applies. */
+            /** @description The outcomes of the first writes, at least one. The others were not attempted, because of a conflict, a limit of work, or 1 MiB of returned values. A repeat gets the same outcomes, but without values that have changed since, and without the details of a `forbidden` that no longer applies. */
             outcomes: {
                 /** @description The result that the write has as a request of its own. */
                 ok?: {

@@ -36,13 +36,13 @@ export function race(
     }
     opening.add(socket)
     timer = setTimeout(tryNext, headStart)
-    socket.onerror = () => undefined // `onclose` follows
     socket.onopen = () => {
       if (!opening.delete(socket)) return socket.close(givenUp)
       cancel()
       won(socket, index)
     }
-    socket.onclose = () => {
+    // Node 22 reports a failed attempt with `error` alone.
+    socket.onerror = socket.onclose = () => {
       if (!opening.delete(socket)) return
       if (opening.size) return tryNext()
       cancel()

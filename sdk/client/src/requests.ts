@@ -80,11 +80,12 @@ export class Requests {
     if (this.line.isConnected()) this.write(stringify({ id: this.nextId(), ...body }), e => this.line.report(e))
   }
 
-  /** Sends all open requests over a new socket. */
+  /** Sends all open requests over a new socket. Ids must grow, so those that have none yet go last. */
   resend() {
     this.unavailableUpTo = undefined
     this.uplink = slowest
-    for (const r of [...this.open]) this.transmit(r)
+    const order = (r: Request) => r.sent?.id ?? this.lastId + 1
+    for (const r of [...this.open].sort((a, b) => order(a) - order(b))) this.transmit(r)
   }
 
   private transmit(r: Request) {
@@ -146,7 +147,10 @@ export class Requests {
     this.open.delete(r)
     // The servers check that the user may be in the room before they look for an earlier copy, and other rights after.
     const isShutOut = e.code === 'forbidden' && (e.details.action === 'join' || e.details.reason === 'barred')
-    r.reject(repeats && r.body.do === 'txn' && isShutOut ? mayBeApplied(e) : e)
+    if (!repeats || r.body.do !== 'txn') r.reject(e)
+    // Another node may have accepted the first copy.
+    else if (e.code === 'bad_request') r.reject(new ConclaveError('unknown_outcome', e.message, 'unknown', e.details))
+    else r.reject(isShutOut ? mayBeApplied(e) : e)
   }
 
   /** Returns when the oldest request that should have a response was sent. */

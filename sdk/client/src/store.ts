@@ -17,10 +17,9 @@ import {
 import { Claim } from './claim.js'
 import { now } from './clock.js'
 import type { Core } from './core.js'
-import { inexactError, roundedReads } from './draft.js'
 import { badRequest, ConclaveError } from './errors.js'
 import type { Item, Items } from './items.js'
-import { checkOptions, copy, equal, freeze, getOrMake, isContainer, kind, type Obj, put } from './json.js'
+import { checkOptions, copy, equal, exactNumber, freeze, getOrMake, isContainer, kind, type Obj, put } from './json.js'
 import { type KeyDraft, keyExists, type SetOptions } from './key-draft.js'
 import type { Guard, HeldLock, LockOptions, Locks } from './lock.js'
 import type { ClaimOf, KeyOf, LockOf, PrefixOf } from './room-type.js'
@@ -242,8 +241,8 @@ export class Store<S extends object> {
         const old = tx.get()
         const returned = refusePromise(change(old as S[K]))
         if (returned === DELETE) return tx.delete(true)
-        if (roundedReads.has(returned)) throw inexactError()
-        if (returned === undefined || returned === old) return
+        // If the stored number was rounded, the same double is another value.
+        if (returned === undefined || (returned === old && !exactNumber(tx.entry!, 'value'))) return
         if (!equal(before, tx.result()))
           throw badRequest(`the function has changed ${key} and returned another value; do one of them`)
         // `votes => delete votes.ada` returns true, which is hardly meant as the new value.
@@ -260,7 +259,8 @@ export class Store<S extends object> {
 
   /**
    * Adds to a number, starting from the key's default or 0. The servers compute it, so any number of people can add at
-   * once without a conflict. Resolves to this call's own sum, or to `NaN` if the caller may not read the key.
+   * once without a conflict. Resolves to this call's own sum. That is `NaN` if the caller may not read the key, or if
+   * it is an integer that JavaScript would round.
    */
   add<K extends KeyOf<S>, P extends Path = []>(
     key: K,

@@ -1,4 +1,3 @@
-import { roundedReads } from './draft.js'
 import { badRequest } from './errors.js'
 import { freeze, getOrMake, type Obj } from './json.js'
 import { KeyDraft } from './key-draft.js'
@@ -32,6 +31,11 @@ export interface Base {
   entriesUnder(at: Place): Entry[]
   /** What the servers support. */
   nodeFeatures?: string[]
+}
+
+/** Refuses a write through the arguments of a function that has returned. It would never be sent. */
+export function refuseLate() {
+  if (!Transaction.running) throw badRequest('the transaction is over; use it only inside its function')
 }
 
 /** Several writes that are applied together, or not at all. Their functions run in order, on the same state. */
@@ -111,12 +115,11 @@ export class Transaction {
   run<T>(call: (tx: Transaction) => T): T {
     this.touched.clear()
     this.earlier.clear()
-    roundedReads.clear()
     Transaction.running = true
     try {
       const { length } = this.laterOps
       const result = call(this)
-      for (const id of this.touched) this.keys.get(id)!.settle(this.laterOps.length > length, this.earlier.get(id))
+      for (const id of this.touched) this.keys.get(id)!.settle(this.laterOps.length > length)
       this.noteCreated()
       return result
     } finally {
@@ -163,6 +166,16 @@ export class Transaction {
     return this.keys.size + this.laterOps.length + this.listed.size + this.cleared.size
   }
 
+  /** Whether the servers can leave out the computed values, which nobody needs. */
+  private get sumsOnly() {
+    return this.base.nodeFeatures?.includes('sums_only')
+  }
+
+  /** How many times the atomic operations fit into the servers' limit on work, or else into that on returned values. */
+  get headroom() {
+    return (this.sumsOnly ? 4 << 20 : 1 << 20) / [...this.keys.values()].reduce((sum, k) => sum + k.work, 0)
+  }
+
   encode(): { if?: Obj[]; then: Obj[] } {
     const ifs = [...this.listed.values()]
     const then = [...this.cleared.values()]
@@ -187,6 +200,6 @@ export class Transaction {
     ifs.push(...peeks.splice(0, maxConditions - ifs.length))
     this.unchecked = peeks.length
     then.push(...this.laterOps)
-    return ifs.length ? { if: ifs, then } : { then }
+    return { ...(ifs.length && { if: ifs }), then, ...(this.sumsOnly && { sums_only: true }) }
   }
 }

@@ -5,7 +5,7 @@ import type { Item, Items } from './items.js'
 import { checkOptions, copy, freeze, has, type Obj } from './json.js'
 import type { SetOptions } from './key-draft.js'
 import type { KeyOf, PrefixOf } from './room-type.js'
-import { placeId, placeOf, type Transaction } from './transaction.js'
+import { placeId, placeOf, refuseLate, type Transaction } from './transaction.js'
 
 /** What the function of `transact` can do besides changing its draft. */
 export interface Tx<S> {
@@ -38,12 +38,16 @@ export function txArguments(
   fences: Map<string, number>,
   list: (prefix: string) => Item[],
 ): [Obj, Tx<any> & TxOperations<any>] {
-  const toWrite = (key: string | symbol) => {
+  const draftOf = (key: string | symbol) => {
     if (typeof key === 'symbol') throw badRequest('a key cannot be a symbol')
     return tx.key({ store, key }, fences.get(placeId({ store, key })))
   }
+  const toWrite = (key: string | symbol) => {
+    refuseLate()
+    return draftOf(key)
+  }
   const toRead = (key: string | symbol) => {
-    const draft = toWrite(key)
+    const draft = draftOf(key)
     core.watch.checkKey(draft.place)
     return draft
   }
@@ -96,10 +100,13 @@ export function txArguments(
       set(key, value, how) {
         placeOf(store, key)
         checkOptions(how)
-        const draft = (how as SetOptions | undefined)?.absent ? toRead(key) : toWrite(key)
-        draft.set(copy(value, key), { ...how })
+        if ((how as SetOptions | undefined)?.absent) toRead(key)
+        toWrite(key).set(copy(value, key), { ...how })
       },
-      deletePrefix: prefix => tx.clear(under(prefix), fences),
+      deletePrefix(prefix) {
+        refuseLate()
+        tx.clear(under(prefix), fences)
+      },
     },
   ]
 }

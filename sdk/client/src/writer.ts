@@ -1,6 +1,6 @@
 import { Answer } from './answer.js'
 import { badRequest, ConclaveError, isHiddenConflict } from './errors.js'
-import { equal, type Obj } from './json.js'
+import { equal, isRounded, type Obj, unsafe } from './json.js'
 import type { Guard } from './lock.js'
 import { unavailable } from './reach.js'
 import { mayBeApplied } from './requests.js'
@@ -271,7 +271,8 @@ export class Writer {
       const size = flight.tx.size + (guards?.length ?? 0)
       // Calls that overwrite each other would take more bytes in several frames.
       const isDivisible = !this.hurried && 2 * body.then.length > calls.length
-      const fits = ((isDivisible && this.link.frameLength?.()) || maxBytes) / JSON.stringify(body).length
+      const length = (isDivisible && this.link.frameLength?.()) || maxBytes
+      const fits = Math.min(length / JSON.stringify(body).length, flight.tx.headroom)
       if (calls.length < 2 || (size <= maxConditions && fits >= 1)) break
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > maxConditions ? 0.5 : 0.9)))
     }
@@ -294,9 +295,10 @@ export class Writer {
             ? new ConclaveError('stale_fence', 'the servers have refused the fence of the lock')
             : new ConclaveError('conflict', 'others have changed what this write depends on')
         }
-        for (const [i, c] of calls.entries())
-          if (c.isAtomic)
-            flight.results[i] = (answer.results as Obj[])[body.then.indexOf(flight.uses[i]![1] as Obj)]?.value
+        for (const [i, c] of calls.entries()) {
+          const result = c.isAtomic && (answer.results as Obj[])[body.then.indexOf(flight.uses[i]![1] as Obj)]
+          if (result && !isRounded(result, 'value', unsafe)) flight.results[i] = result.value
+        }
         if (flight.tx.unchecked)
           this.link.report(badRequest('a write was applied, but has read too many keys to check all: use tx.entries'))
       }
@@ -320,8 +322,10 @@ export class Writer {
     for (const flight of flights.reverse()) {
       const { calls, error } = flight
       // Another try would undo the later write.
-      if (error && overtaken) this.fail(calls, error)
-      else if (error) this.refused(flight, error)
+      if (error && overtaken) {
+        this.fail(isAtomicRefusal(flight, error) ? condemned(flight, error) : calls, error)
+        this.fail(calls, notApplied()) // the neighbours of a refused atomic operation
+      } else if (error) this.refused(flight, error)
       overtaken ||= !error || error.retry === 'unknown' || error.code === 'unknown_outcome'
     }
     this.busy = false
@@ -332,7 +336,8 @@ export class Writer {
   }
 
   private refused(flight: Flight, e: ConclaveError) {
-    const open = flight.calls.filter(c => !c.settled)
+    const { calls } = flight
+    const open = calls.filter(c => !c.settled)
     const isFinal = isAtomicRefusal(flight, e)
     const isStale = e.code === 'conflict' && !isHiddenConflict(e) && !isFinal
     if (isStale || e.retry === 'safe' || (e.code === 'wrong_type' && !isFinal && this.attempts < 3)) {
@@ -353,13 +358,14 @@ export class Writer {
         this.pause = undefined
         this.flush()
       }, wait + more)
-    } else if (open.length > 1 && e.retry === 'never' && e.code !== 'session_ended' && e.code !== 'unknown_outcome') {
+    } else if (calls.length > 1 && e.retry === 'never' && e.code !== 'session_ended' && e.code !== 'unknown_outcome') {
       this.unsent.unshift(...open)
       for (const c of this.unsent) c.wasDelayed = true
-      const bad = condemned(flight, e).filter(c => !c.settled)
+      const bad = condemned(flight, e)
       // The calls before a refused atomic operation have passed, and would be refused again with those behind it.
-      const passed = isFinal && open.indexOf(bad[0]!)
-      if (bad.length) this.company = passed || Math.min(open.length - bad.length, waryCompany) || undefined
+      const passed = isFinal && calls.indexOf(bad[0]!)
+      if (bad.length) this.company = passed || Math.min(calls.length - bad.length, waryCompany) || undefined
+      else if (/^(result|work)_bytes$/.test(e.details.limit as string)) this.company = calls.length >> 1
       else this.alone = open.length
       this.splits = maxSplits
       this.fail(bad, e)
@@ -407,7 +413,7 @@ export class Writer {
         'safe',
       ),
     )
-    this.fail(waiting, unavailable('no server has applied the write in time'))
+    this.fail(waiting, notApplied())
     this.refresh()
   }
 
@@ -440,6 +446,8 @@ export class Writer {
   }
 }
 
+const notApplied = () => unavailable('no server has applied the write in time')
+
 /** Reports whether the stored value is unfit for an atomic operation. A newer local copy would not help. */
 const isAtomicRefusal = ({ operations }: Flight, { code, details }: ConclaveError) =>
   /^(conflict|wrong_type)$/.test(code) &&
@@ -469,5 +477,10 @@ function condemned(flight: Flight, e: ConclaveError): Call[] {
   if (!op || !isOfOneWrite) return []
   const place = placeId(op as unknown as Place)
   const users = calls.filter((_, i) => uses[i]!.some(used => used === op || used === place))
-  return users.length < 2 ? users : users.filter(c => code === 'locked' && c.overwrites)
+  if (users.length < 2) return users
+  // A lock refuses all writes with the same fence, unless one of the calls releases it.
+  if (!/^(locked|stale_fence)$/.test(code) || operations!.some(other => other.do === 'release')) return []
+  return users.filter(c =>
+    c.isAtomic ? (uses[calls.indexOf(c)]![1] as Obj).fence === op.fence : code === 'locked' && c.overwrites,
+  )
 }

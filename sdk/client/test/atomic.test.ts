@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { type BaseOptions, exactNumber, type Room } from '../src/index.js'
 import { patient, stage, until } from './people.js'
 
-const { enter } = stage()
+const { enter, http } = stage()
 const bound = { code: 'conflict', retry: 'never', details: { reason: 'bound' } }
 const join = async (defaults = {}) => (await enter({ defaults } as BaseOptions))[0]
 const crowd = (size: number, defaults = {}) => Promise.all(Array.from({ length: size }, () => join(defaults)))
@@ -80,26 +80,83 @@ test.each<[string, Write, string[]]>([
   expect(rounded()).toEqual(want)
 })
 
-test('a rounded number cannot be copied, neither to another place nor to its own', async () => {
+test.each<[Write, string[]]>([
+  [room => room.change('o', o => ({ ...o, note: 'hello' }), patient), ['n']],
+  [room => room.change('o', o => void (o.in = { ...o.in }), patient), ['n', 'o']],
+  [room => room.change('o', o => void (o.paid = o.stock), patient), ['n', 'o', 'in']],
+  [room => room.change('n', n => Math.ceil(n), patient), ['o', 'in']],
+  [room => room.transact((s, tx) => tx.append('list', [s.o.stock, s.n]), patient), ['n', 'o', 'in']],
+])('a fraction that a function has seen is written as a double: %s', async (write, want) => {
   const { room, rounded } = await almostTen()
-  const moves: Write[] = [
-    room => room.change('o', o => void (o.paid = o.stock), patient),
-    room => room.change('o', o => void (o.out = o.in), patient),
-    room => room.change('o', o => ({ list: [o.stock] }), patient),
-    room => room.change('n', () => 10, patient),
-    room => room.change('o', o => ({ ...o, stock: 10, in: {} }), patient),
-    room => room.change('o', o => ({ in: o.in }), patient),
-    room => room.change('o', o => void (o.in = { ...o.in, stock: 10 }), patient),
-    room => room.transact((s, tx) => tx.set('o', { ...s.o, stock: 10 }, {}), patient),
-    room => room.transact(s => (s.other = s.n), patient),
-    room => room.transact((s, tx) => tx.append('list', [s.o.stock]), patient),
-  ]
-  for (const move of moves) {
-    const [, outcome] = await Promise.all([reader(room), move(room).catch(e => e.code)])
-    expect(outcome, `${move}`).toBe('bad_request')
-  }
-  await room.change('o', o => void (o.paid = 10), patient)
-  expect(rounded()).toEqual(['n', 'o', 'in'])
+  await Promise.all([reader(room), write(room)])
+  expect(rounded()).toEqual(want)
+  expect(room.get('o')).toMatchObject({ stock: 10, in: { stock: 10 } })
+})
+
+/** Stores a JSON text, and returns a function that reads it back with all its digits. */
+async function stored(room: Room, key: string, text: string) {
+  await http('PUT', `/stores/default/keys/${key}`, text)
+  await until(() => room.get(key))
+  return async () => (await http('GET', `/stores/default/keys/${key}?raw`)).text()
+}
+
+test('a list may have long fractions, but a function gets no rounded integer', async () => {
+  const room = await join()
+  const read = await stored(room, 'o', '{"prices":[0.10000000000000000001],"ids":[{"id":12345678901234567891}]}')
+  await room.change('o', o => void o.prices.push(2), patient)
+  await expect(room.change('o', o => ({ ...o }), patient)).rejects.toMatchObject({ code: 'bad_request' })
+  expect(await read()).toBe('{"prices":[0.1,2],"ids":[{"id":12345678901234567891}]}')
+})
+
+test('remove finds an item with a 64-bit id, and refuses a rounded copy of it', async () => {
+  const room = await join()
+  const read = await stored(room, 'o', '{"list":[{"id":12345678901234567891},{"id":12345678901234567892},1e-999]}')
+  const remove = (item: unknown) => room.remove('o', [item], { path: ['list'], ...patient })
+  const [first, second, third] = room.get('o').list
+  await remove(first)
+  for (const item of [{ ...second }, third]) await expect(remove(item)).rejects.toThrow('more digits')
+  expect(await read()).toBe('{"list":[{"id":12345678901234567892},1e-999]}')
+})
+
+test('add returns no rounded integer', async () => {
+  const room = await join({ n: 2 ** 53 })
+  expect(await Promise.all([room.add('n', 1, patient), room.add('n', 1, patient)])).toEqual([Number.NaN, 2 ** 53 + 2])
+})
+
+test('a function that has returned cannot write any more', async () => {
+  const room = await join()
+  await room.set('o', { in: {} }, patient)
+  let late: (() => unknown)[] = []
+  await room.transact((state, tx) => {
+    const inner = state.o.in
+    late = [
+      () => tx.add('n', 1),
+      () => tx.set('n', 1, {}),
+      () => tx.deletePrefix(''),
+      () => (state.n = 1),
+      () => delete state.o,
+      () => (inner.n = 1),
+    ]
+  }, patient)
+  for (const write of late) expect(write, `${write}`).toThrow('the transaction is over')
+})
+
+test('a write does not get the refusal of a neighbour that has timed out', async () => {
+  const [room, proxy] = await enter()
+  let timedOut!: Promise<unknown>
+  proxy.beforeWrite = () => timedOut
+  timedOut = room.add('n', -1, { min: 0, deadline: 50 }).catch(e => e.code)
+  await room.set('other', 1, patient)
+  expect(await timedOut).toBe('unknown_outcome')
+})
+
+test('atomic operations on a large value do not download it', async () => {
+  const [room, proxy] = await enter()
+  await room.set('list', ['x'.repeat(60_000)], patient)
+  const [received, sent] = [proxy.received, proxy.sent.length]
+  await Promise.all(Array.from({ length: 99 }, (_, i) => room.append('list', [i], patient)))
+  expect(proxy.received - received).toBeLessThan(500_000)
+  expect(proxy.sent.slice(sent).filter(frame => frame.do === 'txn').length).toBeLessThan(10)
 })
 
 test('remove creates no entry if the default lacks the field', async () => {

@@ -44,6 +44,20 @@ afterEach(async () => {
   vi.unstubAllGlobals()
 })
 
+test('a socket that fails with error alone is replaced at once', async () => {
+  class WithoutClose extends Socket {
+    constructor(url: string) {
+      super(url)
+      if (!opens) Object.defineProperty(this, 'onclose', { get: () => this.onerror, set: () => undefined })
+    }
+  }
+  const room = open({ WebSocket: WithoutClose })
+  await pass(0.01)
+  opens = true
+  await pass(1)
+  expect(room.status).toBe('connected')
+})
+
 test.each([
   ['nothing answers', refused],
   ['a proxy answers 502', status(502)],

@@ -1,4 +1,7 @@
 import { expect, test } from 'vitest'
+import type { Obj } from '../src/json.js'
+import type { Entry } from '../src/replica.js'
+import type { Transaction } from '../src/transaction.js'
 import { Writer } from '../src/writer.js'
 
 /** A queue without a connection, which counts the keys that it shows anew. */
@@ -53,4 +56,23 @@ test.each([
   writer.hurry(false)
   expect((await Promise.allSettled(writes)).map(w => w.status)).toEqual([first, 'fulfilled'])
   expect(sent).toEqual(values)
+})
+
+test('without the feature sums_only, a transaction ends before its results get too large', async () => {
+  const entry = { rev: 1, value: ['é'.repeat(16_000)] } as Entry
+  const sent: Obj[] = []
+  const writer = new Writer(
+    { entryAt: () => entry, defaultAt: () => undefined, entriesUnder: () => [] },
+    {
+      send: async body => ({ applied: sent.push(body), results: [] }),
+      isReady: () => true,
+      report: () => undefined,
+      changed: () => undefined,
+      answered: () => undefined,
+    },
+  )
+  const append = (tx: Transaction) => tx.add(tx.key({ store: 'default', key: 'k' }).compute({ do: 'append', values: [1] }))
+  await Promise.all(Array.from({ length: 100 }, () => writer.call(append)))
+  expect(sent.map(body => Object.keys(body).join())).toEqual(Array(4).fill('do,then'))
+  expect(Math.max(...sent.map(body => (body.then as Obj[]).length)) * 32_000).toBeLessThan(1 << 20)
 })

@@ -17,7 +17,7 @@ import {
 import type { RoomApi } from './api.js'
 import { badRequest, hasCode, segment } from './input.js'
 import { type LockOptions, withLock } from './lock.js'
-import { hasFragileNumber, WatchedValue } from './numbers.js'
+import { hasRoundedInteger, WatchedValue } from './numbers.js'
 import { atomicOperation, putOperation, type ServerTx, type SetOptions, transact, type Under } from './transaction.js'
 
 /** A lock, for the time that the function of `fenced` or `lock` runs. */
@@ -66,14 +66,18 @@ export class ServerStore<S extends object = Record<string, any>> {
     await this.#api.commit([{ do: 'delete', store: this.#name, key }])
   }
 
-  /** Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`. */
+  /**
+   * Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`
+   * or for an integer that JavaScript would round.
+   */
   async add<K extends KeyOf<S>, P extends Path = []>(
     key: K,
     by: AmountFor<FieldAt<S[K], P>>,
     options?: AddOptions<P> & { initial?: S[K] },
   ): Promise<number> {
     const results = await this.#api.apply([atomicOperation('add', this.#name, key, by, options)])
-    return (results?.[0]?.value as number | undefined) ?? Number.NaN
+    const result = results?.[0] ?? {}
+    return result.value === undefined || hasRoundedInteger(result) ? Number.NaN : (result.value as number)
   }
 
   /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
@@ -109,7 +113,7 @@ export class ServerStore<S extends object = Record<string, any>> {
   ): Promise<S[K] | undefined> {
     return transact(this.#api, this.#name, async tx => {
       const entry = await tx.stored(key)
-      if (entry && hasFragileNumber(entry)) {
+      if (entry && hasRoundedInteger(entry)) {
         throw badRequest(
           `${JSON.stringify(key)} has a number that JavaScript would round; changing it would corrupt it`,
         )

@@ -9,6 +9,7 @@ import {
 } from '@conclave/client'
 import type { Clause, RoomApi } from './api.js'
 import { badRequest, checkOptions, copy, hasCode } from './input.js'
+import { exactCopy } from './numbers.js'
 import { backoff, sleep } from './transport.js'
 
 /** How an entry is written. */
@@ -62,7 +63,9 @@ export function atomicOperation(
   const [field, ...known] = atomics[verb]
   checkOptions(options, [...known, 'initial'])
   const { maxLength, ...rest } = copy(options) as Clause
-  return { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ...rest }
+  const operation = { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ...rest }
+  // The servers compare all digits, so an item from the room must go back with those that it came with.
+  return verb === 'remove' ? { ...operation, values: exactCopy(operand) } : operation
 }
 
 function refuseComputed(op?: Clause) {

@@ -154,7 +154,7 @@ test('change takes a long sum as the nearest double, and keeps the digits of tho
   expect([o.a, exactNumber(o.in, 'b')]).toEqual([301, '100.3333333333333333'])
 })
 
-test('change writes what was assigned over a long sum, and does not round one by moving it', async () => {
+test('change writes what was assigned over a long sum, and a copy of one as a double', async () => {
   const digitsAfter = async (change: (o: any) => unknown) => {
     const room = await open({ o: { stock: 10, max: 10 } })
     await room.add('o', -5e-16, { path: ['stock'] })
@@ -167,16 +167,22 @@ test('change writes what was assigned over a long sum, and does not round one by
   expect(await digitsAfter(o => Object.assign(o, { other: 10 }))).toBe('9.9999999999999995')
   expect(await digitsAfter(o => ({ moved: o }))).toBe('9.9999999999999995')
   expect(await digitsAfter(o => ({ ...o, stock: 5 }))).toBeUndefined()
-  const copies: ((o: any) => unknown)[] = [
-    o => ({ paid: o.stock }),
-    o => ({ list: [o.stock] }),
-    o => ({ ...o, stock: 10 }),
-    o => structuredClone(o),
-  ]
-  for (const change of copies) await expect(digitsAfter(change)).rejects.toThrow('cannot be copied')
+  expect(await digitsAfter(o => ({ ...o, note: 'copied' }))).toBeUndefined()
+  expect(await digitsAfter(o => structuredClone(o))).toBeUndefined()
   const room = await open({ n: 10 })
   await room.add('n', -5e-16)
-  await expect(room.change('n', () => 10)).rejects.toThrow('cannot be copied')
+  await room.change('n', () => 10)
+  expect(await room.add('n', -10)).toBe(0)
+})
+
+test('add returns no rounded integer, and remove finds an item that has one', async () => {
+  const room = await open({ n: 2 ** 53 })
+  expect([await room.add('n', 1), await room.add('n', 1)]).toEqual([Number.NaN, 2 ** 53 + 2])
+  const headers = { authorization: `Bearer ${await backend.signToken({ user: 'ada', room: room.name, role: 'host' })}` }
+  const key = `${conclave.servers[0]}/v1/rooms/${encodeURIComponent(room.name)}/stores/default/keys/list`
+  await fetch(key, { method: 'PUT', headers, body: '[{"id":12345678901234567891},{"id":12345678901234567892}]' })
+  await room.remove('list', [(await room.get('list'))[0]])
+  expect((await room.get('list')).map((item: object) => exactNumber(item, 'id'))).toEqual(['12345678901234567892'])
 })
 
 describe('a lock', () => {

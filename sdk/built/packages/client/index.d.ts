@@ -603,7 +603,8 @@ declare class Store<S extends object> {
     change<K extends KeyOf<S>>(key: K, change: Changer<S[K]>, options?: CallOptions): Promise<void>;
     /**
      * Adds to a number, starting from the key's default or 0. The servers compute it, so any number of people can add at
-     * once without a conflict. Resolves to this call's own sum, or to `NaN` if the caller may not read the key.
+     * once without a conflict. Resolves to this call's own sum. That is `NaN` if the caller may not read the key, or if
+     * it is an integer that JavaScript would round.
      */
     add<K extends KeyOf<S>, P extends Path = []>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: AddOptions<P> & CallOptions): Promise<number>;
     /** Appends items to a list, starting from the key's default or `[]`. Like `add`, it is computed by the servers. */

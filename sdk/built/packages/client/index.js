@@ -56,7 +56,7 @@ function getOrMake(map, k, make) {
   return void 0 === v && map.set(k, v = make()), v;
 }
 
-function copy(value, at = "the value", depth = 0) {
+function copy(value, at = "the value", read = (o, k) => o[k], depth = 0) {
   if (depth > 128) throw badRequest(`${at.slice(0, 80)}… is nested too deeply, or contains itself`);
   switch (typeof value) {
    case "string":
@@ -70,15 +70,15 @@ function copy(value, at = "the value", depth = 0) {
    case "object":
     {
       if (null === value) return value;
-      if (Array.isArray(value)) return Array.from(value, (v, i) => copy(v, `${at}[${i}]`, depth + 1));
+      if (Array.isArray(value)) return Array.from(value, (_, i) => copy(read(value, `${i}`), `${at}[${i}]`, read, depth + 1));
       const json = value.toJSON;
-      if ("function" == typeof json) return copy(json.call(value), at, depth + 1);
+      if ("function" == typeof json) return copy(json.call(value), at, read, depth + 1);
       const prototype = Object.getPrototypeOf(value);
       if (prototype && Object.getPrototypeOf(prototype)) break;
       const result = {};
       for (const k of Object.keys(value)) {
-        const v = value[k];
-        void 0 !== v && put(result, k, copy(v, `${at}.${k}`, depth + 1));
+        const v = read(value, k);
+        void 0 !== v && put(result, k, copy(v, `${at}.${k}`, read, depth + 1));
       }
       return result;
     }
@@ -121,7 +121,14 @@ var marker = `inexact ${Math.random()}`;
 
 var tokens = /"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 
-var isInexact = o => isContainer(o) && (inexact.has(o) || Object.values(o).some(isInexact));
+function isRounded(holder, member, least = 0) {
+  const value = holder[member];
+  return isContainer(value) ? Object.keys(value).some(k => isRounded(value, k, least)) : !!exactNumber(holder, `${member}`) && Math.abs(value) >= least;
+}
+
+var unsafe = 2 ** 53;
+
+var isInexact = o => isRounded([ o ], 0);
 
 var exactNumber = (holder, member) => inexact.get(holder)?.get(member);
 
@@ -159,7 +166,7 @@ async function ask(core, body) {
   const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
   try {
     return await core.s.request(body, {
-      we: {
+      ke: {
         signal: stop.signal,
         error
       }
@@ -170,13 +177,13 @@ async function ask(core, body) {
 }
 
 async function askInOrder(core, body) {
-  return checkOptions(body), await core.i.call(() => {}), ask(core, body);
+  return checkOptions(body), await core.r.call(() => {}), ask(core, body);
 }
 
 async function askAsWrite(core, body) {
   let response;
-  checkOptions(body), await core.i.call(() => {}, {}, {
-    Ts: () => (response = ask(core, body)).catch(() => {})
+  checkOptions(body), await core.r.call(() => {}, {}, {
+    Cs: () => (response = ask(core, body)).catch(() => {})
   }), await response;
 }
 
@@ -196,48 +203,48 @@ function now() {
 
 var Liveness = class {
   constructor(watched) {
-    this.Ge = watched, this.Mt = 0, this.$t = 0, this.L = 1 / 0, this.ie = 1 / 0, this.ke = -1 / 0, 
-    this.Cs = 0, this.Es = -1 / 0;
+    this.Je = watched, this.Et = 0, this._t = 0, this.K = 1 / 0, this.te = 1 / 0, this.Oe = -1 / 0, 
+    this.Es = 0, this._s = -1 / 0;
   }
-  get At() {
-    return now() - this.$t < 1.25 * this.Mt;
+  get Mt() {
+    return now() - this._t < 1.25 * this.Et;
   }
-  get _s() {
-    return now() < this.Es + 6e4 ? this.Cs : 0;
+  get Rs() {
+    return now() < this._s + 6e4 ? this.Es : 0;
   }
-  get Kt() {
-    return Math.min(3e3, Math.max(400, 4 * this.Ge.oe()) * 2 ** this._s);
+  get $t() {
+    return Math.min(3e3, Math.max(400, 4 * this.Je.se()) * 2 ** this.Rs);
   }
-  Lt(pingEvery) {
-    this.Mt = pingEvery, this.ke = 1 / 0, this.Rs();
+  qt(pingEvery) {
+    this.Et = pingEvery, this.Oe = 1 / 0, this.Ms();
   }
-  It() {
-    this.Ms(), this.ke = -1 / 0, clearTimeout(this.p);
+  At() {
+    this.$s(), this.Oe = -1 / 0, clearTimeout(this.p);
+  }
+  $s() {
+    this._t = now(), this.K = this.te = 1 / 0, this.Rt?.(), this.Rt = void 0;
   }
   Ms() {
-    this.$t = now(), this.L = this.ie = 1 / 0, this.qt?.(), this.qt = void 0;
+    this.Ue(now() + this.$t);
   }
-  Rs() {
-    this.Qe(now() + this.Kt);
+  xe(timeout2) {
+    const leavesAt = now() + this.Je.Kt();
+    this.K === 1 / 0 && (this.te = leavesAt + this.$t, this.Je.Wn()), this.K = Math.min(this.K, leavesAt + timeout2), 
+    this.Ue(Math.min(this.te, this.K));
   }
-  Oe(timeout2) {
-    const leavesAt = now() + this.Ge.Wt();
-    this.L === 1 / 0 && (this.ie = leavesAt + this.Kt, this.Ge.In()), this.L = Math.min(this.L, leavesAt + timeout2), 
-    this.Qe(Math.min(this.ie, this.L));
+  Fn() {
+    this.Es = this.Rs + 1, this._s = now();
   }
-  Wn() {
-    this.Cs = this._s + 1, this.Es = now();
+  Ue(time) {
+    time >= this.Oe || (clearTimeout(this.p), this.Oe = time, this.p = setTimeout(() => this.x(), Math.ceil(time - now())));
   }
-  Qe(time) {
-    time >= this.ke || (clearTimeout(this.p), this.ke = time, this.p = setTimeout(() => this.O(), Math.ceil(time - now())));
-  }
-  O() {
-    const {$t: heardAt, Ge: watched} = this;
+  x() {
+    const {_t: heardAt, Je: watched} = this;
     const time = now();
-    if (this.ke = 1 / 0, time >= this.L) return watched.Fn();
-    if (time >= this.ie && (this.ie = 1 / 0, this.qt = watched.Nn()), this.L < 1 / 0) return this.Qe(Math.min(this.ie, this.L));
-    const pingAt = Math.min(Math.max(heardAt, watched.Ft()) + this.Kt, heardAt + this.Mt + 1e3);
-    time >= pingAt ? this.Oe(5e3) : this.Qe(pingAt);
+    if (this.Oe = 1 / 0, time >= this.K) return watched.Nn();
+    if (time >= this.te && (this.te = 1 / 0, this.Rt = watched.Dn()), this.K < 1 / 0) return this.Ue(Math.min(this.te, this.K));
+    const pingAt = Math.min(Math.max(heardAt, watched.Lt()) + this.$t, heardAt + this.Et + 1e3);
+    time >= pingAt ? this.xe(5e3) : this.Ue(pingAt);
   }
 };
 
@@ -258,11 +265,10 @@ function race(count, open, won, failed2) {
     } catch (e) {
       return cancel(), failed2(e);
     }
-    opening.add(socket), timer = setTimeout(tryNext, 1e3), socket.onerror = () => {}, 
-    socket.onopen = () => {
+    opening.add(socket), timer = setTimeout(tryNext, 1e3), socket.onopen = () => {
       if (!opening.delete(socket)) return socket.close(4e3);
       cancel(), won(socket, index);
-    }, socket.onclose = () => {
+    }, socket.onerror = socket.onclose = () => {
       if (opening.delete(socket)) {
         if (opening.size) return tryNext();
         cancel(), failed2();
@@ -308,7 +314,7 @@ async function probe(url, servers, signal) {
     const code = e?.cause?.code;
     const answers = url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code);
     return {
-      Nt: answers,
+      It: answers,
       error: unreachable(servers, await isDenied())
     };
   }
@@ -319,32 +325,32 @@ async function probe(url, servers, signal) {
     ...problem,
     message: problem.detail
   })), {
-    Nt: answer.status < 500,
+    It: answer.status < 500,
     error
   };
 }
 
 var Requests = class {
   constructor(line) {
-    this.T = line, this.$s = 0, this.Xe = 8, this.x = /* @__PURE__ */ new Set;
+    this.T = line, this.Wt = 0, this.He = 8, this.S = /* @__PURE__ */ new Set;
   }
-  Dt() {
-    return ++this.$s;
+  Ft() {
+    return ++this.Wt;
   }
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
       const r = {
         ...options,
-        B: body,
+        J: body,
         $: 0,
         resolve,
         reject
       };
-      const {we: stop} = options;
-      this.x.add(r), this.T.Ze() && this.xe(r), stop?.signal.addEventListener("abort", () => {
-        this.x.delete(r) && (reject(stop.error), r.f && "acquire" === body.do && this.add({
+      const {ke: stop} = options;
+      this.S.add(r), this.T.Qe() && this.Se(r), stop?.signal.addEventListener("abort", () => {
+        this.S.delete(r) && (reject(stop.error), r.l && "acquire" === body.do && this.add({
           do: "cancel",
-          request: r.f.id
+          request: r.l.id
         }, {
           qs: !0
         }).catch(() => {}));
@@ -353,68 +359,69 @@ var Requests = class {
       });
     });
   }
-  Vt(body) {
-    this.T.Ze() && this.C(stringify({
-      id: this.Dt(),
+  Nt(body) {
+    this.T.Qe() && this.C(stringify({
+      id: this.Ft(),
       ...body
     }), e => this.T.m(e));
   }
-  Dn() {
-    this.Ye = void 0, this.Xe = 8;
-    for (const r of [ ...this.x ]) this.xe(r);
+  Vn() {
+    this.Ge = void 0, this.He = 8;
+    const order = r => r.l?.id ?? this.Wt + 1;
+    for (const r of [ ...this.S ].sort((a, b) => order(a) - order(b))) this.Se(r);
   }
-  xe(r) {
-    if (r.f) r.f.repeats++; else {
-      const id = this.Dt();
-      r.f = {
+  Se(r) {
+    if (r.l) r.l.repeats++; else {
+      const id = this.Ft();
+      r.l = {
         id,
         text: stringify({
           id,
-          ...r.B
+          ...r.J
         }),
         repeats: 0
-      }, r.Vn?.(id);
+      }, r.Bn?.(id);
     }
-    r.$ = now(), this.C(r.f.text, e => this.x.delete(r) && r.reject(e));
+    r.$ = now(), this.C(r.l.text, e => this.S.delete(r) && r.reject(e));
   }
   C(text, refuse) {
     byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.T.send(text);
   }
   zn(frame) {
-    const r = [ ...this.x ].find(r2 => r2.f?.id === frame.id);
+    const r = [ ...this.S ].find(r2 => r2.l?.id === frame.id);
     if (r) if (frame.waiting) r.$ = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.Se(r, e), "unavailable" !== e.code || r.once || !this.T.Ze()) return;
-      this.Ye ?? (this.Ye = this.$s), frame.id > this.Ye && this.T.As(e, 0);
-    } else r.once || (this.Ye = void 0), "txn" === r.B.do && (this.Xe = Math.min(512, Math.max(8, r.f.text.length / (now() - r.$ + 1)))), 
-    this.x.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.T.m(fromWire(frame.error));
+      if (this.Pe(r, e), "unavailable" !== e.code || r.once || !this.T.Qe()) return;
+      this.Ge ?? (this.Ge = this.Wt), frame.id > this.Ge && this.T.As(e, 0);
+    } else r.once || (this.Ge = void 0), "txn" === r.J.do && (this.He = Math.min(512, Math.max(8, r.l.text.length / (now() - r.$ + 1)))), 
+    this.S.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.T.m(fromWire(frame.error));
   }
-  Se(r, e) {
-    const {repeats} = r.f;
+  Pe(r, e) {
+    const {repeats} = r.l;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = "safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code;
     if (undecided && !r.once) return this.T.As(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
-    if ("safe" === e.retry && !r.once && "txn" !== r.B.do) {
-      r.f = void 0, r.$ = 1 / 0;
-      const again = () => this.T.Ze() && this.x.has(r) && !r.f && this.xe(r);
-      return this.T.Pe(again, (50 + wait) * (1 + Math.random()));
+    if ("safe" === e.retry && !r.once && "txn" !== r.J.do) {
+      r.l = void 0, r.$ = 1 / 0;
+      const again = () => this.T.Qe() && this.S.has(r) && !r.l && this.Se(r);
+      return this.T.je(again, (50 + wait) * (1 + Math.random()));
     }
-    this.x.delete(r);
+    this.S.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
-    r.reject(repeats && "txn" === r.B.do && isShutOut ? mayBeApplied(e) : e);
+    repeats && "txn" === r.J.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
   }
-  Ft() {
-    return [ ...this.x ].reduce((oldest, r) => Math.min(oldest, r.$), 1 / 0);
+  Lt() {
+    return [ ...this.S ].reduce((oldest, r) => Math.min(oldest, r.$), 1 / 0);
   }
-  zt() {
-    return 2e3 * this.Xe;
+  Dt() {
+    return 2e3 * this.He;
   }
-  Wt() {
-    const length = [ ...this.x ].reduce((sum, r) => sum + (r.f && r.$ < 1 / 0 ? r.f.text.length : 0), 0);
-    return Math.min(3e4, Math.floor(length / Math.max(8, this.Xe / 2)));
+  Kt() {
+    const length = [ ...this.S ].reduce((sum, r) => sum + (r.l && r.$ < 1 / 0 ? r.l.text.length : 0), 0);
+    return Math.min(3e4, Math.floor(length / Math.max(8, this.He / 2)));
   }
   y(which, e) {
-    for (const r of this.x) which(r) && this.x.delete(r) && r.reject(e);
+    for (const r of this.S) which(r) && this.S.delete(r) && r.reject(e);
   }
 };
 
@@ -424,13 +431,13 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.et = source, this.je = !0, this.Bt = !1, this.Ks = !1;
+    this.Xe = source, this.Te = !0, this.Vt = !1, this.Ks = !1;
   }
   async get(resumes) {
-    const {et: source} = this;
+    const {Xe: source} = this;
     let token = source;
     if ("function" == typeof source) {
-      if (resumes && !this.je) return;
+      if (resumes && !this.Te) return;
       try {
         token = await (this.U = Promise.race(this.U ? [ this.U, source() ] : [ source() ]));
       } catch (e) {
@@ -443,13 +450,13 @@ var Tokens = class {
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return token?.trim();
   }
-  Bn() {
-    this.je = this.Bt = !1;
+  Jn() {
+    this.Te = this.Vt = !1;
   }
-  Se(e) {
-    return "function" != typeof this.et ? e : this.je && this.Ks && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+  Pe(e) {
+    return "function" != typeof this.Xe ? e : this.Te && this.Ks && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
-    }) : this.Bt ? e : (this.Bt = this.je, void (this.je = !0));
+    }) : this.Vt ? e : (this.Vt = this.Te, void (this.Te = !0));
   }
 };
 
@@ -467,111 +474,111 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.W = handler, this.status = "connecting", this.client = randomId(), 
-    this.Ce = 0, this.Ee = Date.now() - now(), this.oe = 1 / 0, this._e = 0, this.st = 0, 
-    this.Ls = !0, this.Is = now(), this.Ut = /* @__PURE__ */ new Set, this.rt = !1, 
-    this.Zn = () => {
-      "connected" === this.status && this.Re(1006, "the browser is offline");
+    this.options = options, this.I = handler, this.status = "connecting", this.client = randomId(), 
+    this.Ee = 0, this._e = Date.now() - now(), this.se = 1 / 0, this.Re = 0, this.Ze = 0, 
+    this.Ls = !0, this.Is = now(), this.Bt = /* @__PURE__ */ new Set, this.tt = !1, 
+    this.er = () => {
+      "connected" === this.status && this.Me(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.I.Oe(2e3) : ("reconnecting" === status ? this.J || this.tt : "connecting" !== status || !this.er) || this.Ht();
-    }, this.Te = new Tokens(options.token), this.w = new Requests({
-      Ze: () => "connected" === this.status,
+      "connected" === status ? this.L.xe(2e3) : ("reconnecting" === status ? this.H || this.Ye : "connecting" !== status || !this.tr) || this.Jt();
+    }, this.Ce = new Tokens(options.token), this.w = new Requests({
+      Qe: () => "connected" === this.status,
       send: text => this.send(text),
-      As: (e, pause) => this.rt || this.retry(e, pause),
-      Pe: (f, ms) => this.Pe(f, ms),
+      As: (e, pause) => this.tt || this.retry(e, pause),
+      je: (f, ms) => this.je(f, ms),
       m: e => handler.m(e)
-    }), this.I = new Liveness({
-      oe: () => this.oe,
-      Ft: () => this.w.Ft(),
-      Wt: () => this.w.Wt(),
-      In: () => this.Fs(0),
-      Nn: () => this.race(this.ae + 1, socket => this.Un(socket)),
-      Fn: () => this.Re()
-    }), this.ae = Math.floor(Math.random() * options.servers.length), this.Ws = setInterval(() => this.O(), 1e3), 
+    }), this.L = new Liveness({
+      se: () => this.se,
+      Lt: () => this.w.Lt(),
+      Kt: () => this.w.Kt(),
+      Wn: () => this.Fs(0),
+      Dn: () => this.race(this.ne + 1, socket => this.Un(socket)),
+      Nn: () => this.Me()
+    }), this.ne = Math.floor(Math.random() * options.servers.length), this.Ws = setInterval(() => this.x(), 1e3), 
     queueMicrotask(() => {
-      this.it();
+      this.st();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.H ?? roomLeft) : this.w.add(body, options);
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.G ?? roomLeft) : this.w.add(body, options);
   }
-  Vt(body) {
-    this.w.Vt(body);
+  Nt(body) {
+    this.w.Nt(body);
   }
-  get At() {
-    return "connected" === this.status && this.I.At;
+  get Mt() {
+    return "connected" === this.status && this.L.Mt;
   }
   send(text) {
-    const {J: socket} = this;
-    this.I.Rs();
+    const {H: socket} = this;
+    this.L.Ms();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.J === socket && this.Re());
+      queueMicrotask(() => this.H === socket && this.Me());
     }
   }
   Ns(server) {
-    const {Jn: room, servers} = this.options;
+    const {Hn: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
-  async it(opened) {
+  async st(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
     const {servers} = options;
-    opened ? this.Ds(opened) : this.ae++;
-    const url = this.Ns(this.ae);
+    opened ? this.Ds(opened) : this.ne++;
+    const url = this.Ns(this.ne);
     this.o = new AbortController;
     const {signal} = this.o;
     let found = {
-      Nt: !0,
+      It: !0,
       error: unreachable(servers)
     };
-    if (this.st >= 3) {
+    if (this.Ze >= 3) {
       const stop = new AbortController;
       if (signal.addEventListener("abort", () => stop.abort()), this.after(1e4, () => stop.abort()), 
       found = await probe(url, servers, stop.signal), signal.aborted) return;
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
-    const tries = ++this.st;
-    if (!found.Nt && this.Ls && 7 !== tries && tries % 16) return this.retry(found.error);
+    const tries = ++this.Ze;
+    if (!found.It && this.Ls && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
-    const failed2 = e => (this.st--, "safe" === e.retry ? this.retry(e) : this.close(e));
+    const failed2 = e => (this.Ze--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.Te.get(!!this.resume?.key);
+      token = await this.Ce.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.Vs?.(token)), options.Vs = void 0, opened) return this.zs(token);
+    if (this.resume ?? (this.resume = options.Vs?.(token)), options.Vs = void 0, opened) return this.Bs(token);
     this.after(1e4, () => this.retry(found.error));
-    const endRace = this.race(this.ae, socket => {
-      this.Ds(socket), this.zs(token);
+    const endRace = this.race(this.ne, socket => {
+      this.Ds(socket), this.Bs(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
-    signal.aborted || (this.tt = endRace);
+    signal.aborted || (this.Ye = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
     return race(servers.length, index => new WebSocket(this.Ns(first + index).replace(/^http/, "ws")), (socket, index) => {
-      this.ae = first + index, won(socket);
+      this.ne = first + index, won(socket);
     }, failed2);
   }
   Un(socket) {
-    if (this.rt) return socket.close(4e3);
-    this.I.Wn(), this.y(), this.it(socket), this.Bs(unavailable("the server has stopped responding"));
+    if (this.tt) return socket.close(4e3);
+    this.L.Fn(), this.y(), this.st(socket), this.zs(unavailable("the server has stopped responding"));
   }
-  zs(token) {
+  Bs(token) {
     const {options, client, resume} = this;
-    this.after(this._e ? 1e4 : 5e3, () => this.Re()), this.st = 0, this.hello ?? (this.hello = {
-      id: this.w.Dt(),
+    this.after(this.Re ? 1e4 : 5e3, () => this.Me()), this.Ze = 0, this.hello ?? (this.hello = {
+      id: this.w.Ft(),
       ...resume && {
         resume: {
           ...resume,
-          rev: this.W.rev()
+          rev: this.I.rev()
         }
       }
-    }), this.Ce = now(), this.send(JSON.stringify({
+    }), this.Ee = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
       agent: "js/0.7.0",
@@ -582,26 +589,26 @@ var Connection = class {
     }));
   }
   Ds(socket) {
-    this.J = socket;
-    const isCurrent = () => this.J === socket;
+    this.H = socket;
+    const isCurrent = () => this.H === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.W.Jt(), this.I.Ms();
+        this.I.zt(), this.L.$s();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.W.Hn(frame) : frame.id === this.hello?.id ? this.Gn(frame) : this.w.zn(frame);
+          void 0 === frame.id ? this.I.Gn(frame) : frame.id === this.hello?.id ? this.Qn(frame) : this.w.zn(frame);
         } catch (e2) {
           this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
         }
       }
-    }, socket.onclose = e => isCurrent() && this.Re(e.code, e.reason);
+    }, socket.onclose = e => isCurrent() && this.Me(e.code, e.reason);
   }
   after(ms, f) {
-    clearTimeout(this.nt), this.nt = setTimeout(f, ms);
+    clearTimeout(this.et), this.et = setTimeout(f, ms);
   }
-  Gn(frame) {
-    if (clearTimeout(this.nt), frame.error) return this.Qn(fromWire(frame.error));
-    this.hello = void 0, this.Te.Bn();
+  Qn(frame) {
+    if (clearTimeout(this.et), frame.error) return this.Xn(fromWire(frame.error));
+    this.hello = void 0, this.Ce.Jn();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
     anew && "connecting" !== this.status && this.w.y(r => r.qs, new ConclaveError("lock_timeout", "this peer was away for too long"));
@@ -612,15 +619,15 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.I.Lt(ok.ping_ms ?? 2e4), this._e = 0, this.H = void 0, this.status = "connected", 
-    this.w.Dn(), this.Us(ok.now, this.Ce, 5), this.W.Xn(ok, anew), this.W.status("connected");
+    } : void 0, this.L.qt(ok.ping_ms ?? 2e4), this.Re = 0, this.G = void 0, this.status = "connected", 
+    this.w.Vn(), this.Js(ok.now, this.Ee, 5), this.I.Yn(ok, anew), this.I.status("connected");
   }
-  Us(time, sentAt, more) {
+  Js(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this.Ee || most < this.Ee || took < this.oe) && (this.oe = took, 
-    this.Ee = most - took / 2), more && this.oe > 250 && this.Fs(more - 1);
+    (most - took > this._e || most < this._e || took < this.se) && (this.se = took, 
+    this._e = most - took / 2), more && this.se > 250 && this.Fs(more - 1);
   }
   Fs(more) {
     const sentAt = now();
@@ -628,69 +635,69 @@ var Connection = class {
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.Us(ok.now, sentAt, more), () => {});
+    }).then(ok => this.Js(ok.now, sentAt, more), () => {});
   }
-  Qn(e) {
+  Xn(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.w.y(() => !0, sessionEnded), this.W.Yn(sessionEnded), this.Ht();
-    const error = "unauthenticated" === e.code ? this.Te.Se(e) : e;
-    if (!error) return this.Ht();
-    const mayBeBack = "call" === e.details.action && !resume && this._e < 7;
+    this.w.y(() => !0, sessionEnded), this.I.Zn(sessionEnded), this.Jt();
+    const error = "unauthenticated" === e.code ? this.Ce.Pe(e) : e;
+    if (!error) return this.Jt();
+    const mayBeBack = "call" === e.details.action && !resume && this.Re < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
-  Re(code = 1006, reason = "") {
-    if ("closed" !== this.status && !this.rt) return 4105 === code && this.resume ? (this.resume = {
+  Me(code = 1006, reason = "") {
+    if ("closed" !== this.status && !this.tt) return 4105 === code && this.resume ? (this.resume = {
       session: this.resume.session
     }, this.retry(new ConclaveError("conflict", "another page has gone on as this peer"))) : code >= 4100 && code < 4200 ? this.close(new ConclaveError(closeCodes[code] ?? "unavailable", reason || `the server closed the connection with ${code}`)) : void this.retry(unavailable(reason || "the servers could not be reached"));
   }
   retry(e, atLeast = 0) {
     if (this.y(), "closed" === this.status) return;
-    const pause = this._e++ ? Math.min(3300, 50 * 2 ** this._e) * (.5 + Math.random()) : 50 * Math.random();
+    const pause = this.Re++ ? Math.min(3300, 50 * 2 ** this.Re) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
-      this.it();
-    }), this.Bs(e);
+      this.st();
+    }), this.zs(e);
   }
-  Bs(e) {
-    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.H?.message;
-    this.H = e, "connected" === this.status && (this.status = "reconnecting"), this.w.y(r => r.once, unavailable(e.message)), 
-    isNew && this.W.status(this.status, e);
+  zs(e) {
+    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.G?.message;
+    this.G = e, "connected" === this.status && (this.status = "reconnecting"), this.w.y(r => r.once, unavailable(e.message)), 
+    isNew && this.I.status(this.status, e);
   }
   y(code = 4e3) {
-    const {J: socket} = this;
-    this.J = void 0, this.I.It(), this.tt?.(), this.tt = void 0, this.o?.abort(), clearTimeout(this.nt), 
+    const {H: socket} = this;
+    this.H = void 0, this.L.At(), this.Ye?.(), this.Ye = void 0, this.o?.abort(), clearTimeout(this.et), 
     socket?.close(code);
   }
-  Ht() {
-    this.y(), this.it();
+  Jt() {
+    this.y(), this.st();
   }
-  get er() {
+  get tr() {
     return !!this.o?.signal.aborted;
   }
-  O() {
+  x() {
     const time = now();
     const slept2 = time > this.Is + 3e3;
     this.Is = time, slept2 && "connected" === this.status && this.wake();
   }
-  Pe(f, ms) {
+  je(f, ms) {
     const timer = setTimeout(() => {
-      this.Ut.delete(timer), f();
+      this.Bt.delete(timer), f();
     }, ms);
-    this.Ut.add(timer);
+    this.Bt.add(timer);
   }
   async leave() {
-    if (this.rt = !0, "connected" === this.status) {
+    if (this.tt = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
-      await Promise.race([ left, new Promise(done => this.Pe(done, 1e3)) ]);
+      await Promise.race([ left, new Promise(done => this.je(done, 1e3)) ]);
     }
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.Ws), this.Ut.forEach(clearTimeout), 
-    this.y(1e3), this.H = error, this.w.y(() => !0, error ?? roomLeft), this.W.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.Ws), this.Bt.forEach(clearTimeout), 
+    this.y(1e3), this.G = error, this.w.y(() => !0, error ?? roomLeft), this.I.status("closed", error));
   }
 };
 
@@ -706,16 +713,16 @@ var randomId = () => [ Date.now(), Math.random(), Math.random() ].join("-");
 
 var Emitter = class {
   constructor() {
-    this.Me = /* @__PURE__ */ new Map;
+    this.$e = /* @__PURE__ */ new Map;
   }
   n(topic, f) {
-    const set = getOrMake(this.Me, topic, () => /* @__PURE__ */ new Set);
+    const set = getOrMake(this.$e, topic, () => /* @__PURE__ */ new Set);
     return set.add(f), () => {
-      set.delete(f), set.size || this.Me.get(topic) !== set || this.Me.delete(topic);
+      set.delete(f), set.size || this.$e.get(topic) !== set || this.$e.delete(topic);
     };
   }
   a(topic, ...args) {
-    for (const f of [ ...this.Me.get(topic) ?? [] ]) try {
+    for (const f of [ ...this.$e.get(topic) ?? [] ]) try {
       f(...args);
     } catch (e) {
       setTimeout(() => {
@@ -727,66 +734,66 @@ var Emitter = class {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.P = changed, this.nr = isDetached, this.he = !1, this.grace = 15e3, 
-    this.k = 0, this.ot = -1 / 0, this.$e = -1 / 0, this.qe = 1 / 0, this.G = /* @__PURE__ */ new Map, 
+    this.s = connection, this.j = changed, this.rr = isDetached, this.re = !1, this.grace = 15e3, 
+    this.k = 0, this.nt = -1 / 0, this.qe = -1 / 0, this.Ae = 1 / 0, this.Q = /* @__PURE__ */ new Map, 
     this.E = !1;
   }
-  get ht() {
+  get rt() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
-  get ce() {
-    return this.he || now() >= this.k && !this.tr;
+  get ie() {
+    return this.re || now() >= this.k && !this.sr;
   }
-  get tr() {
-    return this.$e <= this.ot && this.s.At;
+  get sr() {
+    return this.qe <= this.nt && this.s.Mt;
   }
-  sr(sentAt) {
-    return now() - sentAt < this.ht / 2;
+  nr(sentAt) {
+    return now() - sentAt < this.rt / 2;
   }
-  get Gt() {
-    return this.ht / 3;
+  get Ut() {
+    return this.rt / 3;
   }
-  ct(name, probe2) {
-    this.G.size || (this.$e = Math.max(this.$e, this.ot)), this.G.set(name, probe2), 
-    this.O();
+  it(name, probe2) {
+    this.Q.size || (this.qe = Math.max(this.qe, this.nt)), this.Q.set(name, probe2), 
+    this.x();
   }
   y(name) {
-    this.G.delete(name) && this.O();
+    this.Q.delete(name) && this.x();
   }
-  lt(sentAt) {
-    this.E || sentAt <= this.ot || this.nr() || (this.ot = sentAt, this.k = Math.max(this.k, sentAt + this.ht), 
-    this.Qt(this.he && now() >= this.k), this.O());
+  ot(sentAt) {
+    this.E || sentAt <= this.nt || this.rr() || (this.nt = sentAt, this.k = Math.max(this.k, sentAt + this.rt), 
+    this.Ht(this.re && now() >= this.k), this.x());
   }
-  Lt(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.he && this.G.size || this.lt(helloSentAt), this.Js(), this.O();
+  qt(helloSentAt, grace = this.grace) {
+    this.grace = grace, this.re && this.Q.size || this.ot(helloSentAt), this.Us(), this.x();
   }
-  It() {
-    this.k = Math.min(this.k, now() + this.grace), this.O();
+  At() {
+    this.k = Math.min(this.k, now() + this.grace), this.x();
   }
   end(forGood = !1) {
-    this.E || (this.E = forGood), this.k = 0, this.Qt(!0), this.O();
+    this.E || (this.E = forGood), this.k = 0, this.Ht(!0), this.x();
   }
-  Jt() {
-    now() >= this.qe && this.O();
+  zt() {
+    now() >= this.Ae && this.x();
   }
-  O() {
-    if (clearTimeout(this.p), this.qe = 1 / 0, this.E || !this.G.size) return;
+  x() {
+    if (clearTimeout(this.p), this.Ae = 1 / 0, this.E || !this.Q.size) return;
     const time = now();
-    this.ce ? this.Qt(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.ht));
-    const askAt = () => this.$e + this.Gt;
-    time >= askAt() && this.Js(), this.qe = Math.min(this.he ? 1 / 0 : this.k, askAt() > time ? askAt() : 1 / 0), 
-    clearTimeout(this.p), this.qe < 1 / 0 && !this.E && (this.p = setTimeout(() => this.O(), this.qe - time));
+    this.ie ? this.Ht(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.rt));
+    const askAt = () => this.qe + this.Ut;
+    time >= askAt() && this.Us(), this.Ae = Math.min(this.re ? 1 / 0 : this.k, askAt() > time ? askAt() : 1 / 0), 
+    clearTimeout(this.p), this.Ae < 1 / 0 && !this.E && (this.p = setTimeout(() => this.x(), this.Ae - time));
   }
-  Js() {
-    if ("connected" !== this.s.status || !this.G.size) return;
-    const sentAt = this.$e = now();
-    for (const probe2 of this.G.values()) this.Oe(probe2.B, {
+  Us() {
+    if ("connected" !== this.s.status || !this.Q.size) return;
+    const sentAt = this.qe = now();
+    for (const probe2 of this.Q.values()) this.xe(probe2.J, {
       once: !0
     }).then(valid => {
-      valid || probe2.rr?.(), this.lt(sentAt);
+      valid || probe2.ir?.(), this.ot(sentAt);
     }, () => {});
   }
-  async Oe(body, options, unreadable) {
+  async xe(body, options, unreadable) {
     try {
       const ok = await this.s.request(body, options);
       return !("valid" in ok) || ok.valid;
@@ -804,8 +811,8 @@ var Lease = class {
       return !1;
     }
   }
-  Qt(lapsed) {
-    lapsed !== this.he && (this.he = lapsed, this.P());
+  Ht(lapsed) {
+    lapsed !== this.re && (this.re = lapsed, this.j());
   }
 };
 
@@ -838,7 +845,7 @@ var keptMessage = ({id, data, from, name, at}) => freeze({
 var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
-    this.locks = /* @__PURE__ */ new Map, this.F = /* @__PURE__ */ new Map, this.Q = /* @__PURE__ */ new Map, 
+    this.locks = /* @__PURE__ */ new Map, this.W = /* @__PURE__ */ new Map, this.X = /* @__PURE__ */ new Map, 
     this.Hs = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
@@ -851,51 +858,51 @@ var Replica = class {
       store: store2
     }));
     for (const p of page.peers) this.peers.set(p.peer, p);
-    for (const m of page.messages ?? []) getOrMake(this.F, m.topic, () => []).push(keptMessage(m));
+    for (const m of page.messages ?? []) getOrMake(this.W, m.topic, () => []).push(keptMessage(m));
     for (const l of page.locks) this.locks.set(`${l.store}\0${l.key}`, {
       holders: l.holders,
       waiting: l.queue.length,
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  ir(last2) {
-    for (const [topic, list] of this.F) list.length === last2 && this.Q.set(topic, {
+  or(last2) {
+    for (const [topic, list] of this.W) list.length === last2 && this.X.set(topic, {
       before: list[0].id
     });
   }
-  Xt(e) {
+  Gt(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.or(at, e);
+      return this.ar(at, e);
 
      case "message":
-      return void (e.id && this.F.set(e.topic, [ ...this.dt(e.topic), keptMessage(e) ]));
+      return void (e.id && this.W.set(e.topic, [ ...this.ht(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.Q.get(e.topic)?.Yt?.add(e.id), void this.F.set(e.topic, this.dt(e.topic).filter(m => m.id !== e.id));
+      return this.X.get(e.topic)?.Qt?.add(e.id), void this.W.set(e.topic, this.ht(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
 
      case "lock":
-      return this.ar(at, e);
+      return this.hr(at, e);
 
      case "session":
-      return this.F.clear(), this.Q.clear(), void (this.session = "started" === e.state ? e.session : null);
+      return this.W.clear(), this.X.clear(), void (this.session = "started" === e.state ? e.session : null);
 
      case "peer":
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  or(at, e) {
+  ar(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
-  dt(topic) {
-    return this.F.get(topic) ?? none;
+  ht(topic) {
+    return this.W.get(topic) ?? none;
   }
-  ar(at, e) {
+  hr(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -912,40 +919,27 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this.R = own, this.name = name, this.value = copy(own, name), this._ = copy(own, name);
+    this._ = own, this.name = name, this.value = copy(own, name), this.q = copy(own, name);
   }
-  q() {
-    const own = copy(this.R, this.name);
-    const changed = !equal(own, this._);
-    if (changed && !equal(this.value, this._)) throw badRequest(`${this.name} was changed both in the draft and outside`);
-    this.value = changed ? own : copy(this.value, this.name), this.R = this._ = 0;
+  A() {
+    const own = copy(this._, this.name);
+    const changed = !equal(own, this.q);
+    if (changed && !equal(this.value, this.q)) throw badRequest(`${this.name} was changed both in the draft and outside`);
+    this.value = changed ? own : copy(this.value, this.name), this._ = this.q = 0;
   }
 };
-
-var roundedReads = /* @__PURE__ */ new Set;
 
 var inexactError = () => badRequest("a number with more digits than JavaScript can hold cannot be changed or copied");
 
 function checkRead(holder, member) {
-  const value = holder[member];
-  if (exactNumber(holder, member) || isInexact(value)) {
-    if (Array.isArray(value) || Math.abs(value) >= 2 ** 53) throw inexactError();
-    roundedReads.add(value);
-  }
-}
-
-function refuseMoved(value, old) {
-  if (value !== old) {
-    if (roundedReads.has(value)) throw inexactError();
-    if (isContainer(value)) for (const [k, v] of Object.entries(value)) refuseMoved(v, old?.[k]);
-  }
+  if (isRounded(holder, member, unsafe)) throw inexactError();
 }
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.h = base, this.ts = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.X = /* @__PURE__ */ new Set, this.Y = /* @__PURE__ */ new Map, this.es = /* @__PURE__ */ new Map, 
-    this.Gs = !1, this.Zt = new Proxy({}, {
+    this.h = base, this.es = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this.Yt = /* @__PURE__ */ new Set, this.oe = /* @__PURE__ */ new Map, this.Zt = /* @__PURE__ */ new Map, 
+    this.Gs = !1, this.Xt = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : this.get(k),
       set: (_, k, v) => this.set(k, v),
       has: (_, k) => "string" == typeof k && void 0 !== this.get(k),
@@ -964,82 +958,70 @@ var Draft = class _Draft {
     });
   }
   get(k, onlyOwn) {
-    if (this.r.has(k)) return this.r.get(k)?.value;
-    if (!has(this.h, k)) return !onlyOwn && k in Object.prototype ? Object.prototype[k] : void this.X.add(k);
+    if (this.i.has(k)) return this.i.get(k)?.value;
+    if (!has(this.h, k)) return this.Yt.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.h[k];
-    return isObject(v) ? getOrMake(this.Y, k, () => new _Draft(v, this.ts)).Zt : (checkRead(this.h, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this.es, k, () => new Assigned(v, k)).value : v);
+    return isObject(v) ? getOrMake(this.oe, k, () => new _Draft(v, this.es)).Xt : (checkRead(this.h, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.Zt, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.ts?.(), this.r.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.es?.(), this.i.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.ts?.(), has(this.h, k) ? this.r.set(k, void 0) : (this.r.delete(k), 
-    this.X.add(k))), !0;
+    return "symbol" == typeof k || (this.es?.(), has(this.h, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
+    this.Yt.add(k))), !0;
   }
   keys() {
     this.Gs = !0;
-    const all = /* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.r.keys() ]);
-    return [ ...all ].filter(k => !this.r.has(k) || this.r.get(k));
+    const all = /* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.i.keys() ]);
+    return [ ...all ].filter(k => !this.i.has(k) || this.i.get(k));
   }
-  ss() {
-    const all = new Map([ ...this.r ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.es) all.has(k) || equal(value, this.h[k]) || all.set(k, value);
+  ts() {
+    const all = new Map([ ...this.i ].map(([k, v]) => [ k, v?.value ]));
+    for (const [k, {value}] of this.Zt) all.has(k) || equal(value, this.h[k]) || all.set(k, value);
     return all;
   }
-  q() {
-    for (const part of [ this.Y, this.es, this.r ]) part.forEach(v => v?.q());
+  A() {
+    for (const part of [ this.oe, this.Zt, this.i ]) part.forEach(v => v?.A());
   }
-  get P() {
-    return this.ss().size > 0 || [ ...this.Y ].some(([k, d]) => !this.r.has(k) && d.P);
+  get j() {
+    return this.ts().size > 0 || [ ...this.oe ].some(([k, d]) => !this.i.has(k) && d.j);
   }
   value() {
-    if (!this.P) return this.h;
+    if (!this.j) return this.h;
     const result = {
       ...this.h
     };
-    for (const [k, d] of this.Y) put(result, k, d.value());
-    for (const [k, v] of this.ss()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, d] of this.oe) put(result, k, d.value());
+    for (const [k, v] of this.ts()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Qs(value) {
-    for (const k of this.read) if (exactNumber(this.h, k) && value?.[k] === this.h[k]) throw inexactError();
-    for (const [k, d] of this.Y) d.Qs(value?.[k] ?? this.r.get(k)?.value);
-  }
-  Xs(patch, path, tested = !1) {
+  Qs(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
-      tested || (isInexact(value) ? patch.le = !0 : patch.tests.push({
+      tested || (isInexact(value) ? patch.Ke = !0 : patch.tests.push({
         op: "test",
         path: path2,
         value
       }));
     };
-    const isUnused = !(this.read.size + this.X.size + this.Y.size + this.r.size);
-    const needsType = isUnused || [ ...this.r.keys() ].some(k => +k >= 0);
-    needsType && patch.ns > this.X.size && !has(this.h, "") && this.X.add(""), (this.Gs || this.X.size > patch.ns) && (path ? test(path, this.h) : patch.le = !0, 
+    const changes = isReplaced ? [] : [ ...this.ts() ];
+    const used = [ ...this.read, ...this.oe.keys(), ...changes.map(([k]) => k) ];
+    const missing = [ ...this.Yt ];
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Gs || missing.length > patch.Xs || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Ke = !0, 
     tested = !0);
-    for (const k of tested ? [] : this.X) patch.ns--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.Xs--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.h, k));
-    for (const [k, d] of this.Y) {
-      const {length} = patch.Ae;
-      const size = () => patch.tests.length + patch.Ae.length + Number(patch.le);
-      const before2 = size();
-      d.Xs(patch, pointer(path, k), tested), size() === before2 && test(pointer(path, k), this.h[k]), 
-      this.r.has(k) && (patch.Ae.length = length);
-    }
-    for (const [k, v] of this.ss()) {
-      const at = pointer(path, k);
-      patch.Ae.push({
-        op: void 0 === v ? "remove" : "add",
-        path: at,
-        value: v
-      });
-    }
+    for (const [k, d] of this.oe) d.Qs(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
+    for (const [k, value] of changes) patch.Ys.push({
+      op: void 0 === value ? "remove" : "add",
+      path: pointer(path, k),
+      value
+    });
   }
 };
 
@@ -1050,15 +1032,23 @@ function operation(verb, operand, options = {}) {
   const field = "add" === verb ? "by" : "update" === verb ? "value" : "values";
   if ("add" === verb ? "number" != typeof operand : "update" !== verb && !Array.isArray(operand)) throw badRequest(`${verb} needs ${"add" === verb ? "a number" : "an array of items"}`);
   if (!Array.isArray(rest.path ?? [])) throw badRequest("path must be an array of field names");
+  const own = copy(operand, void 0, "remove" === verb ? unround : void 0);
   return {
     ...copy({
       max_length: maxLength,
       ...rest
     }, "options"),
     do: verb,
-    [field]: copy(operand)
+    [field]: own
   };
 }
+
+function checkRemoval(op, list) {
+  for (const name of op.path ?? []) list = list?.[name];
+  if (Array.isArray(list) && list.some((item2, i) => isRounded(list, i) && isIn(op.values, item2))) throw inexactError();
+}
+
+var isIn = (list, item2) => list.some(other => equal(other, item2));
 
 function initialFor(op, fallback) {
   return equal(fallback, op.path || "update" === op.do ? {} : "add" === op.do ? 0 : []) ? void 0 : fallback ?? void 0;
@@ -1083,7 +1073,6 @@ function predict(op, old, path = op.path ?? []) {
     return Number.isFinite(sum) && !(sum < op.min || sum > op.max) ? sum : void 0;
   }
   if (void 0 !== old && !Array.isArray(old)) return;
-  const isIn = (list2, item2) => list2.some(other => equal(other, item2));
   if ("remove" === op.do) return old?.filter(item2 => !isIn(op.values, item2));
   const list = [ ...old ?? [] ];
   for (const item2 of op.values) op.unique && isIn(list, item2) || list.push(item2);
@@ -1103,98 +1092,101 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 
 var KeyDraft = class {
   constructor(place, entry, fallback) {
-    this.l = place, this.entry = entry, this.mt = fallback, this.options = {}, this.read = !1, 
-    this.Ke = !1, this.ut = !1, this.Z = [], this.ft = !1, this.Le = !1;
+    this.d = place, this.entry = entry, this.ft = fallback, this.options = {}, this.read = !1, 
+    this.Le = !1, this.ct = !1, this.ae = [], this.ss = 0, this.lt = !1, this.ut = !1;
   }
-  get Zs() {
-    return this.entry ? this.entry.value : this.mt;
+  get ns() {
+    return this.entry ? this.entry.value : this.ft;
   }
   en(own) {
     const op = {
-      initial: initialFor(own, this.mt),
+      initial: initialFor(own, this.ft),
       ...own,
-      ...this.l,
+      ...this.d,
       fence: this.fence
     };
-    return 1 === this.Z.push(op) && (this.Ys = this.yt()), op;
+    return "remove" === own.do && checkRemoval(own, this.ns), 1 === this.ae.push(op) && (this.Zs = this.rs()), 
+    this.ss++, op;
   }
-  rs() {
-    if (this.Z.length) throw badRequest(`${this.l.key} cannot be used after an atomic operation on it`);
+  get cr() {
+    return this.ss && this.ss * byteLength(JSON.stringify([ this.R() ]));
+  }
+  is() {
+    if (this.ae.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
   }
   N() {
-    if (this.rs(), !this.de) return;
-    const {value} = this.de;
-    this.de = void 0, this.Le = !0, void 0 !== value && this.assign(value);
+    if (this.is(), !this.he) return;
+    const {value} = this.he;
+    this.he = void 0, this.ut = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.N(), "deleted" === this.r && "deleted" === this.pt && void 0 !== this.mt && (this.r = this.pt = this.entry = this.A = void 0, 
-    this.Le = !0);
-    const {entry, Zs: old} = this;
-    if (!this.r) {
-      if (entry && isObject(old)) return (this.A ?? (this.A = new Draft(old, () => this.rs()))).Zt;
-      this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.l.key)));
+    this.N(), "deleted" === this.i && "deleted" === this.dt && void 0 !== this.ft && (this.i = this.dt = this.entry = this.F = void 0, 
+    this.ut = !0);
+    const {entry, ns: old} = this;
+    if (this.read || (this.read = "deleted" === this.i && void 0 !== this.ft), !this.i) {
+      const beforeWrite = () => {
+        refuseLate(), this.is();
+      };
+      if (entry && isObject(old)) return (this.F ?? (this.F = new Draft(old, beforeWrite))).Xt;
+      this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.d.key)));
     }
     return this.value?.value;
   }
-  hr() {
-    return this.N(), this.entry && !this.r && (this.ut = !0), this.exists;
+  lr() {
+    return this.N(), this.entry && !this.i && (this.ct = !0), this.exists;
   }
   set(value, options) {
     if (this.N(), options.absent) {
-      if (this.exists) throw keyExists(this.l.key);
+      if (this.exists) throw keyExists(this.d.key);
       this.read = !0;
     }
-    this.r = "set", this.value = new Assigned(value, this.l.key), this.options = options;
+    this.i = "set", this.value = new Assigned(value, this.d.key), this.options = options;
   }
   assign(value, dependOnAll = !1) {
-    this.N(), this.read || (this.read = dependOnAll), "set" !== this.r && (this.r = this.entry && "deleted" !== this.r ? "changed" : "set"), 
-    this.value = new Assigned(value, this.l.key);
+    this.N(), this.read || (this.read = dependOnAll), "set" !== this.i && (this.i = this.entry && "deleted" !== this.i ? "changed" : "set"), 
+    this.value = new Assigned(value, this.d.key);
   }
   delete(dependOnAll = !1) {
-    this.N(), this.read || (this.read = dependOnAll), this.r = "deleted", this.value = void 0, 
+    this.N(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
     this.options = {};
   }
-  q(hasOperations, before2 = this.mt) {
-    if (this.Le || (this.Le = hasOperations && !this.entry && "set" === this.pt), this.pt = this.r, 
-    this.Z.length && !equal(this.Ys, this.yt()) && this.rs(), this.A?.q(), this.value?.q(), 
-    roundedReads.size) {
-      refuseMoved(this.yt(), before2), this.Le || this.A?.Qs(this.value?.value);
-      for (const op of this.Z) refuseMoved([ op.by, op.value, op.values ]);
-    }
-    (this.Z.length || roundedReads.size) && (this.de = {
-      value: this.K()
-    }), this.Z = [];
+  A(hasOperations) {
+    this.ut || (this.ut = hasOperations && !this.entry && "set" === this.dt), this.dt = this.i, 
+    this.ae.length && !equal(this.Zs, this.rs()) && this.is(), this.F?.A(), this.value?.A(), 
+    this.ae.length && (this.he = {
+      value: this.R()
+    }), this.ae = [];
   }
   get exists() {
-    return void 0 !== this.K();
+    return void 0 !== this.R();
   }
-  cr(time) {
+  dr(time) {
     const {ttl} = this.options;
-    return "set" !== this.r ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
+    return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  is(peer, self = peer) {
+  os(peer, self = peer) {
     this.N(), this.read = !0;
-    const bound = "set" === this.r ? this.options.bind : this.entry?.bound_to;
+    const bound = "set" === this.i ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
   get tn() {
-    return !this.r && (this.A ? this.A.P : !!this.value && !equal(this.value.value, this.Zs));
+    return !this.i && (this.F ? this.F.j : !!this.value && !equal(this.value.value, this.ns));
   }
-  K() {
-    let value = this.de ? this.de.value : this.yt();
-    for (const op of this.Z) {
+  R() {
+    let value = this.he ? this.he.value : this.rs();
+    for (const op of this.ae) {
       const next = predict(op, void 0 === value ? op.initial : value);
-      void 0 !== next ? value = next : this.ft || (this.ft = "remove" !== op.do);
+      void 0 !== next ? value = next : this.lt || (this.lt = "remove" !== op.do);
     }
     return value;
   }
-  yt() {
-    if (this.A && !this.r) return this.A.value();
-    const value = this.r || this.tn ? this.value?.value : this.entry?.value;
+  rs() {
+    if (this.F && !this.i) return this.F.value();
+    const value = this.i || this.tn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  os(ifs, then, peeks, absentLeft) {
-    const {entry, A: draft, options, fence, r: written, tn: changedInPlace} = this;
+  as(ifs, then, peeks, absentLeft) {
+    const {entry, F: draft, options, fence, i: written, tn: changedInPlace} = this;
     const value = this.value?.value;
     const unchanged = entry ? entry.rev ? {
       rev: entry.rev
@@ -1203,44 +1195,42 @@ var KeyDraft = class {
     } : {
       absent: !0
     };
-    written && (absentLeft = 0);
+    const dependsOnRevision = this.read || this.Le || !(!written || !draft);
     const patch = {
       tests: [],
-      Ae: [],
-      le: this.read || this.Ke,
-      ns: absentLeft
+      Ys: [],
+      Ke: dependsOnRevision,
+      Xs: absentLeft
     };
-    if (draft?.Xs(patch, "", patch.le), !written && !changedInPlace) {
-      const {tests, le: dependsOnRevision} = patch;
+    if (draft?.Qs(patch, "", patch.Ke), !written && !changedInPlace) {
+      const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
-      return void (fits && !dependsOnRevision ? ifs.push({
-        ...this.l,
+      return void (fits && !patch.Ke ? ifs.push({
+        ...this.d,
         tests
       }) : this.read || draft ? ifs.push({
-        ...this.l,
+        ...this.d,
         ...unchanged
-      }) : this.ut && !this.Ke ? ifs.push({
-        ...this.l,
+      }) : this.ct && !this.Le ? ifs.push({
+        ...this.d,
         exists: !0
-      }) : this.Ke && (this.ut ? ifs : peeks).push({
-        ...this.l,
+      }) : this.Le && (this.ct ? ifs : peeks).push({
+        ...this.d,
         ...unchanged
       }));
     }
-    this.ut && ifs.push({
-      ...this.l,
+    this.ct && ifs.push({
+      ...this.d,
       exists: !0
     });
-    const patches = !written && draft;
-    const depends = patch.le || !patches && patch.tests.length;
     const rest = {
-      ...this.l,
-      if: depends ? unchanged : void 0,
+      ...this.d,
+      if: patch.Ke ? unchanged : void 0,
       fence
     };
-    if (patches) then.push({
+    if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.Ae ],
+      ops: [ ...patch.tests, ...patch.Ys ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1276,36 +1266,40 @@ function placeOf(store2, key) {
   };
 }
 
+function refuseLate() {
+  if (!Transaction.O) throw badRequest("the transaction is over; use it only inside its function");
+}
+
 var _Transaction = class _Transaction {
   constructor(base) {
     this.h = base, this.keys = /* @__PURE__ */ new Map, this.D = /* @__PURE__ */ new Set, 
-    this.ee = [], this.gt = /* @__PURE__ */ new Map, this.vt = /* @__PURE__ */ new Map, 
-    this._ = /* @__PURE__ */ new Map, this.lr = /* @__PURE__ */ new Map, this.sn = !1, 
+    this.Y = [], this.pt = /* @__PURE__ */ new Map, this.mt = /* @__PURE__ */ new Map, 
+    this.q = /* @__PURE__ */ new Map, this.ur = /* @__PURE__ */ new Map, this.sn = !1, 
     this.nn = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    this.D.has(id) || this._.set(id, this.bt(at)), this.D.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.ue(at), this.h.as(at)));
+    this.D.has(id) || this.q.set(id, this.yt(at)), this.D.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.ce(at), this.h.hs(at)));
     return k.fence = fence ?? k.fence, k;
   }
-  bt(at) {
+  yt(at) {
     const id = placeId(at);
-    return this.D.has(id) ? this._.get(id) : this.rn(at);
+    return this.D.has(id) ? this.q.get(id) : this.rn(at);
   }
   rn(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.K() : this.h.ue(at)?.value;
+    return key ? key.R() : this.h.ce(at)?.value;
   }
   on(at) {
     const key = this.key(at);
-    return key.N(), key.Ke = !0, freeze(this.bt(at));
+    return key.N(), key.Le = !0, freeze(this.yt(at));
   }
-  dr(at) {
+  fr(at) {
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.N();
-    const entries = this.h.wt(at);
+    const entries = this.h.gt(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
-    this.gt.set(placeId(at), {
+    this.pt.set(placeId(at), {
       store: at.store,
       prefix: at.key,
       count: entries.length,
@@ -1315,56 +1309,56 @@ var _Transaction = class _Transaction {
   clear(at, held) {
     const {store: store2, key: prefix} = at;
     const start = placeId(at);
-    for (const {key} of this.h.wt(at)) this.key({
+    for (const {key} of this.h.gt(at)) this.key({
       store: store2,
       key
     });
-    for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.l).delete();
+    for (const [id, k] of this.keys) id.startsWith(start) && this.key(k.d).delete();
     const fences = [ ...held ].filter(([id]) => id.startsWith(start)).map(([id, n]) => [ id.slice(store2.length + 1), n ]);
-    this.vt.set(start, {
+    this.mt.set(start, {
       do: "delete",
       store: store2,
       prefix,
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  te(call) {
-    this.D.clear(), this._.clear(), roundedReads.clear(), _Transaction.S = !0;
+  Z(call) {
+    this.D.clear(), this.q.clear(), _Transaction.O = !0;
     try {
-      const {length} = this.ee;
+      const {length} = this.Y;
       const result = call(this);
-      for (const id of this.D) this.keys.get(id).q(this.ee.length > length, this._.get(id));
-      return this.ur(), result;
+      for (const id of this.D) this.keys.get(id).A(this.Y.length > length);
+      return this.pr(), result;
     } finally {
-      _Transaction.S = !1;
+      _Transaction.O = !1;
     }
   }
-  ur() {
-    const {lr: created} = this;
-    const made = [ ...this.D ].filter(id => void 0 === this._.get(id)).map(id => this.keys.get(id));
+  pr() {
+    const {ur: created} = this;
+    const made = [ ...this.D ].filter(id => void 0 === this.q.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
-    this.sn || (this.sn = keys.some(k => k.entry || k.l.key < (created.get(k.l.store) ?? "")));
-    for (const {l: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
+    this.sn || (this.sn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
+    for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
-    this.ee.push(op);
+    this.Y.push(op);
   }
   get an() {
-    return [ ...this.keys.values() ].some(k => k.Le);
+    return [ ...this.keys.values() ].some(k => k.ut);
   }
-  fr() {
+  mr() {
     const {h: base, keys} = this;
     return {
-      as: at => base.as(at),
-      se: base.se,
-      wt: at => base.wt(at).map(e => ({
+      hs: at => base.hs(at),
+      V: base.V,
+      gt: at => base.gt(at).map(e => ({
         ...e,
         rev: 0
       })),
-      ue: at => {
+      ce: at => {
         const key = keys.get(placeId(at));
-        if (!key) return base.ue(at);
-        const value = key.K();
+        if (!key) return base.ce(at);
+        const value = key.R();
         return void 0 === value ? void 0 : {
           value
         };
@@ -1372,184 +1366,194 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.ee.length + this.gt.size + this.vt.size;
+    return this.keys.size + this.Y.length + this.pt.size + this.mt.size;
   }
-  os() {
-    const ifs = [ ...this.gt.values() ];
-    const then = [ ...this.vt.values() ];
+  get hn() {
+    return this.h.V?.includes("sums_only");
+  }
+  get yr() {
+    return (this.hn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.cr, 0);
+  }
+  as() {
+    const ifs = [ ...this.pt.values() ];
+    const then = [ ...this.mt.values() ];
     const peeks = [];
     for (const [id, k] of this.keys) {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
-      const [ownIfs, ownPeeks] = isUnder(this.gt) ? [ [], [] ] : [ ifs, peeks ];
+      const [ownIfs, ownPeeks] = isUnder(this.pt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.os(ownIfs, ops, ownPeeks, this.h.se?.includes("absent_fields") ? 100 : 0);
-      for (const op of ops) isUnder(this.vt) && (op.if && ownIfs.push({
-        ...k.l,
+      k.as(ownIfs, ops, ownPeeks, this.h.V?.includes("absent_fields") ? 100 : 0);
+      for (const op of ops) isUnder(this.mt) && (op.if && ownIfs.push({
+        ...k.d,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.nn = peeks.length, then.push(...this.ee), 
-    ifs.length ? {
-      if: ifs,
-      then
-    } : {
-      then
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.nn = peeks.length, then.push(...this.Y), 
+    {
+      ...ifs.length && {
+        if: ifs
+      },
+      then,
+      ...this.hn && {
+        sums_only: !0
+      }
     };
   }
 };
 
-_Transaction.S = !1;
+_Transaction.O = !1;
 
 var Transaction = _Transaction;
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.hn = !1;
+    super(...arguments), this.cn = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.hn = !0, super.then(ok, failed2);
+    return this.cn = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.hn || report(e));
+      setTimeout(() => answer.cn || report(e));
     }), answer;
   }
 };
 
 var Writer = class {
   constructor(base, link) {
-    this.h = base, this.M = link, this.c = [], this.Ie = [], this.We = !1, this.ne = !1, 
-    this.fe = 0, this.Ne = 0, this.kt = 0, this.cn = [], this.d = new Transaction(base);
+    this.h = base, this.M = link, this.c = [], this.Ie = [], this.We = !1, this.ee = !1, 
+    this.le = 0, this.Fe = 0, this.vt = 0, this.ln = [], this.u = new Transaction(base);
   }
-  get ln() {
-    return this.ne;
+  get dn() {
+    return this.ee;
   }
   get U() {
-    return this.ne || this.c.length > 0;
+    return this.ee || this.c.length > 0;
   }
-  get f() {
-    return this.Ie.flatMap(f => f.De);
+  get l() {
+    return this.Ie.flatMap(f => f.Ne);
   }
-  hs(place) {
-    return this.d.keys.get(place);
+  cs(place) {
+    return this.u.keys.get(place);
   }
   call(run, {deadline = 1e4, optimistic = !0} = {}, traits) {
     return Answer.of((resolve, reject) => {
-      const refused = Transaction.S ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.E;
+      const refused = Transaction.O ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.E;
       if (refused) return reject(refused);
       const call = {
         ...traits,
-        te: run,
-        dn: 0,
+        Z: run,
+        un: 0,
         optimistic,
-        re: !1,
+        fe: !1,
         k: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.p = setTimeout(() => this.cs(), deadline)), this.U || (this.kt = 0), 
-      this.c.push(call), optimistic && this.ls(call), call.re || this.me();
+      deadline < 2 ** 31 && (call.p = setTimeout(() => this.ls(), deadline)), this.U || (this.vt = 0), 
+      this.c.push(call), optimistic && this.ds(call), call.fe || this.pe();
     }, e => this.M.m(e));
   }
-  te(tx, call) {
-    for (const {ye: loss} of call.g ?? []) if (loss) throw loss;
-    this.S = tx;
+  Z(tx, call) {
+    for (const {me: loss} of call.g ?? []) if (loss) throw loss;
+    this.O = tx;
     try {
-      return tx.te(call.te);
+      return tx.Z(call.Z);
     } finally {
-      this.S = void 0;
+      this.O = void 0;
     }
   }
-  ls(call) {
+  ds(call) {
     try {
-      this.te(this.d, call);
+      this.Z(this.u, call);
     } catch (e) {
-      return this.j([ call ], e), this.ge();
+      return this.P([ call ], e), this.ye();
     }
-    this.M.P(this.d.D);
+    this.M.j(this.u.D);
   }
-  ge() {
-    const before2 = this.d;
-    this.d = this.un([ ...this.f, ...this.c ].filter(c => c.optimistic)).Ve, this.M.P(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.d.keys.keys() ]));
+  ye() {
+    const before2 = this.u;
+    this.u = this.fn([ ...this.l, ...this.c ].filter(c => c.optimistic)).ge, this.M.j(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.u.keys.keys() ]));
   }
-  un(calls, enough = 1 / 0, base = this.h) {
+  fn(calls, enough = 1 / 0, base = this.h) {
     for (;;) {
       const tx = new Transaction(base);
       const results = [];
       const uses = [];
       try {
-        const splits = enough < 1 / 0 && this.kt < 10;
+        const splits = enough < 1 / 0 && this.vt < 10;
         const mustSplit = () => splits && tx.sn || enough < 1 / 0 && tx.an;
         for (;results.length < calls.length && tx.size < enough && !mustSplit(); ) {
-          const before2 = tx.ee.length;
-          results.push(this.te(tx, calls[results.length])), uses.push([ ...tx.D, ...tx.ee.slice(before2) ]);
+          const before2 = tx.Y.length;
+          results.push(this.Z(tx, calls[results.length])), uses.push([ ...tx.D, ...tx.Y.slice(before2) ]);
         }
         if (calls.length = results.length, !mustSplit() || calls.length < 2) return {
-          Ve: tx,
+          ge: tx,
           results,
-          fn: uses
+          pn: uses
         };
-        this.kt++, calls.pop();
+        this.vt++, calls.pop();
       } catch (e) {
         if (enough < 1 / 0 && tx.an) {
           calls.length = results.length;
           continue;
         }
         const [bad] = calls.splice(results.length, 1);
-        this.f.includes(bad) || this.j([ bad ], e);
+        this.l.includes(bad) || this.P([ bad ], e);
       }
     }
   }
-  me() {
-    if (this.M.ds() && this.c.length) return this.We ? queueMicrotask(() => this.us(this.We)) : void (this.ne || this.pe || (this.ne = !0, 
+  pe() {
+    if (this.M.us() && this.c.length) return this.We ? queueMicrotask(() => this.fs(this.We)) : void (this.ee || this.ue || (this.ee = !0, 
     queueMicrotask(() => {
-      for (;this.Fe && this.Ie.length < 32 && this.ft(this.c[0]); ) this.fs(!0);
-      this.Ie.length || this.fs();
+      for (;this.de && this.Ie.length < 32 && this.lt(this.c[0]); ) this.ps(!0);
+      this.Ie.length || this.ps();
     })));
   }
-  ft(call) {
+  lt(call) {
     const tx = new Transaction(this.h);
     try {
-      call && this.te(tx, call);
+      call && this.Z(tx, call);
     } catch {
       return !1;
     }
-    return [ ...tx.keys.values() ].some(k => k.ft);
+    return [ ...tx.keys.values() ].some(k => k.lt);
   }
-  us(on) {
-    for (this.We = on; on && this.M.ds() && this.c.length; ) this.fs();
-    this.Ot(), this.me();
+  fs(on) {
+    for (this.We = on; on && this.M.us() && this.c.length; ) this.ps();
+    this.bt(), this.pe();
   }
-  async fs(expectsRefusal) {
+  async ps(expectsRefusal) {
     const {Ie: flights} = this;
-    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.Ve.fr();
-    let calls = this.c.slice(0, expectsRefusal || this.fe > flights.length ? 1 : this.Fe);
+    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.ge.mr();
+    let calls = this.c.slice(0, expectsRefusal || this.le > flights.length ? 1 : this.de);
     const guards = calls[0]?.g;
     const otherAt = calls.findIndex(c => c.g !== guards);
     otherAt > 0 && (calls.length = otherAt);
-    const requestAt = calls.findIndex(c => c.Ts);
+    const requestAt = calls.findIndex(c => c.Cs);
     let body;
     let flight;
     for (requestAt >= 0 && (calls.length = requestAt || 1); ;) {
       flight = {
-        De: calls,
-        ...this.un(calls, 100, base)
-      }, body = flight.Ve.os();
-      const size = flight.Ve.size + (guards?.length ?? 0);
+        Ne: calls,
+        ...this.fn(calls, 100, base)
+      }, body = flight.ge.as();
+      const size = flight.ge.size + (guards?.length ?? 0);
       const isDivisible = !this.We && 2 * body.then.length > calls.length;
-      const fits = (isDivisible && this.M.zt?.() || 1048576) / JSON.stringify(body).length;
+      const length = isDivisible && this.M.Dt?.() || 1048576;
+      const fits = Math.min(length / JSON.stringify(body).length, flight.ge.yr);
       if (calls.length < 2 || size <= 128 && fits >= 1) break;
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
     }
-    this.ne = !0, flight.pn = body.then, flights.push(flight);
+    this.ee = !0, flight.mn = body.then, flights.push(flight);
     const sent = new Set(calls);
     this.c = this.c.filter(c => !sent.has(c));
     try {
-      if (0 === requestAt) await calls[0].Ts(); else if (body.then.length || body.if) {
+      if (0 === requestAt) await calls[0].Cs(); else if (body.then.length || body.if) {
         const hasRead = body.if;
         guards && (body.if = [ ...guards.map(({at, fence}) => ({
           ...at,
@@ -1562,264 +1566,271 @@ var Writer = class {
           ...body
         });
         if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
-        for (const [i, c] of calls.entries()) c.ze && (flight.results[i] = answer.results[body.then.indexOf(flight.fn[i][1])]?.value);
-        flight.Ve.nn && this.M.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+        for (const [i, c] of calls.entries()) {
+          const result = c.ve && answer.results[body.then.indexOf(flight.pn[i][1])];
+          result && !isRounded(result, "value", unsafe) && (flight.results[i] = result.value);
+        }
+        flight.ge.nn && this.M.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.ps = !0, flights.every(f => f.ps) && this.pr();
+    flight.ms = !0, flights.every(f => f.ms) && this.gr();
   }
-  pr() {
+  gr() {
     const flights = this.Ie.splice(0);
-    flights.some(f => !f.error) && (this.Fe = void 0);
-    for (const {De: calls, results} of flights.filter(f => !f.error)) {
-      this.Ne = 0, this.fe = Math.max(0, this.fe - 1);
-      for (const [i, c] of calls.entries()) this.q(c, () => c.resolve(results[i]));
+    flights.some(f => !f.error) && (this.de = void 0);
+    for (const {Ne: calls, results} of flights.filter(f => !f.error)) {
+      this.Fe = 0, this.le = Math.max(0, this.le - 1);
+      for (const [i, c] of calls.entries()) this.A(c, () => c.resolve(results[i]));
     }
     let overtaken = !1;
     for (const flight of flights.reverse()) {
-      const {De: calls, error} = flight;
-      error && overtaken ? this.j(calls, error) : error && this.Se(flight, error), overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
+      const {Ne: calls, error} = flight;
+      error && overtaken ? (this.P(isAtomicRefusal(flight, error) ? condemned(flight, error) : calls, error), 
+      this.P(calls, notApplied())) : error && this.Pe(flight, error), overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
     }
-    this.ne = !1, this.M.ps(), this.c.some(c => c.ms) && this.cs(), this.me(), this.Ot();
+    this.ee = !1, this.M.ms(), this.c.some(c => c.ys) && this.ls(), this.pe(), this.bt();
   }
-  Se(flight, e) {
-    const open = flight.De.filter(c => !c.re);
+  Pe(flight, e) {
+    const {Ne: calls} = flight;
+    const open = calls.filter(c => !c.fe);
     const isFinal = isAtomicRefusal(flight, e);
     const isStale = "conflict" === e.code && !isHiddenConflict(e) && !isFinal;
-    if (isStale || "safe" === e.retry || "wrong_type" === e.code && !isFinal && this.Ne < 3) {
-      if (this.c.unshift(...open), this.Ne++, isStale) {
-        for (const c of open) c.mn || c.ze || c.dn++;
-        for (const c of this.c) c.ms = !0;
-        const atomics = open.findIndex(c => !c.ze);
-        atomics > 0 && (this.Fe = atomics);
+    if (isStale || "safe" === e.retry || "wrong_type" === e.code && !isFinal && this.Fe < 3) {
+      if (this.c.unshift(...open), this.Fe++, isStale) {
+        for (const c of open) c.yn || c.ve || c.un++;
+        for (const c of this.c) c.ys = !0;
+        const atomics = open.findIndex(c => !c.ve);
+        atomics > 0 && (this.de = atomics);
       }
       const wait = "safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0;
-      const more = this.Ne > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Ne) : 0;
+      const more = this.Fe > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Fe) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.pe), this.pe = setTimeout(() => {
-        this.pe = void 0, this.me();
+      clearTimeout(this.ue), this.ue = setTimeout(() => {
+        this.ue = void 0, this.pe();
       }, wait + more);
-    } else if (open.length > 1 && "never" === e.retry && "session_ended" !== e.code && "unknown_outcome" !== e.code) {
+    } else if (calls.length > 1 && "never" === e.retry && "session_ended" !== e.code && "unknown_outcome" !== e.code) {
       this.c.unshift(...open);
-      for (const c of this.c) c.ms = !0;
-      const bad = condemned(flight, e).filter(c => !c.re);
-      const passed = isFinal && open.indexOf(bad[0]);
-      bad.length ? this.Fe = passed || Math.min(open.length - bad.length, 32) || void 0 : this.fe = open.length, 
-      this.kt = 10, this.j(bad, e);
-    } else this.fe = Math.max(0, this.fe - 1), this.j(open, e);
+      for (const c of this.c) c.ys = !0;
+      const bad = condemned(flight, e);
+      const passed = isFinal && calls.indexOf(bad[0]);
+      bad.length ? this.de = passed || Math.min(calls.length - bad.length, 32) || void 0 : /^(result|work)_bytes$/.test(e.details.limit) ? this.de = calls.length >> 1 : this.le = open.length, 
+      this.vt = 10, this.P(bad, e);
+    } else this.le = Math.max(0, this.le - 1), this.P(open, e);
   }
-  q(call, how) {
-    call.re || (call.re = !0, clearTimeout(call.p), how());
+  A(call, how) {
+    call.fe || (call.fe = !0, clearTimeout(call.p), how());
   }
-  j(calls, e) {
-    for (const c of calls) this.q(c, () => c.reject(e));
-    this.c = this.c.filter(c => !c.re), this.Ot();
+  P(calls, e) {
+    for (const c of calls) this.A(c, () => c.reject(e));
+    this.c = this.c.filter(c => !c.fe), this.bt();
   }
-  cs() {
+  ls() {
     const due = c => performance.now() + 5 >= c.k;
-    const isHealthy = this.M.ds();
-    this.j(this.f.filter(due).filter(c => {
+    const isHealthy = this.M.us();
+    this.P(this.l.filter(due).filter(c => {
       const left = c.k + 2e3 - performance.now();
-      return !(!c.re && c.ms && isHealthy && !(left <= 5) && (clearTimeout(c.p), c.p = setTimeout(() => this.cs(), left), 
+      return !(!c.fe && c.ys && isHealthy && !(left <= 5) && (clearTimeout(c.p), c.p = setTimeout(() => this.ls(), left), 
       1));
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
     const waiting = this.c.filter(due);
-    waiting.length && (this.j(waiting.filter(c => c.dn > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
-    this.j(waiting, unavailable("no server has applied the write in time")), this.ge());
+    waiting.length && (this.P(waiting.filter(c => c.un > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
+    this.P(waiting, notApplied()), this.ye());
   }
   y(e) {
-    this.j(this.c, e), this.ge();
+    this.P(this.c, e), this.ye();
   }
   end(e) {
-    this.E = e, clearTimeout(this.pe), this.pe = void 0, this.j(this.f, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.j(this.c, e), this.ge();
+    this.E = e, clearTimeout(this.ue), this.ue = void 0, this.P(this.l, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.P(this.c, e), this.ye();
   }
-  mr() {
+  vr() {
     return new Promise(done => {
-      this.cn.push(done), this.Ot();
+      this.ln.push(done), this.bt();
     });
   }
-  Ot() {
-    !this.We && this.ne || this.c.length || this.cn.splice(0).forEach(done => done());
+  bt() {
+    !this.We && this.ee || this.c.length || this.ln.splice(0).forEach(done => done());
   }
 };
 
-var isAtomicRefusal = ({pn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var notApplied = () => unavailable("no server has applied the write in time");
+
+var isAtomicRefusal = ({mn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 function condemned(flight, e) {
-  const {De: calls, fn: uses, pn: operations} = flight;
+  const {Ne: calls, pn: uses, mn: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex(used => used.includes(op));
     let end = first + 1;
-    for (;calls[first].ze && calls[end]?.ze && equal(uses[end], uses[first]); ) end++;
+    for (;calls[first].ve && calls[end]?.ve && equal(uses[end], uses[first]); ) end++;
     return calls.slice(first, end);
   }
   const isOfOneWrite = "limit_exceeded" === code ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists)$/.test(details.reason);
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : users.filter(c => "locked" === code && c.mn);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.ve ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.yn);
 }
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt) {
-    super(), this.watch = watch, this.as = defaultAt, this.t = new Replica, this.V = /* @__PURE__ */ new Map, 
-    this.xt = /* @__PURE__ */ new Map, this.node = "", this.se = [], this.St = 0, this.d = /* @__PURE__ */ new Map, 
-    this.Be = /* @__PURE__ */ new Map, this.gn = 0, this.Ue = [], this.Pt = !1, this.z = !1, 
-    this.jt = {}, this.i = new Writer(this, {
-      zt: () => this.s.w.zt(),
+    super(), this.watch = watch, this.hs = defaultAt, this.t = new Replica, this.B = /* @__PURE__ */ new Map, 
+    this.wt = /* @__PURE__ */ new Map, this.node = "", this.V = [], this.kt = 0, this.u = /* @__PURE__ */ new Map, 
+    this.De = /* @__PURE__ */ new Map, this.vn = 0, this.Ve = [], this.Ot = !1, this.z = !1, 
+    this.xt = {}, this.r = new Writer(this, {
+      Dt: () => this.s.w.Dt(),
       send: async body => {
         try {
           const sentAt = now();
           const ok = await this.s.request(body);
-          return this.u.lt(sentAt), ok;
+          return this.f.ot(sentAt), ok;
         } catch (e) {
           const lists = body.if?.some(condition => "prefix" in condition);
-          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.Tt(e, "bounds");
-          throw lists ? this.Tt(e, "prefix_conditions") : e;
+          if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.St(e, "bounds");
+          throw lists ? this.St(e, "prefix_conditions") : e;
         } finally {
           this.z || await new Promise(done => {
             const stop = this.n("complete", () => done(stop()));
           });
         }
       },
-      ds: () => "connected" === this.s?.status && this.z,
+      us: () => "connected" === this.s?.status && this.z,
       m: e => this.m(e),
-      P: places => this.update(() => {
-        for (const p of places) this.ls(p);
+      j: places => this.update(() => {
+        for (const p of places) this.ds(p);
       }),
-      ps: () => this.update(() => {
-        this.Pt = !1, this.vn(), this.i.ge();
+      ms: () => this.update(() => {
+        this.Ot = !1, this.bn(), this.r.ye();
       })
-    }), this.s = new Connection(options, this), this.u = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
+    }), this.s = new Connection(options, this), this.f = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
-  ue(at) {
+  ce(at) {
     return this.t.entries.get(placeId(at));
   }
-  wt({store: store2, key}) {
+  gt({store: store2, key}) {
     return [ ...this.t.entries.values() ].filter(e => e.store === store2 && e.key.startsWith(key));
   }
   value(place) {
-    return this.d.has(place) ? this.d.get(place) : this.t.entries.get(place)?.value;
+    return this.u.has(place) ? this.u.get(place) : this.t.entries.get(place)?.value;
   }
-  bn(peer) {
+  wn(peer) {
     const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  ls(place) {
-    this.gs(place);
-    const written = this.i.hs(place);
-    written ? this.d.set(place, written.K()) : this.d.delete(place);
+  ds(place) {
+    this.vs(place);
+    const written = this.r.cs(place);
+    written ? this.u.set(place, written.R()) : this.u.delete(place);
   }
-  gs(place) {
-    this.Be.has(place) || this.Be.set(place, [ this.value(place), this.t.entries.get(place) ]), 
-    this.wn(place);
+  vs(place) {
+    this.De.has(place) || this.De.set(place, [ this.value(place), this.t.entries.get(place) ]), 
+    this.kn(place);
   }
-  wn(place) {
+  kn(place) {
     const store2 = storeOf(place);
-    this.xt.set(store2, (this.xt.get(store2) ?? 0) + 1);
+    this.wt.set(store2, (this.wt.get(store2) ?? 0) + 1);
   }
   update(change) {
-    this.gn++;
+    this.vn++;
     try {
       change();
     } finally {
-      --this.gn || this.yr();
+      --this.vn || this.br();
     }
   }
-  yr() {
+  br() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
-    for (const [place, [old, entry]] of this.Be) {
+    for (const [place, [old, entry]] of this.De) {
       const fresh = this.value(place);
       const value = reuse(old, fresh);
-      value !== fresh && (this.d.has(place) ? this.d.set(place, value) : this.t.entries.get(place).value = value), 
+      value !== fresh && (this.u.has(place) ? this.u.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.wn(place);
+      this.kn(place);
     }
-    const touched = [ ...this.Be.keys() ];
-    this.Be.clear();
+    const touched = [ ...this.De.keys() ];
+    this.De.clear();
     const stores = new Set(changed.map(storeOf));
     for (const p of changed) this.a(`key ${p}`);
     for (const p of touched) this.a(`entry ${p}`);
     for (const s of stores) this.a(`store ${s}`);
     for (const s of rewritten) stores.has(s) || this.a(`metadata ${s}`);
   }
-  kn(what) {
+  On(what) {
     if ("connected" !== this.s.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.n("status", done));
     return Promise.race([ what, disconnected ]).then(stop);
   }
-  Tt(e, feature) {
-    return "bad_request" !== e.code || this.se.includes(feature) ? e : this.Ct(feature);
+  St(e, feature) {
+    return "bad_request" !== e.code || this.V.includes(feature) ? e : this.Pt(feature);
   }
-  Ct(feature) {
+  Pt(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
   }
   m(e) {
-    this.Me.has("error") ? this.a("error", e) : console.error(e);
+    this.$e.has("error") ? this.a("error", e) : console.error(e);
   }
   rev() {
-    return this.z ? this.ys : void 0;
+    return this.z ? this.gs : void 0;
   }
-  Xn(ok, anew) {
+  Yn(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.se = ok.features ?? [], this.yn = ok.ignored?.includes("kept_last") ? void 0 : this.watch.ve.messages, 
-    this.St++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.m(this.Ct("kept_messages")), 
-    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.m(this.Ct("lasting, grace and linger")), 
-    anew && before2 && (this.jt.newPeer = !0, this.a("locks lost")), ok.stream_resumed || (this.z = !1, 
-    this.Ue.push({
+    this.self = ok.peer, this.node = ok.node, this.V = ok.features ?? [], this.gn = ok.ignored?.includes("kept_last") ? void 0 : this.watch.be.messages, 
+    this.kt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.m(this.Pt("kept_messages")), 
+    ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.m(this.Pt("lasting, grace and linger")), 
+    anew && before2 && (this.xt.newPeer = !0, this.a("locks lost")), ok.stream_resumed || (this.z = !1, 
+    this.Ve.push({
       reset: "reconnected"
-    })), this.Pt = this.i.ln, this.u.Lt(this.s.Ce, ok.grace_ms);
+    })), this.Ot = this.r.dn, this.f.qt(this.s.Ee, ok.grace_ms);
   }
-  Jt() {
-    this.u.Jt();
+  zt() {
+    this.f.zt();
   }
-  Yn(e) {
-    this.jt.newSession = !0, this.u.end(), this.i.y(e), this.z = !1, this.Ue = [], this.Pt = !1;
+  Zn(e) {
+    this.xt.newSession = !0, this.f.end(), this.r.y(e), this.z = !1, this.Ve = [], this.Ot = !1;
   }
   status(status, error) {
-    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.u.It() : this.u.end("closed" === status), 
-    "closed" === status && this.i.end(error ?? roomLeft);
-    const detail = this.jt;
-    "connecting" !== status && (this.jt = {}), this.a("status", status, {
+    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.f.At() : this.f.end("closed" === status), 
+    "closed" === status && this.r.end(error ?? roomLeft);
+    const detail = this.xt;
+    "connecting" !== status && (this.xt = {}), this.a("status", status, {
       ...detail,
       ...error && {
         error
       }
-    }), this.i.me();
+    }), this.r.pe();
   }
-  Hn(frame) {
+  Gn(frame) {
     if (frame.tally) return this.a("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.m(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.a("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
-    this.Ue.push(frame), frame.reset && (this.z = !1), "number" != typeof frame.rev || frame.more || (this.ys = frame.rev, 
-    frame.snapshot && (this.z = !0)), this.update(() => this.vn()), frame.snapshot && this.z && (this.a("complete"), 
-    this.i.me());
+    this.Ve.push(frame), frame.reset && (this.z = !1), "number" != typeof frame.rev || frame.more || (this.gs = frame.rev, 
+    frame.snapshot && (this.z = !0)), this.update(() => this.bn()), frame.snapshot && this.z && (this.a("complete"), 
+    this.r.pe());
   }
-  gr(frame) {
-    return !!this.i.ln && (this.Pt || this.watch.On || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  wr(frame) {
+    return !!this.r.dn && (this.Ot || this.watch.xn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  vn() {
+  bn() {
     let frame;
     let below = !1;
-    for (;(frame = this.Ue[0]) && !this.gr(frame); ) this.Ue.shift(), below = this.Xt(frame) || below;
-    below && this.i.ge();
+    for (;(frame = this.Ve[0]) && !this.wr(frame); ) this.Ve.shift(), below = this.Gt(frame) || below;
+    below && this.r.ye();
   }
-  Xt(frame) {
+  Gt(frame) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.gs(at);
-        return this.t = next, next.ir(this.yn), this.St++, this.a("replaced", frame.rev), 
+        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.vs(at);
+        return this.t = next, next.or(this.gn), this.kt++, this.a("replaced", frame.rev), 
         this.a("peers"), this.a("locks"), this.a("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -1830,9 +1841,9 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.t.entries.get(at), this.gs(at), below || (below = !!this.i.hs(at));
+        before2 = this.t.entries.get(at), this.vs(at), below || (below = !!this.r.cs(at));
       }
-      return "peer" === e.type && this.St++, this.t.Xt(e), before2;
+      return "peer" === e.type && this.kt++, this.t.Gt(e), before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
     "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && this.a("session"), 
@@ -1864,39 +1875,39 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 
 var Locks = class {
   constructor(core) {
-    this.e = core, this.Je = /* @__PURE__ */ new Map, this.be = /* @__PURE__ */ new Map, 
-    this.xn = 0, core.n("locks lost", () => this.Sn(notInRoom)), core.n("lease", () => {
+    this.e = core, this.Be = /* @__PURE__ */ new Map, this.we = /* @__PURE__ */ new Map, 
+    this.Sn = 0, core.n("locks lost", () => this.Pn(notInRoom)), core.n("lease", () => {
       const {status} = core.s;
-      core.u.ce && this.Sn("closed" === status || core.i.E ? notInRoom : unconfirmed);
+      core.f.ie && this.Pn("closed" === status || core.r.E ? notInRoom : unconfirmed);
     }), core.n("lock received", e => {
-      const held = this.be.get(placeId(e));
+      const held = this.we.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.lose(`the lock was ${e.state}`);
     }), core.n("replaced", rev => {
-      this.xn = rev;
-      for (const [place, held] of this.be) this.Pn(place, held) && held.lose(gone);
-      for (const place of core.t.locks.keys()) this.vs(place);
-    }), core.n("locks", e => e && this.vs(placeId(e)));
+      this.Sn = rev;
+      for (const [place, held] of this.we) this.jn(place, held) && held.lose(gone);
+      for (const place of core.t.locks.keys()) this.bs(place);
+    }), core.n("locks", e => e && this.bs(placeId(e)));
   }
-  jn(place, fence) {
+  Tn(place, fence) {
     return !!this.e.t.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  Pn(place, grant) {
-    return grant.vr && grant.fence <= this.xn && !this.jn(place, grant.fence);
+  jn(place, grant) {
+    return grant.kr && grant.fence <= this.Sn && !this.Tn(place, grant.fence);
   }
-  Sn(why) {
-    for (const h of this.be.values()) h.lose(why);
+  Pn(why) {
+    for (const h of this.we.values()) h.lose(why);
   }
-  vs(place) {
+  bs(place) {
     const {t: replica, self} = this.e;
-    const stray = !this.Je.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.Tn(place, this.release(place, stray.fence));
+    const stray = !this.Be.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
+    stray && this.Cn(place, this.release(place, stray.fence));
   }
-  async Tn(place, turn) {
-    this.Je.set(place, turn), await turn, this.Je.get(place) === turn && this.Je.delete(place);
+  async Cn(place, turn) {
+    this.Be.set(place, turn), await turn, this.Be.get(place) === turn && this.Be.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
-    return this.e.i.call(tx => tx.add({
+    return this.e.r.call(tx => tx.add({
       do: "release",
       store: store2,
       key,
@@ -1907,20 +1918,20 @@ var Locks = class {
       "not_holder" === e.code && wasLost?.();
     });
   }
-  async Cn(at, work, {wait = 1 / 0, signal}, lends) {
+  async En(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
-    const before2 = this.Je.get(place);
+    const before2 = this.Be.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.Tn(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this.Cn(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise(done => stop.signal.addEventListener("abort", () => done()));
-    const {s: connection, i: writer} = this.e;
+    const {s: connection, r: writer} = this.e;
     let grant;
     let endedFence = 0;
     const stopListening = this.e.n("lock received", e => {
@@ -1929,7 +1940,7 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.Pe(() => queued && this.br(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.je(() => queued && this.Or(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
       clearTimeout(timer), writer.U && !signal?.aborted && await Promise.race([ writer.call(() => {}, {
@@ -1937,7 +1948,7 @@ var Locks = class {
       }).catch(() => {}), aborted ]);
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.Pn(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.jn(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.t;
         const askedAt = now();
@@ -1946,20 +1957,20 @@ var Locks = class {
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.vs(place)), e;
+      throw release(), turnOver.then(() => this.bs(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.ct(at, grant, stop, work, release, lends);
+    return this.it(at, grant, stop, work, release, lends);
   }
-  br(at) {
-    this.be.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
+  Or(at) {
+    this.we.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
-    const {s: connection, u: lease} = this.e;
+    const {s: connection, f: lease} = this.e;
     const options = {
       qs: !0,
-      we: {
+      ke: {
         signal,
         error: timeout
       }
@@ -1968,7 +1979,7 @@ var Locks = class {
     let visible = !0;
     let probes;
     let aliveAt = sentAt;
-    const {Ce: helloSentAt} = connection;
+    const {Ee: helloSentAt} = connection;
     const probe2 = () => {
       const askedAt = now();
       "connected" === connection.status && connection.request({
@@ -1979,7 +1990,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Gt));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Ut));
     let fence;
     try {
       fence = (await connection.request({
@@ -1994,23 +2005,23 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection.Ce || now() - sentAt > lease.Gt);
-    let unsure = isOldWait || !this.jn(placeId(at), fence);
-    for (;unsure || !lease.sr(sentAt); ) {
+    const isOldWait = !!probes && (helloSentAt !== connection.Ee || now() - sentAt > lease.Ut);
+    let unsure = isOldWait || !this.Tn(placeId(at), fence);
+    for (;unsure || !lease.nr(sentAt); ) {
       if (signal.aborted) throw timeout;
-      if (sentAt = now(), !await lease.Oe({
+      if (sentAt = now(), !await lease.xe({
         do: "validate",
         ...at,
         fence
       }, options, () => visible = !1)) return;
       unsure = !1;
     }
-    return lease.lt(sentAt), {
+    return lease.ot(sentAt), {
       fence,
-      vr: visible
+      kr: visible
     };
   }
-  async ct(at, grant, stop, work, endTurn, lends) {
+  async it(at, grant, stop, work, endTurn, lends) {
     const {e: core} = this;
     const {fence} = grant;
     const place = placeId(at);
@@ -2019,51 +2030,51 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.be.delete(place), core.u.y(place), released ?? (released = this.release(place, fence, () => guard.ye ?? (guard.ye = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.we.delete(place), core.f.y(place), released ?? (released = this.release(place, fence, () => guard.me ?? (guard.me = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.ye = reason, "reason" in stop.signal || Object.assign(stop.signal, {
+      guard.me = reason, "reason" in stop.signal || Object.assign(stop.signal, {
         reason
       }), stop.abort(reason), release();
     };
     let result;
-    this.be.set(place, {
+    this.we.set(place, {
       ...grant,
       lose
-    }), lends && core.V.set(place, fence), core.u.ct(place, {
-      B: {
+    }), lends && core.B.set(place, fence), core.f.it(place, {
+      J: {
         do: "validate",
         ...at,
         fence
       },
-      rr: () => lose(gone)
-    }), core.u.ce && lose(unconfirmed);
+      ir: () => lose(gone)
+    }), core.f.ie && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({
         fence,
         signal: stop.signal
-      }, guard), !lends && core.u.ce && lose(unconfirmed);
+      }, guard), !lends && core.f.ie && lose(unconfirmed);
     } catch (e) {
-      throw !lends && guard.ye || e;
+      throw !lends && guard.me || e;
     } finally {
-      guard.wr = !0, core.V.delete(place), await core.kn(release().then(endTurn));
+      guard.xr = !0, core.B.delete(place), await core.On(release().then(endTurn));
     }
-    if (!lends && guard.ye) throw guard.ye;
+    if (!lends && guard.me) throw guard.me;
     return result;
   }
 };
 
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
 
-async function loadOlder(core, topic, limit = core.watch.ve.messages) {
-  const older = core.t.Q.get(topic);
-  older && await (older.En ?? (older.En = loadPage(core, topic, older, limit)));
+async function loadOlder(core, topic, limit = core.watch.be.messages) {
+  const older = core.t.X.get(topic);
+  older && await (older._n ?? (older._n = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.Yt = /* @__PURE__ */ new Set;
+  const deleted = older.Qt = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -2071,13 +2082,13 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older.En = older.Yt = void 0, e;
+    throw older._n = older.Qt = void 0, e;
   });
-  older.En = older.Yt = void 0;
+  older._n = older.Qt = void 0;
   const {t: replica} = core;
-  if (replica.Q.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.X.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.F.set(topic, [ ...page, ...replica.dt(topic) ]), next ? older.before = next : replica.Q.delete(topic), 
+  replica.W.set(topic, [ ...page, ...replica.ht(topic) ]), next ? older.before = next : replica.X.delete(topic), 
   core.a(`kept ${topic}`);
 }
 
@@ -2141,7 +2152,7 @@ function recall(room, self) {
 }
 
 function watchPage(room, core, self) {
-  const {s: connection, i: writer} = core;
+  const {s: connection, r: writer} = core;
   if (void 0 === globalThis.document || !globalThis.addEventListener) return () => {};
   const joinedAs = {
     ...self
@@ -2159,16 +2170,16 @@ function watchPage(room, core, self) {
   const stop = new AbortController;
   const {signal} = stop;
   return addEventListener("pagehide", () => {
-    writer.us(!0), save();
+    writer.fs(!0), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.us(!1), takeStored(room), connection.wake();
+    writer.fs(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.Zn, {
+  }), addEventListener("offline", connection.er, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
@@ -2183,63 +2194,63 @@ function watchPage(room, core, self) {
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.$ = -1 / 0, this.He = [], 
-    this.Et = !1, core.n("message ~presence", (data, {peer}) => {
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.$ = -1 / 0, this.ze = [], 
+    this.jt = !1, core.n("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
-      this.P());
+      this.j());
     }), core.n("peers", () => {
       for (const peer of this.values.keys()) core.t.peers.has(peer) || this.values.delete(peer);
       const {list} = this;
-      const shown = this.d();
-      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.P();
-    }), core.n("status", status => "connected" === status ? this.send("all") : "closed" === status && this.we()), 
+      const shown = this.u();
+      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.j();
+    }), core.n("status", status => "connected" === status ? this.send("all") : "closed" === status && this.ke()), 
     core.n("snapshot", () => this.retry()), core.n("event", e => {
-      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.se.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
+      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.V.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
     });
   }
   get others() {
-    return this.list ?? (this.list = this.d());
+    return this.list ?? (this.list = this.u());
   }
-  d() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.bn(this.e.t.peers.get(peer))));
+  u() {
+    return new Map([ ...this.values ].filter(([peer]) => this.e.wn(this.e.t.peers.get(peer))));
   }
-  P() {
+  j() {
     this.list = void 0, this.e.a("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    equal(own, this.R) || (this.R = own, this.send("all"));
+    equal(own, this._) || (this._ = own, this.send("all"));
   }
   retry() {
-    this.Et && this.send("all");
+    this.jt && this.send("all");
   }
   send(to, pause = this.$ + 50 - now()) {
-    void 0 !== this.R && "connected" === this.e.s.status && (this.He = "all" === to || "all" === this.He ? "all" : [ ...this.He, ...to ], 
-    this.p ?? (this.p = setTimeout(() => this.xe(), Math.max(0, pause))));
+    void 0 !== this._ && "connected" === this.e.s.status && (this.ze = "all" === to || "all" === this.ze ? "all" : [ ...this.ze, ...to ], 
+    this.p ?? (this.p = setTimeout(() => this.Se(), Math.max(0, pause))));
   }
-  xe() {
-    const {He: audience, e: core} = this;
-    this.we(), this.$ = now();
+  Se() {
+    const {ze: audience, e: core} = this;
+    this.ke(), this.$ = now();
     const to = "all" === audience ? void 0 : {
       peers: audience
     };
     const body = {
       do: "send",
       topic: "~presence",
-      data: this.R,
+      data: this._,
       to,
       ephemeral: !0
     };
     core.s.request(body, {
       once: !0
-    }).then(() => this.Et = !1, e => {
+    }).then(() => this.jt = !1, e => {
       if ("safe" === e.retry) return this.send(audience, Number(e.details.retry_after_ms ?? 500));
-      "connected" === core.s.status && ("forbidden" === e.code && this.Et || core.m(e), 
-      this.Et || (this.Et = "forbidden" === e.code));
+      "connected" === core.s.status && ("forbidden" === e.code && this.jt || core.m(e), 
+      this.jt || (this.jt = "forbidden" === e.code));
     });
   }
-  we() {
-    clearTimeout(this.p), this.p = void 0, this.He = [];
+  ke() {
+    clearTimeout(this.p), this.p = void 0, this.ze = [];
   }
 };
 
@@ -2252,25 +2263,25 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.o = attempt, this.bs = free, this._n = !1, this.getState = () => {
-      const holder = this.Rn(this.e.ue(this.at));
+    this.e = core, this.at = at, this.o = attempt, this.ws = free, this.Rn = !1, this.getState = () => {
+      const holder = this.Mn(this.e.ce(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && this.e.u.ce ? free : {
+      const now2 = mine && this.e.f.ie ? free : {
         mine,
         holder
       };
-      return equal(now2, this.bs) || (this.bs = now2), this.bs;
+      return equal(now2, this.ws) || (this.ws = now2), this.ws;
     }, this.take = value => this.o(async () => {
       const isEvent = "function" == typeof value?.preventDefault;
       const own = void 0 === value || isEvent ? void 0 : copy(value, this.at.key);
       const taken = await this.C(key => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.is(self.peer);
-        const holder = this.Rn(key.entry);
+        const mine = key.os(self.peer);
+        const holder = this.Mn(key.entry);
         return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? key.set(own, {
           bind: !0
-        }) : mine || key.set(key.exists ? key.K() : self.user ?? !0, {
+        }) : mine || key.set(key.exists ? key.R() : self.user ?? !0, {
           bind: !0
         }), {
           mine: !0,
@@ -2286,16 +2297,16 @@ var Claim = class {
           holder: {}
         };
       });
-      const lost = taken.mine && (this.e.u.ce || taken.holder?.peer !== this.e.self);
+      const lost = taken.mine && (this.e.f.ie || taken.holder?.peer !== this.e.self);
       return lost ? this.getState() : taken;
     }), this.release = () => this.o(() => this.C(key => {
-      key.is(this.e.self) && key.delete();
+      key.os(this.e.self) && key.delete();
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.kr(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.Sr(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.n(topic, tell));
@@ -2305,12 +2316,12 @@ var Claim = class {
     };
     const name = `claim ${placeId(at)}`;
     const follow = () => {
-      core.self && core.ue(at)?.bound_to === core.self ? core.u.ct(name, {
-        B: {
+      core.self && core.ce(at)?.bound_to === core.self ? core.f.it(name, {
+        J: {
           do: "locks",
           ...at
         }
-      }) : core.u.y(name);
+      }) : core.f.y(name);
     };
     core.n(`entry ${placeId(at)}`, follow), queueMicrotask(follow);
   }
@@ -2320,24 +2331,24 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  kr() {
-    if (this._n || !this.self) return;
-    this._n = !0;
+  Sr() {
+    if (this.Rn || !this.self) return;
+    this.Rn = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.C(key => key.is(holder.peer, this.e.self) && key.set(key.K(), {
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.C(key => key.os(holder.peer, this.e.self) && key.set(key.R(), {
       bind: !0
     }));
   }
   C(run) {
-    const fence = this.e.V.get(placeId(this.at));
-    return this.e.i.call(tx => run(tx.key(this.at, fence)), {
+    const fence = this.e.B.get(placeId(this.at));
+    return this.e.r.call(tx => run(tx.key(this.at, fence)), {
       optimistic: !1
     });
   }
   get self() {
     return this.e.t.peers.get(this.e.self ?? "");
   }
-  Rn(entry) {
+  Mn(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2359,13 +2370,13 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      Vn: given => id = given
+      Bn: given => id = given
     };
     connection.request({
       ...scope,
       do: "tally"
     }, options).catch(e => {
-      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.m("item" === scope.by ? core.Tt(e, "app_rules") : e), 
+      id = void 0, stops.length && "connected" === connection.status && ("never" === e.retry ? (core.m("item" === scope.by ? core.St(e, "app_rules") : e), 
       isShown && stops.length && show()) : timer = setTimeout(start, Number(e.details.retry_after_ms ?? 1e3)));
     });
   };
@@ -2393,7 +2404,7 @@ function watchTally(core, scope, listener) {
 }
 
 function txArguments(core, tx, store2, defaults, fences, list) {
-  const toWrite = key => {
+  const draftOf = key => {
     if ("symbol" == typeof key) throw badRequest("a key cannot be a symbol");
     return tx.key({
       store: store2,
@@ -2403,9 +2414,10 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key
     })));
   };
+  const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
-    const draft = toWrite(key);
-    return core.watch.ws(draft.l), draft;
+    const draft = draftOf(key);
+    return core.watch.ks(draft.d), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -2414,7 +2426,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.dr(under(prefix)), freeze(list(prefix)));
+  const entries = prefix => (tx.fr(under(prefix)), freeze(list(prefix)));
   const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).en(operation(verb, operand, options)));
   const state = new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
@@ -2427,7 +2439,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     ownKeys: () => [ .../* @__PURE__ */ new Set([ ...Object.keys(defaults), ...entries("").map(item2 => item2.key) ]) ],
     getOwnPropertyDescriptor: (_, k) => {
       const draft = toRead(k);
-      draft.Ke = !0;
+      draft.Le = !0;
       const field = {
         get: () => draft.get(),
         enumerable: !0,
@@ -2443,13 +2455,13 @@ function txArguments(core, tx, store2, defaults, fences, list) {
     update: atomic("update"),
     entries,
     set(key, value, how) {
-      placeOf(store2, key), checkOptions(how);
-      const draft = how?.absent ? toRead(key) : toWrite(key);
-      draft.set(copy(value, key), {
+      placeOf(store2, key), checkOptions(how), how?.absent && toRead(key), toWrite(key).set(copy(value, key), {
         ...how
       });
     },
-    deletePrefix: prefix => tx.clear(under(prefix), fences)
+    deletePrefix(prefix) {
+      refuseLate(), tx.clear(under(prefix), fences);
+    }
   } ];
 }
 
@@ -2458,13 +2470,13 @@ var DELETE = Symbol.for("conclave.delete");
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.e = core, this.locks = locks, this.b = storeName, this.defaults = defaults, 
-    this.g = guards, this.ks = /* @__PURE__ */ new Map, this.Or = /* @__PURE__ */ new Map;
+    this.g = guards, this.Os = /* @__PURE__ */ new Map, this.Pr = /* @__PURE__ */ new Map;
   }
   at(key) {
-    return this.e.watch.ws(placeOf(this.b, key));
+    return this.e.watch.ks(placeOf(this.b, key));
   }
   get(key) {
-    const {S: running} = this.e.i;
+    const {O: running} = this.e.r;
     const value = running ? running.on(this.at(key)) : this.e.value(placeId(this.at(key)));
     return void 0 === value ? this.defaults?.[key] : value;
   }
@@ -2481,15 +2493,15 @@ var Store = class _Store {
     });
   }
   getState() {
-    const {S: running} = this.e.i;
-    const version = this.e.xt.get(this.b) ?? 0;
+    const {O: running} = this.e.r;
+    const version = this.e.wt.get(this.b) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
       ...this.defaults
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.Mn(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.$n(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -2505,9 +2517,9 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.i.S) return this.list(prefix).map(item2 => this.Mn(item2, "value", item2.key));
-    const version = this.e.xt.get(this.b) ?? 0;
-    const old = this.ks.get(prefix);
+    if (this.e.r.O) return this.list(prefix).map(item2 => this.$n(item2, "value", item2.key));
+    const version = this.e.wt.get(this.b) ?? 0;
+    const old = this.Os.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
@@ -2515,24 +2527,24 @@ var Store = class _Store {
       return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    return this.ks.set(prefix, {
+    return this.Os.set(prefix, {
       version,
       items: same ? old.items : items
     }), same ? old.items : items;
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, b: store2} = this;
-    core.watch.ws({
+    core.watch.ks({
       store: store2,
       key: `${prefix}*`
     });
     const {entries, Hs: byAge} = core.t;
-    const {S: running} = core.i;
+    const {O: running} = core.r;
     const start = placeId({
       store: store2,
       key: prefix
     });
-    return [ .../* @__PURE__ */ new Set([ ...entries.keys(), ...running?.keys.keys() ?? [], ...core.d.keys() ]) ].filter(place => place.startsWith(start)).sort(byAge).map(place => {
+    return [ .../* @__PURE__ */ new Set([ ...entries.keys(), ...running?.keys.keys() ?? [], ...core.u.keys() ]) ].filter(place => place.startsWith(start)).sort(byAge).map(place => {
       const key = place.slice(store2.length + 1);
       const entry = entries.get(place);
       const {by, at} = entry ?? {
@@ -2541,12 +2553,12 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.i.hs(place);
-      const expires_at = draft ? draft.cr(now() + core.s.Ee) : entry?.expires_at;
+      const draft = running ? running.keys.get(place) : core.r.cs(place);
+      const expires_at = draft ? draft.dr(now() + core.s._e) : entry?.expires_at;
       const pending = withOwnWrites ? running?.rn({
         store: store2,
         key
-      }) : running?.bt({
+      }) : running?.yt({
         store: store2,
         key
       });
@@ -2561,26 +2573,26 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  Mn(holder, field, key) {
-    const {i: writer} = this.e;
-    const tx = writer.S;
+  $n(holder, field, key) {
+    const {r: writer} = this.e;
+    const tx = writer.O;
     const at = {
       store: this.b,
       key
     };
-    const value = tx.bt(at);
+    const value = tx.yt(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.S === tx && tx.on(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.O === tx && tx.on(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.$n(`key ${place}`, () => listener(this.get(key)));
+    return this.qn(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.$n(`store ${this.b}`, listener), this.e.n(`metadata ${this.b}`, () => this.ks.size && listener()) ];
+    const stops = [ this.qn(`store ${this.b}`, listener), this.e.n(`metadata ${this.b}`, () => this.Os.size && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -2590,7 +2602,7 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  $n(topic, listener) {
+  qn(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -2604,7 +2616,7 @@ var Store = class _Store {
     return this.o(async () => {
       const own = copy(value, key);
       checkOptions(options), options.absent && this.at(key);
-      const taken = await this.C(key, tx => options.absent && tx.hr() || tx.set(own, options), options, !options.absent);
+      const taken = await this.C(key, tx => options.absent && tx.lr() || tx.set(own, options), options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
@@ -2614,38 +2626,37 @@ var Store = class _Store {
   change(key, change, options) {
     return this.C(key, tx => {
       this.at(key);
-      const before2 = tx.K();
+      const before2 = tx.R();
       const old = tx.get();
       const returned = refusePromise(change(old));
       if (returned === DELETE) return tx.delete(!0);
-      if (roundedReads.has(returned)) throw inexactError();
-      if (void 0 !== returned && returned !== old) {
-        if (!equal(before2, tx.K())) throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
+      if (void 0 !== returned && (returned !== old || exactNumber(tx.entry, "value"))) {
+        if (!equal(before2, tx.R())) throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (null != old && null !== returned && kind(old) !== kind(returned)) throw badRequest(`the function has returned a value of type ${kind(returned)} for ${key}, which is of type ${kind(old)}; use set`);
         tx.assign(returned, !0);
       }
     }, options);
   }
   add(key, by, options) {
-    return this._t("add", key, by, options);
+    return this.Tt("add", key, by, options);
   }
   append(key, items, options) {
-    return this._t("append", key, items, options);
+    return this.Tt("append", key, items, options);
   }
   remove(key, items, options) {
-    return this._t("remove", key, items, options);
+    return this.Tt("remove", key, items, options);
   }
   update(key, fields, options) {
-    return this._t("update", key, fields, options);
+    return this.Tt("update", key, fields, options);
   }
-  _t(verb, key, operand, options) {
+  Tt(verb, key, operand, options) {
     return this.o(async () => {
       const at = placeOf(this.b, key);
       const op = operation(verb, operand, options);
-      const fence = this.V().get(placeId(at));
-      const value = await this.e.i.call(tx => tx.add(tx.key(at, fence).en(op)), options, {
+      const fence = this.B().get(placeId(at));
+      const value = await this.e.r.call(tx => tx.add(tx.key(at, fence).en(op)), options, {
         g: this.g,
-        ze: !0
+        ve: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
@@ -2654,17 +2665,17 @@ var Store = class _Store {
     return this.o(() => {
       const at = placeOf(this.b, key);
       const place = placeId(at);
-      const fence = this.V().get(place);
+      const fence = this.B().get(place);
       const traits = {
         g: this.g,
-        mn: isBlind ? place : void 0
+        yn: isBlind ? place : void 0
       };
-      return this.e.i.call(tx => run(tx.key(at, fence)), options, traits);
+      return this.e.r.call(tx => run(tx.key(at, fence)), options, traits);
     });
   }
-  V() {
-    const fences = new Map(this.e.V);
-    for (const {at, fence, ye: loss, wr: hasEnded} of this.g ?? []) {
+  B() {
+    const fences = new Map(this.e.B);
+    for (const {at, fence, me: loss, xr: hasEnded} of this.g ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -2677,8 +2688,8 @@ var Store = class _Store {
   }
   transact(change, options) {
     return this.o(() => {
-      const fences = this.V();
-      return this.e.i.call(tx => {
+      const fences = this.B();
+      return this.e.r.call(tx => {
         const [state, more] = txArguments(this.e, tx, this.b, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
@@ -2689,7 +2700,7 @@ var Store = class _Store {
   }
   claim(key) {
     if (this.g) throw badRequest("the handle of a lock has no claims; use the room");
-    return getOrMake(this.Or, key, () => new Claim(this.e, this.at(key), make => this.o(make)));
+    return getOrMake(this.Pr, key, () => new Claim(this.e, this.at(key), make => this.o(make)));
   }
   fenced(key, work, options = {}) {
     const {e: core, locks, b: storeName, defaults} = this;
@@ -2702,10 +2713,10 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.o(() => locks.Cn(this.qn(key), run, options, !1));
+    return this.o(() => locks.En(this.An(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.o(() => this.locks.Cn(this.qn(key), lock => work(lock), options, !0));
+    return this.o(() => this.locks.En(this.An(key), lock => work(lock), options, !0));
   }
   breakLock(key) {
     return this.o(async () => {
@@ -2722,7 +2733,7 @@ var Store = class _Store {
       }
     });
   }
-  qn(key) {
+  An(key) {
     const at = this.at(key);
     const isHeld = this.g?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -2742,8 +2753,8 @@ var matches = (patterns, name) => patterns?.some(p => p.endsWith("*") ? name.sta
 
 var Watch = class {
   constructor(options = {}) {
-    this.ve = copy(options, "watch");
-    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.ve;
+    this.be = copy(options, "watch");
+    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.be;
     const lists = [ keys ?? [], topics ?? [], ...Object.values(stores ?? {}) ];
     const valid = lists.every(Array.isArray) && "count" === (peers ?? "count") && "own" === (locks ?? "own");
     if (!valid || Object.keys(unknown).length) {
@@ -2769,7 +2780,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.Os = patterns, this.On = !!interval2, this.hello = {
+    }), this.xs = patterns, this.xn = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       kept: !0,
@@ -2779,19 +2790,19 @@ var Watch = class {
       own_locks: locks && !0
     };
   }
-  ws(at) {
-    if (!this.Os || matches(this.Os[at.store], at.key)) return at;
+  ks(at) {
+    if (!this.xs || matches(this.xs[at.store], at.key)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  Rt(topic) {
-    if (!matches(this.ve.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
+  Ct(topic) {
+    if (!matches(this.be.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  An() {
-    if (this.ve.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  Kn() {
+    if (this.be.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  xr() {
-    this.An(), this.Rt("~presence");
+  jr() {
+    this.Kn(), this.Ct("~presence");
   }
 };
 
@@ -2822,7 +2833,7 @@ var Room = class extends Store {
     });
     const savedFor = recall(name, self);
     const core = new Core({
-      Jn: name,
+      Hn: name,
       servers,
       WebSocket,
       token: options.token,
@@ -2837,32 +2848,32 @@ var Room = class extends Store {
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this.R = self, this.js = copy({
+    this._ = self, this.Ts = copy({
       name: options.name,
       ref,
       data
-    }), this.Ss = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.Ps = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.n("complete", () => resolve(this)), core.n("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
-    }), this.ready.catch(() => {}), this.Ps = watchPage(name, core, self), core.n("self differs", () => this.Kn({
+    }), this.ready.catch(() => {}), this.js = watchPage(name, core, self), core.n("self differs", () => this.Ln({
       name: "",
       data: null,
-      ...this.js
+      ...this.Ts
     }).catch(() => {}));
   }
   get status() {
     return this.e.s.status;
   }
   get error() {
-    return this.e.s.H;
+    return this.e.s.G;
   }
   get node() {
     return this.e.node;
   }
   get rev() {
-    return this.e.ys ?? 0;
+    return this.e.gs ?? 0;
   }
   get time() {
-    return Math.round(now() + this.e.s.Ee);
+    return Math.round(now() + this.e.s._e);
   }
   onStatus(listener) {
     return this.e.n("status", listener);
@@ -2877,25 +2888,25 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.Ln().peers;
+    return this.In().peers;
   }
   get others() {
-    return this.e.watch.An(), this.Ln().others;
+    return this.e.watch.Kn(), this.In().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.t.peers.size;
   }
-  Ln() {
-    const {St: version, t: replica} = this.e;
-    if (this.xs?.version !== version) {
+  In() {
+    const {kt: version, t: replica} = this.e;
+    if (this.Ss?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.xs = {
+      this.Ss = {
         version,
         peers,
-        others: peers.filter(p => this.e.bn(p))
+        others: peers.filter(p => this.e.wn(p))
       };
     }
-    return this.xs;
+    return this.Ss;
   }
   get self() {
     return this.e.t.peers.get(this.e.self);
@@ -2920,14 +2931,14 @@ var Room = class extends Store {
     return this.e.n("snapshot", listener);
   }
   setSelf(self) {
-    return this.o(() => this.Kn(self));
+    return this.o(() => this.Ln(self));
   }
-  async Kn(self) {
+  async Ln(self) {
     const own = copy(self, "self");
-    Object.assign(this.js, own), await ask(this.e, {
+    Object.assign(this.Ts, own), await ask(this.e, {
       ...own,
       do: "set_self"
-    }), Object.assign(this.R, own);
+    }), Object.assign(this._, own);
   }
   auth(token) {
     return this.o(async () => {
@@ -2936,8 +2947,8 @@ var Room = class extends Store {
         do: "auth",
         token: token.trim()
       });
-      const {Te: tokens2} = this.e.s;
-      return "string" == typeof tokens2.et && (tokens2.et = token), role;
+      const {Ce: tokens2} = this.e.s;
+      return "string" == typeof tokens2.Xe && (tokens2.Xe = token), role;
     });
   }
   end() {
@@ -2979,32 +2990,32 @@ var Room = class extends Store {
         to,
         echo
       };
-      ephemeral ? this.e.s.Vt({
+      ephemeral ? this.e.s.Nt({
         ...op,
         ephemeral
-      }) : await this.e.i.call(tx => tx.add(op), rest);
+      }) : await this.e.r.call(tx => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    return this.e.watch.Rt(topic), this.e.n(`message ${topic}`, listener);
+    return this.e.watch.Ct(topic), this.e.n(`message ${topic}`, listener);
   }
   messages(topic) {
-    return this.e.watch.Rt(topic), this.e.t.dt(topic);
+    return this.e.watch.Ct(topic), this.e.t.ht(topic);
   }
   keptTopics() {
-    return [ ...this.e.t.F ].filter(([, list]) => list.length).map(([topic]) => topic);
+    return [ ...this.e.t.W ].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   hasOlder(topic) {
-    return this.e.t.Q.has(topic);
+    return this.e.t.X.has(topic);
   }
   loadOlder(topic, limit) {
     return this.o(() => loadOlder(this.e, topic, limit));
   }
   onMessages(topic, listener) {
     const {e: core} = this;
-    core.watch.Rt(topic);
+    core.watch.Ct(topic);
     const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.n(event, listener));
-    return this.ready.then(() => core.se.includes("kept_messages") || core.m(core.Ct("kept_messages")), () => {}), 
+    return this.ready.then(() => core.V.includes("kept_messages") || core.m(core.Pt("kept_messages")), () => {}), 
     () => stops.forEach(stop => stop());
   }
   deleteMessage(topic, id, options) {
@@ -3014,26 +3025,26 @@ var Room = class extends Store {
         topic,
         message: id
       });
-      await this.e.i.call(tx => tx.add(op), options).catch(e => {
-        throw this.e.Tt(e, "kept_messages");
+      await this.e.r.call(tx => tx.add(op), options).catch(e => {
+        throw this.e.St(e, "kept_messages");
       });
     });
   }
   setPresence(value) {
-    this.Ss.set(value);
+    this.Ps.set(value);
   }
   get presence() {
-    return this.e.watch.xr(), this.Ss.others;
+    return this.e.watch.jr(), this.Ps.others;
   }
   onPresence(listener) {
     return this.e.n("presence", listener);
   }
   giveUp() {
     const {s: connection} = this.e;
-    connection.close(connection.H ?? unreachable(connection.options.servers)), this.Ps();
+    connection.close(connection.G ?? unreachable(connection.options.servers)), this.js();
   }
   async leave() {
-    this.e.i.E = roomLeft, await this.e.kn(this.e.i.mr()), this.e.u.end(!0), this.Ps(), 
+    this.e.r.E = roomLeft, await this.e.On(this.e.r.vr()), this.e.f.end(!0), this.js(), 
     await this.e.s.leave();
   }
 };

@@ -159,18 +159,14 @@ import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
 // src/numbers.ts
 import { exactNumber } from "../client/index.js";
 var marker;
-var hasFragileNumber = (holder, inArray = false) => Object.entries(holder).some(
-  ([field, value]) => value && typeof value === "object" ? hasFragileNumber(value, inArray || Array.isArray(value)) : exactNumber(holder, field) !== void 0 && (inArray || Math.abs(value) > Number.MAX_SAFE_INTEGER)
+var hasRoundedInteger = (holder) => Object.entries(holder).some(
+  ([field, value]) => isContainer(value) ? hasRoundedInteger(value) : exactNumber(holder, field) !== void 0 && Math.abs(value) > Number.MAX_SAFE_INTEGER
 );
 var isContainer = (value) => typeof value === "object" && value !== null;
 var mark = (digits) => (marker ?? (marker = crypto.randomUUID())) + digits;
 var WatchedValue = class {
   constructor(entry) {
-    this.entry = entry;
     __publicField(this, "holder");
-    __publicField(this, "reads", /* @__PURE__ */ new Set());
-    /** By stored object: the rounded fields that were read, and not assigned the same double since. */
-    __publicField(this, "copied", /* @__PURE__ */ new Map());
     __publicField(this, "cleanUps", []);
     __publicField(this, "isEncoding", false);
     this.holder = { value: structuredClone(entry.value) };
@@ -182,43 +178,29 @@ var WatchedValue = class {
       if (isContainer(value)) this.watch(value, stored[field]);
       const digits = exactNumber(stored, field);
       if (!digits) continue;
-      const copied = this.copied.get(stored) ?? /* @__PURE__ */ new Set();
-      this.copied.set(stored, copied);
-      const get = () => {
-        if (this.isEncoding) return mark(digits);
-        this.reads.add(value);
-        copied.add(field);
-        return value;
-      };
-      const set = (next) => {
-        if (next === value) copied.delete(field);
-        Reflect.defineProperty(own, field, { value: next, writable: true });
-      };
+      const get = () => this.isEncoding ? mark(digits) : value;
+      const set = (next) => Reflect.defineProperty(own, field, { value: next, writable: true });
       Object.defineProperty(own, field, { get, set });
       this.cleanUps.push(() => Object.getOwnPropertyDescriptor(own, field)?.get && set(value));
     }
   }
-  /** Returns the function's result for `withDigits`, and ends the watching. Refuses a copy of a rounded number. */
+  /** Returns the function's result for `withDigits`, and ends the watching. */
   encode(result) {
     this.isEncoding = true;
     try {
-      const value = copy(result);
-      this.refuseCopies(value, this.entry, "value");
-      return value;
+      return copy(result);
     } finally {
       this.isEncoding = false;
       for (const cleanUp of this.cleanUps) cleanUp();
     }
   }
-  /** In a new place, a copy would lose its digits. In its own, it cannot be told from an assignment of that double. */
-  refuseCopies(value, stored, field) {
-    const old = stored?.[field];
-    if (value === old ? this.copied.get(stored)?.has(field) : this.reads.has(value)) {
-      throw badRequest("a number with more digits than JavaScript can hold cannot be copied; edit in place, or use set");
-    }
-    if (isContainer(value)) for (const name of Object.keys(value)) this.refuseCopies(value[name], old, name);
-  }
 };
+var exactCopy = (value) => JSON.parse(
+  JSON.stringify(value, function(field, item) {
+    const digits = exactNumber(this, field);
+    return digits ? mark(digits) : item;
+  })
+);
 var withDigits = (json) => marker ? json.replace(RegExp(`"${marker}([-+.\\w]+)"`, "g"), "$1") : json;
 
 // src/liveness.ts
@@ -602,7 +584,8 @@ function atomicOperation(verb, store, key, operand, options = {}) {
   const [field, ...known] = atomics[verb];
   checkOptions(options, [...known, "initial"]);
   const { maxLength, ...rest } = copy(options);
-  return { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ...rest };
+  const operation = { do: verb, store, key, [field]: copy(operand), max_length: maxLength, ...rest };
+  return verb === "remove" ? { ...operation, values: exactCopy(operand) } : operation;
 }
 function refuseComputed(op) {
   if (op && `${op.do}` in atomics) throw badRequest(`${op.key} cannot be read after an atomic operation on it`);
@@ -750,10 +733,14 @@ var _ServerStore = class _ServerStore {
   async delete(key) {
     await __privateGet(this, _api).commit([{ do: "delete", store: __privateGet(this, _name), key }]);
   }
-  /** Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`. */
+  /**
+   * Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`
+   * or for an integer that JavaScript would round.
+   */
   async add(key, by, options) {
     const results = await __privateGet(this, _api).apply([atomicOperation("add", __privateGet(this, _name), key, by, options)]);
-    return results?.[0]?.value ?? Number.NaN;
+    const result = results?.[0] ?? {};
+    return result.value === void 0 || hasRoundedInteger(result) ? Number.NaN : result.value;
   }
   /** Appends items to a list without conflicts, starting from `initial` or `[]`. */
   async append(key, items, options) {
@@ -774,7 +761,7 @@ var _ServerStore = class _ServerStore {
   change(key, change) {
     return transact(__privateGet(this, _api), __privateGet(this, _name), async (tx) => {
       const entry = await tx.stored(key);
-      if (entry && hasFragileNumber(entry)) {
+      if (entry && hasRoundedInteger(entry)) {
         throw badRequest(
           `${JSON.stringify(key)} has a number that JavaScript would round; changing it would corrupt it`
         );

@@ -23,7 +23,10 @@ export declare class ServerStore<S extends object = Record<string, any>> {
     set<K extends KeyOf<S>>(key: K, value: S[K], options?: SetOptions): Promise<void>;
     /** Deletes a key, if it exists. */
     delete(key: KeyOf<S>): Promise<void>;
-    /** Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`. */
+    /**
+     * Adds to a number without conflicts, starting from `initial` or 0. Returns the sum, or `NaN` without `read`
+     * or for an integer that JavaScript would round.
+     */
     add<K extends KeyOf<S>, P extends Path = []>(key: K, by: AmountFor<FieldAt<S[K], P>>, options?: AddOptions<P> & {
         initial?: S[K];
     }): Promise<number>;
