@@ -199,6 +199,13 @@ async def test_a_change_is_not_refused_for_the_size_of_a_write_before_it(room):
     assert (results[0].code, results[1]) == ("limit_exceeded", "y")
 
 
+async def test_append_and_remove_return_the_list_at_their_path(call):
+    assert await call("remove", "show", [1], path=["in", "seats"]) == []
+    assert await call("append", "show", [1, 2], path=["in", "seats"], initial={"stock": 1}) == [1, 2]
+    assert await call("remove", "show", [1], path=["in", "seats"]) == [2]
+    assert await call("remove", "show", [1], path=["missing", "seats"]) == []
+
+
 async def test_a_bound_is_final_also_in_a_transaction(call, backend):
     assert await call("add", "show", -1, path=["stock"], min=0, initial={"stock": 1}) == 0
     runs = []

@@ -90,8 +90,9 @@ class Batch:
         """Return the request, or None if there is nothing to send."""
         if len(self._bodies) < 2:
             return next(iter(self._bodies), None)
+        stop = "stop_unless_bound" if "stop_unless_bound" in self.core.features else "stop_on_conflict"
         items = (
-            f'{{"stop_on_conflict":true,{body[1:]}' if write.rebuilds else body
+            f'{{"{stop}":true,{body[1:]}' if write.rebuilds else body
             for write, body in zip(self.writes, self._bodies, strict=True)
         )
         return f'{{"do":"writes","writes":[{",".join(items)}]}}'

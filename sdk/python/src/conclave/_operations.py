@@ -59,7 +59,7 @@ def conditional(write: Object, rev: int) -> Object:
     return {**write, "if": {"rev": rev} if rev else {"absent": True}}
 
 
-def computed(key: str, result: Object) -> Any:
+def computed(do: str, key: str, fields: Object, result: Object) -> Any:
     """Return the value that the servers have computed for a write.
 
     A repeat has none if the entry has changed since, and the present value would be another caller's result. Without a
@@ -67,7 +67,11 @@ def computed(key: str, result: Object) -> Any:
     """
     if "value" not in result and result.get("repeated"):
         raise unknown_result(key, "the first response was lost, and the servers have not kept the value")
-    return result.get("value")
+    value = result.get("value")
+    if do != "add":  # the servers return only a sum without the objects around it
+        for name in fields.get("path", ()):
+            value = value.get(name, []) if isinstance(value, dict) else value
+    return value
 
 
 def item_list(items: Iterable[object]) -> list[object]:

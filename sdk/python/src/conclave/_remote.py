@@ -121,7 +121,7 @@ class Remote:
         return {**ok["results"][0], "repeated": ok.get("repeated")}
 
     async def compute(self, do: str, key: str, options: WriteOptions, **fields: object) -> Any:
-        return computed(key, await self.write(do, key, options, **fields))
+        return computed(do, key, fields, await self.write(do, key, options, **fields))
 
     async def _commit(self, operations: list[Operation], conditions: list[Object], timeout: float) -> Object:
         """Send a transaction under the locks. It raises `conflict` if one of the conditions does not hold."""

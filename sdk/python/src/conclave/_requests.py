@@ -64,9 +64,9 @@ class Requests:
 
     def connected(self, send: Callable[[str], None]) -> None:
         self._send, self._unavailable_up_to, self.uplink = send, None, Uplink()
-        for request in self._open:
-            if not request.timer:
-                self._transmit(request)
+        # Ids must grow, and `_by_id` is in their order.
+        for request in [*self._by_id.values(), *(r for r in self._open if r.id is None and not r.timer)]:
+            self._transmit(request)
 
     def disconnected(self, error: ConclaveError) -> None:
         self._send = None
@@ -121,8 +121,8 @@ class Requests:
             request.id, request.late_from = None, math.inf
             pause = retry_after(error) + backoff(0, 0.1, 0.1)
             request.timer = asyncio.get_running_loop().call_later(pause, self._transmit, request)
-        elif request.ids > 1 and request.repeats and error.details.get("field") == "do":
-            message = "the response was lost, and this server is too old to repeat it; the write may be applied"
+        elif request.kind == "write" and request.repeats and error.code == "bad_request":
+            message = f"the write may be applied; its repeat was refused: {error.message}"
             self.fail(request, ConclaveError("unknown_outcome", message, "unknown"))
         else:
             self.fail(request, maybe_applied(error) if request.repeats and _is_shut_out(error) else error)

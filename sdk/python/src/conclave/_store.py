@@ -253,7 +253,7 @@ class Store:
         return Claim(self._scope, self._watched(key))
 
     async def _compute(self, do: str, key: str, options: WriteOptions, **fields: object) -> Any:
-        return computed(key, await self._write(do, key, options, **fields))
+        return computed(do, key, fields, await self._write(do, key, options, **fields))
 
     async def _write(self, do: str, key: str, options: WriteOptions, **fields: object) -> Object:
         place, scope = (self._store, key), self._scope.under(options.get("under"))

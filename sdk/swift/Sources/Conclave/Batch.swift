@@ -41,11 +41,14 @@ struct Batch {
     self.replica = Replica()  // Otherwise the next event would copy a whole store.
   }
 
-  var request: JSONValue {
+  func request(features: [JSONValue]) -> JSONValue {
     if bodies.count == 1 { return bodies[0] }
     var items = bodies
-    for index in items.indices where writes[index].traits.retriesConflicts { items[index]["stop_on_conflict"] = true }
-    return ["do": "writes", "writes": JSONValue(items)]
+    let stop = features.contains("stop_unless_bound") ? "stop_unless_bound" : "stop_on_conflict"
+    for index in items.indices where writes[index].traits.retriesConflicts { items[index][stop] = true }
+    var request: JSONValue = ["do": "writes", "writes": JSONValue(items)]
+    if features.contains("sums_only") { request["sums_only"] = true }
+    return request
   }
 
   /// Returns the operations so far that may write a key.

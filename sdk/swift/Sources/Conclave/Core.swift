@@ -25,10 +25,9 @@ final class Core: Monitor, @unchecked Sendable {
   private var partialSnapshot = Replica()
   /// The number of peers, if the node sends it instead of their list.
   private(set) var peerCount: Int?
-  private(set) var serverKeepsMessages = false
+  private(set) var features: [JSONValue] = []
   /// To how many messages the node cuts each topic of a snapshot.
   private var keptLast: Int?
-  private var serverKeepsPresence = false
   private var isNewSession = false
 
   private var joining: (call: Call<Void>, timer: Timer)?
@@ -95,8 +94,7 @@ final class Core: Monitor, @unchecked Sendable {
     let isNewPeer = !peerID.isEmpty && welcome["peer_resumed"] != true
     peerID = welcome["peer"]?.string ?? peerID
     writer.maxWrites = max(1, welcome["max_writes"]?.int ?? 1)
-    serverKeepsPresence = welcome["features"]?.array?.contains("presence") == true
-    serverKeepsMessages = welcome["features"]?.array?.contains("kept_messages") == true
+    features = welcome["features"]?.array ?? []
     keptLast = welcome["ignored"]?.array?.contains("kept_last") == true ? nil : options.watch.messages
     if welcome["options"]?.array?.contains("peer_count") != true { peerCount = nil }
     if isNewPeer {
@@ -203,7 +201,7 @@ final class Core: Monitor, @unchecked Sendable {
     if event["peer"]?["peer"]?.string == peerID {
       if event["reason"] == "removed" { connection.announcedEnd = ConclaveError(.forbidden, "this peer was removed") }
       presence.rightsChanged()
-    } else if !serverKeepsPresence && (event["state"] == "joined" || event["state"] == "attached") {
+    } else if !features.contains("presence") && (event["state"] == "joined" || event["state"] == "attached") {
       presence.send()
     }
   }

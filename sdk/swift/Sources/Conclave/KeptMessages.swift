@@ -39,7 +39,7 @@ extension ConclaveRoom {
   public func kept(_ topic: String) throws -> [KeptMessage] {
     try core.options.watch.check(topic: topic)
     return try core.sync {
-      guard core.serverKeepsMessages else {
+      guard core.features.contains("kept_messages") else {
         throw ConclaveError(.badRequest, "the servers are too old for kept messages")
       }
       return core.replica.kept[Name(topic)] ?? []

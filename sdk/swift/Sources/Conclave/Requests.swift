@@ -74,10 +74,10 @@ final class Requests {
     send(["do": "cancel", "request": JSONValue(id)], .ofPeer) { _ in }
   }
 
-  /// Sends all open requests over a new socket.
+  /// Sends all open requests over a new socket. Ids must grow, so those that have none yet go last.
   func resend() {
     (unavailableUpTo, uplink) = (nil, Uplink())
-    for request in open { transmit(request) }
+    for request in open.sorted(by: { ($0.id ?? .max) < ($1.id ?? .max) }) { transmit(request) }
   }
 
   /// When the oldest request that should have a response was sent.
@@ -149,8 +149,8 @@ final class Requests {
       }
       return
     }
-    if request.repeats > 0 && request.ids > 1 && error.details["field"] == "do" {
-      let message = "the response was lost, and this server is too old to repeat it; the write may have been applied"
+    if request.repeats > 0 && request.kind == .write && error.code == .badRequest {
+      let message = "the write may have been applied; its repeat was refused: \(error.message)"
       return finish(request, .failure(ConclaveError(.unknownOutcome, message, retry: .unknown)))
     }
     // The servers check that the user may be in the room before they look for an earlier copy, and other rights after.

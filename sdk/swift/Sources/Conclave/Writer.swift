@@ -166,7 +166,7 @@ final class Writer {
     waiting = waiting[(end + 1)...]
     let sentAt = now()
     weak var sent: Requests.Request?
-    let request = Requests.Request(batch.request, .write) { [self] result in
+    let request = Requests.Request(batch.request(features: core.features), .write) { [self] result in
       switch result {
       case .success(let response):
         core.lease.confirm(sentAt: sentAt)

@@ -99,12 +99,13 @@ final class Batch {
   }
 
   /// Returns the request, or null if there is nothing to send.
-  String? request() {
+  String? request(bool Function(String) hasFeature) {
     if (_bodies.length < 2) return _bodies.firstOrNull;
+    final stop = hasFeature('stop_unless_bound') ? 'stop_unless_bound' : 'stop_on_conflict';
     final items = [
-      for (final (i, body) in _bodies.indexed)
-        writes[i].conditional ? '{"stop_on_conflict":true,${body.substring(1)}' : body,
+      for (final (i, body) in _bodies.indexed) writes[i].conditional ? '{"$stop":true,${body.substring(1)}' : body,
     ];
-    return '{"do":"writes","writes":[${items.join(',')}]}';
+    final options = hasFeature('sums_only') ? '"sums_only":true,' : '';
+    return '{"do":"writes",$options"writes":[${items.join(',')}]}';
   }
 }

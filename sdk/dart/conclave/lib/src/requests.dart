@@ -92,7 +92,9 @@ final class Requests {
     _send = send;
     uplink = Uplink();
     _unavailableUpTo = null;
-    _open.where((request) => request._pause == null).toList().forEach(_transmit);
+    // Ids must grow, so the requests that have none yet go last.
+    final repeats = _open.where((request) => request._id != null).toList()..sort((a, b) => a._id! - b._id!);
+    [...repeats, ..._open.where((request) => request._id == null && request._pause == null)].forEach(_transmit);
   }
 
   void disconnected(ConclaveException why) {
@@ -150,9 +152,9 @@ final class Requests {
     if (safe ? isRepeat : e.retry == ConclaveRetry.unknown && e.code == 'unknown_outcome') {
       return _redial(e, retryAfter(e) + backoff(request._repeats, base: 50, limit: 2000));
     }
-    if (isRepeat && request._ids > 1 && e.details['field'] == 'do') {
-      const message = 'the response was lost, and this server is too old to repeat it; the write may be applied';
-      return _fail(request, const ConclaveException('unknown_outcome', message, retry: ConclaveRetry.unknown));
+    if (isRepeat && request._delivery == Delivery.write && e.code == 'bad_request') {
+      final message = 'the write may be applied; its repeat was refused: ${e.message}';
+      return _fail(request, ConclaveException('unknown_outcome', message, retry: ConclaveRetry.unknown));
     }
     if (!safe || request._delivery == Delivery.write || request._cancelled) {
       // The servers check that the user may be in the room before they look for an earlier copy, other rights after.

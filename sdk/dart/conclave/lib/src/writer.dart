@@ -111,7 +111,7 @@ final class Writer {
     } catch (error, trace) {
       return first.finish(error: error, trace: trace); // its function has thrown, or has made too large a request
     }
-    final request = batch.request();
+    final request = batch.request(_connection.hasFeature);
     if (request == null) return first.finish();
     int? pause;
     try {

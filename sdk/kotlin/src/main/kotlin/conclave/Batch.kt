@@ -34,12 +34,16 @@ internal class Batch(val state: State, private var lengthLeft: Long) {
         return true
     }
 
-    fun request(): JsonObject = bodies.singleOrNull() ?: fields(
-        "do" to "writes",
-        "writes" to bodies.zip(writes) { body, write ->
-            if (write.isConditional) JsonObject(body + fields("stop_on_conflict" to true)) else body
-        },
-    )
+    fun request(welcome: JsonObject): JsonObject {
+        val stop = if (welcome.lists("features", "stop_unless_bound")) "stop_unless_bound" else "stop_on_conflict"
+        return bodies.singleOrNull() ?: fields(
+            "do" to "writes",
+            "sums_only" to true.takeIf { welcome.lists("features", "sums_only") },
+            "writes" to bodies.zip(writes) { body, write ->
+                if (write.isConditional) JsonObject(body + fields(stop to true)) else body
+            },
+        )
+    }
 
     fun isWritten(place: Place): Boolean = operations.any { it.affects(place) }
 

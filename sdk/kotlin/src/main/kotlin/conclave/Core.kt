@@ -116,7 +116,7 @@ internal class Core(room: String, options: RoomOptions) {
         if (!welcome.flag("stream_resumed")) replica.reset()
         val peerCount = state.value.peerCount.takeIf { welcome.lists("options", "peer_count") }
         state.value = state.value.copy(self = welcome.string("peer"), peerCount = peerCount)
-        writer.maxWrites = welcome.long("max_writes")?.toInt() ?: 1
+        writer.welcome = welcome
         keepsMessages = welcome.lists("features", "kept_messages")
         older.keptLast = watch.messages.takeUnless { welcome.lists("ignored", "kept_last") }
         requests.connected(socket)

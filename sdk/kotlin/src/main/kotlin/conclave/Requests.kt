@@ -12,7 +12,7 @@ private const val MAX_REQUEST_BYTES = 2 shl 20
 /** How long a request without a response is repeated on new sockets. */
 internal enum class Lifetime { SOCKET, PEER, SESSION }
 
-internal class Request(val id: Long, val text: String, val lifetime: Lifetime, val ids: Int) {
+internal class Request(val id: Long, val text: String, val lifetime: Lifetime) {
     val response = CompletableDeferred<JsonObject>()
     var repeats = 0
 
@@ -38,7 +38,7 @@ internal class Requests(private val onSent: () -> Unit) {
     fun start(body: JsonObject, lifetime: Lifetime, ids: Int = 1): Request {
         val id = nextId()
         lastId += ids - 1 // It takes one for each write.
-        val request = Request(id, JsonObject(mapOf("id" to JsonPrimitive(id)) + body).toText(), lifetime, ids)
+        val request = Request(id, JsonObject(mapOf("id" to JsonPrimitive(id)) + body).toText(), lifetime)
         val size = request.text.utf8Size()
         if (size > MAX_REQUEST_BYTES) {
             val details = fields("max" to MAX_REQUEST_BYTES, "actual" to size)
@@ -146,8 +146,8 @@ internal class Requests(private val onSent: () -> Unit) {
             return
         }
         open.remove(request.id)
-        if (isRepeat && request.ids > 1 && error.details.string("field") == "do") {
-            val message = "the response was lost, and this server is too old to repeat it; the write may be applied"
+        if (isRepeat && request.lifetime == Lifetime.SESSION && error.code == "bad_request") {
+            val message = "the write may be applied; its repeat was refused: ${error.message}"
             request.response.completeExceptionally(ConclaveException("unknown_outcome", message, Retry.UNKNOWN))
             return
         }

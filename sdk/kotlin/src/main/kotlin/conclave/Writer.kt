@@ -66,8 +66,9 @@ internal class Writer(private val core: Core) {
     private var attempts = 0
     private var allConflicts = 0L
 
-    /** How many writes the server takes in one request. */
-    var maxWrites = 1
+    /** The response to the last `hello`, which says what the server supports. */
+    var welcome = fields()
+    private val maxWrites get() = welcome.long("max_writes")?.toInt() ?: 1
 
     /** Why no more writes are accepted. */
     var ended: ConclaveException? = null
@@ -157,7 +158,7 @@ internal class Writer(private val core: Core) {
         val writes = batch.writes
         val sentAt = Clock.now()
         try {
-            val request = core.requests.start(batch.request(), Lifetime.SESSION, ids = writes.size)
+            val request = core.requests.start(batch.request(welcome), Lifetime.SESSION, ids = writes.size)
             writes.forEach { it.isSent = true }
             val response = request.response.await()
             core.lease.confirm(sentAt)
