@@ -113,6 +113,7 @@ func (c *cluster) start(i int) error {
 		"--http", c.http[i], "--peer", c.peers[i], "--peer-advertise", advertised[i],
 		"--join", strings.Join(advertised, ","), "--bootstrap-expect", "3",
 		"--auth", "jwt", "--keys", filepath.Join(c.dir, "keys.yaml"), "--timeout", c.timeout.String(),
+		"--profiles", "{tight: {writes_per_s: 40, writes_burst: 4}}",
 		"--address-share", "100", "--log-level", "warn", "--until-stdin-ends")
 	cmd.Env = []string{"SCENARIOS_SECRET=" + c.secret} // without the developer's CONCLAVE_ variables
 	node, err := startProcess(cmd, filepath.Join(c.dir, id+".log"))

@@ -47,7 +47,7 @@ func (r *run) compare(ctx context.Context, s *step) error {
 	}
 	for i, call := range calls {
 		a, b := want.outcomes[i], got.outcomes[i]
-		if summary(a) != summary(b) && (a.OK == nil || b.Error.text("code") != "unknown_result") {
+		if summary(a) != summary(b) && !lostWithResponse(a, b) {
 			return fmt.Errorf("call %d, %.200s: awaited %.300s, otherwise %.300s", i, call.text, encode(a), encode(b))
 		}
 	}
@@ -58,6 +58,13 @@ func (r *run) compare(ctx context.Context, s *step) error {
 		return fmt.Errorf("the events: awaited %q, otherwise %q", want.revisions, got.revisions)
 	}
 	return nil
+}
+
+// lostWithResponse reports whether a repeat has admitted that it does not know what the awaited call was told.
+func lostWithResponse(awaited, repeated outcome) bool {
+	code := repeated.Error.text("code")
+	return awaited.OK != nil && code == "unknown_result" ||
+		awaited.Error.text("code") == "bad_request" && code == "unknown_outcome"
 }
 
 // summary leaves out the value in the local copy, which may include later writes.
@@ -82,6 +89,10 @@ func randomWrites(random *rand.Rand, count int, mode string) []*step {
 		`"set","key":"locked","value":1`,
 		`"change","key":"locked","plus":1`,
 		`"set","key":"","value":1`,
+		`"lock","key":"$name/lock$index","fenced":true`,
+	}
+	if mode != "events" { // only these clients can change their peer
+		forms = append(forms, `"set_self","value":$index`)
 	}
 	if mode == "events" {
 		forms = append(forms,
@@ -155,7 +166,7 @@ func (h *history) record(ws *websocket.Conn, name, request string) error {
 		}
 		for _, e := range frame.Events {
 			before, after, own := strings.Cut(e.text("key")+e.text("topic"), name)
-			if !own {
+			if !own || e.text("type") == "lock" { // a write may overtake an acquire that was refused
 				continue
 			}
 			key := before + after

@@ -120,6 +120,13 @@ class Client {
             ..add(key, -1, path: ['stock'], min: 0)
             ..append(key, ['x'], path: ['sold'], maxLength: call['count'] as int),
         );
+      case 'ticket':
+        final plus = call['plus'] as int;
+        await store.transact((tx) {
+          if (tx.containsKey(key) != plus > 0) return;
+          plus > 0 ? tx.delete(key) : tx.set(key, {'seat': 4});
+          tx.add('stock', plus, min: 0);
+        });
       case 'count':
         final prefix = call['prefix'] as String;
         await store.transact(

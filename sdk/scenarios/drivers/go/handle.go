@@ -78,6 +78,10 @@ func (h *handle) run(ctx context.Context, c call, ok fields) (err error) {
 		return room.deleteMessage(ctx, c)
 	case "buy":
 		return room.buy(ctx, c)
+	case "ticket":
+		return room.ticket(ctx, c)
+	case "set_self":
+		return room.SetSelf(ctx, client.Self{Data: json.RawMessage(c.Value)})
 	case "count":
 		return room.countAndClear(ctx, c)
 	case "lock":

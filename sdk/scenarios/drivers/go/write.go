@@ -135,3 +135,21 @@ func (m *membership) buy(ctx context.Context, c call) error {
 	})
 	return err
 }
+
+// ticket buys or returns a ticket, unless that has already been done.
+func (m *membership) ticket(ctx context.Context, c call) error {
+	_, err := client.Transact(ctx, m.Room, func(tx *client.Tx) error {
+		_, rev, err := client.GetAs[fields](ctx, tx, c.Key)
+		has := rev != 0
+		switch {
+		case err != nil || has != (c.Plus > 0):
+			return err
+		case has:
+			err = tx.Delete(c.Key)
+		default:
+			err = tx.Put(c.Key, fields{"seat": 4})
+		}
+		return errors.Join(err, tx.Add("stock", c.Plus, client.Min(0)))
+	})
+	return err
+}

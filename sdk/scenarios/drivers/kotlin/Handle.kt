@@ -95,6 +95,14 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
                 }
             }
 
+            "ticket" -> room.transact { tx ->
+                val plus = call.long("plus") ?: 0
+                if ((tx.get<JsonElement>(key) != null) == (plus > 0)) {
+                    if (plus > 0) tx.delete(key) else tx.set(key, mapOf("seat" to 4))
+                    tx.add("stock", plus, min = 0)
+                }
+            }
+
             "count" -> room.transact { tx ->
                 tx.set(key, tx.entries<JsonElement>(call.text("prefix")).size)
                 tx.deletePrefix(call.text("prefix"))

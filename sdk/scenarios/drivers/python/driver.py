@@ -182,6 +182,18 @@ class Client:
         await self.room.add(c["key"], 1, path=["tries"], max=4, initial={"stock": 2})
         await self.room.transact(buy)
 
+    async def ticket(self, c: Fields) -> None:
+        def ticket(tx: conclave.Transaction) -> None:
+            if bool(tx.get(c["key"])) != (c["plus"] > 0):
+                return
+            if c["plus"] > 0:
+                tx.delete(c["key"])
+            else:
+                tx.set(c["key"], {"seat": 4})
+            tx.add("stock", c["plus"], min=0)
+
+        await self.room.transact(ticket)
+
     async def count(self, c: Fields) -> None:
         def count(tx: conclave.Transaction) -> None:
             tx.set(c["key"], len(tx.to_dict(c["prefix"])))

@@ -92,6 +92,13 @@ final class Client {
         try transaction.add(key, -1, options: .init(path: ["stock"], min: 0))
         try transaction.append(key, ["x"], options: .init(path: ["sold"], maxLength: most))
       }
+    case "ticket":
+      let plus = call["plus"]?.int ?? 0
+      try await room.transact { transaction in
+        guard try (transaction.value(key, as: JSONValue.self) != nil) == (plus > 0) else { return }
+        if plus > 0 { transaction.delete(key) } else { try transaction.set(key, ["seat": 4]) }
+        try transaction.add("stock", plus, options: .init(min: 0))
+      }
     case "count":
       let prefix = call["prefix"]?.string ?? ""
       try await room.transact { transaction in

@@ -196,6 +196,15 @@ class Client {
         { deadline: 120_000 },
       )
     },
+    ticket: c =>
+      this.room.transact(
+        (state, tx) => {
+          if (!state[c.key] === c.plus > 0) return
+          state[c.key] = c.plus > 0 ? undefined : { seat: 4 }
+          tx.add('stock', c.plus, { min: 0 })
+        },
+        { deadline: 120_000 },
+      ),
     vote: c =>
       this.room.transact(
         (state, tx) => {
@@ -221,6 +230,7 @@ class Client {
       const { id } = this.room.messages(c.topic).find(m => text(m.data) === text(parse(c.value)))!
       return this.room.deleteMessage(c.topic, id, { deadline: 120_000 })
     },
+    set_self: c => this.room.setSelf({ data: parse(c.value) }),
     set_presence: c => this.room.setPresence(parse(c.value)),
     presence: c => ({ value: text(this.room.presence.get(this.room.peers.find(p => p.name === c.name)?.peer ?? '')) }),
 
