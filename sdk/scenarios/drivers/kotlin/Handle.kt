@@ -11,6 +11,7 @@ import conclave.change
 import conclave.entries
 import conclave.fields
 import conclave.flag
+import conclave.get
 import conclave.joinRoom
 import conclave.long
 import conclave.remove
