@@ -31,6 +31,7 @@ func TestHTTP_ABackendsRoomHasNoTimeout(t *testing.T) {
 			{"server", "PUT", "", `{"profile":"always",` + content + `}`, 0},
 			{"server", "PUT", "", `{"profile":"named",` + content + `}`, days90},
 			{"server", "PUT", "", `{"lasting":true,"silence_ms":5000,` + content + `}`, 5000},
+			{"server", "PUT", "", `{"lasting":true,"profile":"large","raise":true}`, 0},
 			{"server", "PUT", "", `{"lasting":true}`, days90},
 			{"server", "POST", "/peers?lasting=true", `{"ttl_ms":1000}`, days90},
 			{"host", "PUT", key + "?lasting=true", "1", days90},

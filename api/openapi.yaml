@@ -2241,7 +2241,8 @@ components:
           maximum: 315360000000
           description: >-
             The inactivity timeout of a persistent room (`lasting`), which only servers may set. It is at least 1000, or
-            0 for no timeout. The default is the profile's, otherwise 90 days, or none if a server sends `stores`.
+            0 for no timeout. The default is the profile's, otherwise 90 days, or none if a server opens the session with
+            `stores` or `raise`.
         stores: {type: object, propertyNames: {$ref: "#/components/schemas/Store"}, additionalProperties: {$ref: "#/components/schemas/Values"}}
         keep: {$ref: "#/components/schemas/Keep"}
       additionalProperties: false

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -46,7 +45,7 @@ func report(w io.Writer, err error, asJSON bool) {
 		refused = &shown
 	}
 	if asJSON {
-		line, _ := json.Marshal(refused) // of strings and decoded JSON: cannot fail
+		line, _ := marshalPlain(refused) // of strings and decoded JSON: cannot fail
 		fmt.Fprintf(w, "%s\n", line)
 		return
 	}
@@ -58,7 +57,7 @@ func report(w io.Writer, err error, asJSON bool) {
 	if refused.Code == wire.Conflict && refused.Details["exists"] == true {
 		cli.PrintLine(w, "  it is at version %v, rev %v", refused.Details["version"], refused.Details["rev"])
 		if value, ok := refused.Details["value"]; ok {
-			text, _ := json.Marshal(value) // it was decoded from JSON
+			text, _ := marshalPlain(value) // it was decoded from JSON
 			cli.PrintLine(w, "  its value is %.200s", text)
 		}
 	}

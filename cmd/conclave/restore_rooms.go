@@ -121,7 +121,7 @@ type leftOut struct {
 // unusedFor is how long a restored room lasts at least if nobody comes back to it.
 const unusedFor = time.Hour
 
-// openingBytes is how much content a room is opened with, in one step. The rest follows entry by entry.
+// openingBytes is how much content a room is opened with, in one step. The rest follows in transactions.
 const openingBytes = 1 << 20
 
 // openingEntryBytes bounds what each of those entries takes in the log besides its key and value.
@@ -142,11 +142,7 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 			return err
 		}
 	}
-	type late struct {
-		store string
-		entry *fsm.Entry
-	}
-	var rest []late
+	var rest importPlan
 	out := leftOut{Peers: s.Counts().Peers}
 	s.Barred(func(string) bool { out.Barred++; return true })
 	first, bytes := map[string]map[string]any{}, 0
@@ -159,8 +155,10 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 			case e.Expires == 0 && bytes+len(e.Value) < openingBytes:
 				bytes += openingEntryBytes + len(e.Key) + len(e.Value)
 				first[store.Store][e.Key] = json.RawMessage(e.Value)
+			case e.Expires == 0:
+				rest.write(store.Store, e.Key, e.Value, 0)
 			default:
-				rest = append(rest, late{store.Store, e})
+				rest.write(store.Store, e.Key, e.Value, max(1000, e.Expires-view.Now()))
 			}
 			return true
 		})
@@ -173,14 +171,8 @@ func (r *restored) restore(ctx context.Context, h *client.HTTP, view *fsm.View, 
 	if err != nil {
 		return fmt.Errorf("open %s: %w", s.Room, err)
 	}
-	for _, l := range rest {
-		opts := []client.WriteOption{client.InStore(l.store), client.InSession(opened.Session)}
-		if l.entry.Expires != 0 {
-			opts = append(opts, client.TTL(max(time.Second, time.Duration(l.entry.Expires-view.Now())*time.Millisecond)))
-		}
-		if _, err := h.Put(ctx, s.Room, l.entry.Key, json.RawMessage(l.entry.Value), opts...); err != nil {
-			return fmt.Errorf("restore %s of %s: %w", l.entry.Key, s.Room, err)
-		}
+	if err := rest.run(ctx, h, opened); err != nil {
+		return fmt.Errorf("restore %s: %w", s.Room, err)
 	}
 	r.Restored = append(r.Restored, s.Room)
 	r.Entries += s.Counts().Keys - out.BoundEntries

@@ -107,7 +107,7 @@ refused if a limit would shrink, or if the room's policy names another profile.`
 	f.BoolVar(&lasting, "lasting", false, "make the room persistent: keep the session after its last peer has left")
 	f.StringVar(&silence, "silence", "",
 		"like --lasting, but end the session after this `time` of inactivity: 30d, 12h or never; default: 90d, "+
-			"or never for a session that is opened with --stores")
+			"or never for a session that is opened with --stores or --raise")
 	f.StringVar(&stores, "stores", "", "initial content as `JSON`: {store: {key: value}}; -: read it from standard input")
 	conn.Completes(cmd, cli.CompleteRooms)
 	return cmd

@@ -10,6 +10,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -103,11 +104,11 @@ type imported struct {
 	Deleted int `json:"deleted"`
 }
 
-// importRoom opens the room with as much as one request holds, and then writes what still differs from the file.
+// importRoom opens a new room with as much as one request holds, and then writes what still differs from the file.
 func importRoom(
 	ctx context.Context, h *client.HTTP, name string, file *roomFile, prune bool,
 ) (room *client.RoomInfo, done imported, err error) {
-	if room, err = h.OpenRoom(ctx, name, file.opening()...); err != nil {
+	if room, err = file.open(ctx, h, name); err != nil {
 		return nil, done, err
 	}
 	stores, err := h.Stores(ctx, name)
@@ -141,15 +142,7 @@ func importRoom(
 			return nil, done, err
 		}
 	}
-	for i, step := range plan.steps {
-		if _, err := h.Txn(ctx, name, step.txn(), client.InSession(room.Session)); err != nil {
-			if refusal, ok := errors.AsType[*wire.Error](err); ok && i > 0 {
-				refusal.Message += "; a part of the file was imported"
-			}
-			return nil, done, err
-		}
-	}
-	return room, done, nil
+	return room, done, plan.run(ctx, h, room)
 }
 
 // keys yields the stores and keys of the file in order.
@@ -163,6 +156,25 @@ func (f *roomFile) keys() iter.Seq2[string, string] {
 			}
 		}
 	}
+}
+
+// open returns the room's session, which it opens if there is none.
+func (f *roomFile) open(ctx context.Context, h *client.HTTP, name string) (*client.RoomInfo, error) {
+	switch live, err := h.Room(ctx, name); {
+	case errors.Is(err, client.ErrNoSession):
+	case err != nil:
+		return nil, err
+	case live.Lasting || !f.Lasting:
+		return live, nil
+	default: // without content, which the servers would hold against the limits of a new session
+		return h.OpenRoom(ctx, name, (&roomFile{Lasting: true}).opening()...)
+	}
+	room, err := h.OpenRoom(ctx, name, f.opening()...)
+	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == wire.LimitExceeded && f.Profile == "" {
+		problem, _, _ := strings.Cut(refusal.Message, ";") // the servers' advice is for a live room
+		refusal.Message = problem + `; for higher limits, add "profile": "large" to the file`
+	}
+	return room, err
 }
 
 // opening returns the options of a new session. They always have content, which makes the request an import for the

@@ -2,11 +2,14 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 
 	"conclave/client"
+	"conclave/client/wire"
 	"conclave/fsm"
 )
 
@@ -61,6 +64,20 @@ func (p *importPlan) stepFor(key string, value json.RawMessage) *importStep {
 	step := &importStep{merges: map[string]map[string]json.RawMessage{}, bytes: size}
 	p.steps = append(p.steps, step)
 	return step
+}
+
+// run applies the steps in a session.
+func (p *importPlan) run(ctx context.Context, h *client.HTTP, room *client.RoomInfo) error {
+	for i, step := range p.steps {
+		_, err := h.Txn(ctx, room.Room, step.txn(), client.InSession(room.Session))
+		if refusal, ok := errors.AsType[*wire.Error](err); ok && i > 0 {
+			refusal.Message += "; only a part of the entries was written"
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *importStep) txn() client.Txn {

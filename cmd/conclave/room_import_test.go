@@ -4,11 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"conclave/client"
 	"conclave/conclavetest"
+	"conclave/internal/tier"
 )
 
 // fileOf returns a persistent room with so many keys, of which the first 200 have a TTL.
@@ -26,11 +29,22 @@ func fileOf(profile string, keys int, value string) *roomFile {
 }
 
 func TestRoomImport_MoreThanOneRequest(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	cfg := conclavetest.Start(t)
 	h := newClient(t, cfg)
 	if _, _, err := importRoom(t.Context(), h, "full", fileOf("large", 20_000, "1"), false); err != nil {
 		t.Fatal(err)
+	}
+	// The live room's limits apply, not those of the default profile.
+	if _, _, err := importRoom(t.Context(), h, "full", fileOf("", 2000, "2"), false); err != nil {
+		t.Fatal(err)
+	}
+	backup := filepath.Join(t.TempDir(), "backup")
+	for _, args := range [][]string{{"snapshot", "save", backup}, {"snapshot", "restore", backup, "full", "--replace"}} {
+		if code := run(t.Context(), append(args, "--server", cfg.Servers[0]), nil, io.Discard, t.Output()); code != 0 {
+			t.Fatalf("%v: exit code %d", args, code)
+		}
 	}
 	got, _, err := exportRoom(t.Context(), cfg, "full")
 	if err != nil {
@@ -40,6 +54,10 @@ func TestRoomImport_MoreThanOneRequest(t *testing.T) {
 		t.Errorf("got %d keys and %d TTLs", keys, ttls)
 	}
 
+	_, _, err = importRoom(t.Context(), h, "small", fileOf("", 1201, "1"), false)
+	if !strings.Contains(fmt.Sprint(err), `add "profile": "large"`) {
+		t.Errorf("too many keys for a new room: %v", err)
+	}
 	if _, err := h.Put(t.Context(), "small", "old", 1, client.OpenLasting()); err != nil {
 		t.Fatal(err)
 	}

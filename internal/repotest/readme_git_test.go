@@ -41,8 +41,8 @@ func TestReadme_the_module_comes_from_a_git_URL(t *testing.T) {
 	}
 }
 
-// After `make rename`, a tagged repository can be installed as any Go program is, and its own tests still find their
-// packages.
+// After `make rename`, a tagged repository can be installed as any Go program is, and the tests of the
+// repository still pass in it.
 func TestRename_makes_the_module_installable(t *testing.T) {
 	tier.Long(t)
 	t.Chdir(root)
@@ -57,7 +57,7 @@ func TestRename_makes_the_module_installable(t *testing.T) {
 	if got := run(bin, "./conclave", "version"); !strings.HasPrefix(got, "conclave "+conclave.Version()) {
 		t.Errorf("the installed binary says %q", got)
 	}
-	run(repository, "go", "test", "-vet=off", "-run", "^TestArch_", "./internal/repotest")
+	run(repository, "go", "test", "-vet=off", "-short", "./internal/repotest")
 }
 
 // cloneOnLocalHost copies the checkout to a directory that git takes for https://git.example.com/conclave. run runs a

@@ -63,7 +63,7 @@ func (s *Handlers) PutRoom(c *gin.Context, in *web.Input) error {
 		in.Fault.Err = bad
 	}
 	cmd.Open, open.Keep = open, o.Keep()
-	if cmd.Txn = initialStores(o, &open.Limits); cmd.Txn != nil {
+	if cmd.Txn = initialStores(o, &open.Limits); cmd.Txn != nil || open.Raise {
 		s.svc.KeepData(open, s.front.SenderOf(c.Request))
 	}
 	o.Done()
