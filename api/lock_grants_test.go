@@ -143,7 +143,7 @@ func testGrants_afterTheStateWasReplaced(t *testing.T) {
 			var queue []func()
 			for owner, waiter := range map[string]uint64{"b": granted, "c": waits, "d": gone, "later": grant + 1} {
 				c, w := &told{}, g.Announce("r", "default", "k")
-				ends[owner] = c
+				ends[owner], w.Name = c, owner
 				queue = append(queue, func() { w.Queued(lock.Owner{Name: owner}, session, waiter, c.end) })
 			}
 			if early {
@@ -299,4 +299,38 @@ func testRegression_ARepeatedAcquireOfALockThatIsGone(t *testing.T) {
 	}
 	c.id = 20
 	c.must(nil, "acquire", `"key":"mic"`)
+}
+
+// After a restore, a wait that has ended must not take another instance's grant, or another request's, for its own.
+func TestG4_aRestoredWaitGetsOnlyItsOwnGrant(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		store := newTestStore(t)
+		svc := service.New(service.Config{Profile: protocol.StandardProfile, Profiles: protocol.Builtin}, store, nil)
+		open, _ := svc.NewSession("", 60_000)
+		held, err := store.Do(t.Context(), &fsm.Command{
+			Kind: fsm.CommandAcquire, Room: "r", Open: open, Caller: fsm.Caller{Owner: "web1"}, Acquire: &fsm.Acquire{
+				Store: "default", Key: "k", Lock: fsm.LockRequest{TTL: 60_000}, Node: testNode, Incarnation: 1,
+				Name: "w1", Instance: "a",
+			},
+		})
+		if err := protocol.Outcome(held, err); err != nil {
+			t.Fatal(err)
+		}
+		for _, test := range []struct {
+			instance, name string
+			waiter, want   uint64
+		}{
+			{"a", "w1", held.Fence - 1, held.Fence},
+			{"b", "w1", held.Fence - 1, 0},
+			{"a", "w2", held.Fence - 1, 0},
+			{"a", "w1", held.Fence + 1, 0},
+		} {
+			g, c := service.NewGrants(), &told{}
+			w := g.Announce("r", "default", "k")
+			w.Instance, w.Name = test.instance, test.name
+			w.Queued(lock.Owner{Name: "web1"}, held.Session, test.waiter, c.end)
+			g.Observe(&fsm.Published{View: store.View(), Restored: true})
+			c.is(t, test.want)
+		}
+	})
 }

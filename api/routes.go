@@ -28,6 +28,7 @@ func (s *Server) engine(first ...gin.HandlerFunc) *gin.Engine {
 	gin.SetMode(gin.ReleaseMode)
 	g := gin.New()
 	g.Use(first...)
+	g.Use(web.CloseUnlessReady(func() bool { return len(s.whyNotReady()) == 0 }))
 	// A redirected write could go to another key than the one that was meant.
 	g.RedirectTrailingSlash = false
 	g.HandleMethodNotAllowed = true

@@ -160,3 +160,37 @@ func TestG9_AFloorReplacesTheResponsesBelowIt(t *testing.T) {
 		t.Errorf("the sum is %s", got)
 	}
 }
+
+func TestG9_AFloorBelongsToOneUser(t *testing.T) {
+	w := newHTTPLine(t, NewestRules)
+	add := func(user string, number uint64) Result {
+		cmd := single("r", Caller{User: user}, Operation{Kind: OpAdd, Key: "n", Value: []byte("1")})
+		cmd.Idem, cmd.Floor = fmt.Sprintf("a-random-client-name.%016d", number), number
+		return w.one(cmd)
+	}
+	add("ada", 1)
+	add("bob", 900)
+	if r := add("ada", 1); !r.Repeated || r.Refusal != nil {
+		t.Errorf("a retry below another user's floor: %+v", r)
+	}
+	if r := add("ada", 2); r.Repeated || r.Refusal != nil {
+		t.Errorf("a new write below another user's floor: %+v", r)
+	}
+}
+
+func TestG6_AWaiterThatAsksAgainKeepsItsStart(t *testing.T) {
+	for rules, keeps := range map[int]bool{SixthRules: false, NewestRules: true} {
+		w := newHTTPLine(t, rules)
+		w.must(leaseCommand("job", "holder", "", 60_000, 0))
+		ask := leaseCommand("job", "web1", "a", 60_000, 15_000)
+		w.must(ask)
+		w.now += 13_000
+		again := leaseCommand("job", "web1", "a", 60_000, 15_000)
+		again.Acquire.Name = "the next round"
+		w.must(again)
+		queue := w.restartAfter(0).Lock(DefaultStore, "job").Record().Queue
+		if len(queue) != 2 || (queue[0].Since == queue[1].Since) != keeps {
+			t.Errorf("rules %d: got %+v", rules, queue)
+		}
+	}
+}

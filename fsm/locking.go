@@ -75,6 +75,11 @@ func (c *change) acquire(store, key string, req *LockRequest, w lock.Waiter, wai
 	w.Shared, w.Permits, w.Delay = req.Shared, req.Permits, req.Delay
 	w.Until, w.Place = c.s.now+wait, c.earlierPlace(store, key, &w)
 	old := c.ses.Lock(store, key)
+	if w.Place != 0 && c.has(waitsKeepTheirStart) {
+		if first := old.FirstPlace(&w); first != nil {
+			w.Since = first.Since
+		}
+	}
 	// Locks are immutable: the session's lock changes only with setLock.
 	l, a := old.Acquire(w, wait > 0, c.moment(store, key))
 	if no := c.ses.RefuseLease(c.s.now, w.TTL); no != nil && a.Outcome != lock.Refused {

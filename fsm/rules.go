@@ -96,6 +96,8 @@ const (
 
 	boundsNeedNotSkip  = 7 // see Txn.PassesBounds
 	valuesCanBeOmitted = 7 // see Txn.SumsOnly
+
+	waitsKeepTheirStart = 7 // a waiter over HTTP that asks again while it is in the queue
 )
 
 // has reports whether a rule is in force.

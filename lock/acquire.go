@@ -1,5 +1,7 @@
 package lock
 
+import "cmp"
+
 // Outcome says how an acquire ended.
 type Outcome uint8
 
@@ -53,7 +55,7 @@ func (l *Lock) Acquire(w Waiter, wait bool, t Moment) (*Lock, Answer) {
 	if !wait {
 		return l, Answer{Outcome: Refused}
 	}
-	w.ID, w.Since = t.Rev, t.Wall
+	w.ID, w.Since = t.Rev, cmp.Or(w.Since, t.Wall)
 	next := l.change()
 	next.addWaiter(&w)
 	return next, Answer{Outcome: Queued, Position: next.Position(w.ID), Waiter: w.ID}

@@ -55,6 +55,7 @@ func (s *Handlers) AcquireLock(c *gin.Context, in *web.Input) error {
 	}
 	w := s.svc.Grants.Announce(cmd.Room, a.Store, a.Key)
 	defer w.Forget()
+	w.Instance, w.Name = a.Instance, a.Name
 	// Wait for the outcome even if the client goes. Otherwise the small command that undoes a large acquire could
 	// overtake it. The node's deadline bounds the wait.
 	req := c.Request
@@ -77,7 +78,7 @@ func (s *Handlers) AcquireLock(c *gin.Context, in *web.Input) error {
 		left = s.leaseLeft(c.Request.Context(), held, left)
 	}
 	if err == nil && hasLeft(c.Request) { // nothing may wait between this check and the answer
-		undo, err = true, errRequestEnded
+		undo, err = true, web.ErrClientGone
 	}
 	if undo && !s.undoAcquire(c.Request.Context(), cmd, held.Session, err) {
 		err = wire.Errorf(wire.UnknownOutcome, "the wait could not be cancelled yet; the lock may still be granted")
@@ -157,10 +158,10 @@ func (s *Handlers) awaitGrant(
 			return g.Fence, false, nil
 		case <-look.C:
 			if hasLeft(req) {
-				return 0, true, errRequestEnded
+				return 0, true, web.ErrClientGone
 			}
 		case <-req.Context().Done():
-			return 0, true, errRequestEnded
+			return 0, true, web.ErrClientGone
 		case <-s.svc.Closing:
 			return 0, true, watch.ErrDraining
 		case <-limit.C:
@@ -171,9 +172,6 @@ func (s *Handlers) awaitGrant(
 
 // errLeaderless ends a wait whose end this node would not learn of. The node cannot cancel it at present either.
 var errLeaderless = wire.Errorf(wire.UnknownOutcome, "this node has lost touch with the leader; wait at another node")
-
-// errRequestEnded is the error of a request whose client is gone. Nobody reads it.
-var errRequestEnded = wire.Errorf(wire.UnknownOutcome, "the client ended the request")
 
 const (
 	// waitGrace is how long a request stays open after wait_ms, so that the leader can end the wait.

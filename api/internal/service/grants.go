@@ -52,6 +52,9 @@ type Wait struct {
 	replacedBy *fsm.View         // a restored state, which may include the end of the wait without publishing it
 	end        func(fsm.WaitEnd) // set by queued
 
+	// Instance and Name are those of an acquire over HTTP. The caller sets them before it calls Queued.
+	Instance, Name string
+
 	Told int // the place in line that a socket's client knows; only the writer of the socket uses it
 }
 
@@ -246,7 +249,9 @@ func (w *Wait) outcomeIn(v *fsm.View) (_ fsm.WaitEnd, over bool) {
 	if l.Waiter(w.place.waiter) != nil {
 		return grant, false
 	}
-	if h := l.Holder(w.owner); h != nil {
+	// The owner's other grants are older than the wait, or another instance's, or another request may take them back.
+	h := l.HolderFor(w.owner, w.Instance)
+	if h != nil && h.Fence > w.place.waiter && h.Instance == w.Instance && (h.Name == "" || h.Name == w.Name) {
 		grant.Fence = h.Fence
 		return grant, true
 	}

@@ -114,8 +114,15 @@ func (s *Front) Fail(c *gin.Context, err error) {
 	s.FailStatus(c, wire.Codes[e.Code].Status, e)
 }
 
+// ErrClientGone is the error of a request whose client has hung up. Nobody reads it.
+var ErrClientGone = wire.Errorf(wire.UnknownOutcome, "the client ended the request")
+
 func (s *Front) FailStatus(c *gin.Context, status int, e *wire.Error) {
-	s.metrics.Errors.WithLabelValues(string(e.Code)).Inc()
+	if e == ErrClientGone || e.Code == wire.UnknownOutcome && c.Request.Context().Err() != nil {
+		c.Set(clientGone, true)
+	} else {
+		s.metrics.Errors.WithLabelValues(string(e.Code)).Inc()
+	}
 	if !c.Writer.Written() {
 		writeProblemStatus(c.Writer, status, e)
 	}

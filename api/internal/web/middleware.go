@@ -1,6 +1,7 @@
 package web
 
 import (
+	"net/http"
 	"strconv"
 	"time"
 
@@ -21,10 +22,23 @@ func (s *Front) CountRequest(c *gin.Context) {
 	if !knownMethod(method) {
 		method = "other"
 	}
-	s.metrics.Requests.WithLabelValues(method, route, strconv.Itoa(c.Writer.Status())).Inc()
+	s.metrics.Requests.WithLabelValues(method, route, strconv.Itoa(countedStatus(c))).Inc()
 	if route != RouteSocket && route != RouteEvents {
 		s.metrics.Seconds.WithLabelValues(method, route).Observe(time.Since(start).Seconds())
 	}
+}
+
+// clientGone marks the context of a request that has failed because its client has hung up.
+const clientGone = "clientGone"
+
+// countedStatus returns the status for metrics and traces. A client that hangs up is no fault of the server, so it gets
+// 499, as in nginx.
+func countedStatus(c *gin.Context) int {
+	status := c.Writer.Status()
+	if status == http.StatusGatewayTimeout && c.GetBool(clientGone) {
+		return 499
+	}
+	return status
 }
 
 // knownMethod bounds the values of a label: clients may send any word as a method.
@@ -42,7 +56,7 @@ func (s *Front) TraceRequest(c *gin.Context) {
 		return
 	}
 	span, end := s.cfg.Tracer.Start(c.Request.Header, c.Request.Method+" "+c.FullPath(), c.Param("room"))
-	defer func() { end(c.Writer.Status()) }()
+	defer func() { end(countedStatus(c)) }()
 	c.Request = c.Request.WithContext(cluster.WithSpan(c.Request.Context(), span))
 	c.Next()
 }
