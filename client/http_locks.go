@@ -42,8 +42,12 @@ func (h *HTTP) TryLock(ctx context.Context, room, key string, opts ...LockOption
 func (h *HTTP) lock(ctx context.Context, room, key string, wait time.Duration, opts []LockOption) (*Lock, error) {
 	o, err := newHTTPLockOptions(wait, opts)
 	o.request = h.opening(room, o.request)
+	name := heldKey{h, room, lockName{storeName(o.store), key}}
 	if err == nil && !o.shared && o.permits <= 1 { // over HTTP, each call is an owner of its own
-		err = heldKey{h, room, lockName{storeName(o.store), key}}.refuseNested(ctx, h.log, o)
+		err = name.refuseNested(ctx, h.log, o)
+	}
+	if outer, nested := ctx.Value(name).(enclosing); nested {
+		o.inherited = outer.lock.fence
 	}
 	if err != nil {
 		return nil, err
@@ -158,7 +162,7 @@ func (h *HTTP) acquire(ctx context.Context, room, key string, o lockOptions) (*G
 		switch {
 		case o.wait > 0 && errors.As(err, new(silentError)):
 			left = err
-		case left != nil && errors.Is(err, ErrUnavailable):
+		case left != nil && err != nil && !MayHaveApplied(err) && !isFinalRefusal(err):
 			return nil, left
 		case !errors.Is(err, ErrNotHolder) || o.request.idempotencyKey != "":
 			return g, err
@@ -169,63 +173,34 @@ func (h *HTTP) acquire(ctx context.Context, room, key string, o lockOptions) (*G
 	}
 }
 
+// acquireBody is the request of an acquire over HTTP.
+type acquireBody struct {
+	Owner  string          `json:"owner"`
+	TTLMs  int64           `json:"ttl_ms"`
+	WaitMs int64           `json:"wait_ms,omitempty"`
+	Data   json.RawMessage `json:"data,omitempty"`
+
+	Mode    string `json:"mode,omitempty"`
+	Permits int    `json:"permits,omitempty"`
+	DelayMs int64  `json:"delay_ms,omitempty"`
+
+	Instance string `json:"instance,omitempty"`
+}
+
 func (h *HTTP) acquireOnce(ctx context.Context, room, key string, o lockOptions) (*Grant, error) {
-	body := struct {
-		Owner  string          `json:"owner"`
-		TTLMs  int64           `json:"ttl_ms"`
-		WaitMs int64           `json:"wait_ms,omitempty"`
-		Data   json.RawMessage `json:"data,omitempty"`
-
-		Mode    string `json:"mode,omitempty"`
-		Permits int    `json:"permits,omitempty"`
-		DelayMs int64  `json:"delay_ms,omitempty"`
-
-		Instance string `json:"instance,omitempty"`
-	}{
-		o.request.owner, o.ttl.Milliseconds(), min(o.wait, longestWait).Milliseconds(), o.data,
-		o.mode(), o.permits, o.delay.Milliseconds(), o.instance,
+	body := acquireBody{
+		Owner: o.request.owner, TTLMs: o.ttl.Milliseconds(), Data: o.data,
+		Mode: o.mode(), Permits: o.permits, DelayMs: o.delay.Milliseconds(), Instance: o.instance,
 	}
 	c := newCall(http.MethodPost, roomPath(room, "locks", storeName(o.store), key), body)
 	request := o.request
 	request.owner = "" // it is in the body
 	request.set(c)
+	c.settledBy = settleLocks
 	if o.wait <= 0 {
 		return answer[Grant](ctx, h, c)
 	}
-	until := time.Now().Add(o.wait)
-	c.wait, c.until = min(o.wait, longestWait), until.Add(lastAttempt)
-	if !c.ownKey {
-		return h.waitUnderChosenKey(ctx, c)
-	}
-	// A new request is as safe as a repeat: its owner gets the same grant, or the same place in the queue.
-	c.beforeRetry = func() bool {
-		c.wait = min(max(time.Until(until), time.Millisecond), longestWait)
-		body.WaitMs = c.wait.Milliseconds()
-		c.body, _ = marshalRequest(body) // it was encoded before
-		return true
-	}
-	return answer[Grant](ctx, h, c)
-}
-
-// lastAttempt is how long after the end of a wait another server may still be asked for its outcome.
-const lastAttempt = time.Second
-
-// waitUnderChosenKey runs a wait whose retries must be identical, so they ask for the whole time again. It hangs up
-// when the time is over, which ends the wait at the servers.
-func (h *HTTP) waitUnderChosenKey(ctx context.Context, c *call) (*Grant, error) {
-	waiting, hangUp := context.WithCancel(ctx)
-	defer hangUp()
-	timer := time.AfterFunc(noLimit, hangUp)
-	defer timer.Stop()
-	c.beforeRetry = func() bool {
-		timer.Reset(max(time.Until(c.until), 2*lastAttempt))
-		return false
-	}
-	g, err := answer[Grant](waiting, h, c)
-	if ended(waiting, err) && ctx.Err() == nil {
-		return nil, wire.Errorf(wire.LockTimeout, "the wait for the lock is over")
-	}
-	return g, err
+	return h.waitForLock(ctx, c, body, o.wait)
 }
 
 // Renew renews the lease of a lock and returns how long it lasts from now. If the lock is not held
@@ -239,6 +214,7 @@ func (h *HTTP) Renew(
 	}{fence, owner}
 	c := newCall(http.MethodPut, lockPath(room, key, in), body)
 	c.repeat = true // renewing twice is renewing
+	c.settledBy = settleRenewals
 	g, err := answer[Grant](ctx, h, c)
 	if err != nil {
 		return 0, err
@@ -252,7 +228,8 @@ func (h *HTTP) Release(ctx context.Context, room, key string, fence uint64, owne
 	c := newCall(http.MethodDelete, lockPath(room, key, in), nil)
 	setNumber(c.query, "fence", fence)
 	setString(c.query, "owner", owner)
-	return h.do(ctx, c.write(""), nil)
+	c.write("").settledBy = settleLocks
+	return h.do(ctx, c, nil)
 }
 
 // Break takes a lock away from its holders. The next in the queue gets it. If nobody holds it, the
@@ -298,7 +275,7 @@ func (h *HTTP) undo(ctx context.Context, room, key string, o lockOptions) {
 	defer cancel()
 	o.wait, o.request.idempotencyKey, o.request.open, o.request.lasting = 0, "", 0, false
 	g, err := h.acquire(ctx, room, key, o)
-	if err == nil {
+	if err == nil && g.Fence != o.inherited {
 		err = h.Release(ctx, room, key, g.Fence, g.Owner, InStore(o.store))
 	}
 	if err != nil {

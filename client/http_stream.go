@@ -48,6 +48,7 @@ type Stream struct {
 	position string // where to resume: after the last update returned
 	received string // the last id received: the position once ready is empty
 	rev      uint64
+	opened   bool // a node has accepted the watch
 	started  bool // a snapshot was delivered, or the caller brought a position
 	pages    pages
 	reset    string
@@ -98,7 +99,8 @@ func (s *Stream) Position() string { return s.position }
 func (s *Stream) Rev() uint64 { return s.rev }
 
 // Next waits for the next Update. It returns the refusal of a server, or an error when ctx ends.
-// While no server can be reached, it tries again.
+// While no server can be reached, it tries again. Once a server has accepted the watch, it also does
+// so after a proxy's refusal or an error of the TokenSource.
 func (s *Stream) Next(ctx context.Context) (Update, error) {
 	if s.refused != nil {
 		return Update{}, s.refused
@@ -120,12 +122,15 @@ func (s *Stream) Next(ctx context.Context) (Update, error) {
 		if ctx.Err() != nil {
 			return Update{}, fmt.Errorf("watch %s: %w", s.path, ctx.Err())
 		}
-		var e *wire.Error
-		if !errors.As(err, &e) || e.Retry == wire.RetryNever {
+		if s.opened && isFinalRefusal(err) {
+			s.h.log.Error("watch ended", "path", s.path, "position", s.position, "err", err)
+			return Update{}, err
+		}
+		if e, ok := errors.AsType[*wire.Error](err); !s.opened && (!ok || e.Retry == wire.RetryNever) {
 			return Update{}, err
 		}
 		s.h.log.Info("watch interrupted", "path", s.path, "position", s.position, "err", err)
-		s.h.current.CompareAndSwap(s.server, s.server+1)
+		s.h.leave(s.server)
 		if sleep(ctx, backoff(n)) != nil {
 			return Update{}, fmt.Errorf("watch %s: %w: %w", s.path, ctx.Err(), err)
 		}
@@ -188,6 +193,7 @@ func (s *Stream) read(ctx context.Context) error {
 	if err := json.Unmarshal(data, &f); err != nil {
 		return wire.Errorf(wire.Unavailable, "stream is garbled: %v", err)
 	}
+	s.opened = true
 	if id != "" {
 		s.received = id
 	}
@@ -211,7 +217,11 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 	own, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, cancel)
 	defer stop()
-	quiet := time.AfterFunc(streamSilence, cancel)
+	if s.h.ctx.Err() == nil { // Close ends the connection. A Stream that is still in use connects again
+		unregister := context.AfterFunc(s.h.ctx, cancel)
+		context.AfterFunc(own, func() { unregister() })
+	}
+	quiet := time.AfterFunc(attemptLimit, cancel)
 	responded := s.h.leaveIfSilent(own, s.server, cancel)
 	resp, err := s.h.send(own, c, base, token)
 	responded()
@@ -223,9 +233,10 @@ func (s *Stream) connect(ctx context.Context, token string) error {
 	if resp.StatusCode != http.StatusOK {
 		defer cancel()
 		defer resp.Body.Close()
-		quiet.Stop()
-		return answerError(resp)
+		defer quiet.Stop()
+		return readError(answerError(resp))
 	}
+	quiet.Reset(streamSilence)
 	s.body, s.cancel, s.quiet = resp.Body, cancel, quiet
 	s.lines = bufio.NewScanner(resp.Body)
 	s.lines.Buffer(make([]byte, 0, 4096), maxEvent)

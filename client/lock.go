@@ -220,7 +220,8 @@ func (l *Lock) renew() {
 		}
 		l.mu.Lock()
 		first := !l.jeopardy && l.held.Err() == nil && ctx.Err() == nil
-		if l.jeopardy = true; errors.Is(err, ErrLimitExceeded) {
+		l.jeopardy = true
+		if isFinalRefusal(err) || errors.As(err, new(*TokenError)) {
 			l.refused = err
 		}
 		l.mu.Unlock()

@@ -97,7 +97,7 @@ func TestLock_distrusts_a_confirmation_older_than_its_lease(t *testing.T) {
 }
 
 func TestHTTP_distrusts_a_confirmation_older_than_its_lease(t *testing.T) {
-	late := afterSeconds(1, says(`{"fence":7}`))
+	late := afterSeconds(1, says(`{"fence":7,"expires_in_ms":1000}`))
 	responses := []http.HandlerFunc{late, late, refuses(grantOver), says(`{"fence":9}`)}
 	httpBubble(t, responses, func(t *testing.T, h *HTTP, _ *[]heard) {
 		if l, err := h.Lock(t.Context(), "room", "stage", TTL(time.Second)); err != nil || l.Fence() != 9 {
@@ -107,8 +107,8 @@ func TestHTTP_distrusts_a_confirmation_older_than_its_lease(t *testing.T) {
 }
 
 func TestHTTP_does_not_confirm_for_ever_on_a_slow_link(t *testing.T) {
-	late := afterSeconds(1, says(`{"fence":7}`))
-	responses := []http.HandlerFunc{late, late, late, says(`{"fence":7}`)}
+	late := afterSeconds(1, says(`{"fence":7,"expires_in_ms":1000}`))
+	responses := []http.HandlerFunc{late, late, late, says(`{"rev":8}`)}
 	httpBubble(t, responses, func(t *testing.T, h *HTTP, _ *[]heard) {
 		if l, err := h.Lock(t.Context(), "room", "stage", TTL(time.Second)); err != nil || !errors.Is(l.Err(), ErrExpired) {
 			t.Fatal(l, err)

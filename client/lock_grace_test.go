@@ -28,15 +28,14 @@ func TestG5_a_peers_lease_is_the_lesser_of_TTL_and_grace(t *testing.T) {
 	const second = time.Second
 	for _, tt := range []struct {
 		ttl, grace, lostAfter time.Duration
-		released              bool
 	}{
-		{time.Minute, 15 * second, 15 * second, true},
-		{9 * second, 15 * second, 9 * second, false},
-		{time.Minute, 2 * second, 2 * second, true},
-		{0, 2 * second, 2 * second, true},
-		{time.Minute, second / 2, 0, true},
-		{0, second / 2, 0, true},
-		{time.Minute, 0, 0, true}, // the servers may not have seen the connection end
+		{time.Minute, 15 * second, 15 * second},
+		{9 * second, 15 * second, 9 * second},
+		{time.Minute, 2 * second, 2 * second},
+		{0, 2 * second, 2 * second},
+		{time.Minute, second / 2, 0},
+		{0, second / 2, 0},
+		{time.Minute, 0, 0}, // the servers may not have seen the connection end
 	} {
 		t.Run(fmt.Sprint("TTL ", tt.ttl, " grace ", tt.grace), func(t *testing.T) {
 			inBubble(t, func(t *testing.T, s *scripted, c *Client) {
@@ -52,9 +51,7 @@ func TestG5_a_peers_lease_is_the_lesser_of_TTL_and_grace(t *testing.T) {
 				s.setDown(false)
 				k = s.connection()
 				k.welcome("p1", true)
-				if tt.released {
-					k.ok(k.next("release"), `{"rev":12}`)
-				}
+				k.ok(k.next("release"), `{"rev":12}`)
 				k.leave(r)
 			})
 		})

@@ -34,9 +34,10 @@ func afterSeconds(n time.Duration, respond http.HandlerFunc) http.HandlerFunc {
 
 func TestHTTP_asks_again_after_an_unseen_grant(t *testing.T) {
 	for wait, rest := range map[time.Duration]string{
-		time.Minute: `"wait_ms":58000}`,
-		time.Second: `"wait_ms":1}`,
-		0:           `"ttl_ms":15000}`,
+		time.Minute:      `"wait_ms":15000}`,
+		10 * time.Second: `"wait_ms":8000}`,
+		time.Second:      `"wait_ms":1}`,
+		0:                `"ttl_ms":15000}`,
 	} {
 		responses := []http.HandlerFunc{afterSeconds(2, refuses(grantOver)), says(`{"fence":9}`)}
 		httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
@@ -51,12 +52,12 @@ func TestHTTP_asks_again_after_an_unseen_grant(t *testing.T) {
 }
 
 func TestHTTP_asks_again_if_an_unseen_grant_cannot_be_renewed(t *testing.T) {
-	responses := []http.HandlerFunc{afterSeconds(20, says(`{"fence":7}`)), refuses(grantOver), says(`{"fence":9}`)}
+	responses := []http.HandlerFunc{afterSeconds(8, says(`{"fence":7}`)), refuses(grantOver), says(`{"fence":9}`)}
 	httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
-		if l, err := h.Lock(t.Context(), "room", "stage", Wait(time.Minute)); err != nil || l.Fence() != 9 {
+		if l, err := h.Lock(t.Context(), "room", "stage", Wait(12*time.Second)); err != nil || l.Fence() != 9 {
 			t.Fatal(l, err)
 		}
-		if again := (*asked)[2]; !strings.HasSuffix(again.Body, `"wait_ms":40000}`) {
+		if again := (*asked)[2]; !strings.HasSuffix(again.Body, `"wait_ms":4000}`) {
 			t.Errorf("asked %+v, want the rest of the wait", again)
 		}
 	})

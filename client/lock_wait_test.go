@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,10 +13,10 @@ import (
 
 func TestHTTP_a_retry_waits_for_the_remaining_time(t *testing.T) {
 	// The first request leaves a connection on which net/http would repeat the second one itself.
-	responses := []http.HandlerFunc{says(`{}`), afterSeconds(16, breaks), says(`{"fence":9}`)}
+	responses := []http.HandlerFunc{says(`{"v":1}`), afterSeconds(6, breaks), says(`{"fence":9}`)}
 	httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
 		_, _ = h.Info(t.Context())
-		if _, err := h.Acquire(t.Context(), "room", "stage", Wait(19900*time.Millisecond)); err != nil {
+		if _, err := h.Acquire(t.Context(), "room", "stage", Wait(9900*time.Millisecond)); err != nil {
 			t.Fatal(err)
 		}
 		if again := (*asked)[2]; again.Key == (*asked)[1].Key || !strings.Contains(again.Body, `"wait_ms":3`) {
@@ -35,13 +36,19 @@ func TestHTTP_a_wait_under_a_chosen_key_ends_in_time(t *testing.T) {
 	})
 }
 
-func TestHTTP_a_wait_without_a_limit_outlasts_a_day(t *testing.T) {
-	over := afterSeconds(24*3600, refuses(wire.Errorf(wire.LockTimeout, "over")))
-	httpBubble(t, []http.HandlerFunc{over, says(`{"fence":9}`)}, func(t *testing.T, h *HTTP, asked *[]heard) {
+func TestHTTP_a_wait_without_a_limit_outlasts_its_patience(t *testing.T) {
+	over := afterSeconds(15, refuses(wire.Errorf(wire.LockTimeout, "over")))
+	rounds := int(5 * time.Minute / waitRound)
+	responses := append(slices.Repeat([]http.HandlerFunc{over}, rounds), says(`{"fence":9}`), says(`{"expires_in_ms":1}`))
+	httpBubble(t, responses, func(t *testing.T, h *HTTP, asked *[]heard) {
 		h.bases = h.bases[:1] // so that it sends no probes
-		if _, err := h.Lock(t.Context(), "room", "stage"); err != nil || !strings.Contains((*asked)[1].Body, ":86400000") {
-			t.Error(err, *asked)
+		if l, err := h.Lock(t.Context(), "room", "stage"); err != nil || l.Fence() != 9 {
+			t.Error(err)
 		}
+		if last := (*asked)[rounds]; last.Key == (*asked)[rounds-1].Key || !strings.HasSuffix(last.Body, `"wait_ms":15000}`) {
+			t.Errorf("the last request is %+v", last)
+		}
+		time.Sleep(waitOverlap) // the last round but one ends
 	})
 }
 

@@ -20,6 +20,8 @@ type lockOptions struct {
 	request  requestOptions
 	instance string
 	named    bool // the caller has chosen the owner
+
+	inherited uint64 // the fence of an enclosing holder's grant
 }
 
 const (
@@ -56,6 +58,12 @@ func Wait(d time.Duration) LockOption {
 // is for HTTP, and needs the feature "lock_instances".
 func LockInstance(id string) LockOption {
 	return lockFunc(func(o *lockOptions) error { o.instance = id; return nil })
+}
+
+// LockInherited names the fence with which a parent process holds this lock under the same LockOwner. A call over HTTP
+// that fails or is interrupted releases what it may have acquired, but never that grant.
+func LockInherited(fence uint64) LockOption {
+	return lockFunc(func(o *lockOptions) error { o.inherited = fence; return nil })
 }
 
 // LockData is a value that everybody sees with the lock.

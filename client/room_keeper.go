@@ -13,7 +13,6 @@ import (
 type roomKeeper struct {
 	r              *Room
 	bound          bool          // the lock has no TTL
-	outlastsLease  bool          // the servers keep it beyond its lease if the peer stays in the room
 	outlastsDetach bool          // the servers may keep it when the connection breaks, if only because they do not notice
 	delay          time.Duration // of LockDelay
 }
@@ -72,14 +71,14 @@ func (k *roomKeeper) release(ctx context.Context, l *Lock) error {
 }
 
 // forget ends the turn of a lost lock. If only this process says that the lock is lost, because the program slept for
-// example, the servers may still keep it. Then it is released first, after the time for which it should keep others
-// out.
+// example, the servers may still keep it: a new leader even extends a TTL. Then it is released first, after the time for
+// which it should keep others out.
 func (k *roomKeeper) forget(l *Lock) {
 	r := k.r
 	r.mu.Lock()
 	delete(r.locks, l)
 	r.mu.Unlock()
-	mayRemain := k.outlastsLease && errors.Is(l.Err(), ErrExpired) || k.outlastsDetach && errors.Is(l.Err(), errDetached)
+	mayRemain := errors.Is(l.Err(), ErrExpired) || k.outlastsDetach && errors.Is(l.Err(), errDetached)
 	if mayRemain && r.background(func() {
 		_ = sleep(r.ctx, k.delay)
 		_ = k.release(r.ctx, l)

@@ -192,9 +192,7 @@ func (r *Room) confirmed(
 	owner, grace := r.peer, r.grace
 	r.mu.Unlock()
 	lease := peerLease(o.ttl, grace)
-	k := &roomKeeper{
-		r: r, bound: o.ttl == 0, outlastsLease: lease != o.ttl, outlastsDetach: !o.onDetach, delay: o.delay,
-	}
+	k := &roomKeeper{r: r, bound: o.ttl == 0, outlastsDetach: !o.onDetach, delay: o.delay}
 	o.onDetach = o.onDetach || grace < shortestGrace
 	probe := &Lock{store: name.store, key: name.key, fence: fence, lease: lease}
 	for done := 0; done == 0 && inDoubt || needsConfirmation(sent, lease, done); done++ {

@@ -14,6 +14,7 @@ type outcome struct {
 	Version uint64          `json:"version"`
 	Existed bool            `json:"existed"`
 	Rev     uint64          `json:"rev"`
+	Key     string          `json:"key"` // only the response to a read has it
 }
 
 func asWritten(o *outcome, err error) (*Written, error) {

@@ -31,6 +31,7 @@ type lockOptions struct {
 	open             time.Duration
 	grace            time.Duration // between SIGTERM and SIGKILL
 	busyCode         int           // negative unless --conflict-exit-code was given
+	inherited        uint64        // the fence of an outer command's grant; not a flag
 	instance         string        // tells this process from others with its --owner; not a flag
 }
 
@@ -139,7 +140,7 @@ func underLock(
 	name := lockName(room, o.store, key)
 	outer := inheritedGrant(name)
 	if outer.fence != 0 && outer.owner == o.owner { // another TTL would change the lease that the outer command counts on
-		o.instance, o.ttl = outer.instance, cmp.Or(outer.ttl, o.ttl)
+		o.instance, o.ttl, o.inherited = outer.instance, cmp.Or(outer.ttl, o.ttl), outer.fence
 	} else if o.owner != "" {
 		o.instance = rand.Text()
 	}
@@ -166,11 +167,15 @@ func underLock(
 	// After the length of the lease, the lock has ended by itself.
 	ctx, cancel := context.WithTimeout(ctx, o.ttl)
 	defer cancel()
+	inLease := lock.Err() == nil
 	var lastErr error
 	if lock.Fence() == outer.fence { // the outer command releases it
 		_, lastErr = h.Renew(ctx, room, key, lock.Fence(), lock.Owner(), client.InStore(o.store))
 	} else {
 		lastErr = lock.Unlock(ctx)
+	}
+	if inLease && errors.Is(lastErr, errExpired) { // it expired after the job, while the release was on its way
+		lastErr = nil
 	}
 	switch lose(o.lossIn(lastErr)); {
 	case lost != nil:
@@ -207,7 +212,7 @@ func acquire(
 	}
 	opts := []client.LockOption{
 		client.InStore(o.store), client.LockOwner(owner), client.TTL(o.ttl), client.Permits(o.permits),
-		client.LockDelay(o.delay), openOption(o.lasting, o.open),
+		client.LockDelay(o.delay), client.LockInherited(o.inherited), openOption(o.lasting, o.open),
 	}
 	if o.shared {
 		opts = append(opts, client.Shared())

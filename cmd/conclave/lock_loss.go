@@ -17,6 +17,9 @@ const (
 	pollLossEvery  = time.Second            // for a caller that may not watch the lock
 )
 
+// errExpired is the refusal to renew or release a lease that has expired.
+var errExpired error = &wire.Error{Code: wire.NotHolder, Details: map[string]any{"reason": client.LockExpired}}
+
 // whileHeld returns a context that ends as soon as a lock is lost, with the reason as its cause.
 func (o *lockOptions) whileHeld(
 	ctx context.Context, h *client.HTTP, room string, l *client.Lock,

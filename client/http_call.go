@@ -1,0 +1,157 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"conclave/client/wire"
+)
+
+// repeatLimit is how long a write that may have been applied is repeated. The servers remember its response for ten
+// minutes, and would apply a later copy again.
+const repeatLimit = 5 * time.Minute
+
+// call is a request that may be sent several times.
+type call struct {
+	method, path string
+	query        url.Values
+	header       http.Header
+	body         []byte
+	repeat       bool          // an unknown outcome may be repeated
+	ownKey       bool          // do chooses the Idempotency-Key
+	settledBy    []wire.Code   // the refusals that also hold for the earlier attempts
+	wait         time.Duration // how much longer than usual the server may take
+	err          error         // the body cannot be encoded
+	lock         *lockWait     // nil unless the call waits for a lock
+
+	unsureSince time.Time // when the first attempt was sent that may have been applied; zero if there is none
+	slow        bool      // an attempt has reached responseLimit, so the cluster may just need longer
+	refusal     error     // the last response that was not a success
+	session     string    // that the last response has named
+}
+
+// newCall makes a call; body is encoded as JSON unless it is nil. If that fails, do returns the error.
+func newCall(method, path string, body any) *call {
+	c := &call{method: method, path: path, query: url.Values{}, header: http.Header{}, repeat: method == http.MethodGet}
+	if body != nil {
+		if c.body, c.err = marshalRequest(body); c.err != nil {
+			c.err = fmt.Errorf("encode request: %w", c.err)
+		}
+		c.header.Set("Content-Type", "application/json")
+	}
+	return c
+}
+
+// write makes c a write that may be repeated: it has an Idempotency-Key, the caller's or one of its
+// own.
+func (c *call) write(key string) *call {
+	if c.ownKey = key == ""; !c.ownKey {
+		c.header.Set("Idempotency-Key", key)
+	}
+	c.repeat, c.settledBy = true, remembered
+	return c
+}
+
+func (c *call) name() string { return c.method + " " + c.path }
+
+func (c *call) unsure() bool { return !c.unsureSince.IsZero() }
+
+// doubt records that an attempt may have been applied.
+func (c *call) doubt(sent time.Time) {
+	if c.method != http.MethodGet && !c.unsure() {
+		c.unsureSince = sent
+	}
+}
+
+// mayBeForgotten reports whether the servers could take a repeat for a new write. A repeated wait for a lock does no harm.
+func (c *call) mayBeForgotten(sent time.Time) bool {
+	return c.method != http.MethodGet && c.lock == nil && !sent.IsZero() && requestAge(sent) >= repeatLimit
+}
+
+// do sends a call until a server gives a final answer, and decodes that into out, unless out is
+// nil. It follows the rules H1 to H5 of writing-a-client.md.
+func (h *HTTP) do(ctx context.Context, c *call, out any) error {
+	if c.err != nil {
+		return c.err
+	}
+	var keys *sequence
+	if c.ownKey {
+		keys = h.sequences.take()
+		defer h.sequences.give(keys)
+		keys.number(c.header)
+	}
+	giveUp := time.Now().Add(h.patience)
+	if c.lock != nil && c.lock.giveUp().After(giveUp) {
+		giveUp = c.lock.giveUp()
+	}
+	unverified := 0 // servers in a row whose certificates this client does not accept
+	for n := 0; ; n++ {
+		server := h.current.Load()
+		err := h.cfg.withToken(ctx, func(token string) error { return h.attemptOneRound(ctx, c, server, token, out) })
+		if err == nil {
+			return nil
+		}
+		if errors.Is(err, errRoundOver) {
+			c.prepareWait(keys)
+			n = -1
+			continue
+		}
+		if ended(ctx, err) {
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the server may be silent, so the next call avoids it
+				h.leave(server)
+			}
+			return &InterruptedError{Do: c.name(), MayHaveApplied: c.method != http.MethodGet, Err: ctx.Err()}
+		}
+		if c.method == http.MethodGet {
+			err = readError(err)
+		}
+		if errors.As(err, new(*certificateError)) {
+			unverified++
+		} else {
+			unverified = 0
+		}
+		pause, again := pauseFor(err, n), c.mayRetry(err)
+		if !again || h.patience < 0 || time.Now().Add(pause).After(giveUp) || unverified >= len(h.bases) {
+			return c.verdict(c.mostTelling(err))
+		}
+		if !errors.Is(err, ErrRateLimited) {
+			h.leave(server)
+		}
+		h.log.Debug("trying again", "call", c.name(), "server", h.base(server).url, "err", err)
+		if sleep(ctx, pause) != nil {
+			return &InterruptedError{Do: c.name(), MayHaveApplied: c.unsure() || c.isQueued(), Err: ctx.Err(), Last: err}
+		}
+		if c.mayBeForgotten(c.unsureSince) {
+			return c.verdict(err)
+		}
+		if c.lock != nil {
+			c.prepareWait(keys)
+		}
+	}
+}
+
+// mayRetry reports whether another attempt is harmless, and may have another result.
+func (c *call) mayRetry(err error) bool {
+	if c.lock != nil && errors.As(err, new(silentError)) {
+		return false // see HTTP.acquire
+	}
+	// A waiter outlasts a restart of its proxy. Its own earlier request may be what has filled the queue.
+	if c.lock != nil && (c.unsure() || c.isQueued()) && (!isFinalRefusal(err) || errors.Is(err, ErrLimitExceeded)) {
+		return true
+	}
+	e, ok := errors.AsType[*wire.Error](err)
+	return ok && (e.Retry == wire.RetrySafe || e.Code == wire.UnknownOutcome && e.Retry == wire.RetryUnknown && c.repeat)
+}
+
+// mostTelling returns the error of a call that has given up. A server that has said why it is unavailable explains more
+// than a later one that could not be reached.
+func (c *call) mostTelling(last error) error {
+	if errors.Is(last, ErrUnavailable) && errors.Is(c.refusal, ErrUnavailable) {
+		return c.refusal
+	}
+	return last
+}
