@@ -20,7 +20,7 @@ def write(request, monkeypatch):
         def do_GET(self):
             over.wait(delays.get(self.path, 0))
             with contextlib.suppress(OSError):
-                self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\n{}")
+                self.wfile.write(b'HTTP/1.0 200 OK\r\nContent-Length: 9\r\n\r\n{"rev":1}')
 
         def do_PUT(self):
             copies.append((self.path, self.headers["Idempotency-Key"]))

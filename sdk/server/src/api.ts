@@ -60,9 +60,9 @@ export class RoomApi {
   }
 
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
-  async read<T>(path: string, query?: Call['query']): Promise<T | undefined> {
+  async read<T>(path: string, returns: string, query?: Call['query']): Promise<T | undefined> {
     try {
-      return await this.call<T>({ method: 'GET', path, query })
+      return await this.call<T>({ method: 'GET', path, query, returns })
     } catch (error) {
       if (hasCode(error, 'not_found', 'no_session')) return undefined
       throw error
@@ -75,7 +75,7 @@ export class RoomApi {
     let rev: number | undefined
     let after: string | undefined
     do {
-      const page = await this.read<Record<string, any>>(path, { ...query, limit: 1000, after })
+      const page = await this.read<Record<string, any>>(path, field, { ...query, limit: 1000, after })
       items.push(...(page?.[field] ?? []))
       rev ??= page?.rev
       after = page?.next
@@ -84,7 +84,7 @@ export class RoomApi {
   }
 
   async entry(store: string, key: string): Promise<Entry | undefined> {
-    const entry = await this.read<Entry>(`/stores/${segment('store', store)}/keys/${segment('key', key)}`)
+    const entry = await this.read<Entry>(`/stores/${segment('store', store)}/keys/${segment('key', key)}`, 'value')
     return entry && Object.assign(entry, { store })
   }
 
@@ -119,7 +119,7 @@ export class RoomApi {
     const body = { if: conditions, then: operations.map(operation => this.fenced(operation)) }
     const query = { owner: this.held?.owner }
     const repeatable = !operations.length
-    const ok = await this.call<Clause>({ method: 'POST', path: '/txn', query, body, repeatable })
+    const ok = await this.call<Clause>({ method: 'POST', path: '/txn', query, body, repeatable, returns: 'applied' })
     return ok.applied ? (ok.results as Clause[]) : undefined
   }
 

@@ -62,7 +62,8 @@ export function createBackend(options: BackendOptions): Backend {
       if (event.type === 'session.started' || !event.data.state_url) return event
       // The URL names one node, which may be down or unreachable from here. Every node serves the same path.
       const path = `/results/${segment('webhook delivery', event.id)}`
-      const whole = await new RoomApi(transport, event.data.room).call<WebhookEvent<S>>({ method: 'GET', path })
+      const api = new RoomApi(transport, event.data.room)
+      const whole = await api.call<WebhookEvent<S>>({ method: 'GET', path, returns: 'data' })
       return { ...whole, id: event.id }
     },
   }

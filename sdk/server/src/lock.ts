@@ -1,7 +1,9 @@
 import { ConclaveError } from '@conclave/client'
 import type { RoomApi } from './api.js'
 import { badRequest, checkOptions, hasCode, segment } from './input.js'
-import { isSilence } from './transport.js'
+import { isFinalRefusal, settleLocks } from './outcome.js'
+import { stopwatch } from './time.js'
+import { type Call, isSilence } from './transport.js'
 
 export interface LockOptions {
   /** How long the lock outlives a process that dies, in milliseconds. It is renewed meanwhile. Default: 15,000. */
@@ -10,8 +12,6 @@ export interface LockOptions {
   wait?: number
 }
 
-/** Of one request. A longer wait asks again, and keeps its place in the queue. */
-const longestWait = 24 * 60 * 60 * 1000
 const sessionOver = "the room's session has ended"
 
 type Work<T> = (api: RoomApi, fence: number, signal: AbortSignal) => T | Promise<T>
@@ -68,12 +68,13 @@ async function acquire(api: RoomApi, path: string, owner: string, ttl: number, w
   const until = performance.now() + wait
   // Nested locks share their owner, so two concurrent calls for one key would otherwise share its grant.
   let instance = api.held && crypto.randomUUID()
-  for (let left = Math.min(wait, longestWait); ; ) {
+  for (let left = wait; ; ) {
     let grant: Grant | undefined
     try {
       const age = stopwatch()
-      const body = { owner, instance, ttl_ms: ttl, wait_ms: left }
-      const { fence } = await api.call<{ fence: number }>({ method: 'POST', path, body, wait: left })
+      const body = { owner, instance, ttl_ms: ttl, wait_ms: Math.min(left, Number.MAX_SAFE_INTEGER) }
+      const call: Call = { method: 'POST', path, body, wait: left, returns: 'fence', settledBy: settleLocks }
+      const { fence } = await api.call<{ fence: number }>(call)
       grant = new Grant(api, path, owner, ttl, fence, age)
       // The lease began at an unknown moment of the wait.
       if (age() > ttl / 3) await grant.renew()
@@ -82,27 +83,14 @@ async function acquire(api: RoomApi, path: string, owner: string, ttl: number, w
       await grant?.release()
       const isOlderCluster = !!instance && hasCode(error, 'bad_request') && error.details.field === 'instance'
       if (isOlderCluster) instance = undefined
-      const waitsLonger = left === longestWait && performance.now() < until && isTimeUp(error)
+      const waitsLonger = hasCode(error, 'lock_timeout') && performance.now() + 1 < until
       const again = isOlderCluster || waitsLonger || hasCode(error, 'not_holder') || (left > 0 && isSilence(error))
       // With a TTL below the round trip, every renewal fails, so the wait limits those attempts.
       if (!again || (grant && performance.now() >= until)) throw error
     }
     // Without any wait, the error would be `locked` instead of `lock_timeout`.
-    if (wait > 0) left = Math.max(1, Math.min(longestWait, Math.floor(until - performance.now())))
+    if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()))
   }
-}
-
-const isTimeUp = (error: unknown) =>
-  error instanceof ConclaveError && (error.code === 'lock_timeout' || error.retry !== 'never')
-
-/**
- * Returns a function that gives the milliseconds since this call. The monotonic clock can stop while the machine
- * sleeps, and the wall clock can be set back, so the longer of their readings counts.
- */
-function stopwatch(): () => number {
-  const steady = performance.now()
-  const wall = Date.now()
-  return () => Math.max(performance.now() - steady, Date.now() - wall)
 }
 
 class Grant {
@@ -119,14 +107,15 @@ class Grant {
   readonly renew = async () => {
     const { api, path, owner, ttl, fence } = this
     const age = stopwatch()
-    await api.call({ method: 'PUT', path, body: { fence, owner }, repeatable: true, timeout: ttl, moveOnAfter: ttl / 5 })
+    const call: Call = { method: 'PUT', path, body: { fence, owner }, returns: 'expires_in_ms', repeatable: true }
+    await api.call({ ...call, timeout: ttl, moveOnAfter: ttl / 5 })
     this.age = age
   }
 
   /** Returns the error of a release that fails. The lock then expires by itself. */
   release(): Promise<unknown> {
     const { api, path, owner, fence } = this
-    return api.call({ method: 'DELETE', path, query: { fence, owner } }).then(
+    return api.call({ method: 'DELETE', path, query: { fence, owner }, settledBy: settleLocks }).then(
       () => undefined,
       error => error,
     )
@@ -153,7 +142,7 @@ class Lease {
         if (this.ended) return // the release may have overtaken it
         if (hasCode(error, 'not_holder', 'forbidden')) this.lose(error.message)
         if (hasCode(error, 'no_session', 'session_ended')) this.lose(sessionOver)
-        if (hasCode(error, 'limit_exceeded')) this.whyUnrenewed = error.message
+        if (isFinalRefusal(error) || !(error instanceof ConclaveError)) this.whyUnrenewed = `${Object(error).message}`
       })
     }, ttl / 4)
     this.check()

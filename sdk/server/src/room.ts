@@ -58,13 +58,13 @@ export class ServerRoom<S extends object = Record<string, any>> extends ServerSt
     const { state, silence, linger, grace, idleTimeout, ...rest } = options
     const times = { silence_ms: silence, linger_ms: linger, grace_ms: grace, idle_timeout_ms: idleTimeout }
     const body = { ...rest, ...times, stores: state && { default: state } }
-    const { session } = await this.#api.call<RoomInfo>({ method: 'PUT', body })
+    const { session } = await this.#api.call<RoomInfo>({ method: 'PUT', body, returns: 'session' })
     return { session }
   }
 
   /** Describes the live session, or returns `undefined` if there is none. */
   info(): Promise<RoomInfo | undefined> {
-    return this.#api.read('')
+    return this.#api.read('', 'session')
   }
 
   /**

@@ -10,7 +10,7 @@ import {
 import type { Clause, RoomApi } from './api.js'
 import { badRequest, checkOptions, copy, hasCode } from './input.js'
 import { exactCopy } from './numbers.js'
-import { backoff, sleep } from './transport.js'
+import { backoff, sleep } from './time.js'
 
 /** How an entry is written. */
 export interface SetOptions {

@@ -1,8 +1,10 @@
-import { ConclaveError, parseJSON } from '@conclave/client'
-import { badRequest, hasCode, toJSON } from './input.js'
+import { ConclaveError } from '@conclave/client'
+import { badRequest, toJSON } from './input.js'
 import { withDigits } from './numbers.js'
 import { Liveness } from './liveness.js'
+import { interpret, isFinalRefusal, unknownOutcome, verdict } from './outcome.js'
 import { type Sequence, withSequence } from './sequences.js'
+import { backoff, sleep, stopwatch } from './time.js'
 
 /** One request to the HTTP API. */
 export interface Call {
@@ -11,9 +13,13 @@ export interface Call {
   path?: string
   query?: Record<string, string | number | boolean | undefined>
   body?: object
+  /** A field that every success of this call has. Default: `rev`. */
+  returns?: string
+  /** The refusals that also hold for the earlier attempts. Default: those that the servers remember. */
+  settledBy?: string[]
   /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
   repeatable?: boolean
-  /** The `wait_ms` of an acquire. A retry asks for the rest of it. */
+  /** How long an acquire waits. The transport sets the `wait_ms` of each request. */
   wait?: number
   /** Replaces the backend's timeout. */
   timeout?: number
@@ -34,15 +40,15 @@ export interface TransportOptions {
 
 /** A node gives up on a request after 4 s. One that takes longer than this is unreachable or frozen. */
 const responseTimeout = 6_000
-/** The servers check these before they look for an earlier copy of the request, so they say nothing about that copy. */
-const notRemembered = ['unauthenticated', 'forbidden', 'no_session', 'session_ended']
 /** The servers remember a response for ten minutes. A later retry could be applied again. */
 const longestTimeout = 300_000
-
-export const sleep = (ms: number) => new Promise<void>(done => setTimeout(done, ms))
-
-/** Returns a random pause that doubles with each failure, up to about a second. */
-export const backoff = (failures: number) => Math.min(1_000, 10 * 2 ** failures) * (0.5 + Math.random())
+/**
+ * A long wait for a lock asks again after each round, because behind a proxy nothing else tells a silent node from a busy
+ * lock. A new request gets its owner's grant, or its owner's place in the queue. The rounds overlap, so that the lock
+ * cannot pass the waiter by between two of them.
+ */
+const waitRound = 13_000
+const longestRequest = waitRound + 2_000
 
 /** Reports whether an attempt has ended because its node fell silent. */
 export const isSilence = (error: unknown) => error instanceof ConclaveError && error.details.reason === 'silent'
@@ -71,63 +77,88 @@ export class Transport {
     this.liveness = new Liveness(this.servers, options.fetch)
   }
 
-  /** Repeats a request until it has a final response or its time is up. */
-  request<T>(room: string, roomPath: string, call: Call): Promise<T> {
-    const isWrite = call.method !== 'GET' && !call.repeatable
-    return isWrite ? withSequence(keys => this.repeat(room, roomPath, call, keys)) : this.repeat(room, roomPath, call)
+  /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
+  async request<T>(room: string, roomPath: string, call: Call): Promise<T> {
+    const hangUp = new AbortController()
+    const repeat = (keys?: Sequence) => this.repeat<T>(room, roomPath, call, hangUp.signal, keys)
+    try {
+      return await (call.method === 'GET' || call.repeatable ? repeat() : withSequence(repeat))
+    } finally {
+      if (call.wait) hangUp.abort() // on the request of the previous round
+    }
   }
 
   /** Only a write has `keys`. */
-  private async repeat<T>(room: string, roomPath: string, call: Call, keys?: Sequence): Promise<T> {
-    const { method, wait = 0, timeout = this.options.timeout } = call
-    const begun = Date.now()
-    const deadline = begun + timeout + wait
+  private async repeat<T>(room: string, roomPath: string, call: Call, over: AbortSignal, keys?: Sequence): Promise<T> {
+    const { method, wait = 0, timeout = this.options.timeout, settledBy } = call
+    const age = stopwatch()
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1_000))
     const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => (v === undefined ? [] : [[k, String(v)]]))
     const path = `${roomPath}${call.path ?? ''}${query.length ? `?${new URLSearchParams(query)}` : ''}`
     let body = call.body && withDigits(toJSON(call.body))
     const headers = new Headers(body ? { 'Content-Type': 'application/json' } : {})
-    keys?.number(headers)
+    if (!wait) keys?.number(headers)
     if (call.session) headers.set('Conclave-Session', call.session)
 
-    let uncertain = false // an earlier attempt may have been applied
-    for (let failures = 0; ; failures++) {
+    let unsure = false // an earlier attempt may have been applied
+    let queued = false // a round of the wait has passed
+    for (let failures = 0; ; ) {
       const node = this.current
+      let result: object | undefined
       try {
         const token = await this.options.token(room)
         if (token) headers.set('Authorization', `Bearer ${token.trim()}`)
       } catch (error) {
-        throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error
+        if (!unsure && !queued) throw error
+        result = new ConclaveError('unauthenticated', `no token for a retry: ${error}`, 'safe')
       }
-      const left = wait && Math.max(1, begun + wait - Date.now())
-      if (wait && failures) {
-        // A new request is as safe as a repeat: its owner gets the same grant, or the same place in the queue.
-        body = toJSON({ ...call.body, wait_ms: Math.min(wait, left) })
-        keys?.number(headers)
+      if (unsure && !wait && age() >= longestTimeout) throw unknownOutcome('it is too late for a retry')
+      const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait)
+      const asked = Math.min(left, longestRequest)
+      if (wait) {
+        body = toJSON({ ...call.body, wait_ms: asked })
+        keys?.number(headers) // the servers remember how the last wait has ended
       }
-      const patience = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + left))
-      const attempt = this.exchange(node, path, { method, headers, body }, patience, call)
-      const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter)
-      const result = await attempt
-        .finally(() => clearTimeout(moving))
-        .catch(error => {
-          throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error
+      if (!result) {
+        const patience = Math.max(1, Math.min(timeout + wait - age(), responseTimeout + asked))
+        const attempt = this.exchange(node, path, { method, headers: new Headers(headers), body }, patience, call, over)
+        result = await this.follow(attempt, node, call, left > asked).catch(error => {
+          throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error
         })
-      if (!(result instanceof ConclaveError)) return result as T
-      if (result.retry === 'never') {
-        throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result
       }
+      if (!result) {
+        queued = true
+        failures = 0
+        continue
+      }
+      if (!(result instanceof ConclaveError)) return result as T
       if (wait && isSilence(result)) throw result // the lock asks again
-      uncertain ||= !!keys && result.retry === 'unknown'
+      // A waiter outlasts a restart of its proxy. Its own earlier request may be what has filled the queue.
+      const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === 'limit_exceeded')
+      if (result.retry === 'never' && !waitsOn) throw verdict(result, unsure, settledBy)
+      unsure ||= !!keys && result.retry === 'unknown'
       if (result.code !== 'rate_limited') this.leave(node)
-      const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures)
-      if (Date.now() + pause >= begun + retryFor) {
-        const message = `no success within ${retryFor} ms: ${result.message}`
-        const code = result.code === 'unknown_outcome' ? 'unavailable' : result.code
-        throw uncertain ? unknownOutcome(message) : new ConclaveError(code, message, 'safe', result.details)
+      const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++)
+      if (age() + pause >= retryFor) {
+        const { code, message, retry, details } = result
+        const last = new ConclaveError(code, `no success within ${retryFor} ms: ${message}`, retry, details)
+        throw verdict(last, unsure || queued, settledBy)
       }
       await sleep(pause)
     }
+  }
+
+  /**
+   * Waits for the result of an attempt. With `oneRound`, it returns nothing when the round is over. The request then
+   * stays open, and if it still gets the lock, so does the next one.
+   */
+  private async follow(attempt: Promise<object>, node: number, call: Call, oneRound: boolean) {
+    let timer: ReturnType<typeof setTimeout> | undefined
+    const roundOver = new Promise<undefined>(done => {
+      if (oneRound) timer = setTimeout(() => done(undefined), waitRound)
+      else if (call.moveOnAfter) timer = setTimeout(() => this.leave(node), call.moveOnAfter)
+    })
+    return Promise.race([attempt, roundOver]).finally(() => clearTimeout(timer))
   }
 
   private leave(node: number): void {
@@ -135,11 +166,20 @@ export class Transport {
   }
 
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  private async exchange(node: number, path: string, init: RequestInit, patience: number, call: Call): Promise<object> {
+  private async exchange(
+    node: number,
+    path: string,
+    init: RequestInit,
+    patience: number,
+    call: Call,
+    over: AbortSignal,
+  ): Promise<object> {
     const server = this.servers[node]!
     const { fetch } = this.options // Workers reject a call of fetch as a method
     const stop = new AbortController()
-    const timer = setTimeout(() => stop.abort(), patience)
+    const abort = () => stop.abort()
+    const timer = setTimeout(abort, patience)
+    over.addEventListener('abort', abort)
     let silent = false
     const unwatch = this.liveness.watch(node, successor => {
       if (this.current === node) this.current = successor
@@ -153,7 +193,7 @@ export class Transport {
       this.liveness.heardFrom(node)
       const session = response.headers?.get('Conclave-Session')
       if (session) call.sawSession?.(session)
-      return interpret(server, response.status, await response.text())
+      return interpret(server, response, await response.text(), call.returns ?? 'rev')
     } catch (error) {
       if (silent) return new ConclaveError('unavailable', `${server} has fallen silent`, 'unknown', { reason: 'silent' })
       // Next.js throws errors with a digest to learn that a page is dynamic. They must reach it unchanged.
@@ -164,6 +204,7 @@ export class Transport {
       return new ConclaveError('unavailable', `no response from ${server}: ${reason}`, neverSent ? 'safe' : 'unknown')
     } finally {
       clearTimeout(timer)
+      over.removeEventListener('abort', abort)
       unwatch()
     }
   }
@@ -176,24 +217,4 @@ function canBuild(url: string, init: RequestInit): boolean {
   } catch {
     return false
   }
-}
-
-const unknownOutcome = (message: string) =>
-  new ConclaveError('unknown_outcome', `${message}; the write may have been applied`, 'unknown')
-
-function interpret(server: string, status: number, text: string): object {
-  let body: Record<string, any> | undefined
-  try {
-    body = parseJSON(text)
-  } catch {
-    // It is reported below.
-  }
-  if (body && typeof body === 'object' && status < 300) return body
-  if (body?.code === 'no_session')
-    body.detail = 'the room has no live session; use room(name, { lasting: true }) for a persistent one, or call open()'
-  if (body?.code && body.retry) return new ConclaveError(body.code, body.detail, body.retry, body.details)
-  const message = `${server} responded with the status ${status}, but not as a Conclave node does: ${text.slice(0, 80)}`
-  // A proxy may report an error after it has forwarded the request.
-  const retry = status >= 500 || status < 300 ? 'unknown' : status === 429 ? 'safe' : 'never'
-  return new ConclaveError('unavailable', message, retry)
 }

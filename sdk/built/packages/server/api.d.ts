@@ -32,7 +32,7 @@ export declare class RoomApi {
     inOneSession(): RoomApi;
     call<T>(call: Call): Promise<T>;
     /** Returns `undefined` if the resource, or the room's session, does not exist. */
-    read<T>(path: string, query?: Call['query']): Promise<T | undefined>;
+    read<T>(path: string, returns: string, query?: Call['query']): Promise<T | undefined>;
     /** Returns the items of all pages of a list, and the revision of the first page. */
     list<T>(path: string, field: string, query?: Call['query']): Promise<{
         items: T[];

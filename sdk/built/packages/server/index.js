@@ -11,7 +11,7 @@ var __privateSet = (obj, member, value, setter) => (__accessCheck(obj, member, "
 var __privateMethod = (obj, member, method) => (__accessCheck(obj, member, "access private method"), method);
 
 // src/index.ts
-import { ConclaveError as ConclaveError7, DELETE as DELETE2 } from "../client/index.js";
+import { ConclaveError as ConclaveError8, DELETE as DELETE2 } from "../client/index.js";
 
 // src/api.ts
 import { ConclaveError as ConclaveError2 } from "../client/index.js";
@@ -81,9 +81,9 @@ var RoomApi = class _RoomApi {
     });
   }
   /** Returns `undefined` if the resource, or the room's session, does not exist. */
-  async read(path, query) {
+  async read(path, returns, query) {
     try {
-      return await this.call({ method: "GET", path, query });
+      return await this.call({ method: "GET", path, query, returns });
     } catch (error) {
       if (hasCode(error, "not_found", "no_session")) return void 0;
       throw error;
@@ -95,7 +95,7 @@ var RoomApi = class _RoomApi {
     let rev;
     let after;
     do {
-      const page = await this.read(path, { ...query, limit: 1e3, after });
+      const page = await this.read(path, field, { ...query, limit: 1e3, after });
       items.push(...page?.[field] ?? []);
       rev ?? (rev = page?.rev);
       after = page?.next;
@@ -103,7 +103,7 @@ var RoomApi = class _RoomApi {
     return { items, rev: rev ?? 0 };
   }
   async entry(store, key) {
-    const entry = await this.read(`/stores/${segment("store", store)}/keys/${segment("key", key)}`);
+    const entry = await this.read(`/stores/${segment("store", store)}/keys/${segment("key", key)}`, "value");
     return entry && Object.assign(entry, { store });
   }
   /** Lists entries in the order of their creation, as the client does. */
@@ -133,7 +133,7 @@ var RoomApi = class _RoomApi {
     const body = { if: conditions, then: operations.map((operation) => this.fenced(operation)) };
     const query = { owner: this.held?.owner };
     const repeatable = !operations.length;
-    const ok = await this.call({ method: "POST", path: "/txn", query, body, repeatable });
+    const ok = await this.call({ method: "POST", path: "/txn", query, body, repeatable, returns: "applied" });
     return ok.applied ? ok.results : void 0;
   }
   fenced(operation) {
@@ -151,10 +151,47 @@ import {
 } from "../client/index.js";
 
 // src/lock.ts
-import { ConclaveError as ConclaveError4 } from "../client/index.js";
+import { ConclaveError as ConclaveError5 } from "../client/index.js";
+
+// src/outcome.ts
+import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
+var remembered = ["conflict", "locked", "stale_fence", "not_holder", "lock_timeout", "wrong_type", "not_found"];
+var settleLocks = [...remembered, "no_session", "session_ended"];
+var isFinalRefusal = (error) => error instanceof ConclaveError3 && error.retry === "never" && error.code !== "unavailable";
+var unknownOutcome = (message) => new ConclaveError3("unknown_outcome", `${message}; the write may have been applied`, "unknown");
+function verdict(last, unsure, settledBy = remembered) {
+  if (unsure) return last.retry === "never" && settledBy.includes(last.code) ? last : unknownOutcome(last.message);
+  if (last.retry !== "unknown") return last;
+  return new ConclaveError3(last.code === "unknown_outcome" ? "unavailable" : last.code, last.message, "safe", last.details);
+}
+function interpret(server, response, text, returns) {
+  const { status } = response;
+  let body;
+  try {
+    body = parseJSON(text);
+  } catch {
+  }
+  if (body && typeof body === "object" && status >= 200 && status < 300 && returns in body) return body;
+  if (body?.code === "no_session")
+    body.detail = "the room has no live session; use room(name, { lasting: true }) for a persistent one, or call open()";
+  if (body?.code && body.retry) return new ConclaveError3(body.code, body.detail, body.retry, body.details);
+  const location = response.headers?.get("Location");
+  const what = location ? `redirects to ${JSON.stringify(location)}: use that server address` : `responded with the status ${status}, but not as a Conclave node does: ${JSON.stringify(text.slice(0, 80))}`;
+  const retry = status >= 500 || status < 300 ? "unknown" : status === 429 ? "safe" : "never";
+  return new ConclaveError3("unavailable", `${server} ${what}`, retry);
+}
+
+// src/time.ts
+var sleep = (ms) => new Promise((done) => setTimeout(done, ms));
+var backoff = (failures) => Math.min(1e3, 10 * 2 ** failures) * (0.5 + Math.random());
+function stopwatch() {
+  const steady = performance.now();
+  const wall = Date.now();
+  return () => Math.max(performance.now() - steady, Date.now() - wall);
+}
 
 // src/transport.ts
-import { ConclaveError as ConclaveError3, parseJSON } from "../client/index.js";
+import { ConclaveError as ConclaveError4 } from "../client/index.js";
 
 // src/numbers.ts
 import { exactNumber } from "../client/index.js";
@@ -300,11 +337,10 @@ async function withSequence(write) {
 
 // src/transport.ts
 var responseTimeout = 6e3;
-var notRemembered = ["unauthenticated", "forbidden", "no_session", "session_ended"];
 var longestTimeout = 3e5;
-var sleep = (ms) => new Promise((done) => setTimeout(done, ms));
-var backoff = (failures) => Math.min(1e3, 10 * 2 ** failures) * (0.5 + Math.random());
-var isSilence = (error) => error instanceof ConclaveError3 && error.details.reason === "silent";
+var waitRound = 13e3;
+var longestRequest = waitRound + 2e3;
+var isSilence = (error) => error instanceof ConclaveError4 && error.details.reason === "silent";
 var Transport = class {
   constructor(options) {
     this.options = options;
@@ -324,68 +360,96 @@ var Transport = class {
     this.current = Math.floor(Math.random() * this.servers.length);
     this.liveness = new Liveness(this.servers, options.fetch);
   }
-  /** Repeats a request until it has a final response or its time is up. */
-  request(room, roomPath, call) {
-    const isWrite = call.method !== "GET" && !call.repeatable;
-    return isWrite ? withSequence((keys) => this.repeat(room, roomPath, call, keys)) : this.repeat(room, roomPath, call);
+  /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
+  async request(room, roomPath, call) {
+    const hangUp = new AbortController();
+    const repeat = (keys) => this.repeat(room, roomPath, call, hangUp.signal, keys);
+    try {
+      return await (call.method === "GET" || call.repeatable ? repeat() : withSequence(repeat));
+    } finally {
+      if (call.wait) hangUp.abort();
+    }
   }
   /** Only a write has `keys`. */
-  async repeat(room, roomPath, call, keys) {
-    const { method, wait = 0, timeout = this.options.timeout } = call;
-    const begun = Date.now();
-    const deadline = begun + timeout + wait;
+  async repeat(room, roomPath, call, over, keys) {
+    const { method, wait = 0, timeout = this.options.timeout, settledBy } = call;
+    const age = stopwatch();
     const retryFor = Math.max(timeout, wait + Math.min(timeout, 1e3));
     const query = Object.entries(call.query ?? {}).flatMap(([k, v]) => v === void 0 ? [] : [[k, String(v)]]);
     const path = `${roomPath}${call.path ?? ""}${query.length ? `?${new URLSearchParams(query)}` : ""}`;
     let body = call.body && withDigits(toJSON(call.body));
     const headers = new Headers(body ? { "Content-Type": "application/json" } : {});
-    keys?.number(headers);
+    if (!wait) keys?.number(headers);
     if (call.session) headers.set("Conclave-Session", call.session);
-    let uncertain = false;
-    for (let failures = 0; ; failures++) {
+    let unsure = false;
+    let queued = false;
+    for (let failures = 0; ; ) {
       const node = this.current;
+      let result;
       try {
         const token = await this.options.token(room);
         if (token) headers.set("Authorization", `Bearer ${token.trim()}`);
       } catch (error) {
-        throw uncertain ? unknownOutcome(`no token for a retry: ${error}`) : error;
+        if (!unsure && !queued) throw error;
+        result = new ConclaveError4("unauthenticated", `no token for a retry: ${error}`, "safe");
       }
-      const left = wait && Math.max(1, begun + wait - Date.now());
-      if (wait && failures) {
-        body = toJSON({ ...call.body, wait_ms: Math.min(wait, left) });
+      if (unsure && !wait && age() >= longestTimeout) throw unknownOutcome("it is too late for a retry");
+      const left = wait && (failures || queued ? Math.max(1, Math.floor(wait - age())) : wait);
+      const asked = Math.min(left, longestRequest);
+      if (wait) {
+        body = toJSON({ ...call.body, wait_ms: asked });
         keys?.number(headers);
       }
-      const patience2 = Math.max(1, Math.min(deadline - Date.now(), responseTimeout + left));
-      const attempt = this.exchange(node, path, { method, headers, body }, patience2, call);
-      const moving = call.moveOnAfter && setTimeout(() => this.leave(node), call.moveOnAfter);
-      const result = await attempt.finally(() => clearTimeout(moving)).catch((error) => {
-        throw uncertain ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
-      });
-      if (!(result instanceof ConclaveError3)) return result;
-      if (result.retry === "never") {
-        throw uncertain && hasCode(result, ...notRemembered) ? unknownOutcome(result.message) : result;
+      if (!result) {
+        const patience2 = Math.max(1, Math.min(timeout + wait - age(), responseTimeout + asked));
+        const attempt = this.exchange(node, path, { method, headers: new Headers(headers), body }, patience2, call, over);
+        result = await this.follow(attempt, node, call, left > asked).catch((error) => {
+          throw unsure ? unknownOutcome(`a retry could not be sent: ${error}`) : error;
+        });
       }
+      if (!result) {
+        queued = true;
+        failures = 0;
+        continue;
+      }
+      if (!(result instanceof ConclaveError4)) return result;
       if (wait && isSilence(result)) throw result;
-      uncertain || (uncertain = !!keys && result.retry === "unknown");
+      const waitsOn = wait && (unsure || queued) && (!isFinalRefusal(result) || result.code === "limit_exceeded");
+      if (result.retry === "never" && !waitsOn) throw verdict(result, unsure, settledBy);
+      unsure || (unsure = !!keys && result.retry === "unknown");
       if (result.code !== "rate_limited") this.leave(node);
-      const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures);
-      if (Date.now() + pause >= begun + retryFor) {
-        const message = `no success within ${retryFor} ms: ${result.message}`;
-        const code = result.code === "unknown_outcome" ? "unavailable" : result.code;
-        throw uncertain ? unknownOutcome(message) : new ConclaveError3(code, message, "safe", result.details);
+      const pause = Number(result.details.retry_after_ms ?? 0) + backoff(failures++);
+      if (age() + pause >= retryFor) {
+        const { code, message, retry, details } = result;
+        const last = new ConclaveError4(code, `no success within ${retryFor} ms: ${message}`, retry, details);
+        throw verdict(last, unsure || queued, settledBy);
       }
       await sleep(pause);
     }
+  }
+  /**
+   * Waits for the result of an attempt. With `oneRound`, it returns nothing when the round is over. The request then
+   * stays open, and if it still gets the lock, so does the next one.
+   */
+  async follow(attempt, node, call, oneRound) {
+    let timer;
+    const roundOver = new Promise((done) => {
+      if (oneRound) timer = setTimeout(() => done(void 0), waitRound);
+      else if (call.moveOnAfter) timer = setTimeout(() => this.leave(node), call.moveOnAfter);
+    });
+    return Promise.race([attempt, roundOver]).finally(() => clearTimeout(timer));
   }
   leave(node) {
     if (this.current === node) this.current = (node + 1) % this.servers.length;
   }
   /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
-  async exchange(node, path, init, patience2, call) {
+  async exchange(node, path, init, patience2, call, over) {
     const server = this.servers[node];
     const { fetch: fetch2 } = this.options;
     const stop = new AbortController();
-    const timer = setTimeout(() => stop.abort(), patience2);
+    const abort = () => stop.abort();
+    const timer = setTimeout(abort, patience2);
+    over.addEventListener("abort", abort);
     let silent = false;
     const unwatch = this.liveness.watch(node, (successor) => {
       if (this.current === node) this.current = successor;
@@ -398,16 +462,17 @@ var Transport = class {
       this.liveness.heardFrom(node);
       const session = response.headers?.get("Conclave-Session");
       if (session) call.sawSession?.(session);
-      return interpret(server, response.status, await response.text());
+      return interpret(server, response, await response.text(), call.returns ?? "rev");
     } catch (error) {
-      if (silent) return new ConclaveError3("unavailable", `${server} has fallen silent`, "unknown", { reason: "silent" });
+      if (silent) return new ConclaveError4("unavailable", `${server} has fallen silent`, "unknown", { reason: "silent" });
       if (Object(error).digest !== void 0 || !canBuild(server + path, request)) throw error;
       const { code, cause = error } = Object(error);
       const neverSent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|ConnectionRefused)$/.test(`${code ?? Object(cause).code}`);
       const reason = stop.signal.aborted ? `it took more than ${patience2} ms` : cause;
-      return new ConclaveError3("unavailable", `no response from ${server}: ${reason}`, neverSent ? "safe" : "unknown");
+      return new ConclaveError4("unavailable", `no response from ${server}: ${reason}`, neverSent ? "safe" : "unknown");
     } finally {
       clearTimeout(timer);
+      over.removeEventListener("abort", abort);
       unwatch();
     }
   }
@@ -419,24 +484,8 @@ function canBuild(url, init) {
     return false;
   }
 }
-var unknownOutcome = (message) => new ConclaveError3("unknown_outcome", `${message}; the write may have been applied`, "unknown");
-function interpret(server, status, text) {
-  let body;
-  try {
-    body = parseJSON(text);
-  } catch {
-  }
-  if (body && typeof body === "object" && status < 300) return body;
-  if (body?.code === "no_session")
-    body.detail = "the room has no live session; use room(name, { lasting: true }) for a persistent one, or call open()";
-  if (body?.code && body.retry) return new ConclaveError3(body.code, body.detail, body.retry, body.details);
-  const message = `${server} responded with the status ${status}, but not as a Conclave node does: ${text.slice(0, 80)}`;
-  const retry = status >= 500 || status < 300 ? "unknown" : status === 429 ? "safe" : "never";
-  return new ConclaveError3("unavailable", message, retry);
-}
 
 // src/lock.ts
-var longestWait = 24 * 60 * 60 * 1e3;
 var sessionOver = "the room's session has ended";
 async function withLock(api, { store, key, guardsAll }, work, options) {
   checkOptions(options, ["ttl", "wait"]);
@@ -473,12 +522,13 @@ async function withLock(api, { store, key, guardsAll }, work, options) {
 async function acquire(api, path, owner, ttl, wait) {
   const until = performance.now() + wait;
   let instance = api.held && crypto.randomUUID();
-  for (let left = Math.min(wait, longestWait); ; ) {
+  for (let left = wait; ; ) {
     let grant;
     try {
       const age = stopwatch();
-      const body = { owner, instance, ttl_ms: ttl, wait_ms: left };
-      const { fence } = await api.call({ method: "POST", path, body, wait: left });
+      const body = { owner, instance, ttl_ms: ttl, wait_ms: Math.min(left, Number.MAX_SAFE_INTEGER) };
+      const call = { method: "POST", path, body, wait: left, returns: "fence", settledBy: settleLocks };
+      const { fence } = await api.call(call);
       grant = new Grant(api, path, owner, ttl, fence, age);
       if (age() > ttl / 3) await grant.renew();
       return grant;
@@ -486,18 +536,12 @@ async function acquire(api, path, owner, ttl, wait) {
       await grant?.release();
       const isOlderCluster = !!instance && hasCode(error, "bad_request") && error.details.field === "instance";
       if (isOlderCluster) instance = void 0;
-      const waitsLonger = left === longestWait && performance.now() < until && isTimeUp(error);
+      const waitsLonger = hasCode(error, "lock_timeout") && performance.now() + 1 < until;
       const again = isOlderCluster || waitsLonger || hasCode(error, "not_holder") || left > 0 && isSilence(error);
       if (!again || grant && performance.now() >= until) throw error;
     }
-    if (wait > 0) left = Math.max(1, Math.min(longestWait, Math.floor(until - performance.now())));
+    if (wait > 0) left = Math.max(1, Math.floor(until - performance.now()));
   }
-}
-var isTimeUp = (error) => error instanceof ConclaveError4 && (error.code === "lock_timeout" || error.retry !== "never");
-function stopwatch() {
-  const steady = performance.now();
-  const wall = Date.now();
-  return () => Math.max(performance.now() - steady, Date.now() - wall);
 }
 var Grant = class {
   constructor(api, path, owner, ttl, fence, age) {
@@ -510,14 +554,15 @@ var Grant = class {
     __publicField(this, "renew", async () => {
       const { api, path, owner, ttl, fence } = this;
       const age = stopwatch();
-      await api.call({ method: "PUT", path, body: { fence, owner }, repeatable: true, timeout: ttl, moveOnAfter: ttl / 5 });
+      const call = { method: "PUT", path, body: { fence, owner }, returns: "expires_in_ms", repeatable: true };
+      await api.call({ ...call, timeout: ttl, moveOnAfter: ttl / 5 });
       this.age = age;
     });
   }
   /** Returns the error of a release that fails. The lock then expires by itself. */
   release() {
     const { api, path, owner, fence } = this;
-    return api.call({ method: "DELETE", path, query: { fence, owner } }).then(
+    return api.call({ method: "DELETE", path, query: { fence, owner }, settledBy: settleLocks }).then(
       () => void 0,
       (error) => error
     );
@@ -539,7 +584,7 @@ var Lease = class {
         if (this.ended) return;
         if (hasCode(error, "not_holder", "forbidden")) this.lose(error.message);
         if (hasCode(error, "no_session", "session_ended")) this.lose(sessionOver);
-        if (hasCode(error, "limit_exceeded")) this.whyUnrenewed = error.message;
+        if (isFinalRefusal(error) || !(error instanceof ConclaveError5)) this.whyUnrenewed = `${Object(error).message}`;
       });
     }, ttl / 4);
     this.check();
@@ -555,7 +600,7 @@ var Lease = class {
     this.end();
     const { key } = this;
     this.lost.abort(
-      new ConclaveError4("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
+      new ConclaveError5("not_holder", `the lock of ${JSON.stringify(key)} is lost: ${reason}`, "never", { key })
     );
   }
   end() {
@@ -567,7 +612,7 @@ var Lease = class {
 
 // src/transaction.ts
 import {
-  ConclaveError as ConclaveError5
+  ConclaveError as ConclaveError6
 } from "../client/index.js";
 function putOperation(store, key, value, options) {
   checkOptions(options, ["ttl", "absent"]);
@@ -693,7 +738,7 @@ async function transact(api, store, work) {
     }
     if (outcome && await attempt.commit(true)) return outcome.result;
     if (Date.now() >= deadline) {
-      throw new ConclaveError5(
+      throw new ConclaveError6(
         "conflict",
         `others changed what the transaction read, ${conflicts + 1} times in a row; use an atomic operation such as add, or a lock, whose queue is fair`
       );
@@ -847,12 +892,12 @@ var ServerRoom = class extends ServerStore {
     const { state, silence, linger, grace, idleTimeout, ...rest } = options;
     const times = { silence_ms: silence, linger_ms: linger, grace_ms: grace, idle_timeout_ms: idleTimeout };
     const body = { ...rest, ...times, stores: state && { default: state } };
-    const { session } = await __privateGet(this, _api2).call({ method: "PUT", body });
+    const { session } = await __privateGet(this, _api2).call({ method: "PUT", body, returns: "session" });
     return { session };
   }
   /** Describes the live session, or returns `undefined` if there is none. */
   info() {
-    return __privateGet(this, _api2).read("");
+    return __privateGet(this, _api2).read("", "session");
   }
   /**
    * Ends the session, which disconnects its peers and deletes its data. Reports whether there was one. With `session`,
@@ -932,7 +977,7 @@ async function signToken(key, claims) {
 }
 
 // src/webhook.ts
-import { ConclaveError as ConclaveError6, parseJSON as parseJSON2 } from "../client/index.js";
+import { ConclaveError as ConclaveError7, parseJSON as parseJSON2 } from "../client/index.js";
 async function verifyWebhook(delivery, { secret, tolerance = 3e5 }) {
   const keys = await Promise.all([secret].flat().map(webhookKey));
   const body = await rawBody(delivery);
@@ -952,7 +997,7 @@ async function verifyWebhook(delivery, { secret, tolerance = 3e5 }) {
   }
   return { ...parseJSON2(new TextDecoder().decode(body)), id };
 }
-var refused = (reason, message) => new ConclaveError6("unauthenticated", message, "never", { reason });
+var refused = (reason, message) => new ConclaveError7("unauthenticated", message, "never", { reason });
 function webhookKey(secret) {
   const bytes = fromBase64(typeof secret === "string" ? secret.trim().replace(/^whsec_/, "") : "");
   if (!bytes.length)
@@ -1011,13 +1056,14 @@ function createBackend(options) {
       const event = await verifyWebhook(delivery, verifyOptions);
       if (event.type === "session.started" || !event.data.state_url) return event;
       const path = `/results/${segment("webhook delivery", event.id)}`;
-      const whole = await new RoomApi(transport, event.data.room).call({ method: "GET", path });
+      const api = new RoomApi(transport, event.data.room);
+      const whole = await api.call({ method: "GET", path, returns: "data" });
       return { ...whole, id: event.id };
     }
   };
 }
 export {
-  ConclaveError7 as ConclaveError,
+  ConclaveError8 as ConclaveError,
   DELETE2 as DELETE,
   createBackend,
   signToken,

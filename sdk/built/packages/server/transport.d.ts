@@ -5,9 +5,13 @@ export interface Call {
     path?: string;
     query?: Record<string, string | number | boolean | undefined>;
     body?: object;
+    /** A field that every success of this call has. Default: `rev`. */
+    returns?: string;
+    /** The refusals that also hold for the earlier attempts. Default: those that the servers remember. */
+    settledBy?: string[];
     /** Applying the request twice does no harm, so it needs no `Idempotency-Key`. */
     repeatable?: boolean;
-    /** The `wait_ms` of an acquire. A retry asks for the rest of it. */
+    /** How long an acquire waits. The transport sets the `wait_ms` of each request. */
     wait?: number;
     /** Replaces the backend's timeout. */
     timeout?: number;
@@ -24,9 +28,6 @@ export interface TransportOptions {
     timeout: number;
     fetch: (url: string, init: RequestInit) => Promise<Response>;
 }
-export declare const sleep: (ms: number) => Promise<void>;
-/** Returns a random pause that doubles with each failure, up to about a second. */
-export declare const backoff: (failures: number) => number;
 /** Reports whether an attempt has ended because its node fell silent. */
 export declare const isSilence: (error: unknown) => boolean;
 /** Sends requests, and retries them on the other nodes. All copies of a write carry the same `Idempotency-Key`. */
@@ -42,10 +43,15 @@ export declare class Transport {
         endedHere: boolean;
     }>;
     constructor(options: TransportOptions);
-    /** Repeats a request until it has a final response or its time is up. */
+    /** Repeats a request until it has a final response or its time is up, by the rules H1 to H5 of writing-a-client.md. */
     request<T>(room: string, roomPath: string, call: Call): Promise<T>;
     /** Only a write has `keys`. */
     private repeat;
+    /**
+     * Waits for the result of an attempt. With `oneRound`, it returns nothing when the round is over. The request then
+     * stays open, and if it still gets the lock, so does the next one.
+     */
+    private follow;
     private leave;
     /** Sends one attempt, and returns the response's body or the error. It throws what no retry could fix. */
     private exchange;

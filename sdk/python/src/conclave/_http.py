@@ -3,27 +3,33 @@
 from __future__ import annotations
 
 import abc
+import contextlib
 import http.client
+import math
 import random
 import ssl
+import time
+from collections.abc import Callable
 from dataclasses import dataclass
+from typing import TypeVar
 from urllib.parse import urlencode, urlsplit
 
 from ._arguments import token_text
 from ._connection import AGENT
 from ._credentials import Token, token_failure
-from ._errors import ConclaveError, describe, from_wire, maybe_applied, retry_after
+from ._errors import ConclaveError, retry_after
 from ._http_keys import Keys, borrowed_keys
 from ._http_liveness import Liveness, patience
-from ._json import Object, dumps, loads
+from ._http_outcome import SESSION, is_final_refusal, is_silence, verdict, wrong_shape
+from ._http_rounds import RoundOver, Rounds
+from ._json import Object, dumps
 from ._time import backoff, now
+
+T = TypeVar("T")
 
 CONNECT_TIMEOUT = 3
 _RESPONSE_TIMEOUT = 6  # a node gives up on a request after 4 s
-# The servers check these before they look for an earlier copy of the request.
-_NOT_REMEMBERED = ("unauthenticated", "forbidden", "no_session", "session_ended")
-_NO_SESSION = "the room has no live session; use room(name, lasting=True) for a persistent one, or call open()"
-SESSION = "Conclave-Session"
+_REPEAT_LIMIT = 300  # the servers remember a response for ten minutes, and would apply a later copy again
 
 
 @dataclass
@@ -39,6 +45,30 @@ class Target:
             self.session = self.session or session
 
 
+@dataclass
+class _Call:
+    """The arguments of `Transport.request`."""
+
+    method: str
+    path: str
+    body: Object | str | None
+    timeout: float
+    wait: float
+    target: Target
+    returns: str
+    rounds: Rounds | None
+
+
+class _Age:
+    """Measures time on two clocks, because a paused virtual machine stops even the one of `now`."""
+
+    def __init__(self) -> None:
+        self._steady, self._wall = now(), time.time()
+
+    def seconds(self) -> float:
+        return max(now() - self._steady, time.time() - self._wall)
+
+
 class Transport(abc.ABC):
     def __init__(self, servers: list[str], token: Token | None, timeout: float, tls: ssl.SSLContext | None) -> None:
         self.timeout = timeout
@@ -48,13 +78,23 @@ class Transport(abc.ABC):
         self._token = None if token is None or callable(token) else token_text(token)
         self._tls = tls
         self._liveness = Liveness(self._servers)
+        # How often a failure has made this client move on. It then opens new connections, because behind a load
+        # balancer the old ones may all lead to the node that has failed.
+        self._moves = 0
 
     @abc.abstractmethod
     async def sleep(self, duration: float) -> None: ...
 
     @abc.abstractmethod
     async def _exchange(
-        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
+        self,
+        server: str,
+        method: str,
+        path: str,
+        data: bytes | None,
+        headers: dict[str, str],
+        timeout: float,
+        rounds: Rounds | None,
     ) -> Object: ...
 
     async def _resolve(self, token: object) -> object:
@@ -72,9 +112,12 @@ class Transport(abc.ABC):
         wait: float = 0,
         idempotent: bool = False,
         target: Target | None = None,
+        returns: str = "rev",
+        rounds: Rounds | None = None,
     ) -> Object:
-        """Repeat a request until it has a final response. `wait` is that of an acquire.
+        """Repeat a request until it has a final response, by the rules H1 to H5 of writing-a-client.md.
 
+        `returns` is a field that every success of this request has. `wait` and `rounds` are those of an acquire.
         The response has `repeated` if an earlier copy of the request may have been applied.
         """
         timeout = self.timeout if timeout is None else timeout
@@ -82,65 +125,84 @@ class Transport(abc.ABC):
         if target.lasting and method == "POST":
             query = {**(query or {}), "lasting": "true"}
         path += f"?{urlencode(query)}" if query else ""
-        if method == "GET" or idempotent:
-            return await self._repeat(method, path, body, timeout=timeout, wait=wait, target=target, keys=None)
-        with borrowed_keys() as keys:
-            return await self._repeat(method, path, body, timeout=timeout, wait=wait, target=target, keys=keys)
+        with contextlib.nullcontext() if method == "GET" or idempotent else borrowed_keys() as keys:
+            return await self._repeat(_Call(method, path, body, timeout, wait, target, returns, rounds), keys)
 
-    async def _repeat(
-        self,
-        method: str,
-        path: str,
-        body: Object | str | None,
-        *,
-        timeout: float,
-        wait: float,
-        target: Target,
-        keys: Keys | None,
-    ) -> Object:
-        begun, retry_for = now(), max(timeout, wait + min(timeout, 1))
-        until, deadline = begun + wait, begun + timeout + wait
+    async def _repeat(self, call: _Call, keys: Keys | None) -> Object:
+        body, wait, target = call.body, call.wait, call.target
+        begun, retry_for = now(), max(call.timeout, wait + min(call.timeout, 1))
+        until, deadline = begun + wait, begun + call.timeout + wait
         data = None if body is None else (body if isinstance(body, str) else dumps(body)).encode()
         headers = {"User-Agent": AGENT, **({"Content-Type": "application/json"} if data else {})}
         headers |= (keys.next() if keys else {}) | ({SESSION: target.session} if target.session else {})
-        failures, uncertain, refreshed = 0, False, False
+        failures, refreshed = 0, False
+        unsure: _Age | None = None  # of the first attempt that may have been applied
         untrusted: set[str] = set()
         while True:
-            server = self._server
+            server, moves, sent = self._server, self._moves, _Age()
             try:
+                signed = headers | await self._authorization()
+                if unsure and not wait and unsure.seconds() >= _REPEAT_LIMIT:
+                    raise ConclaveError("unavailable", "it is too late for a retry")
                 limit = max(0.001, min(deadline - now(), _RESPONSE_TIMEOUT + wait))
-                ok = await self._exchange(server, method, path, data, headers | await self._authorization(), limit)
+                ok = await self._exchange(server, call.method, call.path, data, signed, limit, call.rounds)
+                if call.returns not in ok:
+                    raise wrong_shape(server, ok)
                 target.saw(ok.pop(SESSION, None))
-                return ok | {"repeated": True} if uncertain else ok
+                return ok | {"repeated": True} if unsure else ok
             except ConclaveError as failure:
                 error = failure
             target.saw(error.details.get(SESSION))
             if error.code == "unauthenticated" and self._source and not refreshed and error.retry == "never":
                 self._token, refreshed = None, True
                 continue
-            if error.retry == "never":
-                raise maybe_applied(error) if uncertain and error.code in _NOT_REMEMBERED else error
+            if error.retry == "never" and (is_final_refusal(error) or not (wait and unsure)):
+                raise verdict(error, bool(unsure))
             if wait and is_silence(error):
                 raise error  # the lock asks again
-            uncertain |= error.retry == "unknown" and "Idempotency-Key" in headers
-            if error.details.get("reason") == "certificate" and not uncertain:
+            if error.retry == "unknown" and keys:
+                unsure = unsure or sent
+            if error.details.get("reason") == "certificate" and not unsure:
                 untrusted.add(server)
                 if len(untrusted) == len(self._servers):  # waiting would not help
                     raise ConclaveError(error.code, error.message, "never", error.details) from error.__cause__
-            if error.code != "rate_limited" and self._server == server:
-                self._server = self._servers[(self._servers.index(server) + 1) % len(self._servers)]
+            if error.code != "rate_limited":
+                self._leave(server, moves)
             pause = retry_after(error) + backoff(failures, 0.01, 1)
             failures += 1
             if now() + pause >= begun + retry_for:
                 message = f"no success within {retry_for:g} s: {error.message}"
-                if uncertain:
-                    raise ConclaveError("unknown_outcome", f"{message}; the write may have been applied", "unknown")
-                raise ConclaveError(error.code, message, "safe", error.details) from error.__cause__
+                last = ConclaveError(error.code, message, error.retry, error.details)
+                raise verdict(last, bool(unsure)) from error.__cause__
             await self.sleep(pause)
             if wait and keys and isinstance(body, dict):
                 # A new request is as safe as a repeat: its owner gets the same grant, or the same place in the queue.
                 wait = max(0.001, until - now())
                 data, headers = dumps(body | {"wait_ms": round(wait * 1000)}).encode(), headers | keys.next()
+
+    def _leave(self, server: str, moves: int) -> None:
+        """Move on after a failure, unless another call has done so since this attempt began."""
+        if self._server == server:
+            self._server = self._servers[(self._servers.index(server) + 1) % len(self._servers)]
+        if self._moves == moves:
+            self._moves += 1
+
+    def _in_turn(self, addresses: list[T]) -> list[T]:
+        """Order a name's addresses so that another one is first each time that the client comes back to a server."""
+        first = self._moves // len(self._servers)
+        if not first:
+            return addresses
+        addresses = sorted(addresses, key=repr)  # name servers shuffle them
+        first %= len(addresses)
+        return addresses[first:] + addresses[:first]
+
+    def _look(self, server: str, sent_at: float, rounds: Rounds | None, hang_up: Callable[[], bool]) -> float:
+        """Decide whether to go on waiting for a response, and return when to decide again."""
+        if rounds and now() >= rounds.ends_at:
+            if not rounds.leave_open(hang_up):
+                self._leave(server, self._moves)
+            raise RoundOver
+        return min(self._fail_if_silent(server, sent_at), max(0.001, rounds.ends_at - now()) if rounds else math.inf)
 
     def _fail_if_silent(self, server: str, sent_at: float) -> float:
         """Check on the server of a request that has no response yet, and return when to check again."""
@@ -166,32 +228,3 @@ class Transport(abc.ABC):
                 raise token_failure(error) from error
             token = self._token = token_text(fresh)
         return {"Authorization": f"Bearer {token}"} if token else {}
-
-
-def is_silence(error: ConclaveError) -> bool:
-    return error.details.get("reason") == "silent"
-
-
-def no_connection(server: str, error: BaseException, untrusted: bool) -> ConclaveError:
-    message = f"could not connect to {server}: {describe(error)}"
-    return ConclaveError("unavailable", message, "safe", {"reason": "certificate"} if untrusted else {})
-
-
-def no_response(server: str, error: BaseException) -> ConclaveError:
-    return ConclaveError("unavailable", f"no response from {server}: {describe(error)}", "unknown")
-
-
-def interpret(server: str, status: int, content: bytes, session: str | None = None) -> Object:
-    found = {SESSION: session} if session else {}
-    try:
-        body = loads(content.decode())
-    except ValueError:
-        body = None
-    if isinstance(body, dict) and status < 300:
-        return body | found
-    if isinstance(body, dict) and "code" in body and "retry" in body:
-        advice = {"detail": _NO_SESSION} if body["code"] == "no_session" else {}
-        raise from_wire(body | advice | {"details": (body.get("details") or {}) | found})
-    message = f"{server} has responded with the status {status}, but not as a Conclave node does: {content[:80]!r}"
-    # A proxy may report an error after it has forwarded the request.
-    raise ConclaveError("unavailable", message, "unknown" if status >= 500 else "safe" if status == 429 else "never")

@@ -6,7 +6,8 @@ import asyncio
 import contextlib
 import inspect
 import ssl
-from collections.abc import Coroutine
+from collections import Counter
+from collections.abc import AsyncIterator, Callable, Coroutine
 from typing import Any
 
 import aiohttp
@@ -14,16 +15,69 @@ from yarl import URL
 
 from ._credentials import Token
 from ._errors import ConclaveError
-from ._http import CONNECT_TIMEOUT, SESSION, Transport, interpret, no_connection, no_response
+from ._http import CONNECT_TIMEOUT, Transport
 from ._http_liveness import PATIENCE
+from ._http_outcome import interpret, no_connection, no_response
+from ._http_rounds import RoundOver, Rounds
 from ._json import Object
 from ._time import now
+
+Order = Callable[[list[Any]], list[Any]]
+
+
+class _Resolver(aiohttp.ThreadedResolver):
+    def __init__(self, order: Order) -> None:
+        super().__init__()
+        self._order = order
+
+    async def resolve(self, *args: Any, **options: Any) -> list[Any]:
+        return self._order(await super().resolve(*args, **options))
+
+
+class _Pool:
+    """The connections of one event loop. aiohttp cannot drop the idle ones, so each move starts a new session."""
+
+    def __init__(self, order: Order) -> None:
+        self._order = order
+        self._newest: aiohttp.ClientSession | None = None
+        self._moves = 0
+        self._requests: Counter[aiohttp.ClientSession] = Counter()  # has all open sessions
+
+    @contextlib.asynccontextmanager
+    async def borrow(self, moves: int) -> AsyncIterator[aiohttp.ClientSession]:
+        if self._newest is None or moves != self._moves:
+            # With a limit, waits for locks could take all connections, and keep the holder from releasing.
+            connector = aiohttp.TCPConnector(limit=0, resolver=_Resolver(self._order))
+            self._newest, self._moves = aiohttp.ClientSession(connector=connector), moves
+            self._newest._retry_connection = False  # its own repeat of a DELETE would hide an unknown outcome
+        session = self._newest
+        self._requests[session] += 1
+        try:
+            yield session
+        finally:
+            self._requests[session] -= 1
+            await self._close([s for s, count in self._requests.items() if not count and s is not self._newest])
+
+    async def close(self) -> None:
+        await self._close(list(self._requests))
+
+    async def _close(self, sessions: list[aiohttp.ClientSession]) -> None:
+        for session in sessions:
+            await session.close()
+            del self._requests[session]
+
+
+def _hang_up(sending: asyncio.Task[Object]) -> bool:
+    """End a request, and report whether it had a response."""
+    if sending.cancel() or sending.cancelled():
+        return False
+    return getattr(sending.exception(), "retry", "never") == "never"
 
 
 class AsyncTransport(Transport):
     def __init__(self, servers: list[str], token: Token | None, timeout: float, tls: ssl.SSLContext | None) -> None:
         super().__init__(servers, token, timeout, tls)
-        self._sessions: dict[asyncio.AbstractEventLoop, tuple[aiohttp.ClientSession, asyncio.Task[None]]] = {}
+        self._sessions: dict[asyncio.AbstractEventLoop, tuple[_Pool, asyncio.Task[None]]] = {}
         self._cleanups: set[asyncio.Task[None]] = set()
 
     async def sleep(self, duration: float) -> None:
@@ -33,19 +87,29 @@ class AsyncTransport(Transport):
         return await token if inspect.isawaitable(token) else token
 
     async def _exchange(
-        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
+        self,
+        server: str,
+        method: str,
+        path: str,
+        data: bytes | None,
+        headers: dict[str, str],
+        timeout: float,
+        rounds: Rounds | None,
     ) -> Object:
         sent_at, pause = now(), PATIENCE
         sending = asyncio.create_task(self._send(server, method, path, data, headers, timeout), name="conclave request")
+        sending.add_done_callback(lambda task: task.cancelled() or task.exception())  # nobody awaits an earlier round
         try:
             while not (await asyncio.wait([sending], timeout=pause))[0]:
-                pause = self._fail_if_silent(server, sent_at)
-        except asyncio.CancelledError:
-            with contextlib.suppress(ConclaveError):  # so that callers with a short timeout move too
-                self._fail_if_silent(server, sent_at)
+                pause = self._look(server, sent_at, rounds, lambda: _hang_up(sending))
+        except RoundOver:
             raise
-        finally:
+        except BaseException as error:
             sending.cancel()
+            if isinstance(error, asyncio.CancelledError):
+                with contextlib.suppress(ConclaveError):  # so that callers with a short timeout move too
+                    self._fail_if_silent(server, sent_at)
+            raise
         return sending.result()
 
     async def _send(
@@ -55,33 +119,41 @@ class AsyncTransport(Transport):
         limits = aiohttp.ClientTimeout(total=connect + timeout, connect=connect, sock_read=timeout)
         url = URL(server + path, encoded=True)
         try:
-            async with self._session().request(
-                method, url, data=data, headers=headers, timeout=limits, allow_redirects=False, ssl=self._tls or True
-            ) as response:
+            async with (
+                self._pool().borrow(self._moves) as session,
+                session.request(
+                    method,
+                    url,
+                    data=data,
+                    headers=headers,
+                    timeout=limits,
+                    allow_redirects=False,
+                    ssl=self._tls or True,
+                ) as response,
+            ):
                 content = await response.read()
         except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError, aiohttp.InvalidURL) as error:
             raise no_connection(server, error, isinstance(error, aiohttp.ClientConnectorCertificateError)) from error
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
             raise no_response(server, error) from error
         self._liveness.heard_from(server)
-        return interpret(server, response.status, content, response.headers.get(SESSION))
+        return interpret(server, response.status, content, response.headers)
 
-    def _session(self) -> aiohttp.ClientSession:
+    def _pool(self) -> _Pool:
         """Return the connections of the present event loop. Some frameworks start a loop for each request."""
         loop = asyncio.get_running_loop()
         if loop not in self._sessions:
-            # With a limit, waits for locks could take all connections, and keep the holder from releasing.
-            session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0))
-            self._sessions[loop] = session, loop.create_task(self._keep(session), name="conclave connections")
+            pool = _Pool(self._in_turn)
+            self._sessions[loop] = pool, loop.create_task(self._keep(pool), name="conclave connections")
         return self._sessions[loop][0]
 
-    async def _keep(self, session: aiohttp.ClientSession) -> None:
+    async def _keep(self, pool: _Pool) -> None:
         """Close the connections when this task is cancelled: by `close`, or at the end of `asyncio.run`."""
         try:
             await asyncio.Event().wait()
         finally:
             del self._sessions[asyncio.get_running_loop()]
-            await session.close()
+            await pool.close()
 
     def clean_up(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Start work that must finish even if its caller is cancelled."""

@@ -6,6 +6,7 @@ runs them without an event loop.
 
 from __future__ import annotations
 
+import contextlib
 import http.client
 import io
 import os
@@ -18,8 +19,10 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from ._errors import ConclaveError
-from ._http import CONNECT_TIMEOUT, SESSION, Transport, interpret, no_connection, no_response
+from ._http import CONNECT_TIMEOUT, Transport
 from ._http_liveness import PATIENCE
+from ._http_outcome import interpret, no_connection, no_response
+from ._http_rounds import RoundOver, Rounds
 from ._json import Object
 from ._time import now
 
@@ -69,13 +72,21 @@ class _WatchedReader(io.RawIOBase):
         super().close()
 
 
+def _hang_up(connection: http.client.HTTPConnection) -> bool:
+    """Close a connection, and report whether a response has arrived on it."""
+    with contextlib.closing(connection), contextlib.suppress(OSError):
+        connection.sock.settimeout(0)
+        return bool(connection.sock.recv(1))
+    return False
+
+
 class BlockingTransport(Transport):
     def __init__(
         self, servers: list[str], token: str | Callable[[], str] | None, timeout: float, tls: ssl.SSLContext | None
     ) -> None:
         super().__init__(servers, token, timeout, tls)
         self._mutex = threading.Lock()
-        self._idle: list[tuple[str, http.client.HTTPConnection]] = []  # guarded by _mutex
+        self._idle: list[tuple[str, int, http.client.HTTPConnection]] = []  # with their moves; guarded by _mutex
         self._pid = os.getpid()
         self._connect_time = 0.0  # of the last new connection
 
@@ -83,18 +94,31 @@ class BlockingTransport(Transport):
         time.sleep(duration)
 
     async def _exchange(
-        self, server: str, method: str, path: str, data: bytes | None, headers: dict[str, str], timeout: float
+        self,
+        server: str,
+        method: str,
+        path: str,
+        data: bytes | None,
+        headers: dict[str, str],
+        timeout: float,
+        rounds: Rounds | None,
     ) -> Object:
-        sent_at = now()
+        sent_at, moves = now(), self._moves
         connection = self._take_idle(server) or self._connect_unless_silent(server, min(timeout, CONNECT_TIMEOUT))
+
+        def look() -> float:
+            return self._look(server, sent_at, rounds, lambda: _hang_up(connection))
+
         try:
             connection.sock.settimeout(timeout)
             connection.request(method, urlsplit(server).path + path, data, headers)
-            with _WatchedReader(connection.sock, timeout, lambda: self._fail_if_silent(server, sent_at)) as reader:
+            with _WatchedReader(connection.sock, timeout, look) as reader:
                 connection.response_class = reader.response  # type: ignore[assignment]
                 with connection.getresponse() as response:
                     content = response.read()
                 del connection.response_class
+        except RoundOver:
+            raise
         except BaseException as error:
             connection.close()
             if isinstance(error, (OSError, http.client.HTTPException)):
@@ -103,10 +127,10 @@ class BlockingTransport(Transport):
         self._liveness.heard_from(server)
         with self._mutex:
             if connection.sock and len(self._idle) < _MAX_IDLE:
-                self._idle.append((server, connection))
+                self._idle.append((server, moves, connection))
             else:
                 connection.close()
-        return interpret(server, response.status, content, response.headers.get(SESSION))
+        return interpret(server, response.status, content, {k.lower(): v for k, v in response.headers.items()})
 
     def _take_idle(self, server: str) -> http.client.HTTPConnection | None:
         if self._pid != os.getpid():  # a forked worker must not share its parent's sockets
@@ -114,8 +138,8 @@ class BlockingTransport(Transport):
             self.close()
         with self._mutex:
             while self._idle:
-                to, connection = self._idle.pop()
-                if to == server:
+                to, moves, connection = self._idle.pop()
+                if (to, moves) == (server, self._moves):
                     return connection
                 connection.close()
         return None
@@ -137,6 +161,7 @@ class BlockingTransport(Transport):
 
     def _connect(self, server: str, timeout: float) -> http.client.HTTPConnection:
         connection, began = self._connection_to(server, timeout), now()
+        connection._create_connection = self._create_connection  # type: ignore[attr-defined]
         try:
             connection.connect()
         except (OSError, UnicodeError) as error:
@@ -145,7 +170,15 @@ class BlockingTransport(Transport):
         self._connect_time = now() - began
         return connection
 
+    def _create_connection(self, address: tuple[str, int], timeout: float, _source: object) -> socket.socket:
+        """Like `socket.create_connection`, which would always choose the first address that accepts connections."""
+        *others, last = self._in_turn([str(a[4][0]) for a in socket.getaddrinfo(*address, type=socket.SOCK_STREAM)])
+        for host in others:
+            with contextlib.suppress(OSError):
+                return socket.create_connection((host, address[1]), timeout)
+        return socket.create_connection((last, address[1]), timeout)
+
     def close(self) -> None:
         with self._mutex:
             while self._idle:
-                self._idle.pop()[1].close()
+                self._idle.pop()[-1].close()

@@ -14,11 +14,14 @@ from typing import TypeVar
 
 from ._arguments import millis, present, seconds, segment
 from ._errors import ConclaveError, bad_request, lock_lost, log
-from ._http import Target, Transport, is_silence
+from ._http import Target, Transport
+from ._http_outcome import is_final_refusal, is_silence
+from ._http_rounds import RoundOver, Rounds
 from ._model import Place
 from ._time import now
 
-_LONGEST_WAIT = 20  # of one request. An owner that asks again keeps its place in the queue.
+_LONGEST_WAIT = 15  # of one request
+_ROUND = 13  # after this long, a longer wait sends its next request
 
 L = TypeVar("L", bound="HttpLock")
 
@@ -119,23 +122,30 @@ class HttpLock:
         self._owner.plain.add(self.place)
 
     async def _acquire(self) -> None:
+        with contextlib.closing(Rounds()) as rounds:
+            await self._acquire_in(rounds)
+
+    async def _acquire_in(self, rounds: Rounds) -> None:
         until = now() + self._wait
         while True:
             sent_at, self.fence = now(), 0
             wait = min(_LONGEST_WAIT, max(0.001 if self._wait else 0, until - sent_at))
+            rounds.ends_at = sent_at + _ROUND if until - sent_at > _LONGEST_WAIT else math.inf
             try:
-                await self._ask(wait)
+                await self._ask(wait, rounds=rounds)
                 # After a wait, the response does not say how old the grant is.
                 if now() - sent_at > self._ttl / 6:
                     await self._renew(self._transport.timeout)
                 else:
                     self._trust(sent_at)
+            except RoundOver:
+                continue
             except ConclaveError as error:
                 if wait and is_silence(error) and not self.fence:
                     continue  # under the old key, the silent node's late copy would take over the place and cancel it
                 if self._instance and error.details.get("field") == "instance":  # the cluster is older
                     self._drop_instance()
-                elif now() < until and self._is_outage(error):
+                elif now() < until and self._is_outage(error, rounds.queued):
                     log.warning("still waiting for the lock %r: %s", self.place[1], error)
                     await self._transport.sleep(0.5)
                 elif error.code == "not_holder" and not self.fence:
@@ -150,13 +160,18 @@ class HttpLock:
                 _held.set((*_held.get(), self))
                 return
 
-    def _is_outage(self, error: ConclaveError) -> bool:
+    def _is_outage(self, error: ConclaveError, queued: bool) -> bool:
+        # A waiter outlasts a restart of its proxy. Its own earlier request may be what has filled the queue.
+        if queued and (error.code == "limit_exceeded" or (error.retry != "unknown" and not is_final_refusal(error))):
+            return True
         return error.retry != "never" and error.code in ("unavailable", "unknown_outcome")
 
-    async def _ask(self, wait: float, timeout: float | None = None) -> None:
+    async def _ask(self, wait: float, timeout: float | None = None, rounds: Rounds | None = None) -> None:
         body = {"owner": self._named.name, "ttl_ms": millis("ttl", self._ttl), "wait_ms": millis("wait", wait)}
         body |= present(instance=self._instance)
-        grant = await self._transport.request("POST", self._path, body, wait=wait, timeout=timeout, target=self._target)
+        grant = await self._transport.request(
+            "POST", self._path, body, wait=wait, timeout=timeout, target=self._target, returns="fence", rounds=rounds
+        )
         self.fence = grant["fence"]
 
     def _trust(self, sent_at: float) -> None:
@@ -164,7 +179,9 @@ class HttpLock:
 
     async def _renew(self, timeout: float) -> None:
         sent_at, body = now(), {"fence": self.fence, "owner": self._named.name}
-        await self._transport.request("PUT", self._path, body, timeout=timeout, idempotent=True)
+        await self._transport.request(
+            "PUT", self._path, body, timeout=timeout, idempotent=True, returns="expires_in_ms"
+        )
         if not self._ended:
             self._trust(sent_at)
 
@@ -174,11 +191,11 @@ class HttpLock:
         try:
             await self._renew(min(self._ttl / 5, 2))  # short, so that a silent node leaves time to try another
         except ConclaveError as error:
-            if error.code == "limit_exceeded":  # the lease cannot be extended, but lasts until its end
+            if error.code in ("not_holder", "no_session", "session_ended", "forbidden"):
+                self._lose(error)
+            elif error.retry == "never" or error.code == "unauthenticated":  # the lease still lasts until its end
                 self._why_unrenewed = error.message
                 return self._ttl / 10
-            if error.retry == "never":
-                self._lose(error)
             return 0.05
         return max(0, began + self._ttl / 3 - now())
 
@@ -194,7 +211,10 @@ class HttpLock:
             query = {"fence": self.fence, "owner": self._named.name}
             await self._transport.request("DELETE", self._path, query=query, timeout=1 if self._loss else None)
         except ConclaveError as failure:  # if the servers cannot be reached, the TTL frees the lock
-            if failure.code == "not_holder" or (failure.code == "no_session" and not self._ended_room):
+            # `_end` has checked the lease against the clock, so an expiry came after the block.
+            if (failure.code == "not_holder" and failure.reason != "expired") or (
+                failure.code == "no_session" and not self._ended_room
+            ):
                 self._lose(failure)
 
     def _lose(self, error: ConclaveError) -> None:

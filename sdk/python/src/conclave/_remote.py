@@ -43,8 +43,10 @@ class Remote:
         body: Object | str | None = None,
         query: Object | None = None,
         timeout: float | None = None,
+        returns: str = "rev",
     ) -> Object:
-        return await self.transport.request(method, path, body, query, timeout=timeout, target=self.target)
+        send = self.transport.request
+        return await send(method, path, body, query, timeout=timeout, target=self.target, returns=returns)
 
     def _in_one_session(self) -> Remote:
         return replace(self, target=replace(self.target, sticky=True))
@@ -80,7 +82,7 @@ class Remote:
 
     async def entry(self, key: str, timeout: float | None = None) -> Object | None:
         try:
-            return await self._request("GET", f"{self._path}/keys/{segment('key', key)}", timeout=timeout)
+            return await self._request("GET", f"{self._path}/keys/{segment('key', key)}", None, None, timeout, "value")
         except ConclaveError as error:
             if self._is_absent(error):
                 return None
@@ -96,10 +98,12 @@ class Remote:
             raise
 
     async def _list(self, path: str, field: str, query: Object, timeout: float | None) -> tuple[list[Object], int]:
-        page = await self._request("GET", path, query=query, timeout=timeout)
+        page = await self._request("GET", path, query=query, timeout=timeout, returns=field)
         items, rev = page[field], page.get("rev", 0)  # a list of peers has none
         while page.get("next"):
-            page = await self._request("GET", path, query={**query, "after": page["next"]}, timeout=timeout)
+            page = await self._request(
+                "GET", path, query={**query, "after": page["next"]}, timeout=timeout, returns=field
+            )
             items += page[field]
         return items, rev
 
@@ -135,7 +139,7 @@ class Remote:
         required = [*fence_conditions({lock.place: lock.fence for lock in guards}), *conditions]
         head = f'"if":{dumps(required)},' if required else ""
         body = check_size(f'{{{head}"then":[{",".join(op.text for op in operations)}]}}')
-        ok = await self._request("POST", f"{self.room_path}/txn", body, present(owner=owner), timeout=timeout)
+        ok = await self._request("POST", f"{self.room_path}/txn", body, present(owner=owner), timeout, "applied")
         if ok["applied"]:
             return ok
         if conditions or len(guards) > 1:
@@ -217,7 +221,7 @@ class Remote:
     ) -> None:
         body = present(lasting=lasting or None, profile=profile, idle_timeout_ms=millis("idle_timeout", idle_timeout))
         body |= present(grace_ms=millis("grace", grace), linger_ms=millis("linger", linger))
-        await self._request("PUT", self.room_path, body)
+        await self._request("PUT", self.room_path, body, returns="session")
 
     async def end(self) -> None:
         await self._request("DELETE", self.room_path)
@@ -247,7 +251,7 @@ class Remote:
         cursor: str | None = before or "end"
         while cursor and len(found) < limit:  # the servers also limit a page's size in bytes
             query = {"before": cursor, "limit": min(limit - len(found), 1000)}
-            page = await self._request("GET", path, query=query)
+            page = await self._request("GET", path, query=query, returns="messages")
             found, cursor = page["messages"] + found, page.get("next")
         return [to_kept(m) for m in found]
 

@@ -1,0 +1,72 @@
+"""What an HTTP response, or the lack of one, says about a request."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from ._errors import ConclaveError, describe, from_wire, maybe_applied
+from ._json import Object, loads
+
+SESSION = "Conclave-Session"
+# The servers give these refusals only after they have looked for an earlier copy of the request.
+_REMEMBERED = ("conflict", "locked", "stale_fence", "not_holder", "lock_timeout", "wrong_type", "not_found")
+_NO_SESSION = "the room has no live session; use room(name, lasting=True) for a persistent one, or call open()"
+
+
+def verdict(last: ConclaveError, unsure: bool) -> ConclaveError:
+    """Return the error of a call whose last attempt has failed, and so decide between "not applied" and "unknown".
+
+    After an attempt that may have been applied (`unsure`), only a remembered response says what became of it.
+    """
+    if unsure and is_final_refusal(last):
+        return last if last.code in _REMEMBERED else maybe_applied(last)
+    if unsure:
+        return ConclaveError("unknown_outcome", f"{last.message}; the write may have been applied", "unknown")
+    if last.retry == "unknown":  # the call changes nothing
+        code = "unavailable" if last.code == "unknown_outcome" else last.code
+        return ConclaveError(code, last.message, "safe", last.details)
+    return last
+
+
+def is_final_refusal(error: ConclaveError) -> bool:
+    """Report whether a node itself has refused a request for good. A proxy's own page has the code `unavailable`."""
+    return error.retry == "never" and error.code != "unavailable"
+
+
+def is_silence(error: ConclaveError) -> bool:
+    return error.details.get("reason") == "silent"
+
+
+def no_connection(server: str, error: BaseException, untrusted: bool) -> ConclaveError:
+    message = f"could not connect to {server}: {describe(error)}"
+    return ConclaveError("unavailable", message, "safe", {"reason": "certificate"} if untrusted else {})
+
+
+def no_response(server: str, error: BaseException) -> ConclaveError:
+    return ConclaveError("unavailable", f"no response from {server}: {describe(error)}", "unknown")
+
+
+def wrong_shape(server: str, body: Object) -> ConclaveError:
+    message = f"{server} has reported a success, but not as a Conclave node does: {body!r:.80}"
+    return ConclaveError("unavailable", message, "unknown")
+
+
+def interpret(server: str, status: int, content: bytes, headers: Mapping[str, str]) -> Object:
+    """Return the body of a success, or raise the error. `headers` have lower-case names, or ignore case."""
+    found = {SESSION: session} if (session := headers.get(SESSION.lower())) else {}
+    try:
+        body = loads(content.decode())
+    except ValueError:
+        body = None
+    if isinstance(body, dict) and status < 300:
+        return body | found
+    if isinstance(body, dict) and "code" in body and "retry" in body:
+        advice = {"detail": _NO_SESSION} if body["code"] == "no_session" else {}
+        raise from_wire(body | advice | {"details": (body.get("details") or {}) | found})
+    message = f"{server} has responded with the status {status}, but not as a Conclave node does: {content[:80]!r}"
+    if location := headers.get("location"):
+        message = f"{server} redirects to {location!r}: use that server address"
+    # A proxy refuses a request before it forwards it, but it may fail afterwards.
+    if status < 300 or status >= 500:
+        raise ConclaveError("unavailable", message, "unknown")
+    raise ConclaveError("unavailable", message, "safe" if status == 429 else "never")

@@ -1,0 +1,54 @@
+import json
+import socket
+
+import pytest
+
+from conclave import ConclaveError, _http
+from conclave._http_blocking import BlockingTransport, finish
+from conclave._http_outcome import interpret, no_response, verdict
+
+
+def node(code, retry="never"):
+    return 400, json.dumps({"code": code, "retry": retry}).encode()
+
+
+@pytest.mark.parametrize(
+    ("response", "unknown"),
+    [
+        *[(node(code), False) for code in ("conflict", "locked", "stale_fence", "wrong_type")],
+        *[(node(code), True) for code in ("bad_request", "unauthenticated", "no_session", "limit_exceeded")],
+        *[(node(code, "safe"), True) for code in ("unavailable", "rate_limited")],
+        *[((status, b"a page"), True) for status in (200, 301, 404, 429, 502)],
+    ],
+)
+def test_only_a_remembered_response_settles_an_unsure_attempt(response, unknown):
+    with pytest.raises(ConclaveError) as last:
+        interpret("http://a", *response, {})
+    assert (verdict(last.value, unsure=True).retry == "unknown") == unknown
+    assert verdict(last.value, unsure=False).retry != "unknown"
+
+
+@pytest.mark.parametrize("clock", ["now", "time.time"])
+def test_an_unsure_write_is_not_repeated_after_five_minutes(monkeypatch, clock):
+    transport, attempts = BlockingTransport(["http://127.0.0.1:1"], None, 900, None), []
+
+    async def lost(server, *_):
+        attempts.append(server)
+        raise no_response(server, OSError())
+
+    monkeypatch.setattr(transport, "_exchange", lost)
+    monkeypatch.setattr(f"conclave._http.{clock}", lambda: 200.0 * len(attempts))
+    with pytest.raises(ConclaveError) as failure:
+        finish(transport.request("POST", "/txn"))
+    assert (failure.value.code, len(attempts)) == ("unknown_outcome", 2)
+
+
+def test_each_return_to_a_name_connects_to_its_next_address(monkeypatch):
+    transport = BlockingTransport(["http://nodes:7400"], None, 1, None)
+    monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: [(0, 0, 0, "", (f"127.0.0.{n}", 0)) for n in "123"])
+    monkeypatch.setattr(socket, "create_connection", lambda address, _: address[0])
+    first = []
+    for moves in range(4):
+        first.append(transport._create_connection(("nodes", 7400), _http.CONNECT_TIMEOUT, None)[-1])
+        transport._leave("http://nodes:7400", moves)
+    assert "".join(first) == "1231"

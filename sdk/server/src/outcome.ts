@@ -1,0 +1,46 @@
+import { ConclaveError, parseJSON } from '@conclave/client'
+
+/** The servers give these refusals only after they have looked for an earlier copy of the request. */
+export const remembered = ['conflict', 'locked', 'stale_fence', 'not_holder', 'lock_timeout', 'wrong_type', 'not_found']
+/** The end of the session leaves no lock, whatever an earlier copy has done. */
+export const settleLocks = [...remembered, 'no_session', 'session_ended']
+
+/** Reports whether a node itself has refused a request for good. A proxy's own page has the code `unavailable`. */
+export const isFinalRefusal = (error: unknown): error is ConclaveError =>
+  error instanceof ConclaveError && error.retry === 'never' && error.code !== 'unavailable'
+
+export const unknownOutcome = (message: string) =>
+  new ConclaveError('unknown_outcome', `${message}; the write may have been applied`, 'unknown')
+
+/**
+ * Returns the error of a call whose last attempt has failed. It decides between "not applied" and "unknown": after an
+ * attempt that may have been applied (`unsure`), only a remembered response says what became of it.
+ */
+export function verdict(last: ConclaveError, unsure: boolean, settledBy = remembered): ConclaveError {
+  if (unsure) return last.retry === 'never' && settledBy.includes(last.code) ? last : unknownOutcome(last.message)
+  if (last.retry !== 'unknown') return last
+  // The call changes nothing.
+  return new ConclaveError(last.code === 'unknown_outcome' ? 'unavailable' : last.code, last.message, 'safe', last.details)
+}
+
+/** Returns the body of a success, which must have the field `returns`, or else the error. */
+export function interpret(server: string, response: Response, text: string, returns: string): object {
+  const { status } = response
+  let body: Record<string, any> | undefined
+  try {
+    body = parseJSON(text)
+  } catch {
+    // It is reported below.
+  }
+  if (body && typeof body === 'object' && status >= 200 && status < 300 && returns in body) return body
+  if (body?.code === 'no_session')
+    body.detail = 'the room has no live session; use room(name, { lasting: true }) for a persistent one, or call open()'
+  if (body?.code && body.retry) return new ConclaveError(body.code, body.detail, body.retry, body.details)
+  const location = response.headers?.get('Location')
+  const what = location
+    ? `redirects to ${JSON.stringify(location)}: use that server address`
+    : `responded with the status ${status}, but not as a Conclave node does: ${JSON.stringify(text.slice(0, 80))}`
+  // A proxy refuses a request before it forwards it, but it may fail afterwards.
+  const retry = status >= 500 || status < 300 ? 'unknown' : status === 429 ? 'safe' : 'never'
+  return new ConclaveError('unavailable', `${server} ${what}`, retry)
+}

@@ -1,0 +1,14 @@
+export const sleep = (ms: number) => new Promise<void>(done => setTimeout(done, ms))
+
+/** Returns a random pause that doubles with each failure, up to about a second. */
+export const backoff = (failures: number) => Math.min(1_000, 10 * 2 ** failures) * (0.5 + Math.random())
+
+/**
+ * Returns a function that gives the milliseconds since this call. The monotonic clock can stop while the machine
+ * sleeps, and the wall clock can be set back, so the longer of their readings counts.
+ */
+export function stopwatch(): () => number {
+  const steady = performance.now()
+  const wall = Date.now()
+  return () => Math.max(performance.now() - steady, Date.now() - wall)
+}
