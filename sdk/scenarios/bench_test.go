@@ -82,7 +82,7 @@ func benchDrivers(t *testing.T) []*driverSpec {
 	must(t, err)
 	specs = slices.DeleteFunc(specs, func(d *driverSpec) bool { return d.Name != "go" })
 	for _, d := range selectedDrivers(t) {
-		if d.Name != "go" && d.Commit == "" {
+		if d.Name != "go" && d.Commit == "" && !d.HTTP {
 			specs = append(specs, d)
 		}
 	}

@@ -23,6 +23,7 @@ type driverSpec struct {
 	Name    string `json:"-"`
 	Build   string // optional; runs once
 	Command string
+	HTTP    bool // the client is for backends, and runs only the scenarios that are
 
 	// The remaining fields are for released clients, which are built from the git history.
 	Commit string
@@ -48,7 +49,7 @@ func (d *driverSpec) runs(s *scenario) bool {
 	if d.Commit != "" {
 		return slices.Contains(d.Passes, s.Name) || d.Fails[s.Name] != ""
 	}
-	return !s.Released
+	return !s.Released && s.HTTP == d.HTTP
 }
 
 func (d *driverSpec) shell(command string) *exec.Cmd {

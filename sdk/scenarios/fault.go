@@ -40,7 +40,7 @@ func kindOf(request object) string {
 
 var faultNames = []string{
 	"pass", "silence", "lose_and_cut", "lose_response_and_cut", "hold", "hold_response", "forget_rev", "first_page",
-	"drop_value", "withhold",
+	"drop_value", "withhold", "repeat_elsewhere", "bad_gateway",
 }
 
 // fault is what the proxy does to one frame. In a scenario it is one of faultNames, or an object.
@@ -49,6 +49,7 @@ type fault struct {
 
 	Refuse  string // responds with this error code, and does not forward the request
 	Mask    string // forwards the request, and replaces its response with this error code
+	Page    int    // responds to an HTTP request with a page of its own that has this status
 	Retry   string // default: that of the code
 	Details object
 }

@@ -86,7 +86,7 @@ type outcome struct {
 }
 
 // expected checks an outcome against the "expect" of a step: "ok" (the default), "error", "any", or a pattern. A
-// pattern with "code" or "retry" describes an error, and any other a success.
+// pattern with "code", "retry" or "unknown" describes an error, and any other a success.
 func (o outcome) expected(expect json.RawMessage) error {
 	var met bool
 	switch pattern := parseObject(expect); {
@@ -96,7 +96,7 @@ func (o outcome) expected(expect json.RawMessage) error {
 		met = o.Error != nil
 	case string(expect) == `"any"`:
 		met = true
-	case pattern.has("code") || pattern.has("retry"):
+	case pattern.has("code") || pattern.has("retry") || pattern.has("unknown"):
 		met = matchesFields(pattern, o.Error)
 	case pattern != nil:
 		met = matchesFields(pattern, o.OK)

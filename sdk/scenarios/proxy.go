@@ -31,6 +31,7 @@ type proxy struct {
 	work    sync.WaitGroup
 	ended   chan struct{} // closed by stop
 	uplink  thinLink
+	front   *front // nil unless the client uses HTTP
 
 	mu      sync.Mutex         // guards everything below, and the state of the sockets
 	sockets []*socket          // in the order in which they were opened
@@ -181,6 +182,9 @@ var socketActions = map[string]func(*socket){
 }
 
 func (p *proxy) apply(c command) error {
+	if p.front != nil {
+		return p.front.apply(c)
+	}
 	action := socketActions[c.Do]
 	switch {
 	case c.On != "":

@@ -97,7 +97,11 @@ func (r *run) setUp(ctx context.Context, drivers []*driver) error {
 		}
 		for i, name := range names {
 			j, d := newJournal(name, r.trace), drivers[i%len(drivers)]
-			p, err := startProxy(r.cluster.http, strings.TrimPrefix(r.room, r.scenario.Prefix), j, r.scenario.roundTrip())
+			start := startProxy
+			if r.scenario.HTTP {
+				start = startFront
+			}
+			p, err := start(r.cluster.http, strings.TrimPrefix(r.room, r.scenario.Prefix), j, r.scenario.roundTrip())
 			if err != nil {
 				return err
 			}

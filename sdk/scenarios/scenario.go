@@ -30,6 +30,7 @@ type scenario struct {
 	Prefix   string            `json:"room_prefix"`
 	Crowd    int               // how many clients "crowd" stands for
 	Mixed    bool              // it runs once, and the crowd is dealt out to all drivers
+	HTTP     bool              // it is for the drivers of HTTP clients
 	Released bool              // it is only for the released clients that list it
 	Differs  map[string]string // by driver: why some steps have "only" or "except", or what the driver adds
 	Skip     map[string]string // by driver: why the scenario does not apply to it

@@ -35,7 +35,7 @@ func TestScenarios(t *testing.T) {
 	}
 	for _, spec := range selectedDrivers(t) {
 		s.add(t, spec)
-		if spec.Commit == "" {
+		if spec.Commit == "" && !spec.HTTP {
 			current = append(current, spec)
 		}
 	}
@@ -53,8 +53,8 @@ func selectedDrivers(t *testing.T) []*driverSpec {
 	must(t, err)
 	names := strings.FieldsFunc(os.Getenv("DRIVERS"), func(r rune) bool { return r == ',' || r == ' ' })
 	if len(names) == 0 { // so that go test needs no other toolchain
-		t.Log("only the Go driver runs: make scenarios, or DRIVERS=all, runs the others too")
-		names = []string{"go"}
+		t.Log("only the Go drivers run: make scenarios, or DRIVERS=all, runs the others too")
+		names = []string{"go", "go-http"}
 	}
 	if slices.Equal(names, []string{"all"}) {
 		return specs
@@ -150,7 +150,7 @@ func (s *suite) runGroup(t *testing.T, scenarios []*scenario, specs []*driverSpe
 	scenarios = slices.DeleteFunc(slices.Clone(scenarios), func(sc *scenario) bool {
 		return sc.Mixed != mixed || !specs[0].runs(sc)
 	})
-	if commit == "" {
+	if commit == "" && (!specs[0].HTTP || os.Getenv("DISTANT") == "all") {
 		scenarios = append(scenarios, atDistance(scenarios, specs[0].Name)...)
 	}
 	var all sync.WaitGroup

@@ -13,9 +13,9 @@ if (COMMIT) {
   client = [built, 'sdk/client/src/index.ts'].map(file => join(OUT, file)).find(existsSync)
 }
 await build({
-  entryPoints: [join(import.meta.dirname, 'driver.ts')],
+  entryPoints: [join(import.meta.dirname, process.argv[2] ?? 'driver.ts')],
   outfile: join(OUT, 'driver.cjs'),
-  alias: { '@conclave/client': client },
+  alias: { '@conclave/client': client, '@conclave/server': resolve('sdk/built/packages/server/index.js') },
   bundle: true,
   platform: 'node',
   target: 'es2022',

@@ -1,0 +1,156 @@
+// Command gohttp is the driver of the Go client's HTTP for the conformance suite. ../../README.md describes the protocol.
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"conclave/client"
+)
+
+// call is a line of input. Each call has only the fields that it needs.
+type call struct {
+	ID              int
+	Client, Do      string
+	Room            string
+	Servers, Tokens []string
+	Key, Value      string
+	PatienceMs      int  `json:"patience_ms"`
+	TTLMs           int  `json:"ttl_ms"`
+	WaitMs          *int `json:"wait_ms"`
+}
+
+type fields = map[string]any
+
+// backend is one client. Its calls overlap only while one of them waits for a lock.
+type backend struct {
+	http   *client.HTTP
+	room   string
+	unlock func() error
+}
+
+var output sync.Mutex // keeps lines whole
+
+func write(line fields) {
+	output.Lock()
+	defer output.Unlock()
+	if err := json.NewEncoder(os.Stdout).Encode(line); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func main() {
+	backends := map[string]*backend{}
+	for input := json.NewDecoder(os.Stdin); input.More(); {
+		var c call
+		if err := input.Decode(&c); err != nil {
+			log.Fatal(err)
+		}
+		b := cmp.Or(backends[c.Client], new(backend))
+		backends[c.Client] = b
+		go func() {
+			ok := fields{}
+			if err := b.run(context.Background(), c, ok); err != nil {
+				write(fields{"id": c.ID, "error": describe(err)})
+			} else {
+				write(fields{"id": c.ID, "ok": ok})
+			}
+		}()
+	}
+}
+
+func millis(n int) time.Duration { return time.Duration(n) * time.Millisecond }
+
+func (b *backend) run(ctx context.Context, c call, ok fields) (err error) {
+	switch c.Do {
+	case "join":
+		b.room = c.Room
+		b.http, err = client.NewHTTP(client.Config{
+			Servers: c.Servers, Token: client.StaticToken(c.Tokens[0]), Patience: millis(cmp.Or(c.PatienceMs, 120_000)),
+		})
+		return err
+	case "leave":
+		if b.http == nil {
+			return nil
+		}
+		return b.http.Close()
+	case "read":
+		entry, err := b.http.Get(ctx, b.room, c.Key)
+		if err == nil {
+			ok["value"] = string(entry.Value)
+		} else if errors.Is(err, client.ErrNotFound) {
+			return nil
+		}
+		return err
+	case "add":
+		sum, err := b.http.Add(ctx, b.room, c.Key, json.RawMessage(c.Value))
+		if err == nil {
+			ok["sum"] = sum.Value
+		}
+		return err
+	case "lock":
+		return b.lock(ctx, c, ok)
+	case "unlock":
+		return b.unlock()
+	case "subscribe":
+		return b.subscribe(ctx, c)
+	}
+	return fmt.Errorf("there is no call %q", c.Do)
+}
+
+func (b *backend) lock(ctx context.Context, c call, ok fields) error {
+	opts := []client.LockOption{client.TTL(millis(cmp.Or(c.TTLMs, 15_000)))}
+	if c.WaitMs != nil {
+		opts = append(opts, client.Wait(millis(*c.WaitMs)))
+	}
+	granted, leaving, result := make(chan uint64), make(chan struct{}), make(chan error, 1)
+	go func() {
+		result <- b.http.WithLock(ctx, b.room, c.Key, func(_ context.Context, l *client.Lock) error {
+			granted <- l.Fence()
+			<-leaving
+			return nil
+		}, opts...)
+	}()
+	select {
+	case err := <-result:
+		return err
+	case ok["fence"] = <-granted:
+	}
+	b.unlock = func() error {
+		close(leaving)
+		return <-result
+	}
+	return nil
+}
+
+func (b *backend) subscribe(ctx context.Context, c call) error {
+	m, err := b.http.Mirror(ctx, b.room, client.Keys(c.Key))
+	if err != nil {
+		return err
+	}
+	m.OnChange(func(client.Update) {
+		if entry, exists := m.Get(c.Key); exists {
+			write(fields{"client": c.Client, "event": "value", "key": c.Key, "value": string(entry.Value)})
+		}
+	})
+	return nil
+}
+
+func describe(err error) fields {
+	e := fields{
+		"code": "unavailable", "retry": "safe", "message": err.Error(),
+		"unknown": client.MayHaveApplied(err), "names_location": strings.Contains(err.Error(), "/moved/"),
+	}
+	if refusal, ok := errors.AsType[*client.Error](err); ok {
+		e["code"], e["retry"] = refusal.Code, refusal.Retry
+	}
+	return e
+}

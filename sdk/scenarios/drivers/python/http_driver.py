@@ -1,0 +1,103 @@
+"""The driver of Python's `Client`, or with the argument `async` of its `AsyncClient`. See ../../README.md."""
+
+import asyncio
+import contextlib
+import json
+import sys
+import threading
+from collections.abc import Awaitable, Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import conclave
+
+Fields = dict[str, Any]
+
+ASYNC = sys.argv[1:] == ["async"]
+
+
+async def run(method: Callable[..., Any], *arguments: object) -> Any:
+    return await (method(*arguments) if ASYNC else asyncio.to_thread(method, *arguments))
+
+
+class Client:
+    """Each public method is a call of the protocol."""
+
+    def __init__(self) -> None:
+        self._client: Any = None
+        self._room: Any = None
+        self._leaving = threading.Event()
+        self._scope: asyncio.Future[None] | None = None
+
+    async def join(self, c: Fields) -> None:
+        kind = conclave.AsyncClient if ASYNC else conclave.Client
+        self._client = kind(c["servers"], token=c["tokens"][0], timeout=c.get("patience_ms", 120_000) / 1000)
+        self._room = self._client.room(c["room"])
+
+    async def leave(self, _: Fields) -> None:
+        self._leaving.set()
+        if self._client:
+            await run(self._client.close)
+
+    async def read(self, c: Fields) -> Fields:
+        value = await run(self._room.get, c["key"])
+        return {} if value is None else {"value": json.dumps(value)}
+
+    async def add(self, c: Fields) -> Fields:
+        return {"sum": await run(self._room.add, c["key"], json.loads(c["value"]))}
+
+    async def lock(self, c: Fields) -> Fields:
+        loop = asyncio.get_running_loop()
+        granted: asyncio.Future[int] = loop.create_future()
+        wait = c["wait_ms"] / 1000 if "wait_ms" in c else None
+        block = self._room.fenced(c["key"], wait=wait, ttl=c.get("ttl_ms", 15_000) / 1000)
+
+        def hold() -> None:
+            with block as held:
+                loop.call_soon_threadsafe(granted.set_result, held.fence)
+                self._leaving.wait()
+
+        async def hold_async() -> None:
+            async with block as held:
+                granted.set_result(held.fence)
+                await asyncio.to_thread(self._leaving.wait)
+
+        self._leaving.clear()
+        self._scope = asyncio.ensure_future(hold_async() if ASYNC else asyncio.to_thread(hold))
+        either: list[asyncio.Future[Any]] = [granted, self._scope]
+        await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
+        if not granted.done():
+            await self._scope
+        return {"fence": granted.result()}
+
+    async def unlock(self, _: Fields) -> None:
+        self._leaving.set()
+        if self._scope:
+            await self._scope
+
+
+async def respond(call: Fields, result: Awaitable[Fields | None]) -> None:
+    try:
+        line = {"ok": await result or {}}
+    except conclave.ConclaveError as e:
+        flags = {"unknown": e.retry == "unknown", "names_location": "/moved/" in e.message}
+        line = {"error": {"code": e.code, "retry": e.retry, "message": e.message, **flags}}
+    print(json.dumps({"id": call["id"], **line}), flush=True)
+
+
+async def main() -> None:
+    loop, lines = asyncio.get_running_loop(), asyncio.StreamReader()
+    loop.set_default_executor(ThreadPoolExecutor(64))  # each lock takes a thread
+    await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
+    clients: dict[str, Client] = {}
+    calls: list[asyncio.Task[None]] = []
+    async for line in lines:
+        call = json.loads(line)
+        client = clients.setdefault(call["client"], Client())
+        calls.append(asyncio.create_task(respond(call, getattr(client, call["do"])(call))))
+    for client in clients.values():
+        with contextlib.suppress(conclave.ConclaveError):
+            await client.leave({})
+
+
+asyncio.run(main())

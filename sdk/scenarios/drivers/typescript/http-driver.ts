@@ -1,0 +1,68 @@
+// The driver of @conclave/server. ../../README.md describes the protocol.
+import { createInterface } from 'node:readline'
+import { ConclaveError } from '@conclave/client'
+import { createBackend, type ServerRoom } from '@conclave/server'
+
+/** A line of input. Each call has only the fields that it needs. */
+interface Call {
+  id: number
+  client: string
+  do: string
+  room: string
+  servers: string[]
+  tokens: string[]
+  key: string
+  value: string
+  patience_ms?: number
+  wait_ms?: number
+  ttl_ms?: number
+}
+
+const write = (line: object) => process.stdout.write(`${JSON.stringify(line)}\n`)
+
+class Client {
+  private room!: ServerRoom
+  /** Ends the scope of the lock that is held, and resolves when `lock` has returned. */
+  private unlock?: () => Promise<void>
+
+  readonly calls: Record<string, (c: Call) => Promise<object | undefined>> = {
+    join: async ({ servers, tokens, room, patience_ms }) => {
+      this.room = createBackend({ servers, token: tokens[0], timeout: patience_ms ?? 120_000 }).room(room)
+      return {}
+    },
+    leave: async () => void this.unlock?.().catch(() => undefined),
+    read: async c => ({ value: JSON.stringify(await this.room.get(c.key)) }),
+    add: async c => ({ sum: await this.room.add(c.key, JSON.parse(c.value)) }),
+    lock: c =>
+      new Promise((granted, failed) => {
+        const work = ({ fence }: { fence: number }) =>
+          new Promise<void>(end => {
+            this.unlock = () => {
+              end()
+              return scope
+            }
+            granted({ fence })
+          })
+        const scope = this.room.lock(c.key, work, { wait: c.wait_ms ?? Infinity, ttl: c.ttl_ms })
+        scope.catch(failed)
+      }),
+    unlock: async () => void (await this.unlock?.()),
+  }
+}
+
+const clients = new Map<string, Client>()
+
+async function run(call: Call) {
+  const client = clients.get(call.client) ?? new Client()
+  clients.set(call.client, client)
+  try {
+    write({ id: call.id, ok: (await client.calls[call.do]!(call)) ?? {} })
+  } catch (e) {
+    if (!(e instanceof ConclaveError)) throw e // the client promises a single error type
+    write({ id: call.id, error: { code: e.code, retry: e.retry, message: e.message, ...flags(e) } })
+  }
+}
+
+const flags = (e: ConclaveError) => ({ unknown: e.retry === 'unknown', names_location: e.message.includes('/moved/') })
+
+createInterface({ input: process.stdin }).on('line', line => void run(JSON.parse(line)))
