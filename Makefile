@@ -214,7 +214,7 @@ soak: $(NPM_CI) bin/conclave ## 50 TypeScript clients write while nodes are kill
 
 sim: ## the simulated cluster, and then the whole server, with many seeds: make sim SEEDS=10000
 	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestSim(_Distant_NoRace|_Limping_NoRace|_Folders_Both)?$$' $(TESTFLAGS) ./cluster/sim
-	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestStorm_Both$$' $(TESTFLAGS) ./internal/stack
+	SEEDS=$(SEEDS) GOGC=400 go test -count=1 -timeout 0 -v -run '^TestStorm(_Backends)?_Both$$' $(TESTFLAGS) ./internal/stack
 
 faults: ## faults of real processes, disks and networks (some need root): make faults ROUNDS=100 SEED=7
 	ROUNDS=$(ROUNDS) FACTOR=$(FACTOR) SEED=$(SEED) BUSY=$(BUSY) LOADS=all \

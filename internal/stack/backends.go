@@ -1,0 +1,166 @@
+package stack
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"conclave/client"
+	"conclave/cluster"
+	"conclave/cluster/sim"
+)
+
+const (
+	office = "office" // the room of the backends
+	// remembers is how long the servers remember a response.
+	remembers = 10 * time.Minute
+)
+
+// BackendTrial runs the storm of a seed with backends as its clients: Go's HTTP client, behind a faulty proxy as its only
+// address. Besides the faults of Storm, followers catch up by snapshot, and the proxy has an outage beyond the default
+// patience or, for every fourth seed, beyond the servers' memory. It returns what Trial does.
+func BackendTrial(t *testing.T, seed uint64) (rec *Record, wrong []error) {
+	t.Helper()
+	s, opts := Storm(seed)
+	configure := opts.Sim.Configure
+	opts.Sim.Configure = func(cfg *cluster.Config) {
+		configure(cfg)
+		cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = 8, 2, 100*time.Millisecond
+	}
+	outage := 20 * time.Second
+	if seed%4 == 0 { // these seeds have the fastest network
+		outage = remembers + time.Minute
+	}
+	var p *proxy
+	wrong = sim.Try(t, s, func(t testing.TB) {
+		rec = &Record{history: sim.NewHistory()}
+		opts.Sim.Seed, opts.Sim.History = seed, rec.history
+		w := &world{Stack: Start(t, opts), rec: rec, seed: seed}
+		p = w.startProxy(w.rng("proxy"))
+		w.runBackends(s, p, outage)
+	})
+	log, broken := rec.history.Log()
+	wrong = append(append(wrong, broken...), rec.checkBackends(newTruth(log, nil), p.repeated)...)
+	return rec, append(append(wrong, rec.checkHolders()...), rec.checkFences()...)
+}
+
+func (w *world) runBackends(s sim.Storm, p *proxy, outage time.Duration) {
+	ctx, cancel := context.WithCancel(context.Background())
+	w.ctx, w.calm = ctx, make(chan struct{})
+	defer func() { cancel(); w.working.Wait() }()
+	if _, err := w.newBackend("opener", callLimit).OpenRoom(ctx, office, client.Lasting()); err != nil {
+		w.t.Fatal(err)
+	}
+	for i, patience := range []time.Duration{0, 0, time.Second, 15 * time.Minute} {
+		w.working.Go(w.newBackend(fmt.Sprint("writer", i), patience).keepWriting)
+	}
+	for i, owner := range []string{"web1", "web1", "web1", "web2"} {
+		b := w.newBackend(fmt.Sprint("job", i), 0)
+		w.working.Go(func() { b.keepLocking(owner) })
+	}
+	for range 4 { // the waits at this follower end while it is away
+		time.Sleep(400 * time.Millisecond)
+		w.Isolate(w.Followers()[0])
+		time.Sleep(600 * time.Millisecond)
+		w.Mend()
+	}
+	p.set(&p.faulty, true)
+	s.Inject(w.Cluster)
+	w.AwaitReady()
+	w.Net.SetConditions(sim.LAN)
+	p.set(&p.faulty, false)
+	time.Sleep(time.Second)
+	p.outage(outage)
+	time.Sleep(6 * time.Second) // the longest backoff
+	close(w.calm)
+	w.working.Wait()
+	w.Settle()
+}
+
+// backend is a process with an HTTP client.
+type backend struct {
+	*client.HTTP
+	w    *world
+	name string
+}
+
+func (w *world) newBackend(name string, patience time.Duration) *backend {
+	h, err := client.NewHTTP(client.Config{
+		Servers: []string{"http://" + proxyAddr}, DialContext: w.Clients.DialContext, Patience: patience,
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.t.Cleanup(func() { h.Close() })
+	return &backend{h, w, name}
+}
+
+// keepWriting puts values that no other call has.
+func (b *backend) keepWriting() {
+	w, rng := b.w, b.w.rng(b.name)
+	for n := 0; w.rest(upTo(rng, 200*time.Millisecond)); n++ {
+		c := call{user: b.name, name: b.name, value: fmt.Sprint(b.name, "#", n), began: w.rec.now()}
+		c.rev, c.err = revOf(b.Put(w.ctx, office, c.name, c.value))
+		c.ended = w.rec.now()
+		add(w.rec, &w.rec.calls, c)
+		if c.err != nil {
+			w.rest(time.Second)
+		}
+	}
+}
+
+// keepLocking runs a job under the lock again and again, as one instance of an owner.
+func (b *backend) keepLocking(owner string) {
+	w, rng := b.w, b.w.rng(b.name)
+	job := func(held context.Context, l *client.Lock) error {
+		from := w.rec.now()
+		select {
+		case <-held.Done():
+		case <-time.After(upTo(rng, 700*time.Millisecond)):
+		}
+		add(w.rec, &w.rec.beliefs, belief{owner + " as " + b.name, l.Fence(), from, w.rec.now()})
+		return nil
+	}
+	for w.rest(upTo(rng, 100*time.Millisecond)) {
+		wait := oneOf(rng, 0, 300*time.Millisecond, 300*time.Millisecond, 20*time.Second)
+		// checkHolders and checkFences judge what the jobs have done.
+		_ = b.WithLock(w.ctx, office, lockedKey, job,
+			client.LockOwner(owner), client.LockInstance(b.name), client.TTL(2*time.Second), client.Wait(wait))
+	}
+}
+
+// checkBackends (H1, H2) is checkOnce behind a proxy. No client can know that the proxy has repeated a request. Such a
+// write may be in the log although it was reported as not applied, and a retry may come too late to be recognised.
+func (r *Record) checkBackends(t *truth, repeated map[string]bool) (wrong []error) {
+	for _, c := range r.calls {
+		revs, hidden := t.written[c.value], repeated[strconv.Quote(c.value)]
+		complaint := ""
+		switch {
+		case len(revs) > 1 && (!hidden || c.ended-c.began < remembers):
+			complaint = "twice"
+		case c.err == nil && (len(revs) == 0 || revs[len(revs)-1] != c.rev):
+			complaint = "lost"
+		case c.err != nil && len(revs) > 0 && !client.MayHaveApplied(c.err) && !hidden:
+			complaint = "not applied"
+		default:
+			continue
+		}
+		wrong = append(wrong, fmt.Errorf("%s: %s in [%v, %v] got rev %d, error %s, but the log has it at %v "+
+			"(repeated by the proxy: %t)", complaint, c.value, c.began, c.ended, c.rev, fmt.Sprint(c.err), revs, hidden))
+	}
+	return wrong
+}
+
+// checkFences (G4): no fence goes to two owners, or to two instances of one.
+func (r *Record) checkFences() (wrong []error) {
+	first := map[uint64]belief{}
+	for _, b := range r.beliefs {
+		if other, used := first[b.fence]; used && other.user != b.user {
+			wrong = append(wrong, fmt.Errorf("fences: both %v and %v had the same fence", other, b))
+		}
+		first[b.fence] = b
+	}
+	return wrong
+}

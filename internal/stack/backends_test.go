@@ -1,0 +1,37 @@
+package stack
+
+import (
+	"errors"
+	"testing"
+
+	"conclave/client"
+)
+
+// TestStorm_Backends_Both takes SEEDS, FIRST_SEED and SEED as TestStorm_Both does.
+func TestStorm_Backends_Both(t *testing.T) {
+	first, count := number(t, "FIRST_SEED", 1), number(t, "SEEDS", min(ordinarySeeds, 4))
+	if testing.Short() {
+		count = min(count, 2)
+	}
+	if seed := number(t, "SEED", 0); seed > 0 {
+		first, count = seed, 1
+	}
+	var written, unknown, jobs int64
+	for seed := first; seed < first+count; seed++ {
+		rec, wrong := BackendTrial(t, uint64(seed))
+		if len(wrong) > 0 {
+			t.Errorf("seed %d:\n%v", seed, errors.Join(wrong[:min(len(wrong), 6)]...))
+		}
+		acknowledged, _, locks := rec.Counts()
+		written, jobs = written+int64(acknowledged), jobs+int64(locks)
+		for _, c := range rec.calls {
+			if client.MayHaveApplied(c.err) {
+				unknown++
+			}
+		}
+	}
+	t.Logf("%d seeds: %d writes acknowledged, %d unknown, %d jobs", count, written, unknown, jobs)
+	if count >= 2 && (written < 10*count || unknown == 0 || jobs < count) {
+		t.Error("that is too little to say anything")
+	}
+}

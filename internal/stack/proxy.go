@@ -1,0 +1,136 @@
+package stack
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"conclave/internal/memnet"
+)
+
+// proxyAddr is the only address that the backends of a storm know.
+const proxyAddr = "127.0.0.1:8000"
+
+// proxy is a load balancer with the faults of real ones. It keeps each connection at the node that it has chosen first.
+type proxy struct {
+	nodes    int
+	port     *memnet.Listener
+	upstream *http.Transport
+
+	mu       sync.Mutex // guards all below
+	rng      *rand.Rand
+	faulty   bool            // it loses responses, repeats requests, and responds with its own pages
+	losing   bool            // it loses every response
+	repeated map[string]bool // the bodies of the requests that it has sent to a second node
+}
+
+type nodeKey struct{}
+
+func (s *Stack) startProxy(rng *rand.Rand) *proxy {
+	port, err := s.Clients.Listen(proxyAddr)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	port.Delay(s.opts.Latency)
+	p := &proxy{nodes: len(s.Servers()), port: port, upstream: s.Clients.Transport(), rng: rng, repeated: map[string]bool{}}
+	p.upstream.DisableKeepAlives = true // otherwise net/http repeats requests too
+	server := &http.Server{Handler: p, ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return context.WithValue(ctx, nodeKey{}, p.rng.IntN(p.nodes))
+	}}
+	s.running.Go(func() { _ = server.Serve(port) }) // it ends only with Close
+	s.t.Cleanup(func() { server.Close() })
+	return p
+}
+
+func (p *proxy) set(field *bool, on bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	*field = on
+}
+
+// outage loses the responses to the requests under way, and then refuses all connections for a time.
+func (p *proxy) outage(d time.Duration) {
+	p.set(&p.losing, true)
+	time.Sleep(300 * time.Millisecond)
+	p.port.Refuse(true)
+	p.set(&p.losing, false)
+	time.Sleep(d)
+	p.port.Refuse(false)
+}
+
+// nextFault returns what happens to a request, "" if nothing does.
+func (p *proxy) nextFault(body []byte) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.losing {
+		return "lose"
+	}
+	if !p.faulty || p.rng.IntN(8) > 0 {
+		return ""
+	}
+	fault := oneOf(p.rng, "lose", "lose", "repeat", "repeat", "repeat", "404", "429", "502", "silence")
+	if fault == "repeat" {
+		p.repeated[string(body)] = true
+	}
+	return fault
+}
+
+func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	node, fault := r.Context().Value(nodeKey{}).(int), p.nextFault(body)
+	if status := map[string]int{"404": http.StatusNotFound, "429": http.StatusTooManyRequests}[fault]; status != 0 {
+		http.Error(w, "the proxy's own page", status)
+		return
+	}
+	res := p.forward(r, body, node)
+	if fault == "repeat" {
+		res = p.forward(r, body, (node+1)%p.nodes)
+	}
+	switch {
+	case fault == "lose":
+		panic(http.ErrAbortHandler)
+	case fault == "silence":
+		<-r.Context().Done()
+	case fault == "502" || res == nil:
+		http.Error(w, "the proxy has no response", http.StatusBadGateway)
+	default:
+		maps.Copy(w.Header(), res.header)
+		w.Header().Del("Connection")
+		w.WriteHeader(res.status)
+		_, _ = w.Write(res.body) // the client may be gone
+	}
+}
+
+type response struct {
+	status int
+	header http.Header
+	body   []byte
+}
+
+// forward returns a node's response, nil if there is none.
+func (p *proxy) forward(r *http.Request, body []byte, node int) *response {
+	target := "http://" + Addr(node) + r.RequestURI
+	out, _ := http.NewRequestWithContext(r.Context(), r.Method, target, bytes.NewReader(body)) // it was parsed before
+	out.Header = r.Header.Clone()
+	res, err := p.upstream.RoundTrip(out)
+	if err != nil {
+		return nil
+	}
+	defer res.Body.Close()
+	answer, err := io.ReadAll(res.Body)
+	if err != nil {
+		return nil
+	}
+	return &response{res.StatusCode, res.Header, answer}
+}
