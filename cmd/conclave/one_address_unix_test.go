@@ -1,0 +1,172 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"conclave/client"
+	"conclave/cmd/conclave/cli"
+	"conclave/internal/tier"
+)
+
+// balanced is a cluster behind one address.
+type balanced struct {
+	*testCluster
+	addr, ca string
+	links    map[*testNode]*proxy
+	log      lockedBuffer // of HAProxy
+}
+
+// tcpBalancer passes connections on as they are, and leaves them open when a node fails its check.
+const tcpBalancer = `listen rooms
+    bind :443
+    timeout connect 2s
+    timeout client 1h
+    timeout server 1h
+    option redispatch 1
+    option httpchk GET /readyz
+    default-server check inter 1s check-ssl ca-file /etc/conclave/ca.crt verifyhost localhost
+    server n1 n1.internal:7400
+    server n2 n2.internal:7400
+    server n3 n3.internal:7400
+`
+
+// startBalanced starts three nodes with TLS behind a proxy with this configuration.
+func startBalanced(t *testing.T, name, config string) *balanced {
+	program, err := exec.LookPath(name)
+	if err != nil {
+		t.Skip("this test needs " + name)
+	}
+	certs := newCertificates(t, "n1,n2,n3")
+	b := &balanced{testCluster: &testCluster{t: t}, addr: freeAddr(t), links: map[*testNode]*proxy{}}
+	b.ca = filepath.Join(certs, trustedFile)
+	for _, id := range []string{"n1", "n2", "n3"} {
+		n := b.add(id, "--cert", filepath.Join(certs, id+".pem"))
+		n.ca, b.links[n] = b.ca, interpose(t, n)
+		config = strings.ReplaceAll(config, id+".internal:7400", n.http)
+	}
+	b.found()
+	config = regexp.MustCompile(`/etc/ssl/rooms\.\w+`).ReplaceAllString(config, filepath.Join(certs, "n1.pem"))
+	config = strings.NewReplacer(
+		"listen 443", "listen "+b.addr, "bind :443", "bind "+b.addr, "/etc/conclave/ca.crt", b.ca,
+	).Replace(config)
+	if name == "nginx" {
+		startNginx(t, program, config, b.addr)
+		return b
+	}
+	file := filepath.Join(t.TempDir(), "haproxy.cfg")
+	saveFile(t, file, config)
+	haproxy := exec.CommandContext(t.Context(), program, "-db", "-f", file)
+	haproxy.Stderr, haproxy.SysProcAttr = &b.log, cli.ChildAttr()
+	if err := haproxy.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { t.Logf("haproxy: %v\n%s", haproxy.Wait(), b.log.String()) })
+	eventually(t, "HAProxy listens", func() bool {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", b.addr)
+		return err == nil && conn.Close() == nil
+	})
+	return b
+}
+
+func TestProduction_behind_one_address_a_node_fails(t *testing.T) {
+	tier.Long(t)
+	page, err := os.ReadFile("../../docs/proxy.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	block := func(name string) string {
+		return regexp.MustCompile("(?s)```" + name + "(.*?)```").FindStringSubmatch(string(page))[1]
+	}
+	faults := map[string]func(b *balanced, n *testNode){
+		"killed":  func(_ *balanced, n *testNode) { n.kill() },
+		"cut off": func(b *balanced, n *testNode) { b.t.Cleanup(b.links[n].hold()) },
+		"silent":  func(_ *balanced, n *testNode) { n.signal(syscall.SIGSTOP) },
+	}
+	for _, setUp := range []struct {
+		name, program, config, prefix string
+		limit                         time.Duration
+	}{
+		{"HAProxy", "haproxy", block("haproxy"), "/conclave", 5 * time.Second},
+		{"HAProxy for TCP", "haproxy", tcpBalancer, "", 10 * time.Second},
+		{"nginx", "nginx", block("nginx"), "/conclave", 15 * time.Second},
+	} {
+		for name, fail := range faults {
+			t.Run(setUp.name+", "+name, func(t *testing.T) {
+				t.Parallel()
+				b := startBalanced(t, setUp.program, setUp.config)
+				b.outlast(setUp.prefix, setUp.limit, func(n *testNode) {
+					fail(b, n)
+					if setUp.program == "haproxy" {
+						eventually(t, "the check notices", func() bool { return strings.Contains(b.log.String(), n.id+" is DOWN") })
+					}
+				})
+			})
+		}
+	}
+}
+
+// outlast lets a follower fail under six backends that hold a lock each. No write may fail, or end later than limit after
+// the later of its beginning and the return of fail.
+func (b *balanced) outlast(prefix string, limit time.Duration, fail func(*testNode)) {
+	t := b.t
+	ctx, stop := context.WithCancel(t.Context())
+	var backends sync.WaitGroup
+	defer backends.Wait()
+	defer stop()
+	var noticed, slowest atomic.Int64
+	for i := range 6 {
+		cfg := clientConfig(t, "https://"+b.addr+prefix)
+		cfg.TLS, cfg.Patience = trusting(t, b.ca), time.Minute
+		h, key := newClient(t, cfg), fmt.Sprint("job", i)
+		lock, err := h.Lock(ctx, "jobs", "locks/"+key, client.OpenLasting())
+		if err != nil {
+			t.Fatal(err)
+		}
+		backends.Go(func() {
+			defer h.Close()
+			for n := 1; ctx.Err() == nil; n++ {
+				begun := time.Now().UnixNano()
+				sum, err := h.Add(t.Context(), "jobs", key, 1)
+				if err != nil || string(sum.Value) != fmt.Sprint(n) {
+					t.Errorf("write %d of %s: got %v, %v", n, key, sum, err)
+					return
+				}
+				if since := noticed.Load(); since != 0 {
+					slowest.Store(max(slowest.Load(), time.Now().UnixNano()-max(begun, since)))
+				}
+				time.Sleep(100 * time.Millisecond)
+			}
+			if err := lock.Unlock(t.Context()); err != nil {
+				t.Errorf("the lock of %s: %v", key, err)
+			}
+		})
+	}
+	victim := b.nodes[0]
+	if b.leader() == victim {
+		victim = b.nodes[1]
+	}
+	fail(victim)
+	noticed.Store(time.Now().UnixNano())
+	time.Sleep(client.DefaultTTL + 5*time.Second)
+	stop()
+	backends.Wait()
+	took := time.Duration(slowest.Load())
+	t.Logf("the slowest write took %v", took)
+	if took > limit {
+		t.Errorf("that is more than %v", limit)
+	}
+}
