@@ -13,13 +13,11 @@ import (
 // A follower may lose only its link to the leader, or fail to keep up with it. Raft rightly holds no election then, but
 // the follower can serve no write in time, and its clients should move to another node. health.Link decides that.
 
-// largeProbe is the size of a message that fills several packets, even with jumbo frames.
-const largeProbe = 12 << 10
-
 // leaderLink makes the checks that health.Link needs, and announces its decisions.
 type leaderLink struct {
 	*health.Link
-	n *Node
+	n        *Node
+	probeNow signal // another node has lost large packets, so this one checks its own link
 
 	mu      sync.Mutex
 	aside   bool          // as last announced
@@ -79,33 +77,6 @@ func (k *leaderLink) seemsCutOff() bool {
 	}
 	suspects, _ = k.Suspects(k.n.vitals.contact()) // a leader may have responded meanwhile
 	return suspects
-}
-
-// watchPackets finds out, while the node is cut off, whether only its large messages are lost. Otherwise it would
-// invite its clients back with each new connection to the leader.
-func (k *leaderLink) watchPackets() {
-	for n := k.n; n.vitals.watchesProgress() && n.sleep(n.timeout/2); {
-		if !n.isCutOff() {
-			continue
-		}
-		addr, ok := n.resolve(n.leaderID())
-		if !ok || !k.arrives(addr, 0) {
-			continue
-		}
-		if large := k.arrives(addr, largeProbe); large || k.arrives(addr, 0) { // otherwise the whole link has failed
-			k.SetLosesPackets(!large)
-			k.publish()
-		}
-	}
-}
-
-// arrives reports whether a request with so much padding gets a response. It has a connection of its own, which a lost
-// packet may block.
-func (k *leaderLink) arrives(addr string, padding int) bool {
-	ctx, cancel := context.WithTimeout(k.n.ctx, k.n.timeout)
-	defer cancel()
-	_, _, err := k.n.channel.Dial(ctx, addr, methodProbe, encode(map[int][]byte{1: make([]byte, padding)}))
-	return err == nil
 }
 
 // statusThroughOthers asks the other voters for the leader's status, and reports whether one has got it.

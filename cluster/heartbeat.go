@@ -68,6 +68,7 @@ func (n *Node) heartbeat() heartbeat {
 	if n.vitals.watchesProgress() {
 		b.Typical, b.Last, b.Pending, b.Idle = r.Typical, r.Last, r.Pending, r.Idle
 		b.Aside, b.LosesPackets, b.Yields = r.Aside, r.LosesPackets, r.Yields
+		b.ReachesOthers, b.SlowFor = r.ReachesOthers, r.SlowFor
 	}
 	return b
 }
@@ -78,6 +79,7 @@ func (b heartbeat) report() health.Report {
 		Late: b.Late, LateAsLeader: b.LateAsLeader, Stopping: b.Stopping,
 		Typical: b.Typical, Last: b.Last, Pending: b.Pending, Idle: b.Idle,
 		Aside: b.Aside, LosesPackets: b.LosesPackets, Yields: b.Yields,
+		ReachesOthers: b.ReachesOthers, SlowFor: b.SlowFor,
 	}
 }
 

@@ -108,7 +108,7 @@ func Open(cfg Config) (*Node, error) {
 	n.done = n.ctx.Done()
 	n.noLeaderSince = time.Now()
 	n.vitals.n = n
-	n.link = leaderLink{Link: health.NewLink(n.timeout), n: n, changed: make(chan struct{})}
+	n.link = leaderLink{Link: health.NewLink(n.timeout), n: n, probeNow: newSignal(), changed: make(chan struct{})}
 
 	n.machine = fsm.NewMachine(n.fatal)
 	var err error

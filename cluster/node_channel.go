@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -12,7 +13,8 @@ type Method uint8
 
 // Channel carries the requests between nodes that are not raft's own: forwarded batches, read-index rounds, renewals,
 // heartbeats, membership changes, ephemeral messages. While a connection lasts, requests from one node to another
-// arrive in the order of the calls of Send. Answers come in any order.
+// arrive in the order of the calls of Send. Answers come in any order. A connection breaks if the member's address
+// changes, or if it makes no progress for StallLimit. The next request gets a new one.
 type Channel interface {
 	// Send sends a request to the member with that server id. It calls done once, with the answer or an error, from a
 	// goroutine of the channel; done must not block. ErrNotSent (wrapped) means that the request certainly did not
@@ -31,6 +33,10 @@ type Channel interface {
 	Lost(f func(id raft.ServerID))
 	Close() error
 }
+
+// StallLimit returns how long a connection of the Channel may make no progress, for a Config.Timeout. Even with a short
+// timeout, it allows for two retransmissions by TCP.
+func StallLimit(timeout time.Duration) time.Duration { return max(timeout*3/2, 900*time.Millisecond) }
 
 // ErrNotSent means that a request certainly did not leave this node.
 var ErrNotSent = errors.New("request not sent")

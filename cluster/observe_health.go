@@ -53,7 +53,7 @@ func (v *vitals) report() health.Report {
 		Disk: n.raft.DiskLatency(), Late: late, LateAsLeader: &asLeader,
 	}
 	r.Typical, r.Pending, r.Idle = n.raft.DiskTimes()
-	r.Last = n.raft.LastDiskWrite()
+	r.Last, r.SlowFor = n.raft.LastDiskWrite(), new(n.raft.DiskSlowFor())
 	return n.link.Complete(v.contact(), r)
 }
 

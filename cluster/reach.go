@@ -90,8 +90,9 @@ func (s *Status) withoutLost() {
 	tolerance := max(0, *s.FailureTolerance-lost)
 	s.FailureTolerance = &tolerance
 	for i := range s.Members {
-		// Another voter that stops now is one more that is lost.
-		if m := &s.Members[i]; m.SafeToStop != nil && m.Voter && m.Healthy && tolerance == 0 {
+		// Another voter that stops now is one more that is lost. One with a slow disk may count, too.
+		m := &s.Members[i]
+		if m.SafeToStop != nil && m.Voter && (m.Healthy || m.Reach == ReachError) && tolerance == 0 {
 			safe := false
 			m.SafeToStop = &safe
 		}

@@ -61,12 +61,21 @@ func (h termHealth) yield(own, successor health.Verdict) error {
 		n.log.Warn("this node's disk hangs: another node is to lead", "successor", nodeOf(to.ID))
 	default:
 		n.link.Yield(time.Now())
-		n.link.SetLosesPackets(own.Condition == health.Stalled) // until a large message proves otherwise
+		if own.Condition != health.SlowDisk {
+			n.link.LosePackets() // until a large message proves otherwise
+		}
 		n.log.Warn("this node holds up all writes: another node is to lead",
 			"reason", own.Reason, "successor", nodeOf(to.ID))
 	}
 	if l := n.leads(); l != nil && l.term == h.term && own.Condition != health.Stalled {
-		return l.transfer(l.ctx, to)
+		if own.Condition != health.LosesPackets {
+			return l.transfer(l.ctx, to)
+		}
+		ctx, cancel := context.WithTimeout(l.ctx, n.timeout/4) // a large entry may be stuck
+		defer cancel()
+		if l.transfer(ctx, to) == nil {
+			return nil
+		}
 	}
 	// The successor cannot get the rest of the log, so it has to win without this node's vote. Raft's rules for votes
 	// keep every committed entry, and the nodes send their other batches again.

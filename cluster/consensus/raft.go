@@ -146,6 +146,9 @@ func (r *Raft) DiskLatency() time.Duration { return r.watchdog.writeTime() }
 // LastDiskWrite returns how long the latest completed write took.
 func (r *Raft) LastDiskWrite() time.Duration { return r.watchdog.lastWrite() }
 
+// DiskSlowFor returns how long the latest series of slow writes has lasted.
+func (r *Raft) DiskSlowFor() time.Duration { return r.watchdog.slowFor() }
+
 // DiskTimes returns how long a write usually waits, the age of the oldest one in progress, and for how long
 // there has been none.
 func (r *Raft) DiskTimes() (typical, pending, idle time.Duration) { return r.watchdog.times() }

@@ -13,6 +13,8 @@ const stallWindow = 5
 type stalls struct {
 	timeout time.Duration
 	recent  []stall
+
+	since, until time.Time // of the latest series of stalls
 }
 
 type stall struct {
@@ -21,10 +23,23 @@ type stall struct {
 }
 
 func (s *stalls) add(now time.Time, took time.Duration) {
+	s.extend(now, took)
 	if took = min(took, s.timeout); took > s.timeout/10 {
 		s.forget(now)
 		s.recent = append(s.recent, stall{now, took})
 	}
+}
+
+// extend adds a write that has taken so long until now to the series, if it is slow. After two timeouts without a
+// slow write, a new series begins.
+func (s *stalls) extend(now time.Time, took time.Duration) {
+	if took <= s.timeout/10 {
+		return
+	}
+	if began := now.Add(-took); began.Sub(s.until) > 2*s.timeout {
+		s.since = began
+	}
+	s.until = now
 }
 
 func (s *stalls) forget(now time.Time) {

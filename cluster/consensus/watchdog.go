@@ -59,6 +59,14 @@ func (w *watchdog) lastWrite() time.Duration {
 	return w.recent[0]
 }
 
+// slowFor returns how long the latest series of slow writes has lasted, including one in progress.
+func (w *watchdog) slowFor() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stalls.extend(time.Now(), w.longest())
+	return w.stalls.until.Sub(w.stalls.since)
+}
+
 // times returns how long a write usually waits, the age of the oldest one under way, and for how long there has been
 // none.
 func (w *watchdog) times() (typical, pending, idle time.Duration) {

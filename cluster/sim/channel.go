@@ -139,12 +139,13 @@ func (c *channel) Dial(
 				if err != nil {
 					err = cluster.RemoteError(err.Error())
 				}
-				if c.back(callee, ctx.Done()) {
+				if c.back(callee, len(answer), ctx.Done()) {
 					got <- reply{callee.self, answer, err}
 				}
 			})
 		}
-		if !net.fits(c.host, len(req), ctx.Done()) || !callee.handle(c.self, m, req, once(answered), ctx.Done()) {
+		if !net.fits(c.host, callee.host, len(req), ctx.Done()) ||
+			!callee.handle(c.self, m, req, once(answered), ctx.Done()) {
 			got <- reply{err: errReset}
 		}
 	})
@@ -184,9 +185,10 @@ func (c *channel) connect(addr string, stop <-chan struct{}) (*channel, error) {
 }
 
 // back carries an answer from another process to this one.
-func (c *channel) back(from *channel, stop <-chan struct{}) bool {
+func (c *channel) back(from *channel, size int, stop <-chan struct{}) bool {
 	net := c.host.net
-	return net.depart(from.host, stop) && net.travel(from.host, c.host, net.fate().delay, false, stop)
+	return net.depart(from.host, stop) && net.fits(from.host, c.host, size, stop) &&
+		net.travel(from.host, c.host, net.fate().delay, false, stop)
 }
 
 // handle makes this process serve a request. It returns false if the process dies before that.

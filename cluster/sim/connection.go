@@ -19,6 +19,8 @@ type connection struct {
 	c      *channel
 	to     raft.ServerID
 	fate   fate
+	addr   string        // that it has dialled; only run uses it
+	moves  int           // of the other host by then; set before watch starts
 	wake   chan struct{} // has capacity 1; says that a request was queued
 	broken chan struct{} // closed when it breaks, or could not be made
 
@@ -135,6 +137,7 @@ func (k *connection) establish() (*channel, error) {
 	if callee.self.ServerID() != k.to {
 		return nil, fmt.Errorf("dial %s: %s answers", k.to, callee.self.ServerID())
 	}
+	k.addr, k.moves = addr, k.c.host.net.movesOf(callee.host)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.err != nil {
@@ -155,7 +158,9 @@ func (k *connection) watch(callee *channel) {
 	case <-callee.down:
 		net := k.c.host.net
 		net.travel(callee.host, k.c.host, net.fate().delay, false, k.broken)
-		k.fail(errReset)
+		if net.movesOf(callee.host) == k.moves {
+			k.fail(errReset)
+		}
 	}
 }
 
@@ -175,18 +180,24 @@ func (k *connection) deliver(callee *channel) {
 			k.fail(errReset)
 			return
 		}
+		if addr, ok := k.c.resolve(k.to); ok && addr != k.addr && !k.c.host.net.waitsForTCP.Load() {
+			k.fail(errTimeout)
+			return
+		}
 		if !k.carry(r, callee) {
 			return
 		}
 	}
 }
 
-// carry delivers one request. If the link stays cut for too long, the connection breaks.
+// carry delivers one request. If that takes too long, the connection breaks.
 func (k *connection) carry(r *request, callee *channel) bool {
 	net := k.c.host.net
-	limit := time.AfterFunc(k.fate.stall, func() { k.fail(errTimeout) })
-	defer limit.Stop()
-	if !net.depart(k.c.host, k.broken) || !net.fits(k.c.host, len(r.body), k.broken) ||
+	if !net.depart(k.c.host, k.broken) {
+		return false
+	}
+	defer k.failIfStalled().Stop()
+	if !net.fits(k.c.host, callee.host, len(r.body), k.broken) ||
 		!net.travel(k.c.host, callee.host, time.Until(r.due), false, k.broken) {
 		return false
 	}
@@ -195,14 +206,28 @@ func (k *connection) carry(r *request, callee *channel) bool {
 		return false
 	default:
 	}
-	return callee.handle(k.c.self, r.m, r.body, k.replier(r, callee), k.broken)
+	if !callee.handle(k.c.self, r.m, r.body, k.replier(r, callee), k.broken) {
+		<-k.broken // by the reset, if that arrives
+		return false
+	}
+	return true
+}
+
+// failIfStalled breaks the connection unless the timer is stopped in time, as package tcp does without progress.
+func (k *connection) failIfStalled() *time.Timer {
+	limit := cluster.StallLimit(k.c.host.net.nodeTimeout())
+	if k.c.host.net.waitsForTCP.Load() {
+		limit = tcpGivesUp
+	}
+	return time.AfterFunc(limit, func() { k.fail(errTimeout) })
 }
 
 // replier returns the function that carries an answer back. Answers may overtake each other.
 func (k *connection) replier(r *request, callee *channel) func([]byte, error) {
 	return once(func(answer []byte, err error) {
 		k.c.host.net.wg.Go(func() {
-			if !k.c.back(callee, k.broken) {
+			defer k.failIfStalled().Stop()
+			if !k.c.back(callee, len(answer), k.broken) {
 				return
 			}
 			if err != nil {
@@ -222,7 +247,7 @@ func (k *connection) linger(callee *channel) {
 		limit := time.AfterFunc(stallLimit, func() { close(stop) })
 		defer limit.Stop()
 		for r := k.next(); r != nil; r = k.next() {
-			if !net.depart(k.c.host, k.c.down) || !net.fits(k.c.host, len(r.body), stop) ||
+			if !net.depart(k.c.host, k.c.down) || !net.fits(k.c.host, callee.host, len(r.body), stop) ||
 				!net.travel(k.c.host, callee.host, time.Until(r.due), false, stop) {
 				return
 			}

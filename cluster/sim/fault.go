@@ -99,6 +99,8 @@ var faultKinds = []struct {
 	{throttledDisk, 0, func(t *activeFault) { t.Server(t.victim).Disk.Throttle(t.timeout() * 9 / 10) }, nil},
 	{crawlingDisk, 0, func(t *activeFault) { t.Server(t.victim).Disk.Throttle(8 * t.timeout()) }, nil},
 	{wrongMTU, 0, func(t *activeFault) { t.Net.LoseLarge(t.name(t.victim)) }, nil},
+	{wrongMTUTo, 0, func(t *activeFault) { t.Net.LoseLargeTo(t.name(t.victim)) }, nil},
+	{wrongMTUBoth, 0, (*activeFault).loseLargeBothWays, nil},
 	{cloned, 0, (*activeFault).clone, nil},
 	{wiped, 0, (*activeFault).wipe, nil},
 	{moved, 0, (*activeFault).move, nil},
@@ -195,6 +197,9 @@ func (s Storm) fault(c *Cluster, f Fault) {
 			kind.end(t)
 		}
 		c.Mend()
+		if s.checksLive && f.Kind == "isolated for long" { // after the others, the next fault may hit the recovery
+			c.checkHealed(liveWithin * c.timeout())
+		}
 		return
 	}
 	c.t.Fatalf("no fault is called %q", f.Kind)

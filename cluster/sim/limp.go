@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"time"
@@ -16,17 +17,19 @@ const (
 	throttledDisk = "throttled disk"
 	crawlingDisk  = "crawling disk"
 	wrongMTU      = "large packets lost"
+	wrongMTUTo    = "large packets to it lost"
+	wrongMTUBoth  = "large packets lost both ways"
 	cloned        = "cloned"
 )
 
-// mtu is the size of the largest message that leaves a host with LoseLarge.
+// mtu is the size of the largest message that passes LoseLarge and LoseLargeTo.
 const mtu = 1450
 
 // LimpingStorm is like CompactStorm, but in every other fault a node limps, or a clone of it starts.
 func LimpingStorm(seed uint64) (Storm, Options) {
 	s, opts := CompactStorm(seed)
 	s.Schedule = s.schedule()
-	kinds := []string{throttledDisk, crawlingDisk, wrongMTU, cloned}
+	kinds := []string{throttledDisk, crawlingDisk, wrongMTU, wrongMTUTo, wrongMTUBoth, cloned}
 	rng := rand.New(rand.NewPCG(seed, 8))
 	for i := rng.IntN(2); i < len(s.Schedule); i += 2 {
 		if f := &s.Schedule[i]; f.Lasts > 0 { // not the upgrade
@@ -43,27 +46,25 @@ func (d *Disk) Throttle(by time.Duration) {
 	d.throttle = by
 }
 
-// LoseLarge makes the network lose a host's requests above 1,450 bytes, until Heal. As with TCP, such a request blocks
+// LoseLarge makes the network lose a host's messages above 1,450 bytes, until Heal. As with TCP, such a message blocks
 // its connection.
-func (n *Network) LoseLarge(name string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if l := (link{from: name}); n.cuts[l] == nil {
-		n.cuts[l] = make(chan struct{})
-	}
-}
+func (n *Network) LoseLarge(name string) { n.Cut(name, "") }
 
-// fits waits until a message of that size can leave a host. It returns false if stop closes first.
-func (n *Network) fits(from *host, size int, stop <-chan struct{}) bool {
+// LoseLargeTo is like LoseLarge, for the messages that are sent to a host.
+func (n *Network) LoseLargeTo(name string) { n.Cut("", name) }
+
+// fits waits until a message of that size can travel from one host to another. It returns false if stop closes first.
+func (n *Network) fits(from, to *host, size int, stop <-chan struct{}) bool {
 	n.mu.Lock()
-	healed := n.cuts[link{from: from.name}]
+	healed := cmp.Or(n.cuts[link{from: from.name}], n.cuts[link{to: to.name}])
 	n.mu.Unlock()
 	if healed == nil || size <= mtu {
 		return true
 	}
+	sent := time.Now()
 	select {
 	case <-healed:
-		return true
+		return n.retransmit(sent, stop)
 	case <-stop:
 	case <-n.done:
 	}
@@ -106,6 +107,11 @@ func (c *Cluster) runClone(cfg cluster.Config) error {
 	defer node.Close(context.Background())
 	c.Await("the clone of "+cfg.ID+" to stop", func() bool { return node.Excluded() != nil })
 	return node.Excluded()
+}
+
+func (t *activeFault) loseLargeBothWays() {
+	t.Net.LoseLarge(t.name(t.victim))
+	t.Net.LoseLargeTo(t.name(t.victim))
 }
 
 func (t *activeFault) clone() {

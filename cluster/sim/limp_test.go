@@ -402,14 +402,19 @@ func TestLimp_AStalledLeaderAbstains(t *testing.T) {
 			defer c.keepWriting()()
 			time.Sleep(4 * time.Second)
 			term := c.term(sick)
+			// Messages that were only held up would arrive later, and put off the election.
 			c.Isolate(followers[0])
-			c.Isolate(followers[1])
+			c.Net.Sever(c.Server(sick).Name, c.Server(followers[1]).Name)
 			c.Await("the leader to step down", func() bool { return c.Node(sick).OwnStatus().Leader == "" })
+			c.Net.mu.Lock()
+			clear(c.Net.severed)
+			c.Net.mu.Unlock()
+			time.Sleep(5 * time.Second)
+			if s := c.Node(sick).OwnStatus(); needed && s.Term == term || !needed && s.Leader == s.ID {
+				t.Errorf("needed for a majority: %v; %q leads term %d after %d", needed, s.Leader, s.Term, term)
+			}
 			c.Net.Heal()
 			c.Isolate(followers[0])
-			if time.Sleep(4 * time.Second); (c.term(sick) != term) != needed {
-				t.Errorf("needed for a majority: %v; it is in term %d after %d", needed, c.term(sick), term)
-			}
 			c.Await("it to lead, since no other node can", func() bool { return c.writesLarge(sick) })
 		})
 	}

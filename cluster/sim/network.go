@@ -1,9 +1,11 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -37,15 +39,23 @@ var (
 const (
 	rpcTimeout  = 500 * time.Millisecond // a raft RPC without an answer
 	dialTimeout = time.Second            // a connection that cannot be made
-	stallLimit  = 15 * time.Second       // a connection whose data does not get through breaks by then
+	stallLimit  = 15 * time.Second       // a raft message that does not get through is lost by then
 	queueLimit  = 4096                   // requests waiting for a connection
+)
+
+// TCP's pauses between retransmissions double from the first to the last, until it gives up.
+const (
+	firstRetransmit = 200 * time.Millisecond
+	lastRetransmit  = 2 * time.Minute
+	tcpGivesUp      = 15 * time.Minute
 )
 
 // Network connects the hosts of a simulated cluster. Links have a direction and connect hosts, whatever addresses
 // they have.
 //
 // Messages on a cut link behave as in reality. A raft RPC is lost, or delivered late if the link heals. A connection
-// of the node channel holds its messages, in order, until the link heals or the connection breaks.
+// of the node channel holds its messages, in order, until the connection breaks or TCP's first retransmission after
+// the link has healed.
 type Network struct {
 	done chan struct{} // closed by Close
 	wg   *tasks        // every goroutine of the network
@@ -55,13 +65,16 @@ type Network struct {
 	cond  Conditions
 	hosts map[string]*host
 	addrs map[string]*host
-	cuts  map[link]chan struct{} // closed when the link heals; see LoseLarge for those without a receiver
+	cuts  map[link]chan struct{} // closed when the link heals; see LoseLarge for those with one host
 	// severed are the links on which new connections are refused. The first host of the link is the one that dials.
 	severed map[link]bool
 	half    chan link // see Midway; nil if no test waits
 
 	roundTrip time.Duration          // see Options.RoundTrip
 	distances map[link]time.Duration // drawn when a link is first used
+
+	timeout     atomic.Int64 // see nodeTimeout
+	waitsForTCP atomic.Bool  // the node channel replaces no connection: a defect that the checkers must find
 }
 
 type link struct{ from, to string }
@@ -73,6 +86,7 @@ type host struct {
 	name string
 
 	addr      string
+	moves     int           // see Move
 	paused    chan struct{} // closed on resume; nil while running
 	lag       time.Duration // of the raft messages that it receives
 	bandwidth int           // bytes of log entries that it receives in a second; 0 means no limit
@@ -115,6 +129,11 @@ func (h *host) Open(
 	h.transport = newTransport(h, self, resolve)
 	h.channel = newChannel(h, self, resolve)
 	return h.transport, h.channel, nil
+}
+
+// nodeTimeout returns the nodes' Config.Timeout.
+func (n *Network) nodeTimeout() time.Duration {
+	return cmp.Or(time.Duration(n.timeout.Load()), time.Second)
 }
 
 // SetConditions changes how well the network works from now on.
@@ -251,6 +270,23 @@ func (n *Network) Swap(a, b string) {
 	n.addrs[x.addr], n.addrs[y.addr] = x, y
 }
 
+// Move gives a host an address that no other has had. Packets to the old one are dropped, so a process that was killed
+// meanwhile resets no connection.
+func (n *Network) Move(name, addr string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	h := n.hosts[name]
+	n.addrs[h.addr] = &host{net: n, name: h.addr, addr: h.addr, paused: make(chan struct{}), calls: map[string]int{}}
+	h.addr, n.addrs[addr] = addr, h
+	h.moves++
+}
+
+func (n *Network) movesOf(h *host) int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return h.moves
+}
+
 // Midway returns a channel that receives the link of the next snapshot of which half has arrived.
 func (n *Network) Midway() <-chan link {
 	n.mu.Lock()
@@ -308,8 +344,7 @@ type fate struct {
 	atCut      bool // it is lost if the link is cut; otherwise it waits for the link to heal
 	answer     bool // lost and broken hit the answer, not the request
 	duplicated bool
-	lingers    bool          // if its connection breaks, messages that were sent before still arrive
-	stall      time.Duration // how long its connection survives a cut link
+	lingers    bool // if its connection breaks, messages that were sent before still arrive
 }
 
 func (n *Network) fate() fate {
@@ -322,7 +357,6 @@ func (n *Network) fate() fate {
 		atCut:      r.IntN(2) == 0,
 		duplicated: r.Float64() < c.Duplicate,
 		lingers:    r.IntN(3) == 0,
-		stall:      stallLimit/8 + time.Duration(r.Int64N(int64(stallLimit*7/8))),
 	}
 	if c.Jitter > 0 {
 		f.delay += time.Duration(r.Int64N(int64(c.Jitter)))
@@ -401,6 +435,7 @@ func (n *Network) travel(from, to *host, delay time.Duration, loseAtCut bool, st
 		if cut && loseAtCut {
 			return false
 		}
+		sent := time.Now()
 		select {
 		case <-wait:
 		case <-stop:
@@ -408,7 +443,18 @@ func (n *Network) travel(from, to *host, delay time.Duration, loseAtCut bool, st
 		case <-n.done:
 			return false
 		}
+		if cut && !n.retransmit(sent, stop) {
+			return false
+		}
 	}
+}
+
+// retransmit waits until TCP next sends a packet that has been lost since a time. It returns false if stop closes first.
+func (n *Network) retransmit(sent time.Time, stop <-chan struct{}) bool {
+	for pause := firstRetransmit; sent.Before(time.Now()); pause = min(2*pause, lastRetransmit) {
+		sent = sent.Add(pause)
+	}
+	return n.sleep(time.Until(sent), stop)
 }
 
 // distance returns the delay that a link adds to each message: between a quarter and three quarters of the round trip.

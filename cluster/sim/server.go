@@ -125,6 +125,7 @@ func (c *Cluster) config(s *Server, p *process) cluster.Config {
 	if c.opts.Configure != nil {
 		c.opts.Configure(&cfg)
 	}
+	c.Net.timeout.Store(int64(cfg.Timeout))
 	return cfg
 }
 

@@ -155,6 +155,9 @@ func (s Storm) Run(c *Cluster, h *History) {
 	s.checksLive = !c.opts.Folders // those storms are about crashes, and their time is dear
 	s.faults(c, s.schedule())
 	c.Mend()
+	if s.checksLive && !s.Calm {
+		c.checkHealed(liveWithin * c.timeout())
+	}
 	c.AwaitReady()
 	c.Await("the nodes that left to be forgotten", func() bool {
 		leader := c.Node(c.Leader())

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"time"
 )
 
@@ -49,6 +50,7 @@ type frameReader struct {
 	timeout time.Duration // how long the other side may be silent in the middle of a frame
 	begun   bool          // part of a frame has arrived; only next's goroutine uses it
 	ahead   *bufio.Reader // reads through Read
+	arrived func()        // called whenever bytes have arrived; may be nil
 }
 
 func newFrameReader(conn net.Conn, timeout time.Duration) *frameReader {
@@ -85,7 +87,11 @@ func (r *frameReader) Read(b []byte) (int, error) {
 	if err := r.conn.SetReadDeadline(deadline); err != nil {
 		return 0, err
 	}
-	return r.conn.Read(b)
+	n, err := r.conn.Read(b)
+	if n > 0 && r.arrived != nil {
+		r.arrived()
+	}
+	return n, err
 }
 
 // readFrame reads one frame of at most max bytes. io.EOF means that the connection ended before a frame.
@@ -160,15 +166,23 @@ func writeFrames(conn net.Conn, timeout time.Duration, take func() []frame, wake
 	}
 }
 
-// deadlineWriter gives each write its own deadline, so that a peer that no longer reads is noticed.
+// deadlineWriter gives each 64 KiB their own deadline, so that a peer that no longer reads is noticed, and a slow link
+// is kept.
 type deadlineWriter struct {
 	conn    net.Conn
 	timeout time.Duration
 }
 
-func (w deadlineWriter) Write(b []byte) (int, error) {
-	if err := w.conn.SetWriteDeadline(time.Now().Add(w.timeout)); err != nil {
-		return 0, err
+func (w deadlineWriter) Write(b []byte) (written int, err error) {
+	for piece := range slices.Chunk(b, 64<<10) {
+		if err := w.conn.SetWriteDeadline(time.Now().Add(w.timeout)); err != nil {
+			return written, err
+		}
+		n, err := w.conn.Write(piece)
+		written += n
+		if err != nil {
+			return written, err
+		}
 	}
-	return w.conn.Write(b)
+	return written, nil
 }

@@ -26,8 +26,8 @@ type Options struct {
 	// PlainToo also accepts connections without TLS, and makes them to nodes that have no TLS. With it a running
 	// cluster changes to TLS node by node.
 	PlainToo bool
-	// Timeout limits one raft request, and one write to the node channel. The connection to a peer that does not read
-	// for so long is closed. 0 means 10 s.
+	// Timeout limits one raft request. It also decides when a connection of the node channel is replaced: see
+	// cluster.StallLimit. 0 means 10 s.
 	Timeout time.Duration
 	// HandshakeTimeout limits dialling, TLS and the handshake together; 0 means 3 s.
 	HandshakeTimeout time.Duration
@@ -164,6 +164,15 @@ func (n *Network) isMember(id raft.ServerID) bool {
 	}
 }
 
+// hasMoved reports whether a server is known to have another address now.
+func (n *Network) hasMoved(id raft.ServerID, addr string) bool {
+	now, ok := n.resolve(id)
+	return ok && now != addr
+}
+
+// patience returns how long a peer that still accepts connections may keep a read or a write waiting.
+func (n *Network) patience() time.Duration { return stallFactor * n.opts.Timeout }
+
 // accept accepts connections until the network closes. An error of one connection does not end it.
 func (n *Network) accept() {
 	var pause time.Duration
@@ -209,7 +218,7 @@ func (n *Network) handleConn(raw net.Conn, place *stranger) {
 		n.streams.serve(conn, from.ServerID())
 		return
 	}
-	n.channel.serveConn(conn, from)
+	n.channel.serveConn(conn, from, kind)
 }
 
 // acceptHandshake makes the acceptor's side of the handshake. On an error it closes the connection.

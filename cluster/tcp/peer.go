@@ -47,6 +47,7 @@ type peer struct {
 
 	failures  int       // failed dials and unanswered connections in a row; only run uses it
 	dialAfter time.Time // when to dial again; only run uses it
+	addr      string    // of the latest dial; only run uses it
 }
 
 // call is one request of this node.
@@ -79,11 +80,15 @@ func (p *peer) enqueue(ctx context.Context, call *call) error {
 		p.running = true
 		p.channel.running.Go(p.run)
 	}
+	p.wakeWriter()
+	return nil
+}
+
+func (p *peer) wakeWriter() {
 	select {
 	case p.wake <- struct{}{}:
 	default:
 	}
-	return nil
 }
 
 // cancelCall fails a call whose ctx has ended.
@@ -155,6 +160,7 @@ func (p *peer) dial() (net.Conn, error) {
 	if !ok {
 		return nil, errNoAddress
 	}
+	p.addr = addr
 	conn, _, err := c.network.dial(c.ctx, addr, kindChannel, p.id)
 	if err != nil {
 		return nil, err
@@ -166,22 +172,33 @@ func (p *peer) dial() (net.Conn, error) {
 func (p *peer) useConn(conn net.Conn) (answered bool, err error) {
 	broken := make(chan struct{})
 	var readErr error
+	var g progress
 	p.channel.running.Go(func() {
 		defer close(broken)
-		answered, readErr = p.readAnswers(conn)
+		answered, readErr = p.readAnswers(conn, &g)
 		conn.Close() // this also ends a write that blocks
 	})
-	writeErr := writeFrames(conn, p.channel.network.opts.Timeout, p.takeQueue, p.wake, broken)
+	network, addr, replaced := p.channel.network, p.addr, make(chan error, 1)
+	p.channel.running.Go(func() {
+		replaced <- p.watch(addr, &g, broken)
+		_ = conn.Close()
+	})
+	writeErr := writeFrames(conn, network.patience(), func() []frame { return p.takeQueue(&g) }, p.wake, broken)
 	conn.Close()
 	<-broken
+	if why := <-replaced; why != nil {
+		network.opts.Logger.Debug("replace the connection to a peer", "peer", p.id, "reason", why)
+		network.raft.CloseStreams() // raft's idle connections to it are no better, and each would cost a timeout
+		return answered, fmt.Errorf("%w: %w", errConnBroken, why)
+	}
 	if writeErr != nil && !errors.Is(writeErr, net.ErrClosed) {
 		readErr = writeErr // it is the cause of the read error
 	}
 	return answered, fmt.Errorf("%w: %w", errConnBroken, readErr)
 }
 
-// takeQueue moves the queue to pending and returns it as frames.
-func (p *peer) takeQueue() []frame {
+// takeQueue moves the queue to pending and returns it as frames, with a ping if one is due.
+func (p *peer) takeQueue(g *progress) []frame {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	frames := make([]frame, 0, len(p.queue))
@@ -191,14 +208,21 @@ func (p *peer) takeQueue() []frame {
 		p.pending[call.id] = call
 		frames = append(frames, frame{id: call.id, tag: byte(call.method), payload: call.payload})
 	}
+	if g.ping.Swap(false) {
+		frames = append(frames, frame{id: noCall, tag: tagPing})
+	}
+	if len(frames) > 0 {
+		g.owed.Store(true)
+	}
 	clear(p.queue)
 	p.queue, p.queued = p.queue[:0], 0
 	return frames
 }
 
 // readAnswers passes answers to their calls until the connection breaks. It ignores answers to cancelled calls.
-func (p *peer) readAnswers(conn net.Conn) (answered bool, err error) {
+func (p *peer) readAnswers(conn net.Conn, g *progress) (answered bool, err error) {
 	r := newFrameReader(conn, p.channel.network.opts.Timeout)
+	r.arrived = g.arrived
 	for {
 		f, err := r.next(func() bool { return true }) // this side has chosen whom to ask
 		if err != nil {

@@ -95,10 +95,23 @@ func (s *raftStreams) Dial(id raft.ServerAddress, timeout time.Duration) (net.Co
 	if conn, err = s.conns.add(conn); err != nil {
 		return nil, err
 	}
-	return &sendingConn{Conn: conn, patience: s.patience()}, nil
+	return &sendingConn{
+		Conn: conn, patience: s.network.patience(), timeout: s.network.opts.Timeout,
+		reachable: func() bool { return s.reachable(raft.ServerID(id), addr) },
+	}, nil
 }
 
-func (s *raftStreams) patience() time.Duration { return stallFactor * s.network.opts.Timeout }
+// reachable reports whether a server still has an address, and accepts a new connection there.
+func (s *raftStreams) reachable(id raft.ServerID, addr string) bool {
+	if s.network.hasMoved(id, addr) {
+		return false
+	}
+	conn, _, err := s.network.dial(s.ctx, addr, kindRaft, id)
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err == nil
+}
 
 // serve passes on the requests of an accepted connection until it ends. Each connection has its own
 // raft.NetworkTransport, which decodes the requests. With a shared one it would not be known who sent them.
@@ -108,7 +121,7 @@ func (s *raftStreams) serve(conn net.Conn, from raft.ServerID) {
 		return
 	}
 	responses := &joiningConn{Conn: conn, longest: s.network.opts.Timeout / 50}
-	accepted := newAcceptedStream(s, &receivingConn{Conn: responses, patience: s.patience()})
+	accepted := newAcceptedStream(s, &receivingConn{Conn: responses, patience: s.network.patience()})
 	decoder := s.transport(accepted)
 	defer decoder.Close()
 	for {

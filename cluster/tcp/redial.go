@@ -18,21 +18,25 @@ import (
 func (t *raftTransport) RequestVote(
 	id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
-	return redialing(func() error { return t.NetworkTransport.RequestVote(id, target, req, resp) })
+	return t.redialing(func() error { return t.NetworkTransport.RequestVote(id, target, req, resp) })
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *raftTransport) RequestPreVote(
 	id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
-	return redialing(func() error { return t.NetworkTransport.RequestPreVote(id, target, req, resp) })
+	return t.redialing(func() error { return t.NetworkTransport.RequestPreVote(id, target, req, resp) })
 }
 
-// redialing repeats a request until it has got past the idle connections that are broken.
-func redialing(request func() error) error {
+// redialing repeats a request until it has got past the idle connections that are broken. If one is silent
+// instead, the next election gets new connections.
+func (t *raftTransport) redialing(request func() error) error {
 	err := request()
 	for i := 0; i < raftIdleConns && isBrokenConn(consensus.Cause(err)); i++ {
 		err = request()
+	}
+	if errors.Is(consensus.Cause(err), os.ErrDeadlineExceeded) {
+		t.CloseStreams()
 	}
 	return err
 }

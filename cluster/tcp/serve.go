@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"time"
 
 	"conclave/cluster"
 )
@@ -18,11 +19,12 @@ type server struct {
 	mu      sync.Mutex
 	broken  bool // no more answers are sent
 	answers []frame
-	bytes   int // in answers
+	bytes   int  // in answers
+	receipt bool // one is due
 }
 
 // serveConn serves a connection until it breaks or the channel closes.
-func (c *channel) serveConn(conn net.Conn, from cluster.Identity) {
+func (c *channel) serveConn(conn net.Conn, from cluster.Identity, kind connKind) {
 	if !c.begin() {
 		conn.Close()
 		return
@@ -43,13 +45,20 @@ func (c *channel) serveConn(conn net.Conn, from cluster.Identity) {
 	stopped := make(chan struct{})
 	c.running.Go(func() {
 		defer close(stopped)
-		if err := writeFrames(conn, c.network.opts.Timeout, s.takeAnswers, s.wake, served); err != nil {
+		if err := writeFrames(conn, c.network.patience(), s.takeAnswers, s.wake, served); err != nil {
 			conn.Close() // this also ends reading
 		}
 	})
 	r := newFrameReader(conn, c.network.opts.Timeout)
+	if kind == kindChannel { // after a first contact, the dialler takes any frame for the response
+		r.arrived = s.receipts(r, cluster.StallLimit(c.network.opts.Timeout)/stallChecks)
+	}
 	isMember := func() bool { return c.network.isMember(from.ServerID()) } // it may become one meanwhile
 	err = s.read(func() (frame, error) { return r.next(isMember) }, func(f frame) {
+		if f.id == noCall && f.tag == tagPing {
+			s.reply(noCall, nil, nil)
+			return
+		}
 		c.serve(from, cluster.Method(f.tag), f.payload, s.replyFunc(f.id))
 	}, stopped, c.ctx.Done())
 	s.mu.Lock()
@@ -77,6 +86,22 @@ func (s *server) read(next func() (frame, error), serve func(frame), stopped, cl
 			return err
 		}
 		serve(f)
+	}
+}
+
+// receipts returns the function that confirms the arrival of bytes, at most once in an interval, while r is in the
+// middle of a request.
+func (s *server) receipts(r *frameReader, interval time.Duration) func() {
+	var last time.Time
+	return func() {
+		if !r.begun || time.Since(last) < interval {
+			return
+		}
+		last = time.Now()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.receipt = true
+		s.wakeWriter()
 	}
 }
 
@@ -110,6 +135,10 @@ func (s *server) reply(id uint64, answer []byte, err error) {
 		s.conn.Close()
 		return
 	}
+	s.wakeWriter()
+}
+
+func (s *server) wakeWriter() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -127,6 +156,10 @@ func (s *server) takeAnswers() []frame {
 	s.answers, s.bytes = nil, 0
 	for range frames {
 		<-s.unanswered
+	}
+	if s.receipt {
+		frames = append(frames, frame{id: noCall, tag: tagAnswer})
+		s.receipt = false
 	}
 	return frames
 }

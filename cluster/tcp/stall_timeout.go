@@ -4,6 +4,8 @@ import (
 	"errors"
 	"net"
 	"os"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -42,15 +44,21 @@ func (c *receivingConn) Write(b []byte) (int, error) {
 }
 
 // sendingConn closes itself if the other side stops reading a request. Raft's own deadline, which grows with the size
-// of a snapshot, also holds.
+// of a snapshot, also holds. While a snapshot waits, the connection is given up as soon as no new one can be made:
+// after a partition, TCP's backoff would keep it silent.
 type sendingConn struct {
 	net.Conn
 	patience time.Duration
 	deadline time.Time
+
+	timeout   time.Duration // of a request that is no snapshot
+	reachable func() bool   // whether a new connection can be made
+	snapshot  atomic.Bool   // the request has more time than timeout
 }
 
 func (c *sendingConn) SetDeadline(t time.Time) error {
 	c.deadline = t
+	c.snapshot.Store(time.Until(t) > c.timeout)
 	return c.Conn.SetDeadline(t)
 }
 
@@ -68,5 +76,43 @@ func (c *sendingConn) Write(b []byte) (int, error) {
 	if err := c.Conn.SetWriteDeadline(deadline); err != nil {
 		return 0, err
 	}
+	if c.snapshot.Load() {
+		defer c.watch()()
+	}
 	return c.Conn.Write(b)
+}
+
+func (c *sendingConn) Read(b []byte) (int, error) {
+	if c.snapshot.Load() {
+		defer c.watch()()
+	}
+	return c.Conn.Read(b)
+}
+
+// watch closes the connection if the other side becomes unreachable before stop is called. stop does not wait for a
+// dial in progress, which has its own timeout and ends with the network.
+func (c *sendingConn) watch() (stop func()) {
+	var mu sync.Mutex // guards stopped and timer
+	var stopped bool
+	var timer *time.Timer
+	mu.Lock()
+	defer mu.Unlock()
+	timer = time.AfterFunc(c.timeout, func() {
+		reachable := c.reachable()
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case stopped:
+		case reachable:
+			timer.Reset(c.timeout)
+		default:
+			_ = c.Close()
+		}
+	})
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		stopped = true
+		timer.Stop()
+	}
 }

@@ -39,6 +39,12 @@ func (w *world) stall() {
 	}
 }
 
+func (w *world) loseLarge(reachEachOther bool) {
+	for i := 1; i < 3; i++ {
+		w.reports[i].LosesPackets, w.reports[i].ReachesOthers = true, reachEachOther
+	}
+}
+
 func TestTracker_Judge(t *testing.T) {
 	const slow = 700 * time.Millisecond
 	for name, test := range map[string]struct {
@@ -52,8 +58,24 @@ func TestTracker_Judge(t *testing.T) {
 		"a late leader":  {func(w *world) { w.reports[0].Late = slow }, []Condition{SlowMachine, OK, OK}, "", "b"},
 		"a slow majority": {
 			func(w *world) { w.reports[0].Typical, w.reports[1].Typical = slow, slow },
-			[]Condition{SlowDisk, SlowDisk, OK},
+			[]Condition{OK, OK, OK},
 			"", "",
+		},
+		"a follower's disk has a hiccup": {
+			func(w *world) { w.reports[1].Typical, w.reports[1].SlowFor = slow, new(2*time.Second) },
+			[]Condition{OK, SlowDisk, OK},
+			"", "",
+		},
+		"a follower's disk stays slow": {
+			func(w *world) { w.reports[1].Typical, w.reports[1].SlowFor = slow, new(3*time.Second) },
+			[]Condition{OK, SlowDisk, OK},
+			"b", "",
+		},
+		"the followers reach only each other": {
+			func(w *world) { w.loseLarge(true) }, []Condition{LosesPackets, LosesPackets, LosesPackets}, "", "b",
+		},
+		"the followers reach nobody": {
+			func(w *world) { w.loseLarge(false) }, []Condition{OK, LosesPackets, LosesPackets}, "", "",
 		},
 		"one follower is behind": {func(w *world) { w.reports[1].Applied = 1 }, []Condition{OK, StaysBehind, OK}, "b", ""},
 		"saturation leaves both behind": {

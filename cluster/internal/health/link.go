@@ -28,14 +28,24 @@ type Contact struct {
 type Link struct {
 	timeout time.Duration
 
-	mu           sync.Mutex
-	answered     time.Time // when a leader last responded to a report
-	verdict      string    // why that leader wants this node to step aside; "" if it does not
-	cutOff       bool
-	seemed       bool // the result of the last check
-	losesPackets bool
-	yields       elections
+	mu       sync.Mutex
+	answered time.Time // when a leader last responded to a report
+	verdict  string    // why that leader wants this node to step aside; "" if it does not
+	cutOff   bool
+	seemed   bool // the result of the last check
+	packets  Packets
+	yields   elections
 }
+
+// Packets says where a node's large messages arrive, while its small ones reach the leader.
+type Packets int
+
+// The results of a check with a large message.
+const (
+	PacketsArrive       Packets = iota
+	PacketsLost                 // they do not reach the leader, and are not known to reach another voter
+	PacketsLostToLeader         // they reach another voter
+)
 
 // NewLink returns the link of a node that has just started.
 func NewLink(timeout time.Duration) *Link { return &Link{timeout: timeout} }
@@ -54,18 +64,26 @@ func (k *Link) Yield(now time.Time) {
 	k.yields = append(k.yields, now)
 }
 
-// SetLosesPackets records whether the node's large messages are lost while its small ones arrive.
-func (k *Link) SetLosesPackets(loses bool) {
+// SetPackets records where the node's large messages arrive.
+func (k *Link) SetPackets(p Packets) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.losesPackets = loses
+	k.packets = p
+}
+
+// LosePackets records that large messages are lost, and keeps what is known about the other voters.
+func (k *Link) LosePackets() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.packets = max(k.packets, PacketsLost)
 }
 
 // Complete adds what the link knows to the node's report.
 func (k *Link) Complete(c Contact, r Report) Report {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	r.Aside, r.LosesPackets = k.verdict != "" && !c.Leads, k.losesPackets && !c.Leads
+	r.Aside, r.LosesPackets = k.verdict != "" && !c.Leads, k.packets != PacketsArrive && !c.Leads
+	r.ReachesOthers = r.LosesPackets && k.packets == PacketsLostToLeader
 	r.Yields = k.yields.count(c.Now, k.timeout)
 	return r
 }
@@ -74,7 +92,7 @@ func (k *Link) Complete(c Contact, r Report) Report {
 func (k *Link) Aside(c Contact) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return !c.Leads && (k.verdict != "" || k.losesPackets && c.Follows || k.cutOff && !k.reaches(c))
+	return !c.Leads && (k.verdict != "" || k.packets != PacketsArrive && c.Follows || k.cutOff && !k.reaches(c))
 }
 
 // Reason returns why a node with that report is aside; "" if it only knows that it cannot reach the leader.

@@ -10,7 +10,7 @@ import (
 // the log, then the one with the fastest disk.
 func (all Verdicts) Successor(leader string) (Verdict, bool) {
 	others := all.Without(leader).Voters().where(Verdict.Responds)
-	if current := others.where(Verdict.Current); len(current) > 0 {
+	if current := others.where(Verdict.fitToLead); len(current) > 0 {
 		others = current
 	}
 	if len(others) == 0 {
@@ -29,7 +29,7 @@ func (all Verdicts) Relief(leader string, lasted, timeout time.Duration) (Verdic
 		return all.punctual(leader, own.Report.Late/fasterBy)
 	case SlowDisk:
 		able = able.where(func(v Verdict) bool { return v.Healthy() && v.outpaces(own.Report.Typical) })
-	case DiskHangs, Stalled:
+	case DiskHangs, Stalled, LosesPackets:
 	default:
 		return Verdict{}, false
 	}
@@ -46,8 +46,9 @@ func (all Verdicts) Relief(leader string, lasted, timeout time.Duration) (Verdic
 	}
 	able = able.where(func(v Verdict) bool {
 		canWin := own.Condition != Stalled || v.logged() == best.logged() // a stalled leader cannot send the rest
+		connected := !v.Report.LosesPackets || v.Report.ReachesOthers
 		due := lasted >= patience(own.Condition, v.Report.Yields, timeout)
-		return canWin && due && !v.Report.LosesPackets && !v.Report.Stopping
+		return canWin && due && connected && !v.Report.Stopping
 	})
 	if len(able) == 0 {
 		return Verdict{}, false
@@ -57,9 +58,9 @@ func (all Verdicts) Relief(leader string, lasted, timeout time.Duration) (Verdic
 
 // patience returns how long a leader must be sick before it hands over to a voter. It is at least the time between two
 // reports. It grows steeply if that voter has lately yielded itself: the cause may be the leader's work, and then
-// leadership would circle. Under a stalled leader it grows only once, because no write succeeds meanwhile.
+// leadership would circle. If packets are lost it grows only once, because writes fail meanwhile.
 func patience(has Condition, yields int, timeout time.Duration) time.Duration {
-	if has == Stalled {
+	if has == Stalled || has == LosesPackets {
 		yields = min(yields, 1)
 	}
 	return timeout / 2 << (4 * min(max(yields, 0), 3))
@@ -85,7 +86,7 @@ func (all Verdicts) couldWrite(leader string, has Condition, timeout time.Durati
 // punctual returns the voter that would be least late as a leader, if that is below a limit.
 func (all Verdicts) punctual(leader string, below time.Duration) (best Verdict, ok bool) {
 	for _, v := range all.Without(leader) {
-		if late := v.Report.LateAsLeader; v.Current() && late != nil && *late < below {
+		if late := v.Report.LateAsLeader; v.fitToLead() && late != nil && *late < below {
 			best, below, ok = v, *late, true
 		}
 	}

@@ -2,7 +2,6 @@ package health
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 )
@@ -121,12 +120,15 @@ func (t *Tracker) Judge(now time.Time, o Observation) Verdicts {
 		case v.ID == t.self && stalled && all.isMajority(1+len(all.couldWrite(t.self, Stalled, t.timeout))):
 			v.Condition = Stalled
 			v.Reason = "nothing commits: its log entries do not reach the other voters, whose disks are fast. " + checkMTU
+		case v.ID == t.self && all.isMajority(len(all.Voters().where(Verdict.blamesLeader))):
+			v.Condition = LosesPackets
+			v.Reason = "large packets of the other voters reach each other, but not this node. " + checkMTU
 		case t.hasSlowDisk(*v, all):
 			v.Condition, v.Reason = SlowDisk, slowDiskReason(v.Report)
 		}
 	}
 	for i, v := range all {
-		all[i].StepAside = v.ID != t.self && v.Responds() && t.othersServeBetter(v, all)
+		all[i].StepAside = v.ID != t.self && v.Responds() && t.troubleLasts(v) && t.othersServeBetter(v, all)
 	}
 	return all
 }
@@ -138,7 +140,7 @@ func (t *Tracker) judgeAlone(now time.Time, member Member) Verdict {
 	if m.at.IsZero() {
 		v.Heard = t.start
 	}
-	v.Quiet = now.Sub(v.Heard)
+	v.Quiet, v.Lagging = now.Sub(v.Heard), !m.behindSince.IsZero()
 	switch v.Condition, v.Reason = m.report.ownFault(t.timeout); {
 	case m.ended:
 		v.Condition, v.Reason = Ended, ""
@@ -178,13 +180,20 @@ func (t *Tracker) hasSlowDisk(v Verdict, all Verdicts) bool {
 	if v.Condition == StaysBehind { // a very slow disk takes long to finish enough writes for a median
 		takes = v.Report.diskTime()
 	}
-	return takes > limit && slices.ContainsFunc(all, func(o Verdict) bool { return o.outpaces(takes) })
+	if takes <= limit {
+		return false
+	}
+	others := all.Without(v.ID).Voters().where(Verdict.Responds)
+	return others.isMajority(len(others.where(func(o Verdict) bool { return o.outpaces(takes) })))
 }
 
-// outpaces reports whether v is a running voter whose disk needs much less than a time.
+// outpaces reports whether v is running, and its disk needs much less than a time.
 func (v Verdict) outpaces(takes time.Duration) bool {
-	return v.Voter && v.Responds() && v.Report.diskTime()*fasterDisk < takes
+	return v.Responds() && v.Report.diskTime()*fasterDisk < takes
 }
+
+// blamesLeader reports whether the member's large messages reach another voter, but not the leader.
+func (v Verdict) blamesLeader() bool { return v.Condition == LosesPackets && v.Report.ReachesOthers }
 
 // stalledFor returns how long entries have waited for a commit while no other voter has received anything.
 func (t *Tracker) stalledFor(now time.Time, o Observation) time.Duration {
@@ -200,10 +209,25 @@ func (t *Tracker) stalledFor(now time.Time, o Observation) time.Duration {
 	return now.Sub(t.sentTime)
 }
 
-// othersServeBetter reports whether a follower's clients should move. That takes a majority, with the leader in it,
-// that does not share the follower's trouble. So an overload cannot drive all clients to one node.
+// troubleLasts reports whether a follower has been slow or behind for longer than a hiccup of its disk explains. It
+// counts as behind one timeout after it has stopped.
+func (t *Tracker) troubleLasts(v Verdict) bool {
+	m := t.records[v.ID]
+	if v.Report.Aside || v.Lagging && m.at.Sub(m.behindSince) > (hiccup-1)*t.timeout+t.timeout/4 {
+		return true
+	}
+	if v.Report.SlowFor == nil {
+		return true
+	}
+	return v.Condition >= SlowDisk && *v.Report.SlowFor > hiccup*t.timeout+t.timeout/10
+}
+
+// othersServeBetter reports whether a follower's clients should move. Those that do not share its trouble must include
+// the leader, a majority of the voters, and most of the running members. So an overload cannot drive all clients to a
+// few nodes.
 func (t *Tracker) othersServeBetter(v Verdict, all Verdicts) bool {
-	better := all.where(func(o Verdict) bool { return o.Voter && (o.Healthy() || o.Condition == Unknown) })
+	running := all.where(func(o Verdict) bool { return o.Condition <= Unknown })
+	better := running.where(func(o Verdict) bool { return o.Healthy() || o.Condition == Unknown })
 	switch behind, takes := t.staysBehind(t.records[v.ID]), v.Report.diskTime(); {
 	case v.Condition == SlowDisk, v.Condition == DiskHangs && v.Report.Aside, behind && takes > slowWrite(t.timeout):
 		better = better.where(func(o Verdict) bool { return o.outpaces(takes) || o.Condition == Unknown })
@@ -212,5 +236,5 @@ func (t *Tracker) othersServeBetter(v Verdict, all Verdicts) bool {
 	default:
 		return false
 	}
-	return all.isMajority(len(better)) && better.Of(t.self).Responds()
+	return all.isMajority(len(better.Voters())) && len(better) > len(running)/2 && better.Of(t.self).Responds()
 }

@@ -22,10 +22,10 @@ const (
 	SlowMachine            // its timers are late
 	Behind                 // it is more than a timeout behind the leader
 	StaysBehind            // it has been Behind for a timeout
-	SlowDisk               // most of its writes are slow, and those of another voter are much faster
+	SlowDisk               // most of its writes are slow, and those of most other voters are much faster
 	DiskHangs              // a write has been in progress for more than a timeout
 	Stalled                // it leads, but its entries reach no majority
-	LosesPackets           // its large messages do not arrive
+	LosesPackets           // its large messages do not arrive or, if it leads, those of a majority do not reach it
 	Misplaced              // it does not respond at the address that it advertises
 	Unknown                // the term has just begun, and it has not reported yet
 	Silent                 // it has not reported for DeadAfter timeouts
@@ -38,6 +38,9 @@ const (
 
 	// stalledAfter is how many timeouts replication may stand still. It allows for one request that times out.
 	stalledAfter = 2
+
+	// hiccup is how many timeouts a follower's disk may be slow before its clients move.
+	hiccup = 2
 
 	// fasterDisk is how many times faster another disk must be for one to count as slow. When all disks slow down
 	// together, their moving averages are within this factor after a single write.
@@ -56,12 +59,16 @@ type Report struct {
 	Pending time.Duration // the age of its oldest write in progress
 	Idle    time.Duration // for how long it has had nothing to write
 
+	// SlowFor is how long its latest series of slow writes has lasted; nil if it does not tell.
+	SlowFor *time.Duration
+
 	Late         time.Duration  // see Lateness
 	LateAsLeader *time.Duration // nil if it does not tell
 
-	Aside        bool // it takes no clients because of an earlier verdict
-	LosesPackets bool // see Link.SetLosesPackets
-	Yields       int  // see Link.Yield
+	Aside         bool // it takes no clients because of an earlier verdict
+	LosesPackets  bool // its large messages do not reach the leader
+	ReachesOthers bool // but they reach another voter
+	Yields        int  // see Link.Yield
 }
 
 // Verdict is the judgement of one member, with the observations that it rests on.
@@ -76,6 +83,7 @@ type Verdict struct {
 
 	Condition Condition
 	Reason    string // for operators; set from StaysBehind to Misplaced, and if the cause of a silence is known
+	Lagging   bool   // it is more than a timeout behind the leader, whatever its Condition
 	StepAside bool   // its clients are better served by the other members
 }
 
@@ -90,8 +98,14 @@ func (v Verdict) Deserted(timeout time.Duration) bool {
 // Healthy reports whether the member makes progress, apart from a short delay.
 func (v Verdict) Healthy() bool { return v.Condition <= Behind }
 
+// KeepsUp reports whether the member applies the log in time. A disk that is only slower than the others may do so.
+func (v Verdict) KeepsUp() bool { return v.Condition < Behind || v.Condition == SlowDisk && !v.Lagging }
+
 // Current reports whether the member is a voter on which a quorum can rely.
-func (v Verdict) Current() bool { return v.Voter && v.Condition < Behind && !v.Report.Stopping }
+func (v Verdict) Current() bool { return v.Voter && v.KeepsUp() && !v.Report.Stopping }
+
+// fitToLead reports whether the member is current, and has no fault that would make it hand over again.
+func (v Verdict) fitToLead() bool { return v.Current() && v.Healthy() }
 
 func (r Report) diskTime() time.Duration { return max(r.Disk, r.Typical) }
 

@@ -1,0 +1,118 @@
+package cluster
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"conclave/cluster/internal/health"
+)
+
+// With a wrong MTU, small packets arrive and large ones do not. A follower whose large messages do not reach the leader
+// steps aside. Otherwise it would invite its clients back with each new connection.
+//
+// The fault may be at either end, so the follower also sends a large message to the other voters, which then check
+// their own links. If a majority reaches each other and not the leader, the leader hands over.
+
+// largeProbe is the size of a message that fills several packets, even with jumbo frames.
+const largeProbe = 12 << 10
+
+// watchPackets checks the link while the node is cut off or the leader's responses are overdue, and on request.
+func (k *leaderLink) watchPackets() {
+	n, led := k.n, false
+	for changed := n.leaderChanged(); n.vitals.watchesProgress(); {
+		asked := false
+		select {
+		case <-time.After(n.timeout / 2):
+		case <-changed:
+		case <-k.probeNow:
+			asked = true
+		case <-n.done:
+			return
+		}
+		changed = n.leaderChanged()
+		contact := n.vitals.contact()
+		if contact.Leads && !led {
+			k.SetPackets(health.PacketsArrive) // that was about the link to an earlier leader
+		}
+		led = contact.Leads
+		if suspects, _ := k.Suspects(contact); contact.Follows && (asked || suspects || n.isCutOff()) {
+			k.probePackets(changed)
+		}
+	}
+}
+
+// probePackets finds out where large messages arrive. It gives up when the leader changes.
+func (k *leaderLink) probePackets(changed <-chan struct{}) {
+	n := k.n
+	ctx, cancel := context.WithCancel(n.ctx)
+	defer cancel()
+	n.spawn(func() {
+		select {
+		case <-changed:
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	leader := n.leaderID()
+	addr, ok := n.resolve(leader)
+	if !ok || !k.arrives(ctx, addr, 0) {
+		return
+	}
+	if k.arrives(ctx, addr, largeProbe) {
+		k.SetPackets(health.PacketsArrive)
+		k.publish()
+		return
+	}
+	if !k.arrives(ctx, addr, 0) {
+		return // the whole link has failed
+	}
+	k.LosePackets()
+	k.publish()
+	n.sendHeartbeatTo(ctx, addr)
+	packets := health.PacketsLost
+	if k.arrivesAtAnotherVoter(ctx, leader) {
+		packets = health.PacketsLostToLeader
+	}
+	if ctx.Err() == nil {
+		k.SetPackets(packets)
+		n.sendHeartbeatTo(ctx, addr)
+	}
+}
+
+// arrivesAtAnotherVoter reports whether a large message reaches a voter other than the leader.
+func (k *leaderLink) arrivesAtAnotherVoter(ctx context.Context, leader raft.ServerID) bool {
+	var probes sync.WaitGroup
+	var arrived atomic.Bool
+	for _, s := range k.n.configuration().Servers {
+		addr, ok := k.n.resolve(s.ID)
+		if ok && s.Suffrage == raft.Voter && s.ID != leader && s.ID != k.n.self.ServerID() {
+			probes.Go(func() {
+				if k.arrives(ctx, addr, largeProbe) {
+					arrived.Store(true)
+				}
+			})
+		}
+	}
+	probes.Wait()
+	return arrived.Load()
+}
+
+// arrives reports whether a request with so much padding gets a response. It has a connection of its own, which a lost
+// packet may block.
+func (k *leaderLink) arrives(ctx context.Context, addr string, padding int) bool {
+	ctx, cancel := context.WithTimeout(ctx, k.n.timeout)
+	defer cancel()
+	_, _, err := k.n.channel.Dial(ctx, addr, methodProbe, encode(map[int][]byte{1: make([]byte, padding)}))
+	return err == nil
+}
+
+// sendHeartbeatTo reports on a connection of its own, because a lost packet holds up the reports behind it.
+func (n *Node) sendHeartbeatTo(ctx context.Context, addr string) {
+	ctx, cancel := context.WithTimeout(ctx, n.timeout)
+	defer cancel()
+	_, _, _ = n.channel.Dial(ctx, addr, methodHeartbeat, encode(n.heartbeat())) // the next check reports again
+}
