@@ -13,32 +13,31 @@ import (
 // RestoreTurn lets empty nodes that are all set to restore a backup agree on the one that does. The others then join it.
 //
 // The node with the lowest name restores, once all others have voted for it, including those that are not set to
-// restore. Each process votes only once, so two nodes do not both restore if they see overlapping parts of the cluster.
+// restore. A vote tells who else has asked for it. The candidate goes on only if it has asked each of those too, and
+// none of them is a candidate any more. So a node can give up after a failure, and yet two nodes do not both restore if
+// they see overlapping parts of the cluster: the one that asks later finds the other.
 // If all nodes are set to restore, the parts overlap because each must see as many nodes as the cluster has. So it
 // refuses if neither the expected size nor its list says how many.
 type RestoreTurn struct {
-	asker        Asker
-	node, backup string
-	expect       int
-	vote         restoreVote
+	asker  Asker
+	node   string
+	expect int
+
+	mu         sync.Mutex
+	backup     string   // see Offer; only the caller of Try changes it
+	looking    bool     // likewise
+	stands     bool     // it collects votes, or restores
+	candidates []string // all that have asked for its vote
 }
+
+// ErrOtherBackup means that another node would restore another backup. One of the two may have seen a newer one.
+var ErrOtherBackup = errors.New("give them the same backup")
+
+// maxCandidates limits what strangers can make a node remember.
+const maxCandidates = 100
 
 // restoreVoteKey holds the vote of an ordinary node in the stable store, because those who ask it may not see each other.
 var restoreVoteKey = []byte("conclave.restoring")
-
-// restoreVote is the only vote of a process that waits to restore.
-type restoreVote struct {
-	mu   sync.Mutex
-	node string
-}
-
-// cast votes for node unless the vote is cast already, and returns who has it.
-func (v *restoreVote) cast(node string) string {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.node = cmp.Or(v.node, node)
-	return v.node
-}
 
 // restoreProbe is a probe that a node of an earlier release takes for an ordinary one.
 type restoreProbe struct {
@@ -51,7 +50,10 @@ type restoreAnswer struct {
 	probeAnswer
 	Node   string `cbor:"100,keyasint,omitempty"`
 	Backup string `cbor:"101,keyasint,omitempty"`
-	Vote   string `cbor:"102,keyasint,omitempty"`
+	Vote   string `cbor:"102,keyasint,omitempty"` // the node itself while it stands, or else the first candidate
+
+	Candidates []string `cbor:"103,keyasint,omitempty"`
+	Looking    bool     `cbor:"104,keyasint,omitempty"`
 }
 
 // serveProbe is the response of a running node to any probe.
@@ -79,19 +81,50 @@ func (a Asker) RestoreTurn(node, backup string, expect int) *RestoreTurn {
 			reply(nil, RemoteError("this node waits for a backup to be restored"))
 			return
 		}
-		answer := restoreAnswer{Node: node, Backup: backup}
-		if probe.WantsVote {
-			answer.Vote = t.vote.cast(probe.From)
-		}
-		reply(encode(answer), nil)
+		reply(encode(t.respond(probe)), nil)
 	})
 	return t
+}
+
+func (t *RestoreTurn) respond(probe restoreProbe) restoreAnswer {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	answer := restoreAnswer{Node: t.node, Backup: t.backup, Looking: t.looking}
+	if !probe.WantsVote {
+		return answer
+	}
+	known := slices.Contains(t.candidates, probe.From)
+	if !known && len(t.candidates) < maxCandidates {
+		t.candidates, known = append(t.candidates, probe.From), true
+	}
+	answer.Vote, answer.Candidates = t.candidates[0], slices.Clone(t.candidates)
+	if t.stands || !known {
+		answer.Vote = t.node
+	}
+	return answer
+}
+
+// Offer changes what this node would restore, and gives up its turn. Without a backup, looking says that it may yet find
+// one, so the others wait for it.
+func (t *RestoreTurn) Offer(backup string, looking bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.backup, t.looking, t.stands = backup, looking, false
+}
+
+// stand begins or ends this node's candidacy, and returns the others that have asked for its vote so far.
+func (t *RestoreTurn) stand(stands bool) []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.stands = stands
+	return slices.Clone(t.candidates)
 }
 
 // restoreView is what one round of probes has shown.
 type restoreView struct {
 	addrs         map[string]string // of the empty nodes, by name
 	set           map[string]bool   // those that are set to restore, and whether they can
+	looking       string            // one that cannot yet
 	namesEachNode bool              // --join has one item for each node
 }
 
@@ -111,10 +144,13 @@ func (t *RestoreTurn) Try(ctx context.Context, join [][]string) (cluster string,
 			case answer.Cluster != "" || answer.Logged != "":
 				return cmp.Or(answer.Cluster, answer.Logged), nil
 			case answer.Backup != "" && t.backup != "" && answer.Backup != t.backup:
-				reasons = append(reasons, fmt.Errorf("%s would restore %s, and this node %s: give them the same backup",
-					name, answer.Backup, t.backup))
+				reasons = append(reasons, fmt.Errorf("%s would restore %s, and this node %s: %w",
+					name, answer.Backup, t.backup, ErrOtherBackup))
 			case answer.Node != "":
 				seen.set[name] = answer.Backup != ""
+				if answer.Looking {
+					seen.looking = name
+				}
 			}
 			seen.addrs[name] = addr
 			first = cmp.Or(first, name)
@@ -162,23 +198,37 @@ func (t *RestoreTurn) collectVotes(ctx context.Context, seen restoreView) error 
 			return fmt.Errorf("%s restores the backup, and this node then joins it", name)
 		}
 	}
+	if t.backup == "" && seen.looking != "" {
+		return fmt.Errorf("%s is still looking for the backup", seen.looking)
+	}
 	if t.backup == "" { // votes for a node that cannot restore would keep the others from it
 		return nil
 	}
-	vote := t.vote.cast(t.node)
-	for i := 0; i < len(names) && vote == t.node; i++ {
-		_, answer, err := t.ask(ctx, seen.addrs[names[i]], true)
-		if err != nil {
-			return err
-		}
-		// Nodes of earlier releases do not vote. A vote lapses if its node has started again without a backup.
-		if _, runs := seen.addrs[answer.Vote]; answer.Vote != "" && (!runs || seen.set[answer.Vote]) {
-			vote = answer.Vote
-		}
+	err := t.askForVotes(ctx, names, seen.addrs)
+	if err != nil {
+		t.stand(false)
 	}
-	if vote != t.node {
-		return fmt.Errorf("%s was chosen to restore the backup. If it is gone for good, stop the other nodes, "+
-			"rename their data directories, and start them again", vote)
+	return err
+}
+
+// askForVotes makes this node a candidate, and returns nil if no other can be one.
+func (t *RestoreTurn) askForVotes(ctx context.Context, names []string, addrs map[string]string) error {
+	rivals := t.stand(true)
+	for _, name := range names {
+		_, answer, err := t.ask(ctx, addrs[name], true)
+		switch {
+		case err != nil:
+			return err
+		case answer.Vote == name, answer.Cluster != "", answer.Logged != "":
+			return fmt.Errorf("%s restores the backup, and this node then joins it", name)
+		}
+		rivals = append(append(rivals, answer.Vote), answer.Candidates...)
+	}
+	for _, rival := range rivals { // nodes of earlier releases do not vote
+		if rival != "" && rival != t.node && !slices.Contains(names, rival) {
+			return fmt.Errorf("%s was chosen to restore the backup. If it is gone for good, stop the other nodes, "+
+				"rename their data directories, and start them again", rival)
+		}
 	}
 	return nil
 }

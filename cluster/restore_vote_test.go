@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -107,4 +108,32 @@ func mixedNodes(t *testing.T, expect int) (turns map[string]*RestoreTurn, addrs 
 		turns[name], addrs[name] = asker.RestoreTurn(name, backup, expect), listener.Addr().String()
 	}
 	return turns, addrs
+}
+
+func TestRestoreTurn_GoesOnAfterAFailedDownload(t *testing.T) {
+	memnet.Bubble(t, func(t *testing.T) {
+		turns, addrs := mixedNodes(t, 0)
+		join := [][]string{{addrs["n0"]}, {addrs["n1"]}, {addrs["u0"]}, {addrs["e0"]}}
+		expect := func(node, says string) {
+			t.Helper()
+			if _, err := turns[node].Try(t.Context(), join); !strings.Contains(fmt.Sprint(err), says) {
+				t.Fatalf("%s: got %v, want %q", node, err, says)
+			}
+		}
+		const restores = "<nil>"
+		expect("n0", restores)
+		turns["n0"].Offer("", true)
+		expect("n1", restores)
+		turns["n0"].Offer("a backup", false)
+		expect("n0", "n1 restores") // although it has the lower name
+		turns["n1"].Offer("", true)
+		turns["n0"].Offer("", true)
+		expect("u0", "still looking")
+		turns["n0"].Offer("a newer backup", false)
+		turns["n1"].Offer("a backup", false)
+		expect("n0", ErrOtherBackup.Error())
+		turns["n1"].Offer("a newer backup", false)
+		expect("n0", restores)
+		expect("n1", "n0 restores")
+	})
 }

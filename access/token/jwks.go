@@ -55,6 +55,9 @@ func (v *Verifier) fetch(url string) (*keySet, error) {
 type knownKeys struct{ log *slog.Logger }
 
 func (k knownKeys) RoundTrip(request *http.Request) (*http.Response, error) {
+	// Fetches are rare, so each gets a new connection. A silent HTTP/2 connection would be used until TCP gives up.
+	request = request.Clone(request.Context())
+	request.Close = true
 	answer, err := http.DefaultTransport.RoundTrip(request)
 	if err != nil || answer.StatusCode != http.StatusOK {
 		return answer, err

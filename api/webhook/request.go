@@ -39,9 +39,13 @@ type Sender struct {
 }
 
 // NewTransport returns the transport for a Sender. It uses the proxy that the environment names.
+//
+// An HTTP/2 connection outlives a request that times out. Without pings, one that has fallen silent would take all
+// further requests until TCP gives up.
 func NewTransport() *http.Transport {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.MaxIdleConnsPerHost, t.MaxResponseHeaderBytes = atOnce, maxAnswerBytes
+	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: answerLimit * 2 / 3, PingTimeout: answerLimit / 3}
 	return t
 }
 
@@ -57,6 +61,9 @@ func (s *Sender) Send(ctx context.Context, to *fsm.WebhookSettings, m Message) A
 	defer cancel()
 	a := Answer{Attempt: fsm.Attempt{At: time.Now().UnixMilli()}}
 	resp, err := s.post(ctx, to, m)
+	if errors.Is(err, context.DeadlineExceeded) { // the idle connections may be dead too, and each would cost an attempt
+		(&http.Client{Transport: s.Transport}).CloseIdleConnections()
+	}
 	if err != nil {
 		a.Error = describe(err)
 		return a

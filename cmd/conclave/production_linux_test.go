@@ -81,7 +81,7 @@ systemctl restart conclave
 await public rooms.example.com /readyz
 browse
 await ls /var/lib/conclave-server/backups/conclave-rooms-example-com-*.backup
-`+oneServerPage(t, "Copy backups off the machine")+`
+`+oneServerStep(t, "Copy backups off the machine", 1)+`
 conclave snapshot inspect "$WORK"/machines/vault.example.com/srv/*.backup
 conclave snapshot save newest.backup
 systemctl stop conclave

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -27,10 +28,10 @@ func newSnapshot() *cobra.Command {
 		Use:   "snapshot",
 		Short: "Back up all rooms, and restore them",
 		Args:  cobra.NoArgs,
-		RunE:  func(*cobra.Command, []string) error { return cli.Usagef("want one of save, inspect, restore") },
+		RunE:  func(*cobra.Command, []string) error { return cli.Usagef("want one of save, list, inspect, restore") },
 	}
 	conn.Flags(cmd)
-	cmd.AddCommand(newSnapshotSave(&conn), newSnapshotInspect(&conn), newSnapshotRestore(&conn))
+	cmd.AddCommand(newSnapshotSave(&conn), newSnapshotList(&conn), newSnapshotInspect(&conn), newSnapshotRestore(&conn))
 	return cmd
 }
 
@@ -43,7 +44,8 @@ func newSnapshotSave(conn *cli.Connection) *cobra.Command {
 		Long: `Write a consistent, point-in-time backup of all rooms to a file. The cluster keeps
 serving in the meantime. The backup is written to FILE.part, and is renamed to FILE once
 it is complete and verified. A URL such as s3://BUCKET/PREFIX gets a new object, unless
-it ends in .backup and so names one.
+it ends in .backup and so names one. The upload goes through a temporary file if there
+is space for one.
 
 Anyone who has the file can read all entries. It contains no locks, tokens or pending
 webhook deliveries.`,
@@ -61,11 +63,15 @@ webhook deliveries.`,
 			if backupfile.IsURL(args[0]) && backupfile.Exists(ctx, store, name) {
 				return cli.Usagef("%s exists already: name a new object", store.Locate(name))
 			}
-			info, err := store.Write(ctx, name, func(to io.Writer) error {
+			download := func(to io.Writer) error {
 				progress := showProgress(cmd.ErrOrStderr(), to, "received")
 				defer progress.end()
 				return h.Snapshot(ctx, progress, stale)
-			})
+			}
+			if backupfile.IsURL(args[0]) {
+				download = backupfile.Spooled(download)
+			}
+			info, err := store.Write(ctx, name, download)
 			if err != nil {
 				return err
 			}
@@ -84,6 +90,9 @@ webhook deliveries.`,
 
 // placeToSave names a new backup under a prefix. No schedule deletes such a name.
 func placeToSave(ctx context.Context, h *client.HTTP, location string) (s backupfile.Store, name string, err error) {
+	if !backupfile.IsURL(location) && strings.HasPrefix(strings.ToLower(location), "s3:") {
+		return nil, "", cli.Usagef("%s would be a local file: for object storage, write s3://BUCKET/PREFIX", location)
+	}
 	if s, err = backupfile.OpenStore(location); err != nil || !backupfile.IsURL(location) || backupfile.IsSingle(location) {
 		return s, "", err
 	}

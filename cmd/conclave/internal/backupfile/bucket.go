@@ -1,7 +1,6 @@
 package backupfile
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,17 +9,13 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"strings"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 
 	"conclave/cmd/conclave/cli"
-	"conclave/fsm"
 )
-
-// partSize is the memory of an upload. A store accepts 10,000 parts, which is far more than a node can hold.
-const partSize = 8 << 20
 
 // bucket is a prefix in S3 or a compatible store. Each cluster has a prefix of its own below it, so two clusters never
 // write the same object.
@@ -65,45 +60,6 @@ func (b *bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	return body, b.explain(strings.TrimSpace("read "+name)+" from", err)
 }
 
-// errAbandoned ends an upload. The cause itself might be io.ErrUnexpectedEOF, which the client takes for the end.
-var errAbandoned = errors.New("the upload was abandoned")
-
-// Write verifies the backup on its way to the store, and completes the upload only if it is whole.
-func (b *bucket) Write(ctx context.Context, name string, write func(io.Writer) error) (fsm.BackupInfo, error) {
-	source, sink := io.Pipe()
-	body, upload := io.Pipe()
-	wrote, uploaded := make(chan error, 1), make(chan error, 1)
-	go func() {
-		err := write(sink)
-		sink.CloseWithError(err)
-		wrote <- err
-	}()
-	go func() {
-		_, err := b.client.PutObject(ctx, b.url.Host, b.key(name), body, -1,
-			minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true})
-		body.CloseWithError(errAbandoned)
-		uploaded <- err
-	}()
-	info, err := fsm.CheckAnyBackup(io.TeeReader(source, upload))
-	source.CloseWithError(errAbandoned)
-	if cause := <-wrote; !errors.Is(cause, errAbandoned) {
-		err = cmp.Or(cause, err)
-	}
-	if err != nil {
-		upload.CloseWithError(errAbandoned)
-	}
-	upload.Close()
-	if cause := <-uploaded; cause != nil && !errors.Is(cause, errAbandoned) {
-		err = b.explain("upload to", cause)
-	}
-	if err != nil && ctx.Err() != nil { // the client could not abort the upload any more
-		late, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		_ = b.client.RemoveIncompleteUpload(late, b.url.Host, b.key(name)) // see RemoveUnfinished
-	}
-	return info, err
-}
-
 func (b *bucket) Remove(ctx context.Context, name string) error {
 	return b.explain("delete from", b.client.RemoveObject(ctx, b.url.Host, b.key(name), minio.RemoveObjectOptions{}))
 }
@@ -116,6 +72,13 @@ func (b *bucket) RemoveUnfinished(ctx context.Context, prefix string) error {
 		}
 	}
 	return nil
+}
+
+var regionName = regexp.MustCompile(`^[a-z0-9-]{1,30}$`)
+
+func isAboutRegion(code string) bool {
+	return code == minio.AuthorizationHeaderMalformed || code == minio.InvalidRegion ||
+		code == "IllegalLocationConstraintException"
 }
 
 // explain leaves out the store's own message and the request's URL. The former may quote the credentials.
@@ -132,6 +95,14 @@ func (b *bucket) explain(doing string, err error) error {
 	}
 	err = fmt.Errorf("%s %s: %w", doing, b.Locate(""), err)
 	switch r.StatusCode {
+	case http.StatusMovedPermanently, http.StatusTemporaryRedirect, http.StatusBadRequest:
+		if regionName.MatchString(r.Region) && (r.StatusCode != http.StatusBadRequest || isAboutRegion(r.Code)) {
+			return cli.Usagef("%w: the bucket is in another region: add region=%s to the URL, or set AWS_REGION=%[2]s",
+				err, r.Region)
+		}
+		if r.StatusCode == http.StatusMovedPermanently {
+			return cli.Usagef("%w: add the bucket's region to the URL as region=NAME, or set AWS_REGION", err)
+		}
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return cli.Usagef("%w: check the credentials, their permissions and this machine's clock", err)
 	case http.StatusNotFound:

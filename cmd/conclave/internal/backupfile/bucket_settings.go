@@ -22,11 +22,20 @@ import (
 // silenceLimit is how long a connection to a store may make no progress.
 const silenceLimit = 30 * time.Second
 
+// dialStore connects to a store. Tests replace it.
+var dialStore = (&net.Dialer{Timeout: silenceLimit / 3}).DialContext
+
+// addressing says whether the bucket is named in the host or in the path. By default, the client knows which stores
+// want the former.
+var addressing = map[string]minio.BucketLookupType{
+	"": minio.BucketLookupAuto, "virtual": minio.BucketLookupDNS, "path": minio.BucketLookupPath,
+}
+
 // ErrNoCredentials means that a URL is valid, but the environment has no credentials for it.
 var ErrNoCredentials = errors.New("object storage needs credentials")
 
-// openBucket reads s3://BUCKET/PREFIX?endpoint=URL&region=NAME, and the AWS_* variables. Its errors do not repeat the
-// URL, because somebody may have put a secret there.
+// openBucket reads s3://BUCKET/PREFIX?endpoint=URL&region=NAME&addressing=STYLE, and the AWS_* variables. Its errors
+// do not repeat the URL, because somebody may have put a secret there.
 func openBucket(location string) (Store, error) {
 	u, err := url.Parse(location)
 	if err != nil || strings.ContainsAny(location, "@#") || s3utils.CheckValidBucketNameStrict(u.Host) != nil ||
@@ -38,12 +47,17 @@ func openBucket(location string) (Store, error) {
 	address := cmp.Or(query.Get("endpoint"), variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL"),
 		"https://s3.amazonaws.com")
 	region := cmp.Or(query.Get("region"), variable("AWS_REGION"), variable("AWS_DEFAULT_REGION"))
+	lookup, ok := addressing[query.Get("addressing")]
+	if !ok {
+		return nil, cli.Usagef("the parameter addressing of an s3:// URL must be virtual or path")
+	}
+	query.Del("addressing")
 	query.Del("endpoint")
 	query.Del("region")
 	if err != nil || len(query) > 0 {
-		return nil, cli.Usagef("an s3:// URL takes only the parameters endpoint and region")
+		return nil, cli.Usagef("an s3:// URL takes only the parameters endpoint, region and addressing")
 	}
-	client, err := newClient(address, region)
+	client, err := newClient(address, region, lookup)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err}
 	}
@@ -53,7 +67,7 @@ func openBucket(location string) (Store, error) {
 // variable leaves out what env files add to a value: a shell keeps a carriage return, and kubectl keeps quotes.
 func variable(name string) string { return usertext.Unquote(os.Getenv(name)) }
 
-func newClient(address, region string) (*minio.Client, error) {
+func newClient(address, region string, lookup minio.BucketLookupType) (*minio.Client, error) {
 	if !strings.Contains(address, "://") {
 		address = "https://" + address
 	}
@@ -71,14 +85,15 @@ func newClient(address, region string) (*minio.Client, error) {
 		return nil, err
 	}
 	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := (&net.Dialer{Timeout: silenceLimit / 3}).DialContext(ctx, network, addr)
+		conn, err := dialStore(ctx, network, addr)
 		if err != nil {
 			return nil, err
 		}
 		return impatientConn{conn}, nil
 	}
-	return minio.New(endpoint.Host,
-		&minio.Options{Creds: keys, Secure: secure, Region: region, Transport: transport, MaxRetries: 3})
+	return minio.New(endpoint.Host, &minio.Options{
+		Creds: keys, Secure: secure, Region: region, BucketLookup: lookup, Transport: transport, MaxRetries: 3,
+	})
 }
 
 // findCredentials asks the instance's metadata service only if it is told to. Elsewhere, that address is silent or

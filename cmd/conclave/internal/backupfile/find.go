@@ -111,6 +111,7 @@ func survey(ctx context.Context, location string, skipped func(error)) (all []Fo
 	for _, b := range backups {
 		switch info, err := Head(ctx, s, b.Name); {
 		case err == nil:
+			info.Bytes = b.Bytes
 			all = append(all, Found{info, s.Locate(b.Name), b.Name})
 		case IsDamaged(err) || IsGone(err) || errors.Is(err, errArchived):
 			skipped(err)

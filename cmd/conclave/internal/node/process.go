@@ -73,7 +73,9 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	if err := o.beforeBootstrap(ctx, certificates, logger); err != nil || ctx.Err() != nil {
 		return err
 	}
-	if err := o.restoreBackup(ctx, logger); err != nil || ctx.Err() != nil {
+	probes, err := o.restoreBackup(ctx, logger)
+	defer probes.close()
+	if err != nil || ctx.Err() != nil {
 		return err
 	}
 	// The data folder comes first: its lock stops a second process of this node before that takes the ports.
@@ -87,6 +89,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 	}
 
 	// The ports come before raft: a node that cannot be reached must not take part in elections.
+	probes.release()
 	ports, err := o.listen(ctx)
 	if err != nil {
 		return err
@@ -102,6 +105,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 
 	keepHeadroom()
 	writes := diskWrites()
+	probes.borrow(ports, o)
 	node, err := cluster.Open(cluster.Config{
 		ID: o.id, PeerAddr: ports.peerAddr, HTTPAddr: ports.httpAddr, Version: cli.Version, Memory: usableMemory(),
 		Log: dir.Log, Stable: dir.Stable, Snapshots: dir.Snapshots, Incoming: dir.Incoming, Network: network,
@@ -113,6 +117,7 @@ func serve(ctx context.Context, o *serveOptions, logger *slog.Logger, stdout io.
 		DiskWrote: func(kind string, took time.Duration) { writes.WithLabelValues(kind).Observe(took.Seconds()) },
 		Fatal:     o.exitNow, Logger: logger,
 	})
+	probes.close()
 	if err != nil {
 		return fmt.Errorf("open node: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"slices"
@@ -21,31 +22,35 @@ import (
 	"conclave/fsm"
 )
 
+// The first and the longest pause before a waiting node looks for a backup again. Each look downloads one.
+const (
+	firstLookAgain = 2 * time.Second
+	lastLookAgain  = 30 * time.Second
+)
+
 // restoreBackup makes this node the first one of a new cluster that begins with the backup of --restore. It does
 // nothing if the node has data already, or if there is a cluster to join. So the flag may stay: a node that loses its
-// disk later does not begin a second cluster with old data.
-func (o *serveOptions) restoreBackup(ctx context.Context, logger *slog.Logger) (err error) {
+// disk later does not begin a second cluster with old data. The caller closes the probes, which may be nil.
+func (o *serveOptions) restoreBackup(ctx context.Context, logger *slog.Logger) (probes *restoreProbes, err error) {
 	if o.restore == "" {
-		return nil
+		return nil, nil
 	}
 	dir, err := disk.Open(o.data, disk.Options{Logger: cluster.RaftLogger(logger)})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer closing(&err, "close data directory", dir.Close)
 	if o.hadData, err = inUse(dir); o.hadData || err != nil {
 		logger.Warn("--restore is ignored: the data directory is not empty", "data", o.data)
-		return err
+		return nil, err
 	}
 	certificates, err := o.tls.open(o.id, logger)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	probes, err := o.answerProbes(ctx, certificates, logger)
-	if err != nil {
-		return err
+	if probes, err = o.answerProbes(ctx, certificates, logger); err != nil {
+		return nil, err
 	}
-	defer probes.close()                           // before the node opens the same ports
 	found, _ := o.askForCluster(ctx, certificates) // a node that can join does not depend on the store
 	if found == "" {
 		found, err = o.restoreInTurn(ctx, dir, certificates, probes, logger)
@@ -56,19 +61,49 @@ func (o *serveOptions) restoreBackup(ctx context.Context, logger *slog.Logger) (
 			found)
 	}
 	if ctx.Err() != nil {
-		return nil
+		return probes, nil
 	}
-	return err
+	probes.waitFor("the node loads its data")
+	return probes, err
+}
+
+// restoreOffer is what a waiting node would restore.
+type restoreOffer struct {
+	backup   backupfile.Found
+	unusable error // why there is none
+	looking  bool  // that may pass
+
+	pause    time.Duration
+	lookNext time.Time
+}
+
+// text describes the backup to the other nodes. Without one, they take this node for an empty one.
+func (f *restoreOffer) text() string {
+	if f.unusable != nil {
+		return ""
+	}
+	return fmt.Sprintf("revision %d of %s", f.backup.Rev, f.backup.Cluster)
+}
+
+// set records the result of a look for a backup.
+func (f *restoreOffer) set(backup backupfile.Found, err error) {
+	f.backup, f.unusable = backup, err
+	f.looking = err != nil && !errors.As(err, new(*cli.UsageError))
+	f.pause = min(max(2*f.pause, firstLookAgain), lastLookAgain)
+	f.lookNext = time.Now().Add(f.pause)
 }
 
 // restoreInTurn waits until all other nodes in --join respond. It returns the cluster of any of them, which one may
-// have restored meanwhile. Otherwise it restores the backup. One that cannot be used is an error only then.
+// have restored meanwhile. Otherwise it restores the backup. One that cannot be used is an error only then, and only
+// if no node's store may yet recover. A node without others does not wait for its store.
 func (o *serveOptions) restoreInTurn(
 	ctx context.Context, dir *disk.Folder, c certificates, probes *restoreProbes, logger *slog.Logger,
 ) (found string, err error) {
-	backup, unusable := o.findBackup(ctx, logger)
-	if unusable != nil && len(slices.Concat(o.otherNodes(ctx)...)) == 0 {
-		return "", unusable
+	var offer restoreOffer
+	offer.set(o.findBackup(ctx, logger))
+	alone := len(slices.Concat(o.otherNodes(ctx)...)) == 0
+	if offer.unusable != nil && alone {
+		return "", offer.unusable
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.peer)
 	if err != nil {
@@ -80,13 +115,12 @@ func (o *serveOptions) restoreInTurn(
 	if err != nil {
 		return "", err
 	}
-	offer := fmt.Sprintf("revision %d of %s", backup.Rev, backup.Cluster)
-	if unusable != nil {
-		offer = "" // the others take this node for an empty one, so nobody waits for it to restore
-		logger.Warn("this node cannot restore, and asks the nodes in --join for a cluster", "error", unusable)
+	if offer.unusable != nil {
+		logger.Warn("this node cannot restore, and asks the nodes in --join for a cluster", "error", offer.unusable)
 	}
-	turn := asker.RestoreTurn(o.id, offer, o.bootstrapExpect)
+	turn := asker.RestoreTurn(o.id, offer.text(), o.bootstrapExpect)
 	for {
+		turn.Offer(offer.text(), offer.looking)
 		others := o.otherNodes(ctx)
 		limit := 2 * max(time.Second, o.timeout) * time.Duration(len(slices.Concat(others...)))
 		round, cancel := context.WithTimeout(ctx, limit)
@@ -95,27 +129,51 @@ func (o *serveOptions) restoreInTurn(
 		switch {
 		case found != "" || ctx.Err() != nil:
 			return found, nil
-		case why == nil && unusable != nil:
-			// Keep responding for one round of the others, or they would wait for this node instead of failing too.
-			select {
-			case <-ctx.Done():
-			case <-time.After(limit + time.Second):
-			}
-			return "", unusable
-		case why == nil:
+		case why == nil && offer.unusable == nil:
 			probes.waitFor("--restore reads the backup")
-			return "", o.restoreInto(ctx, dir, backup, logger)
+			again, err := o.restoreInto(ctx, dir, offer.backup, logger)
+			if !again || alone {
+				return "", err
+			}
+			offer.set(backupfile.Found{}, err)
+			offer.looking = true // also if the backup was deleted, because there may be a newer one
+			continue
+		case why == nil && !offer.looking:
+			// Keep responding for one round of the others, or they would wait for this node instead of failing too.
+			sleep(ctx, limit+time.Second)
+			return "", offer.unusable
 		}
-		why = errors.Join(why, unusable)
-		if probes.waitLongFor("--restore waits until all nodes in --join respond: " + why.Error()) {
-			logger.Warn("--restore waits until all nodes in --join respond, because one of them may have a cluster: "+
-				"start them without data, and take machines that are gone out of --join",
-				"reason", strings.ReplaceAll(why.Error(), "\n", "; "))
+		offer.sayWhyItWaits(why, probes, logger)
+		sleep(ctx, time.Second)
+		if (offer.unusable != nil || errors.Is(why, cluster.ErrOtherBackup)) && time.Now().After(offer.lookNext) {
+			backup, err := o.findBackup(ctx, logger)
+			if err != nil && offer.unusable == nil { // or else a node with an older backup would go ahead
+				backup, err = offer.backup, nil
+			}
+			offer.set(backup, err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
+	}
+}
+
+func (f *restoreOffer) sayWhyItWaits(others error, probes *restoreProbes, logger *slog.Logger) {
+	why := errors.Join(others, f.unusable).Error()
+	what, advice := "--restore waits until all nodes in --join respond",
+		", because one of them may have a cluster: start them without data, and take machines that are gone out of --join"
+	switch {
+	case errors.Is(others, cluster.ErrOtherBackup):
+		what, advice = "--restore waits until all nodes have found the same backup", ", and keeps looking"
+	case f.looking:
+		what, advice = "--restore waits until it can read the backup", ", and keeps trying"
+	}
+	if probes.waitLongFor(what + ": " + why) {
+		logger.Warn(what+advice, "reason", strings.ReplaceAll(why, "\n", "; "))
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
 	}
 }
 
@@ -129,10 +187,13 @@ func (o *serveOptions) findBackup(ctx context.Context, logger *slog.Logger) (bac
 	return backup, nil
 }
 
-func (o *serveOptions) restoreInto(ctx context.Context, dir *disk.Folder, info backupfile.Found, logger *slog.Logger) error {
+// restoreInto restores a backup. again says that it could not be read, and that the directory is unchanged.
+func (o *serveOptions) restoreInto(
+	ctx context.Context, dir *disk.Folder, info backupfile.Found, logger *slog.Logger,
+) (again bool, err error) {
 	leaked, err := o.leakedKeys()
 	if err != nil {
-		return &cli.UsageError{Err: err}
+		return false, &cli.UsageError{Err: err}
 	}
 	former := info.Cluster
 	if o.drill != nil { // the nodes of a cluster stop when they meet its successor
@@ -140,7 +201,7 @@ func (o *serveOptions) restoreInto(ctx context.Context, dir *disk.Folder, info b
 	}
 	next, err := dir.Next()
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer next.Close()
 	to := cluster.Stores{Log: next.Log, Stable: next.Stable, Snapshots: next.Snapshots}
@@ -150,15 +211,16 @@ func (o *serveOptions) restoreInto(ctx context.Context, dir *disk.Folder, info b
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("restore %s: %w", o.restore, err)
+		local := backupfile.IsDamaged(err) || errors.As(err, new(*fs.PathError)) && !backupfile.IsGone(err)
+		return !local, fmt.Errorf("restore %s: %w", o.restore, err)
 	}
 	if err := dir.Replace(next); err != nil {
-		return fmt.Errorf("restore %s: %w", o.restore, err)
+		return false, fmt.Errorf("restore %s: %w", o.restore, err)
 	}
 	logger.Info("restored a backup as a new cluster", "file", info.Location, "cluster", view.Cluster(), "rev", view.Rev(),
 		"backup_of", info.Cluster, "made", Since(info.Wall),
 		"rooms", info.Rooms, "peers", info.Peers, "entries", info.Entries)
-	return nil
+	return false, nil
 }
 
 // inUse reports whether a node has been in a cluster with this data folder.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,30 +20,38 @@ import (
 )
 
 // restoreProbes answers probes while a node restores a backup and does not run yet. /livez is 200, and everything else
-// 503 with what the node waits for.
+// 503 with what the node waits for. A nil value may be released, lent ports and closed.
 type restoreProbes struct {
 	verifier *token.Verifier // nil if callers need no tokens
 	config   api.Config      // has the secrets for monitoring
 	reason   atomic.Pointer[string]
-	servers  []*http.Server
+	logger   *slog.Logger
+
+	servers     []*http.Server
+	serving     sync.WaitGroup
+	lent        []*net.TCPListener // see borrow
+	stopSystemd func()
+	closing     sync.Once
 }
 
 // answerProbes listens on the ports for clients and operators until close is called.
 func (o *serveOptions) answerProbes(
 	ctx context.Context, c certificates, logger *slog.Logger,
 ) (p *restoreProbes, err error) {
-	p = &restoreProbes{config: api.Config{MonitorSecrets: o.monitorSecrets}}
+	p = &restoreProbes{config: api.Config{MonitorSecrets: o.monitorSecrets}, logger: logger}
 	p.waitFor("--restore reads the backup")
-	defer func() {
+	p.stopSystemd = InBackground(p.keepSystemdWaiting)
+	defer func(started *restoreProbes) {
 		if err != nil {
-			p.close()
+			started.close()
 		}
-	}()
+	}(p)
 	if p.verifier, err = o.verifier(logger); err != nil {
 		return nil, err
 	}
 	var config api.Config
 	c.forClients(&o.tls, &config)
+	p.config.TLS = config.TLS
 	for _, addr := range []string{o.http, o.admin} {
 		if addr == "" {
 			continue
@@ -51,30 +60,78 @@ func (o *serveOptions) answerProbes(
 		if err != nil {
 			return nil, err
 		}
-		if config.TLS != nil && (addr == o.http || !loopback(addr)) {
-			l = tls.NewListener(l, config.TLS)
-		}
-		s := &http.Server{
-			Handler:     p.handler(addr == o.admin),
-			ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, MaxHeaderBytes: 8 << 10,
-			ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
-		}
-		p.servers = append(p.servers, s)
-		go func() {
-			if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-				logger.Warn("serve probes", "error", err)
-			}
-		}()
+		p.serve(l, addr, addr == o.admin)
 	}
 	return p, nil
 }
 
-func (p *restoreProbes) close() {
+func (p *restoreProbes) serve(l net.Listener, addr string, admin bool) {
+	if p.config.TLS != nil && (!admin || !loopback(addr)) {
+		l = tls.NewListener(l, p.config.TLS)
+	}
+	s := &http.Server{
+		Handler:     p.handler(admin),
+		ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, MaxHeaderBytes: 8 << 10,
+		ErrorLog: slog.NewLogLogger(p.logger.Handler(), slog.LevelDebug),
+	}
+	p.servers = append(p.servers, s)
+	p.serving.Go(func() {
+		if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+			p.logger.Warn("serve probes", "error", err)
+		}
+	})
+}
+
+// keepSystemdWaiting extends the unit's start timeout, because a download has no limit while it progresses.
+func (p *restoreProbes) keepSystemdWaiting(ctx context.Context) {
+	for ; ctx.Err() == nil; sleep(ctx, 10*time.Second) {
+		systemd("EXTEND_TIMEOUT_USEC=120000000\nSTATUS=not ready: " + *p.reason.Load())
+	}
+}
+
+// borrow answers probes on the node's own ports while it loads its state. A startup probe has passed by then, so a
+// liveness probe would end the process.
+func (p *restoreProbes) borrow(own ports, o *serveOptions) {
+	if p == nil {
+		return
+	}
+	for l, addr := range map[net.Listener]string{own.http: o.http, own.admin: o.admin} {
+		if tcp, ok := l.(*net.TCPListener); ok {
+			p.lent = append(p.lent, tcp)
+			p.serve(lentListener{tcp}, addr, l == own.admin)
+		}
+	}
+}
+
+// lentListener stays open for its owner.
+type lentListener struct{ *net.TCPListener }
+
+func (l lentListener) Close() error { return l.SetDeadline(time.Unix(1, 0)) }
+
+// release frees the ports.
+func (p *restoreProbes) release() {
+	if p == nil {
+		return
+	}
 	for _, s := range p.servers {
 		s.Close()
 	}
+	p.serving.Wait()
+	for _, l := range p.lent {
+		_ = l.SetDeadline(time.Time{}) // its owner notices if it is closed
+	}
+	p.servers, p.lent = nil, nil
+}
+
+// close may be called twice.
+func (p *restoreProbes) close() {
+	if p == nil {
+		return
+	}
+	p.release()
+	p.stopSystemd()
 	if p.verifier != nil {
-		p.verifier.Close()
+		p.closing.Do(p.verifier.Close)
 	}
 }
 

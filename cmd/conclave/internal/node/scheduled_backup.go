@@ -80,7 +80,8 @@ func (o *backupOptions) checkPath() error {
 }
 
 // urlInPath matches a URL's scheme, also in a path that was made absolute. A drive letter is too short.
-var urlInPath = regexp.MustCompile(`(?i)(^|[/\\])[a-z][a-z0-9]+:[/\\]`)
+// Other tools write the schemes of object storage without slashes.
+var urlInPath = regexp.MustCompile(`(?i)(^|[/\\])([a-z][a-z0-9]+:[/\\]|(s3|gs|r2|b2):)`)
 
 // mistakenURL returns a warning if backups that were meant to leave the machine would stay on it, and otherwise "".
 func (o *backupOptions) mistakenURL() string {

@@ -18,6 +18,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	"conclave/access/usertext"
+	"conclave/api/webhook"
 	"conclave/cmd/conclave/cli"
 )
 
@@ -46,6 +47,7 @@ func newTraceExporter() (*traceExporter, error) {
 		u = u.JoinPath("v1/traces")
 	}
 	e := &traceExporter{url: u.String(), headers: http.Header{}, client: http.Client{Timeout: 10 * time.Second}}
+	e.client.Transport = webhook.NewTransport() // it replaces silent connections
 	e.headers.Set("Content-Type", "application/json")
 	list, name := standardVariable("HEADERS")
 	for pair := range strings.SplitSeq(list, ",") {

@@ -58,13 +58,13 @@ func (p *plan) sayHowToStartOne(text *strings.Builder) {
 	m := p.Machines[0]
 	fmt.Fprintf(text, "Point %s at this machine and open port 443. Then start the server:\n\n", m.Host)
 	if p.Compose {
-		fmt.Fprintf(text, "  docker compose -f %s/compose.yaml up -d\n", m.Home)
+		fmt.Fprintf(text, "  docker compose -f %s/compose.yaml up -d &&\n", m.Home)
 	} else {
 		if binary, err := os.Executable(); err == nil &&
 			!cli.Exists("/usr/local/bin/conclave") && !cli.Exists("/usr/bin/conclave") {
-			fmt.Fprintf(text, "  sudo install %s /usr/local/bin/conclave\n", binary)
+			fmt.Fprintf(text, "  sudo install %s /usr/local/bin/conclave &&\n", binary)
 		}
-		fmt.Fprintf(text, "  sudo cp %s/conclave.service /etc/systemd/system/ && sudo systemctl enable --now conclave\n",
+		fmt.Fprintf(text, "  sudo cp %s/conclave.service /etc/systemd/system/ && sudo systemctl enable --now conclave &&\n",
 			m.Home)
 	}
 	fmt.Fprintf(text, "  cd %s && conclave cluster status\n\n", m.Home)
@@ -78,7 +78,8 @@ func (p *plan) sayHowToStartMany(text *strings.Builder) {
 	fmt.Fprintf(text, "Point each name at its machine, and open port 443 to clients and port 7500 to the other nodes.\n"+
 		"Install %s on each machine. Then copy its directory there and start it:\n\n", what)
 	for _, m := range p.Machines {
-		fmt.Fprintf(text, "  scp -rp %s root@%s:/srv/\n  ssh root@%s %s\n", m.Dir, m.Host, m.Host, fmt.Sprintf(start, m.Home))
+		fmt.Fprintf(text, "  scp -rp %s root@%s:/srv/ &&\n  ssh root@%s %s &&\n",
+			m.Dir, m.Host, m.Host, fmt.Sprintf(start, m.Home))
 	}
 	if p.Growth {
 		text.WriteString("  conclave cluster status\n\n")
