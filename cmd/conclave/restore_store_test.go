@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -25,7 +24,7 @@ type flakyStore struct {
 
 func (s *flakyStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if strings.HasSuffix(r.URL.Path, ".backup") {
-		data, _ := os.ReadFile(filepath.Join(s.dir, path.Base(r.URL.Path)))
+		data, _ := os.ReadFile(filepath.Join(s.dir, filepath.Base(r.URL.Path)))
 		w.Header().Set("Last-Modified", "Thu, 02 Jan 2020 00:00:00 GMT")
 		w.Header().Set("Content-Length", fmt.Sprint(len(data)))
 		if s.downloads.Add(-1) < 0 {
