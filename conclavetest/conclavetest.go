@@ -3,8 +3,8 @@
 //	h, err := client.NewHTTP(conclavetest.Start(t))
 //
 // The node is the real server, with Raft and the default limits. It runs in the test's process, keeps its data in
-// memory, and listens on a free port of the loopback interface. Importing this package adds the server's dependencies to
-// go.mod, but not to the program's binary.
+// memory, and listens on a free port of the loopback interface. Importing this package adds the server's dependencies
+// to go.mod, but not to the program's binary.
 package conclavetest
 
 import (

@@ -111,7 +111,8 @@ func rulesFor(tree fs.FS) ([]rule, error) {
 		}
 	}
 	between := func(suffix, before, after string) rule {
-		return rule{suffix, regexp.MustCompile(`(?m)(` + before + `)` + regexp.QuoteMeta(string(line[1])) + `(` + after + `)`)}
+		old := regexp.QuoteMeta(string(line[1]))
+		return rule{suffix, regexp.MustCompile(`(?m)(` + before + `)` + old + `(` + after + `)`)}
 	}
 	return []rule{
 		between("", `^|[^\w/@.$-]`, `/(?:`+strings.Join(dirs, "|")+`)\b`), // a package; not @conclave/client

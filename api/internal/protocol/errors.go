@@ -121,7 +121,8 @@ func howToRaise(d *fsm.Details) string {
 	if d.Actual == 0 { // the caller may not know it
 		numbers = fmt.Sprintf(": at most %d", d.Max)
 	}
-	return numbers + "; a backend can give the room a larger profile, as in: conclave room open ROOM --profile large --raise"
+	return numbers +
+		"; a backend can give the room a larger profile, as in: conclave room open ROOM --profile large --raise"
 }
 
 // Outcome is the error of a command: err if it did not get a result, else its refusal.
