@@ -142,6 +142,8 @@ func (p *Policy) parseRole(at string, n node, r *role) error {
 		for _, do := range allowed {
 			r.rules[do] = append(r.rules[do], rules...)
 		}
+		// Deleting a counter would change it by any amount.
+		r.rules[Delete] = slices.DeleteFunc(r.rules[Delete], func(r rule) bool { return r.step != nil })
 	}
 	return nil
 }
@@ -209,13 +211,20 @@ func (p *Policy) parseRule(at string, do Action, n node) (rule, error) {
 		case slices.Contains(appMembers, m.name), m.name == "value" && do == Send:
 			p.appRule = cmp.Or(p.appRule, at)
 			err = p.parseAppMember(at, do, m, &r)
+		case m.name == MemberMaxTotal:
+			r.maxTotal, err = parseCount(at, m.name, do, m.value, maxMaxTotal)
+		case m.name == MemberMaxTTL:
+			r.maxTTL, err = parseMaxTTL(at, do, m.value)
+		case m.name == MemberStep:
+			r.step, err = parseStep(at, do, m.value)
 		case m.name == "value" && do != Create && do != Change && do != Claim:
 			return r, errorAt(at, "%s takes no value; create, change, write, claim and send do", do)
 		case m.name == "value":
 			p.claimOrValue = cmp.Or(p.claimOrValue, at)
 			r.value, err = parseValue(at, m.value)
 		case m.name != "store" && m.name != "key" && m.name != "topic":
-			return r, errorAt(at, "no such member; there are store, key, topic, value, while, min_changes, %s",
+			return r, errorAt(at, "no such member; there are store, key, topic, value, while, min_changes, max_total, "+
+				"max_ttl, step, %s",
 				strings.Join(appMembers, ", "))
 		case (m.name == "topic") != (do.subject() == aboutTopic):
 			return r, errorAt(at, "%s has no %s", do, m.name)
@@ -230,7 +239,10 @@ func (p *Policy) parseRule(at string, do Action, n node) (rule, error) {
 			return r, err
 		}
 	}
-	return r, cmp.Or(r.checkPrefix(), r.checkTopic(), r.checkGate())
+	if r.isQuota(do) {
+		p.quotaRule = cmp.Or(p.quotaRule, at)
+	}
+	return r, cmp.Or(r.checkPrefix(), r.checkTotal(), r.checkTopic(), r.checkGate())
 }
 
 // appMembers are the members of a line that came with the feature "app_rules". So did the value of a message.
@@ -243,7 +255,7 @@ func (p *Policy) parseAppMember(at string, do Action, m member, r *rule) (err er
 		r.exists, err = parseExists(at, do, m.value)
 	case MemberMaxKeys:
 		p.hasMaxKeys = true
-		r.maxKeys, err = parseMaxKeys(at, do, m.value)
+		r.maxKeys, err = parseCount(at, m.name, do, m.value, maxMaxKeys)
 	case MemberValue:
 		p.checksMessages = true
 		r.value, err = parseValue(at, m.value)

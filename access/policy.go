@@ -69,6 +69,7 @@ type Policy struct {
 	keptMessages string // see KeptMessages
 	tallyLine    string // see TallyLine
 	appRule      string // see AppRule
+	quotaRule    string // see QuotaRule
 }
 
 // Limits are bounds of all rooms under a policy together; 0: no bound.
@@ -95,7 +96,10 @@ type rule struct {
 	minUsers    int        // of Tally; likewise
 	byItem      bool       // of Tally
 	exists      *pattern   // a prefix, or nil. Like maxKeys, it does not count for Delete
-	maxKeys     int        // of Create; 0: no limit
+	maxKeys     int        // of Create and Claim; 0: no limit
+	maxTotal    int        // likewise
+	maxTTL      int64      // of Claim, in ms; 0: no limit
+	step        *valueRule // of Create and Change; nil: any difference
 	every       int64      // of Send, in ms; 0: no wait
 	own         bool       // of DeleteMessage
 }
@@ -242,6 +246,9 @@ func (p *Policy) Conditions(role string) (most int) {
 		n := 0
 		for _, rule := range p.rulesFor(role, do) {
 			if n += len(rule.while); rule.exists != nil {
+				n++
+			}
+			if rule.step != nil || rule.maxTotal > 0 {
 				n++
 			}
 		}

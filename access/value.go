@@ -32,6 +32,8 @@ type valueRule struct {
 	kind      string // "": any type
 	maxLength int    // characters of a text; 0: no bound
 	maxBytes  int    // of the JSON; 0: no bound
+
+	min, max *number // nil: no bound
 }
 
 // scalar is a JSON value in a form that is the same for equal values. It is zero for arrays and objects.
@@ -41,6 +43,7 @@ type scalar struct{ kind, text string }
 type value struct {
 	scalar
 	length, bytes int
+	number        *number // see scalar.asNumber
 }
 
 // readValue reads compact JSON.
@@ -65,6 +68,7 @@ func readValue(data []byte) value {
 		v.scalar, v.length = scalar{typeText, text}, utf8.RuneCountInString(text)
 	default:
 		v.scalar = scalar{typeNumber, canonicalNumber(string(data))}
+		v.number = v.asNumber()
 	}
 	return v
 }
@@ -89,7 +93,7 @@ func canonicalNumber(number string) string {
 // fits reports whether a caller may store the value. A variable without a value fits nothing.
 func (r *valueRule) fits(who *Who, v *value) bool {
 	if r.oneOf == nil {
-		return (r.kind == "" || r.kind == v.kind) &&
+		return (r.kind == "" || r.kind == v.kind) && r.within(v) &&
 			(r.maxLength == 0 || v.length <= r.maxLength) && (r.maxBytes == 0 || v.bytes <= r.maxBytes)
 	}
 	if len(v.text) <= r.longest && r.oneOf[v.scalar] {
@@ -170,12 +174,25 @@ func parseShape(at string, n node) (r *valueRule, err error) {
 			r.maxLength, err = parseSize(at, m.value)
 		case "max_bytes":
 			r.maxBytes, err = parseSize(at, m.value)
+		case "min":
+			r.min, err = parseNumber(at, m.value)
+		case "max":
+			r.max, err = parseNumber(at, m.value)
 		default:
-			err = errorAt(at, "no such member; there are type, max_length and max_bytes")
+			err = errorAt(at, "no such member; there are type, max_length, max_bytes, min and max")
 		}
 		if err != nil {
 			return nil, err
 		}
+	}
+	if r.isBounded() {
+		if r.kind != "" && r.kind != typeNumber {
+			return nil, errorAt(at, "only a number has a min or a max")
+		}
+		if r.min != nil && r.max != nil && r.min.compare(r.max) > 0 {
+			return nil, errorAt(at, "min is greater than max")
+		}
+		r.kind = typeNumber
 	}
 	if r.maxLength > 0 {
 		if r.kind != "" && r.kind != typeText {

@@ -16,9 +16,15 @@ func (p *Policy) limitWarnings() (all []Error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.roles)) {
 		role := p.roles[name]
-		for _, do := range [...]Action{Create, Change, Send, DeleteMessage, Tally} {
+		for _, do := range [...]Action{Create, Change, Claim, Send, DeleteMessage, Tally} {
 			for i := range role.rules[do] {
 				r := &role.rules[do][i]
+				if do == Claim && !r.isQuota(do) {
+					continue
+				}
+				if r.step != nil && role.lineToRead(&r.store, &r.name) == "" {
+					warn(r, "step allows only keys that the role may read, and it may not read all of these")
+				}
 				if r.maxKeys > 0 && (r.name.has("peer") || r.store.has("peer")) {
 					warn(r, "max_keys limits each peer, and a user can join as many peers; use $user")
 				}
@@ -54,8 +60,12 @@ func (r *role) cancelled(do Action, narrow *rule) (member, line string) {
 			return gates[0], line
 		}
 	}
-	for i := range r.rules[do] {
-		wide := &r.rules[do][i]
+	others := r.rules[do]
+	if do == Claim && r.rules[Delete] != nil { // together, these allow more than a claim
+		others = slices.Concat(others, r.rules[Create])
+	}
+	for i := range others {
+		wide := &others[i]
 		if wide.while != nil || wide.exists != nil && !reflect.DeepEqual(wide.exists, narrow.exists) ||
 			wide.value != nil && !reflect.DeepEqual(wide.value, narrow.value) ||
 			wide.byItem != narrow.byItem || !wide.covers(&narrow.store, &narrow.name) {
@@ -80,7 +90,10 @@ func (r *rule) limits(do Action) (members []string) {
 		name string
 		set  bool
 	}{
-		{MemberMaxKeys, r.maxKeys > 0 && do == Create},
+		{MemberMaxKeys, r.maxKeys > 0 && (do == Create || do == Claim)},
+		{MemberMaxTotal, r.maxTotal > 0 && (do == Create || do == Claim)},
+		{MemberMaxTTL, r.maxTTL > 0},
+		{MemberStep, r.step != nil},
 		{MemberExists, r.exists != nil},
 		{MemberEvery, r.every > 0},
 		{MemberOwn, r.own},

@@ -17,6 +17,10 @@ const (
 	MemberMaxKeys = "max_keys"
 	MemberEvery   = "every"
 	MemberOwn     = "own"
+
+	MemberMaxTotal = "max_total"
+	MemberMaxTTL   = "max_ttl"
+	MemberStep     = "step"
 )
 
 // Keys is a State that also knows which entries exist. With any other State, a line with "exists" allows no write.
@@ -38,7 +42,9 @@ type Verdict struct {
 func (v Verdict) OK() bool { return v.Line != "" && v.Member == "" }
 
 // ChecksWrites reports whether a write can be refused although May allows it.
-func (p *Policy) ChecksWrites() bool { return p != nil && (p.claimOrValue != "" || p.hasExists) }
+func (p *Policy) ChecksWrites() bool {
+	return p != nil && (p.claimOrValue != "" || p.hasExists || p.quotaRule != "")
+}
 
 // JudgeWrite is LineToStore, and also tells why it refuses. It does not count keys: see KeyLimits.
 func (p *Policy) JudgeWrite(who Who, do Action, store, key string, data []byte, state State) (v Verdict) {
@@ -48,45 +54,56 @@ func (p *Policy) JudgeWrite(who Who, do Action, store, key string, data []byte, 
 		case !r.allows(&who, store, key, state):
 		case !r.counterpartExists(&who, store, key, state):
 			v = cmp.Or(v, Verdict{r.line, MemberExists})
-		case given.fits(&who, r.value):
+		case !given.fits(&who, r.value):
+			if v.Member != MemberValue && v.Member != MemberStep {
+				v = Verdict{r.line, MemberValue}
+			}
+		case p.allowsStep(r, &who, store, key, &given, state):
 			return Verdict{Line: r.line}
-		case v.Member != MemberValue:
-			v = Verdict{r.line, MemberValue}
+		case v.Member != MemberStep:
+			v = Verdict{r.line, MemberStep}
 		}
 	}
 	return v
 }
 
-// KeyLimit is the max_keys of a line, for one caller.
+// KeyLimit has the max_keys, max_total and max_ttl of a line, for one caller. Each is 0 if the line lacks it.
 type KeyLimit struct {
 	Prefix string
 	Most   int
 	Line   string
+
+	Claims      bool // Most counts only the user's own claims under Prefix
+	TotalPrefix string
+	Total       int
+	TTL         int64 // ms
 }
 
-// LimitsKeys reports whether any line has max_keys.
-func (p *Policy) LimitsKeys() bool { return p != nil && p.hasMaxKeys }
+// LimitsKeys reports whether any line may have max_keys or max_total.
+func (p *Policy) LimitsKeys() bool { return p != nil && (p.hasMaxKeys || p.quotaRule != "") }
 
 // KeyLimits returns the limits of the lines that allow a caller to create an entry. One of them must hold afterwards.
-// There are none if one of these lines has no max_keys. They are sorted, the highest first, so that nothing depends on
-// the order of lines.
+// There are none if one of these lines has neither max_keys nor max_total. They are sorted, the highest first, so that
+// nothing depends on the order of lines.
 func (p *Policy) KeyLimits(who Who, store, key string, data []byte, state State) (limits []KeyLimit) {
 	given := lazyValue{data: data}
 	for i, rules := 0, p.rulesFor(who.Role, Create); i < len(rules); i++ {
 		r := &rules[i]
-		if !r.allows(&who, store, key, state) || !r.counterpartExists(&who, store, key, state) ||
-			!given.fits(&who, r.value) {
+		if !r.allowsValue(&who, store, key, &given, state) || !p.allowsStep(r, &who, store, key, &given, state) {
 			continue
 		}
-		if r.maxKeys == 0 {
+		if r.maxKeys == 0 && r.maxTotal == 0 {
 			return nil
 		}
-		limits = append(limits, KeyLimit{key[:r.name.length(&who)], r.maxKeys, r.line})
+		limits = append(limits, r.keyLimit(&who, key))
 	}
-	slices.SortFunc(limits, func(a, b KeyLimit) int {
-		return cmp.Or(b.Most-a.Most, strings.Compare(a.Prefix, b.Prefix), strings.Compare(a.Line, b.Line))
-	})
+	sortLimits(limits)
 	return limits
+}
+
+// allowsValue reports whether a line allows a write, apart from its step and its limits.
+func (r *rule) allowsValue(who *Who, store, key string, given *lazyValue, state State) bool {
+	return r.allows(who, store, key, state) && r.counterpartExists(who, store, key, state) && given.fits(who, r.value)
 }
 
 // counterpartExists checks the member "exists" for a key that matches the rule.
@@ -113,6 +130,16 @@ func (p *pattern) length(who *Who) (n int) {
 type lazyValue struct {
 	data []byte
 	read *value
+
+	step      *value // its difference from the old value; nil if it has none
+	stepKnown bool
+}
+
+func (v *lazyValue) value() *value {
+	if v.read == nil {
+		v.read = new(readValue(v.data))
+	}
+	return v.read
 }
 
 // fits reports whether a rule, which may be nil, allows the value.
@@ -120,15 +147,12 @@ func (v *lazyValue) fits(who *Who, r *valueRule) bool {
 	if r == nil || v.data == nil {
 		return r == nil
 	}
-	if v.read == nil {
-		v.read = new(readValue(v.data))
-	}
-	return r.fits(who, v.read)
+	return r.fits(who, v.value())
 }
 
 func parseExists(at string, do Action, n node) (*pattern, error) {
-	if do != Create && do != Change {
-		return nil, errorAt(at, "%s takes no exists; create, change and write do", do)
+	if do != Create && do != Change && do != Claim {
+		return nil, errorAt(at, "%s takes no exists; create, change, write and claim do", do)
 	}
 	text, _ := n.token.(string)
 	if !strings.HasSuffix(text, "*") {
@@ -138,14 +162,14 @@ func parseExists(at string, do Action, n node) (*pattern, error) {
 	return &p, err
 }
 
-func parseMaxKeys(at string, do Action, n node) (int, error) {
-	if do != Create {
-		return 0, errorAt(at, "%s takes no max_keys; create and write do", do)
+func parseCount(at, member string, do Action, n node, most int) (int, error) {
+	if do != Create && do != Claim {
+		return 0, errorAt(at, "%s takes no %s; create, write and claim do", do, member)
 	}
 	text, _ := n.token.(json.Number)
 	count, err := strconv.Atoi(string(text))
-	if err != nil || count < 1 || count > maxMaxKeys {
-		return 0, errorAt(at, "want a whole number from 1 to %d", maxMaxKeys)
+	if err != nil || count < 1 || count > most {
+		return 0, errorAt(at, "want a whole number from 1 to %d", most)
 	}
 	return count, nil
 }

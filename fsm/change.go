@@ -45,6 +45,7 @@ type change struct {
 
 	operationAt int          // the index of the operation that runs
 	created     []createdKey // by the operations so far, if there are several
+	stepped     []steppedKey
 }
 
 // begin prepares c for a command or control in a room.

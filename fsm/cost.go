@@ -13,6 +13,9 @@ const (
 	scanCost = 16
 	// conditionCost is the cost of a condition of the policy. Each key that a command names may have many.
 	conditionCost = 32
+	// stepCost is the cost of the exact difference of two numbers, and countCost that of counting the keys of a prefix.
+	stepCost  = 1024
+	countCost = 512
 )
 
 // storeCost is the cost of storing a value as it was given, without parsing it.

@@ -103,7 +103,8 @@ func (c *change) operate(cmd *Command) Result {
 func (c *change) perform(cmd *Command) Result {
 	opens := c.ses == nil
 	var before mark
-	marked := opens || cmd.compound() || c.makesLasting(cmd) || c.choosesKeep(cmd)
+	marked := opens || cmd.Kind == CommandTxn && c.judgesResults() ||
+		cmd.compound() || c.makesLasting(cmd) || c.choosesKeep(cmd)
 	if marked {
 		before = c.mark()
 	} else {

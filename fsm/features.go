@@ -46,6 +46,7 @@ var features = []feature{
 	{"raise", limitsCanBeRaised, raiseIn},
 	{"stop_unless_bound", boundsNeedNotSkip, passesBoundsIn},
 	{"sums_only", valuesCanBeOmitted, sumsOnlyIn},
+	{"quota_rules", quotaRules, quotaRuleIn},
 }
 
 // Features returns the names of the features that clients may use. It is never nil, and never gets shorter.

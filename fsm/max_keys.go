@@ -13,7 +13,8 @@ import (
 type createdKey struct {
 	store, key string
 	limits     []access.KeyLimit
-	operation  int // its index in the transaction
+	operation  int    // its index in the transaction
+	peer       string // to which a claim is bound
 }
 
 // withinMaxKeys checks the policy's max_keys for the keys that one operation creates. The edits are sorted. In a
@@ -28,11 +29,11 @@ func (c *change) withinMaxKeys(store string, edits []edit) *Refusal {
 		if e := &edits[i]; e.old == nil && e.value != nil {
 			c.touched += len(e.value)
 			if limits := r.policy.KeyLimits(r.Who, store, e.key, e.value, c); limits != nil {
-				created = append(created, createdKey{store, e.key, limits, c.operationAt})
+				created = append(created, createdKey{store, e.key, limits, c.operationAt, ""})
 			}
 		}
 	}
-	if c.several {
+	if c.several || c.judgesResults() {
 		c.created = append(c.created, created...)
 		return nil
 	}
@@ -42,6 +43,9 @@ func (c *change) withinMaxKeys(store string, edits []edit) *Refusal {
 
 // resultWithinMaxKeys checks max_keys after the last operation of a transaction. It returns the one that is at fault.
 func (c *change) resultWithinMaxKeys() (operation int, _ *Refusal) {
+	if c.judgesResults() {
+		return c.resultWithinQuotas()
+	}
 	gone := func(k createdKey) bool { return c.ses.Entry(k.store, k.key) == nil }
 	return c.judgeCreated(slices.DeleteFunc(c.created, gone), nil)
 }
@@ -110,7 +114,7 @@ func (s *Session) keysAfter(store string, limit access.KeyLimit, edits []edit, w
 // mayAddKey is withinMaxKeys for an operation that creates one key. A key that the caller may claim is not limited.
 func (c *change) mayAddKey(op *Operation, value []byte) *Refusal {
 	r := &c.rights
-	if !r.policy.LimitsKeys() ||
+	if !r.policy.LimitsKeys() || c.isClaim(op) || // see limitClaim
 		op.Kind == OpPut && c.isCallers(op.Bind) && r.policy.MayStore(r.Who, access.Claim, op.Store, op.Key, value, c) {
 		return nil
 	}

@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"fmt"
+	"math"
 
 	"conclave/access"
 )
@@ -38,9 +39,13 @@ func (v *View) Try(room string, by *Caller, do access.Action, store, name string
 		verdict = r.policy.JudgeDeleteMessage(r.Who, name, "", asOf{ses})
 	}
 	switch {
+	case verdict.OK() && do == access.Claim:
+		return Trial{Allowed: true, Line: verdict.Line, Reason: r.holdOf(ses, store, name, value)}
 	case verdict.OK():
 		return Trial{Allowed: true, Line: verdict.Line}
-	case verdict.Member == access.MemberValue && value == nil:
+	case verdict.Member == access.MemberStep && !r.May(access.Read, store, name, nil):
+		return Trial{Reason: verdict.Line + " would allow this, but its step needs the right to read the key"}
+	case (verdict.Member == access.MemberValue || verdict.Member == access.MemberStep) && value == nil:
 		return Trial{Allowed: true, Line: verdict.Line, Reason: "only for some values"}
 	case verdict.Member == access.MemberOwn:
 		return Trial{Allowed: true, Line: verdict.Line, Reason: "only for the user's own messages"}
@@ -57,26 +62,44 @@ func (r *Rights) tryWrite(ses *Session, do access.Action, store, key string, val
 			return other
 		}
 	}
-	if !verdict.OK() || do != access.Create || ses == nil {
+	if !verdict.OK() || do == access.Change || ses == nil {
 		return verdict
 	}
-	creates, unlimited := []edit{{key: key, old: ses.Entry(store, key), value: []byte("null")}}, work(minWork)
-	for _, limit := range r.policy.KeyLimits(r.Who, store, key, value, now) {
-		if ses.keysAfter(store, limit, creates, &unlimited) <= limit.Most {
+	limits := r.policy.KeyLimits(r.Who, store, key, value, now)
+	if do == access.Claim {
+		limits = r.policy.ClaimLimits(r.Who, store, key, value, now)
+	}
+	q := quotaCounts{ses: ses, user: r.Who.User, work: new(work(math.MaxInt32)), counts: map[quotaRange]int{}}
+	if !now.Exists(store, key) {
+		q.adds = 1
+	}
+	for _, limit := range limits {
+		no := q.exceeded(store, "", limit)
+		if no == nil {
 			return access.Verdict{Line: limit.Line}
 		}
-		verdict = access.Verdict{Line: limit.Line, Member: access.MemberMaxKeys}
+		verdict = access.Verdict{Line: limit.Line, Member: no.Details.Limit}
 	}
 	return verdict
 }
 
+// holdOf says for how long the caller may hold a claim, "" if it has no limit.
+func (r *Rights) holdOf(ses *Session, store, key string, value []byte) string {
+	if ttl := longestHold(r.policy.ClaimLimits(r.Who, store, key, value, asOf{ses})); ttl > 0 {
+		return fmt.Sprintf("for at most %d s", ttl/1000)
+	}
+	return ""
+}
+
 // memberProblems say why a member of a line refuses.
 var memberProblems = map[string]string{
-	access.MemberValue:   "not with this value",
-	access.MemberExists:  "the key that its exists names is absent",
-	access.MemberMaxKeys: "its max_keys is reached",
-	access.MemberEvery:   "its every makes the user wait",
-	access.MemberOwn:     "its own allows only the user's own messages",
+	access.MemberValue:    "not with this value",
+	access.MemberExists:   "the key that its exists names is absent",
+	access.MemberMaxKeys:  "its max_keys is reached",
+	access.MemberMaxTotal: "its max_total is reached",
+	access.MemberStep:     "its step does not allow this difference",
+	access.MemberEvery:    "its every makes the user wait",
+	access.MemberOwn:      "its own allows only the user's own messages",
 
 	access.BypassTo:        "with its value or every, a topic that keeps messages takes none with to",
 	access.BypassEphemeral: "its every, or its value on a topic that keeps messages, allows no ephemeral message",

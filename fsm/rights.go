@@ -170,6 +170,7 @@ var memberMessages = map[string]string{
 	access.MemberValue:  "the caller's role does not allow this value",
 	access.MemberExists: "the caller's role allows this key only for an item that exists",
 	access.MemberEvery:  "slow mode: the user has to wait before the next message on this topic",
+	access.MemberStep:   "the caller's role does not allow this number to change by this amount",
 	access.MemberOwn:    "the caller's role may only delete the user's own messages",
 
 	access.BypassTo:        "this topic takes no messages with to from the caller's role, because they are not kept",
@@ -308,6 +309,9 @@ func (c *change) mayStore(do access.Action, store, key string, value []byte) *Re
 	verdict := r.policy.JudgeWrite(r.Who, do, store, key, value, c)
 	if verdict.OK() {
 		return nil
+	}
+	if verdict.Member == access.MemberStep {
+		return c.noteStep(do, store, key)
 	}
 	no := forbiddenBy(cmp.Or(verdict.Member, access.MemberValue), do, store, key)
 	if value == nil && verdict.Member != access.MemberExists {

@@ -97,6 +97,8 @@ const (
 	boundsNeedNotSkip  = 7 // see Txn.PassesBounds
 	valuesCanBeOmitted = 7 // see Txn.SumsOnly
 
+	quotaRules = 7 // in policies: see access.Policy.QuotaRule
+
 	waitsKeepTheirStart = 7 // a waiter over HTTP that asks again while it is in the queue
 )
 

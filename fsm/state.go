@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"iter"
+	"sort"
 	"strings"
 	"weak"
 
@@ -135,6 +136,18 @@ func (t *tree[V]) scan(prefix, after string, f func(key string, v V) bool) {
 		}
 		return strings.HasPrefix(key, prefix) && f(key, v)
 	})
+}
+
+// count returns how many keys start with prefix, in O(log² n).
+func (t *tree[V]) count(prefix string) int {
+	first := func(ok func(key string) bool) int {
+		return sort.Search(t.len(), func(i int) bool {
+			key, _, _ := t.m.GetAt(i)
+			return ok(key)
+		})
+	}
+	return first(func(key string) bool { return key > prefix && !strings.HasPrefix(key, prefix) }) -
+		first(func(key string) bool { return key >= prefix })
 }
 
 // all returns the items as they are now, sorted by key. The caller may change the tree while it goes through them.

@@ -34,7 +34,7 @@ func (c *change) txn(t *Txn, r *Result) *Refusal {
 		r.Ops = make([]OpResult, len(ops))
 	}
 	total := 0
-	c.several, c.blindFault, c.created = len(ops) > 1, false, nil
+	c.several, c.blindFault, c.created, c.stepped = len(ops) > 1, false, nil, nil
 	for i := range ops {
 		c.operationAt = i
 		// Each operation sees what the earlier ones wrote.
@@ -55,7 +55,7 @@ func (c *change) txn(t *Txn, r *Result) *Refusal {
 		}
 		return c.redact(t.at(i, no), &ops[i])
 	}
-	if c.created != nil {
+	if c.created != nil || c.stepped != nil {
 		if i, no := c.resultWithinMaxKeys(); no != nil {
 			return c.redact(t.at(i, no), &ops[i])
 		}
@@ -215,6 +215,9 @@ func (c *change) opPut(op *Operation, r *OpResult) *Refusal {
 	c.touched += storeCost(op.Value)
 	e := c.newEntry(op.Key, op.Value, old)
 	c.setEnds(e, op)
+	if c.isClaim(op) {
+		c.limitClaim(op, e, old)
+	}
 	c.store(op.Store, e, old)
 	r.Version, r.Rev, r.Created = e.Version, e.Rev, old == nil
 	return nil

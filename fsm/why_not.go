@@ -29,7 +29,8 @@ func (v *View) WhyNot(room string, by *Caller, do access.Action, store, name str
 }
 
 // WhyRefused tells an operator which line of the policy has decided about a forbidden request. action and reason are
-// those of the refusal. It is "" if the policy has not decided. For the limit max_keys they are "create" and its name.
+// those of the refusal. It is "" if the policy has not decided. For max_keys and max_total they are "create" and
+// that name.
 func (v *View) WhyRefused(room string, by *Caller, action, reason, store, name string) string {
 	r, no := v.Rights(room, by)
 	actions := actionsBehind(action)

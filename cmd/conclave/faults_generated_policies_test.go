@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -16,6 +17,7 @@ import (
 // policyLoad is a word of an app's rules at its limit, with the request that makes the most work of it.
 type policyLoad struct {
 	top, guest string // fields of the policy, and of its role guest
+	reads      string // what that role may read, if not the key list
 	watch      string // the keys of a webhook for key.ended
 	verb       string
 	loadEntry
@@ -52,6 +54,24 @@ var policyLoads = map[string]policyLoad{
 	"max_keys": {
 		guest: `"write":` + widePrefixes(func(i int) string { return fmt.Sprintf(`"max_keys":%d`, 990-i) }),
 		verb:  "txn", loadEntry: loadEntry{request: newKeys},
+	},
+	"max_total": {
+		guest: `"write":` + widePrefixes(func(i int) string { return fmt.Sprintf(`"max_total":%d`, 990-i) }),
+		verb:  "txn", loadEntry: loadEntry{request: newKeys},
+	},
+	"max_ttl": {
+		guest: `"claim":` + widePrefixes(func(i int) string { return fmt.Sprintf(`"max_keys":%d,"max_ttl":"%ds"`, 200-i, 1+i) }),
+		verb:  "txn", loadEntry: loadEntry{request: func(i int) string { return strings.ReplaceAll(newKeys(i), "1}", `1,"bind":true}`) }},
+	},
+	"step": {
+		guest: `"write":` + mostLines(func(i int) string {
+			return fmt.Sprintf(`{"store":"wide","key":"%s*","value":{"min":-%d},"step":{"max":%[2]d}}`, strings.Repeat("v", i%32), i)
+		}),
+		verb: "merge", reads: `{"store":"wide"}`, loadEntry: loadEntry{request: func(round int) string {
+			return `"store":"wide","set":{` + joined(1000, func(i int) string {
+				return fmt.Sprintf(`"%s/%d":%d.%s`, strings.Repeat("v", 32), i, 61*(round%2), strings.Repeat("7", 63))
+			}) + `}`
+		}},
 	},
 	"value": {
 		guest: `"send":` + mostLines(func(i int) string { return fmt.Sprintf(`{"value":{"max_length":%d}}`, 4000+i) }),
@@ -104,7 +124,7 @@ func (l *generatedLoad) operatorToken() client.TokenSource {
 
 // setPolicy sets the policy, and a webhook whose receiver is down.
 func (l *generatedLoad) setPolicy(p *policyLoad) {
-	l.ask(http.MethodPut, "/v1/policy?rooms=*", `{`+p.top+`"roles":{"guest":{"join":true,"read":"list",`+p.guest+`}}}`)
+	l.ask(http.MethodPut, "/v1/policy?rooms=*", `{`+p.top+`"roles":{"guest":{"join":true,"read":`+cmp.Or(p.reads, `"list"`)+`,`+p.guest+`}}}`)
 	if p.watch == "" {
 		return
 	}

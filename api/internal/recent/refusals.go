@@ -141,7 +141,7 @@ func describe(v *fsm.View, c *fsm.Command, e *wire.Error) wire.RefusedWrite {
 	}
 	if e.Code == wire.Forbidden {
 		w.Why = v.WhyRefused(c.Room, &c.Caller, detail("action"), detail("reason"), w.Store, w.Key+w.Topic)
-	} else if limit := detail("limit"); limit == access.MemberMaxKeys {
+	} else if limit := detail("limit"); limit == access.MemberMaxKeys || limit == access.MemberMaxTotal {
 		w.Why = v.WhyRefused(c.Room, &c.Caller, access.Create.String(), limit, w.Store, w.Key)
 	}
 	for _, text := range textsOf(&w) {

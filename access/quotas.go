@@ -1,0 +1,105 @@
+package access
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+)
+
+const (
+	maxMaxTotal = 1_000_000
+	maxMaxTTL   = 24 * 3600 // seconds
+)
+
+// Numbers is a State that also knows values. With any other State, a line with "step" allows no write.
+type Numbers interface {
+	State
+	// Value returns the compact JSON that a key had before the request, nil if it was absent.
+	Value(store, key string) []byte
+}
+
+// QuotaRule returns the first line that needs the feature "quota_rules", "" if there is none. Older releases refuse it.
+func (p *Policy) QuotaRule() (line string) {
+	if p == nil {
+		return ""
+	}
+	return p.quotaRule
+}
+
+// isQuota reports whether a line for this action has a member that came with the feature "quota_rules".
+func (r *rule) isQuota(do Action) bool {
+	return r.maxTotal > 0 || r.maxTTL > 0 || r.step != nil || r.value.isBounded() ||
+		do == Claim && (r.maxKeys > 0 || r.exists != nil)
+}
+
+// allowsStep checks the member "step". It needs the right to read, because the verdict tells the old value.
+func (p *Policy) allowsStep(r *rule, who *Who, store, key string, given *lazyValue, state State) bool {
+	if r.step == nil {
+		return true
+	}
+	if !given.stepKnown {
+		given.stepKnown = true
+		if numbers, knows := state.(Numbers); knows && given.data != nil && p.May(*who, Read, store, key, nil) {
+			given.step = difference(numbers.Value(store, key), given.value())
+		}
+	}
+	return given.step != nil && (given.step.text == "0" || r.step.fits(who, given.step))
+}
+
+// ClaimLimits returns the limits of all lines that allow a caller to claim a key with this value, sorted like KeyLimits.
+func (p *Policy) ClaimLimits(who Who, store, key string, data []byte, state State) (limits []KeyLimit) {
+	given := lazyValue{data: data}
+	for i, rules := 0, p.rulesFor(who.Role, Claim); i < len(rules); i++ {
+		if r := &rules[i]; r.allowsValue(&who, store, key, &given, state) {
+			limit := r.keyLimit(&who, key)
+			limit.Claims = true
+			limits = append(limits, limit)
+		}
+	}
+	sortLimits(limits)
+	return limits
+}
+
+// keyLimit returns the limits of a line that matches a key.
+func (r *rule) keyLimit(who *Who, key string) KeyLimit {
+	limit := KeyLimit{Most: r.maxKeys, Line: r.line, Total: r.maxTotal, TTL: r.maxTTL}
+	if !r.everywhere {
+		limit.Prefix = key[:r.name.length(who)]
+		limit.TotalPrefix, _ = r.name.start()
+	}
+	return limit
+}
+
+// sortLimits puts the highest max_keys first, so that nothing depends on the order of lines.
+func sortLimits(limits []KeyLimit) {
+	slices.SortFunc(limits, func(a, b KeyLimit) int {
+		return cmp.Or(cmp.Compare(cmp.Or(b.Most, math.MaxInt), cmp.Or(a.Most, math.MaxInt)),
+			strings.Compare(a.Prefix, b.Prefix), b.Total-a.Total, strings.Compare(a.Line, b.Line))
+	})
+}
+
+func parseMaxTTL(at string, do Action, n node) (ms int64, err error) {
+	if do != Claim {
+		return 0, errorAt(at, "%s takes no max_ttl; only claim does", do)
+	}
+	for i, seconds := range [...]int{1, 60, 3600} {
+		if count, ok := n.countOf("smh"[i:i+1], maxMaxTTL/seconds); ok {
+			return int64(count*seconds) * 1000, nil
+		}
+	}
+	return 0, errorAt(at, "want whole seconds, minutes or hours from 1s to 24h, such as 10m")
+}
+
+// checkTotal checks that a line with max_total is about several keys of one store.
+func (r *rule) checkTotal() error {
+	_, open := r.name.start()
+	switch at := join(r.line, MemberMaxTotal); {
+	case r.maxTotal == 0:
+	case !open:
+		return errorAt(at, `needs a key with a variable or "*", such as "ticket/$user"`)
+	case r.store.prefix:
+		return errorAt(at, `needs one store, without "*"`)
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"testing"
+
+	"conclave/access"
+)
+
+func guestPolicy(lines string) string { return `{"roles":{"guest":{"join":true,` + lines + `}}}` }
+
+// whyRefused returns the word of the policy that has refused a request, or else the refusal's action or code.
+func whyRefused(r Result) string {
+	if r.Refusal == nil {
+		return ""
+	}
+	d := &r.Refusal.Details
+	return cmp.Or(d.Limit, d.Reason, d.Action, string(r.Refusal.Code))
+}
+
+func TestQuotaRules_NeedRules7(t *testing.T) {
+	for _, line := range []string{
+		`"claim":{"key":"a/*","max_keys":1}`, `"claim":{"key":"a/*","exists":"b/*"}`, `"claim":{"key":"a","max_ttl":"1m"}`,
+		`"create":{"key":"a/$user","max_total":1}`, `"change":{"key":"a","step":1}`, `"write":{"value":{"min":0}}`,
+		`"send":{"value":{"max":0}}`,
+	} {
+		w := newWorldAt(t, SixthRules)
+		cmd := Command{Kind: CommandPolicy, Policy: &SetPolicy{Rooms: "*", Text: []byte(guestPolicy(line))}}
+		if no := w.s.Publish().TooNew(&cmd); no == nil || no.Details.Feature != "quota_rules" {
+			t.Errorf("%s may enter the log under rules 6: %v", line, no)
+		}
+		if r := w.one(cmd); code(r) != CodeBadRequest {
+			t.Errorf("%s is applied under rules 6: %v", line, r.Refusal)
+		}
+		w.rules = NewestRules
+		w.must(cmd)
+	}
+}
+
+func TestStep_WhateverVerbCausesIt(t *testing.T) {
+	add := func(key, by string) Operation {
+		return Operation{Kind: OpAdd, Store: DefaultStore, Key: key, Value: []byte(by)}
+	}
+	put := func(value string) Operation {
+		return Operation{Kind: OpPut, Store: DefaultStore, Key: "n", Value: []byte(value)}
+	}
+	merge := func(kind OpKind, value string) Operation {
+		return Operation{Kind: kind, Store: DefaultStore, Set: []KeyValue{{"n", []byte(value)}}}
+	}
+	stale, ttl, update := put("3"), put("10.1"), put("99")
+	stale.If, ttl.TTL, update.Kind = &If{Version: new(uint64(9))}, 1000, OpUpdate
+	for name, test := range map[string]struct {
+		ops  []Operation
+		want string
+	}{
+		"add":             {[]Operation{add("n", "0.1")}, ""},
+		"another form":    {[]Operation{put("101e-1")}, ""},
+		"nearly":          {[]Operation{put("10.1000000000000000000000000001")}, "step"},
+		"put":             {[]Operation{put("1000000")}, "step"},
+		"update":          {[]Operation{update}, "step"},
+		"merge":           {[]Operation{merge(OpMerge, "12")}, "step"},
+		"a small merge":   {[]Operation{merge(OpMerge, "11")}, ""},
+		"no number":       {[]Operation{put(`"10"`)}, "step"},
+		"a huge exponent": {[]Operation{put("1e999999999999")}, "step"},
+		"128 adds":        {slices.Repeat([]Operation{add("n", "1")}, 128), "step"},
+		"there and back":  {[]Operation{add("n", "500"), add("n", "-499")}, ""},
+		"delete":          {[]Operation{{Kind: OpDelete, Store: DefaultStore, Key: "n"}}, "delete"},
+		"a TTL":           {[]Operation{ttl}, "delete"},
+		"a lost race":     {[]Operation{stale}, "conflict"},
+		"without read":    {[]Operation{add("secret", "1")}, "read"},
+	} {
+		w := newWorld(t)
+		w.setPolicy("*", guestPolicy(`"read":"n","write":{"key":"*","step":[0.1,1]}`))
+		ada := w.joinedAs("r", "ada", "guest")
+		w.must(single("r", Caller{}, put("10")))
+		r := w.one(Command{Kind: CommandTxn, Room: "r", Caller: ada, Txn: &Txn{Then: test.ops, Single: len(test.ops) == 1}})
+		after := string(w.s.Publish().Session("r").Entry(DefaultStore, "n").Value)
+		if got := whyRefused(r); got != test.want || (after == "10") != (test.want != "") {
+			t.Errorf("%s: got %q and the value %s, want %q", name, got, after, test.want)
+		}
+	}
+}
+
+func TestClaim_TheRightsToWriteKeepTheirOwnLimits(t *testing.T) {
+	w := newWorld(t)
+	w.setPolicy("*", guestPolicy(`"claim":{"key":"*","max_keys":1,"max_ttl":"1m"},"write":{"key":"own/*","max_keys":2}`))
+	ada := w.joinedAs("r", "ada", "guest")
+	for _, test := range []struct {
+		key, want string
+		expires   bool
+	}{{"seat", "", true}, {"own/1", "", false}, {"own/2", "", false}, {"own/3", "max_keys", false}, {"sofa", "max_keys", false}} {
+		op := putOp(test.key, "1")
+		op.Bind = ada.Peer
+		got := whyRefused(w.one(single("r", ada, op)))
+		e := w.s.Publish().Session("r").Entry(DefaultStore, test.key)
+		if got != test.want || (e == nil) != (got != "") || e != nil && (e.Expires != 0) != test.expires {
+			t.Errorf("%s: got %q and %+v", test.key, got, e)
+		}
+	}
+}
+
+func TestTry_KnowsTheQuotaRules(t *testing.T) {
+	w := newWorld(t)
+	w.setPolicy("*", guestPolicy(`"read":true,"change":{"key":"n","step":1},"create":{"key":"t/$user","max_total":1},
+		"claim":[{"key":"seat/*","max_keys":1},{"key":"desk/*","exists":"map/*"},{"key":"mic","max_ttl":"10m"}]`))
+	ada := w.joinedAs("r", "ada", "guest")
+	take := putOp("seat/1", "1")
+	take.Bind = ada.Peer
+	w.do(single("r", ada, take), single("r", Caller{}, putOp("t/bob", "1")), single("r", Caller{}, putOp("n", "5")))
+	v := w.s.Publish()
+	for _, c := range []struct {
+		do                 access.Action
+		key, value, reason string
+		allowed            bool
+	}{
+		{access.Claim, "seat/1", "1", "", true},
+		{access.Claim, "seat/2", "1", "max_keys", false},
+		{access.Claim, "desk/1", "1", "exists", false},
+		{access.Claim, "mic", "1", "600 s", true},
+		{access.Create, "t/ada", "1", "max_total", false},
+		{access.Change, "n", "6", "", true},
+		{access.Change, "n", "7", "step", false},
+	} {
+		trial := v.Try("r", &ada, c.do, DefaultStore, c.key, []byte(c.value))
+		if trial.Allowed != c.allowed || !strings.Contains(trial.Reason, c.reason) {
+			t.Errorf("%s %s: got %+v", c.key, c.value, trial)
+		}
+		why := v.WhyRefused("r", &ada, c.do.String(), c.reason, DefaultStore, c.key)
+		if !c.allowed && !strings.Contains(why, c.reason) {
+			t.Errorf("%s %s: the console says %q", c.key, c.value, why)
+		}
+	}
+}
