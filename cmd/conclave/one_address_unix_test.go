@@ -38,7 +38,7 @@ const tcpBalancer = `listen rooms
     timeout server 1h
     option redispatch 1
     option httpchk GET /readyz
-    default-server check inter 1s check-ssl ca-file /etc/conclave/ca.crt verifyhost localhost
+    default-server check inter 2s check-ssl ca-file /etc/conclave/ca.crt verifyhost localhost
     server n1 n1.internal:7400
     server n2 n2.internal:7400
     server n3 n3.internal:7400
@@ -109,9 +109,12 @@ func TestProduction_behind_one_address_a_node_fails(t *testing.T) {
 				t.Parallel()
 				b := startBalanced(t, setUp.program, setUp.config)
 				b.outlast(setUp.prefix, setUp.limit, func(n *testNode) {
+					before := len(b.log.String())
 					fail(b, n)
 					if setUp.program == "haproxy" {
-						eventually(t, "the check notices", func() bool { return strings.Contains(b.log.String(), n.id+" is DOWN") })
+						eventually(t, "the check notices", func() bool {
+							return strings.Contains(b.log.String()[before:], n.id+" is DOWN")
+						})
 					}
 				})
 			})
