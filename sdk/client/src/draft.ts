@@ -45,7 +45,7 @@ export class Assigned {
 export const inexactError = () =>
   badRequest('a number with more digits than JavaScript can hold cannot be changed or copied')
 
-/** Call this before a function gets a member that is no draft. It may see a rounded fraction, but no rounded integer. */
+/** Call this before a function gets a member that is no draft. It may see rounded fractions, but no such integers. */
 export function checkRead(holder: any, member: string) {
   if (isRounded(holder, member, unsafe)) throw inexactError()
 }

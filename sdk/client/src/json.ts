@@ -55,7 +55,8 @@ export function copy<T>(value: T, at = 'the value', read = (o: any, k: string) =
       break
     case 'object': {
       if (value === null) return value
-      if (Array.isArray(value)) return Array.from(value, (_, i) => copy(read(value, `${i}`), `${at}[${i}]`, read, depth + 1)) as T
+      if (Array.isArray(value))
+        return Array.from(value, (_, i) => copy(read(value, `${i}`), `${at}[${i}]`, read, depth + 1)) as T
       const json = (value as Obj).toJSON
       if (typeof json === 'function') return copy(json.call(value), at, read, depth + 1)
       const prototype = Object.getPrototypeOf(value)

@@ -75,7 +75,8 @@ function randomFunction(random: Random): Fn {
       while (depth < path.length - 1 && isContainer(holder[path[depth]!])) holder = holder[path[depth++]!]
       return [depth, Array.isArray(holder), step(holder, path[depth]!, tx)]
     })
-  return Object.assign(run, { toString: () => steps.map(({ path, step }) => `${JSON.stringify(path)} ${step}`).join('; ') })
+  const toText = () => steps.map(({ path, step }) => `${JSON.stringify(path)} ${step}`).join('; ')
+  return Object.assign(run, { toString: toText })
 }
 
 /** Returns a value that differs in one place. An object may become an array with the same first item. */
@@ -104,7 +105,8 @@ function run(functions: Fn[], state: State, defaults: Obj, nodeFeatures: string[
   })
   const core = { watch: { checkKey: () => undefined } } as unknown as Core
   const exists = (key: string) => tx.valueNow({ store: 'default', key }) !== undefined
-  const list = (prefix: string) => keys.filter(key => key.startsWith(prefix) && exists(key)).map(key => ({ key }) as Item)
+  const list = (prefix: string) =>
+    keys.filter(key => key.startsWith(prefix) && exists(key)).map(key => ({ key }) as Item)
   const results = functions.map(f => tx.run(() => f(...txArguments(core, tx, 'default', defaults, new Map(), list))))
   return tx.hasGuessed ? undefined : { results: sorted(results), body: JSON.parse(JSON.stringify(tx.encode())) }
 }
@@ -133,7 +135,8 @@ function patched(value: unknown, steps: Clause[]): unknown {
 
 function holds(condition: Clause, state: State): boolean {
   const { key, prefix, count, max_rev, absent, rev, tests } = condition
-  if (prefix !== undefined) return under(state, prefix).length === count && under(state, prefix).every(e => e.rev <= max_rev)
+  if (prefix !== undefined)
+    return under(state, prefix).length === count && under(state, prefix).every(e => e.rev <= max_rev)
   const entry = state.get(key)
   if (!entry || absent) return !entry && !!absent
   return tests ? patched(entry.value, tests) !== undefined : entry.rev === rev
@@ -164,8 +167,10 @@ test.each(seeds([1, 2]))('a request of seed %i passes only where its functions w
     for (const key of keys) if (random.chance(0.9)) store(first, key, randomValue(random, 3), 1)
     const sent = run(functions, first, defaults, features)
     if (!sent) continue
-    const fail = (second: State, what: string) =>
-      expect.fail(`${what}: ${functions.join(' | ')}\n${JSON.stringify({ defaults, first: [...first], second: [...second], sent })}`)
+    const fail = (second: State, what: string) => {
+      const example = JSON.stringify({ defaults, first: [...first], second: [...second], sent })
+      expect.fail(`${what}: ${functions.join(' | ')}\n${example}`)
+    }
     if (!apply(sent.body, first)) fail(first, 'it is refused on its own state')
     for (const key of [...keys, ...keys]) {
       const second = new Map(first)

@@ -71,7 +71,8 @@ test('without the feature sums_only, a transaction ends before its results get t
       answered: () => undefined,
     },
   )
-  const append = (tx: Transaction) => tx.add(tx.key({ store: 'default', key: 'k' }).compute({ do: 'append', values: [1] }))
+  const at = { store: 'default', key: 'k' }
+  const append = (tx: Transaction) => tx.add(tx.key(at).compute({ do: 'append', values: [1] }))
   await Promise.all(Array.from({ length: 100 }, () => writer.call(append)))
   expect(sent.map(body => Object.keys(body).join())).toEqual(Array(4).fill('do,then'))
   expect(Math.max(...sent.map(body => (body.then as Obj[]).length)) * 32_000).toBeLessThan(1 << 20)

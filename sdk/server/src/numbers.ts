@@ -15,7 +15,7 @@ export const hasRoundedInteger = (holder: object): boolean =>
 const isContainer = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null
 const mark = (digits: string) => (marker ??= crypto.randomUUID()) + digits
 
-/** A copy of an entry's value for the function of `change`. A rounded number that stays in its object keeps its digits. */
+/** A copy of an entry's value for the function of `change`. A rounded number that stays in place keeps its digits. */
 export class WatchedValue {
   readonly holder: { value: unknown }
   private readonly cleanUps: (() => void)[] = []
