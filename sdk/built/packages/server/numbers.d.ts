@@ -1,6 +1,6 @@
 /** Reports whether a number, at any depth, has lost more than a part of its fraction. */
 export declare const hasRoundedInteger: (holder: object) => boolean;
-/** A copy of an entry's value for the function of `change`. A rounded number that stays in its object keeps its digits. */
+/** A copy of an entry's value for the function of `change`. A rounded number that stays in place keeps its digits. */
 export declare class WatchedValue {
     readonly holder: {
         value: unknown;
