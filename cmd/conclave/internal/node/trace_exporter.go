@@ -18,7 +18,6 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	"conclave/access/usertext"
-	"conclave/api/webhook"
 	"conclave/cmd/conclave/cli"
 )
 
@@ -47,7 +46,10 @@ func newTraceExporter() (*traceExporter, error) {
 		u = u.JoinPath("v1/traces")
 	}
 	e := &traceExporter{url: u.String(), headers: http.Header{}, client: http.Client{Timeout: 10 * time.Second}}
-	e.client.Transport = webhook.NewTransport() // it replaces silent connections
+	e.client.Transport = &http.Transport{ // without pings, a silent HTTP/2 connection is used until TCP gives up
+		Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: 10 * time.Second,
+		HTTP2: &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 5 * time.Second},
+	}
 	e.headers.Set("Content-Type", "application/json")
 	list, name := standardVariable("HEADERS")
 	for pair := range strings.SplitSeq(list, ",") {
