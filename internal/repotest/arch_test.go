@@ -142,8 +142,9 @@ var allowed = map[string][]string{
 		"conclave/client/wire", "conclave/access/token", "conclave/fsm",
 	},
 	// The conformance suite reaches nodes and clients only as their users do.
-	"conclave/sdk/scenarios":            {"conclave/fsm/jsontext"},
-	"conclave/sdk/scenarios/drivers/go": {"conclave/client"},
+	"conclave/sdk/scenarios":                {"conclave/fsm/jsontext"},
+	"conclave/sdk/scenarios/drivers/go":     {"conclave/client"},
+	"conclave/sdk/scenarios/drivers/gohttp": {"conclave/client"},
 }
 
 // partsOfAPI returns some packages in api/internal, and what all of them may import.
