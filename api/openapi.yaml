@@ -3320,8 +3320,8 @@ components:
         outcomes:
           description: >-
             The outcomes of the first writes, at least one. The others were not attempted, because of a conflict,
-            a limit of work, or 1 MiB of returned values. A repeat gets the same outcomes, but without values that have
-            changed since, and without the details of a `forbidden` that no longer applies.
+            a limit of work or memory, or 1 MiB of returned values. A repeat gets the same outcomes, but without values
+            that have changed since, and without the details of a `forbidden` that no longer applies.
           type: array
           items:
             type: object

@@ -9,3 +9,15 @@ func (s *Session) Answered(cmd *Command) bool {
 	m, _ := s.remembered.clients.get(cmd.memoryKey())
 	return m != nil && (cmd.Request <= m.forgotten || m.find(cmd.Request) != nil)
 }
+
+// OtherRequest refuses the command of a socket's client if another request has its answer under that id. s may be nil.
+func (s *Session) OtherRequest(cmd *Command) *Refusal {
+	if s == nil {
+		return nil
+	}
+	m, _ := s.remembered.clients.get(cmd.memoryKey())
+	if a := m.find(cmd.Request); a != nil {
+		return s.sameRequest(cmd, m, a)
+	}
+	return nil
+}

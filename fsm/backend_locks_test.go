@@ -194,3 +194,28 @@ func TestG6_AWaiterThatAsksAgainKeepsItsStart(t *testing.T) {
 		}
 	}
 }
+
+func TestLinger_ABannedUsersLeaseKeepsNoRoom(t *testing.T) {
+	for _, test := range []struct {
+		rules          int
+		lateBan, stays bool
+	}{{SixthRules, false, true}, {NewestRules, false, false}, {NewestRules, true, false}} {
+		w := newWorldAt(t, test.rules)
+		pass := func() { w.now += 5000; w.due(); w.due() }
+		w.must(Command{Kind: CommandOpen, Room: "r", Open: &Open{Limits: standardLimits, Idle: 600_000, Linger: 5000}})
+		lease := leaseCommand("k", "mine", "", 86_400_000, 0)
+		lease.Caller = withToken("eve", "guest")
+		lease.Caller.Owner = "mine"
+		w.must(lease)
+		w.must(Command{Kind: CommandLeave, Room: "r", Target: w.joinedAs("r", "eve", "guest").Peer, Bar: !test.lateBan})
+		if pass(); test.lateBan {
+			w.one(Command{Kind: CommandCall, Room: "r", Caller: Caller{Kind: CallerSystem}, Call: &CallEvent{
+				Kind: CallRemoved, User: "eve", At: w.wall(), Connection: 1,
+			}})
+			pass()
+		}
+		if stays := w.s.Publish().Session("r") != nil; stays != test.stays {
+			t.Errorf("%+v: the session stays: %t", test, stays)
+		}
+	}
+}

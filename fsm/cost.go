@@ -1,5 +1,10 @@
 package fsm
 
+import (
+	"bytes"
+	"strings"
+)
+
 // The cost of a command is about how many bytes applying it splits, compares or copies. One
 // goroutine applies the commands of all rooms, so the api charges callers for its time. Costs are
 // not part of the replicated state.
@@ -46,13 +51,16 @@ func (s *Session) Cost(t *Txn, coming func(store, key string) int) int {
 	}
 	n := 0
 	if s != nil {
+		tests := 0
 		for i := range t.If {
 			cond := &t.If[i]
 			e := s.Entry(cond.Store, cond.Key)
-			if n += cond.If.cost(e) + cond.testsCost(e); cond.Prefix != nil {
+			n, tests = n+cond.If.cost(e), tests+cond.testsCost(e)
+			if cond.Prefix != nil {
 				n += s.prefixCost(cond)
 			}
 		}
+		n += min(tests, int(worksFor(&s.Limits))) // they end when that is spent
 	}
 	return commandCost + n + max(s.costOf(t.Then, coming), s.costOf(t.Else, coming))
 }
@@ -98,6 +106,7 @@ func (s *Session) costOf(ops []Operation, coming func(store, key string) int) (n
 	if len(ops) == 1 && ops[0].Kind == OpPut && ops[0].If == nil { // the usual case needs no look at the session
 		return entryCost + storeCost(ops[0].Value)
 	}
+	searches := 0
 	var sizes map[string]int // of values as the operations so far leave them, by place
 	for i := range ops {
 		op := &ops[i]
@@ -130,7 +139,12 @@ func (s *Session) costOf(ops []Operation, coming func(store, key string) int) (n
 			size = len(op.Value)
 		case op.Kind.Computes():
 			n += (verbs[op.Kind].passes + op.Options.passes()) * (size + len(op.Value) + op.Options.size())
-			size += op.adds()
+			if op.Steps && e != nil {
+				searches += searchCost(op.Value, e)
+			}
+			if i == 0 || !op.addsLike(&ops[i-1]) {
+				size += op.adds()
+			}
 		case op.Kind == OpReplace || op.Kind == OpDeletePrefix:
 			if st != nil {
 				n += st.entries.len()*entryCost + st.bytes
@@ -146,22 +160,59 @@ func (s *Session) costOf(ops []Operation, coming func(store, key string) int) (n
 			sizes[place(op.Store, op.Key)] = size
 		}
 	}
+	if searches > 0 {
+		n += min(searches, int(worksFor(&s.Limits)))
+	}
 	return n
 }
 
+// searchCost estimates what the steps of a patch spend on finding their fields: each may look at all of them. It parses
+// nothing, so it counts whatever could be the name "op" of a step, and every comma as a field.
+func searchCost(steps []byte, e *Entry) int {
+	n := min(bytes.Count(steps, []byte(`"op"`))+bytes.Count(steps, []byte(`\u00`)), bytes.Count(steps, []byte("{")))
+	if n <= fewSteps {
+		return 0
+	}
+	return min(n, maxPatchSteps) * bytes.Count(e.Value, []byte(","))
+}
+
+// fewSteps search no more than the passes of a patch cover.
+const fewSteps = 8
+
 // Brings calls f for each value that a transaction may write, with the most bytes that it may add.
 func (t *Txn) Brings(f func(store, key string, bytes int)) {
+	t.BringsTo(func(store, key, _ string, bytes int) { f(store, key, bytes) })
+}
+
+// BringsTo is like Brings, and also names the number that an add changes. field is "" for all other operations.
+func (t *Txn) BringsTo(f func(store, key, field string, bytes int)) {
 	for _, branch := range [...][]Operation{t.Then, t.Else} {
 		for i := range branch {
 			op := &branch[i]
 			if op.Kind.Stores() {
-				f(op.Store, op.Key, op.adds())
+				f(op.Store, op.Key, op.numberField(), op.adds())
 			}
 			for j := range op.Set {
-				f(op.Store, op.Set[j].Key, len(op.Set[j].Value))
+				f(op.Store, op.Set[j].Key, "", len(op.Set[j].Value))
 			}
 		}
 	}
+}
+
+// numberField names the number that an add changes within its value. It is "" for other operations.
+func (op *Operation) numberField() string {
+	switch {
+	case op.Kind != OpAdd:
+		return ""
+	case op.Options == nil:
+		return "\x00"
+	}
+	return "\x00" + strings.Join(op.Options.Path, "\x00")
+}
+
+// addsLike reports whether two operations add to the same number, so that the second cannot make the value grow.
+func (op *Operation) addsLike(other *Operation) bool {
+	return op.Kind == OpAdd && op.Store == other.Store && op.Key == other.Key && op.numberField() == other.numberField()
 }
 
 // names returns how many keys an operation names without a value. No limit of the session bounds them.

@@ -118,6 +118,10 @@ func (c *change) perform(cmd *Command) Result {
 	if c.makesLasting(cmd) && c.ses.leasesUntil != 0 { // first, because the command may ask for a lease
 		c.write().leasesUntil = 0
 	}
+	// A refusal after a write would tell its caller that the write is possible, without making it.
+	if no == nil && cmd.Kind == CommandTxn && c.makesLasting(cmd) && c.has(lastingComesFirst) {
+		no = c.makeLasting(cmd.Open, "")
+	}
 	if no == nil {
 		no = c.dispatch(cmd, &r)
 	}

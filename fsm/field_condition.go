@@ -54,7 +54,7 @@ func (cond *Condition) testsCost(e *Entry) int {
 	if cond.Tests == nil || e == nil {
 		return len(cond.Tests)
 	}
-	return verbs[OpPatch].passes * (len(e.Value) + len(cond.Tests))
+	return verbs[OpPatch].passes*(len(e.Value)+len(cond.Tests)) + searchCost(cond.Tests, e)
 }
 
 func fieldTestsIn(cmd *Command) string {

@@ -1,6 +1,10 @@
 package fsm
 
-import "conclave/lock"
+import (
+	"slices"
+
+	"conclave/lock"
+)
 
 // The linger never cuts a lease or a lock delay short: a session that has locks when its linger is over ends with the
 // last of them. Somebody may be waiting for that end, so no lease is granted or renewed beyond the time until which the
@@ -8,11 +12,26 @@ import "conclave/lock"
 
 // lingerEnd ends a session whose linger is over, or limits its leases.
 func (c *change) lingerEnd() {
+	c.breakBarredLeases()
 	switch s := c.ses; {
 	case s.locks.len() == 0 || !c.has(leasesOutlastLinger):
 		c.end("empty")
 	case s.leasesUntil == 0: // renewals are not logged, so each lease may just have been renewed
 		c.write().leasesUntil = c.s.now + s.longestLease()
+	}
+}
+
+// breakBarredLeases ends the grants that banned users have taken over HTTP. They must not keep a session beyond its linger.
+func (c *change) breakBarredLeases() {
+	if !c.has(bansEndLeases) || c.ses.users.len() == 0 {
+		return
+	}
+	for at := range c.ses.locks.all() {
+		store, key := splitPlace(at)
+		c.touched += scanCost
+		holders := slices.Collect(c.ses.Lock(store, key).Holders())
+		free := func(h *lock.Holder) bool { return h.Owner.Peer != "" || !c.ses.barred(h.Owner.Subject) }
+		c.endHolds(store, key, slices.DeleteFunc(holders, free), "broken", false)
 	}
 }
 

@@ -69,7 +69,11 @@ type saleRequest struct {
 	now           int64
 	before, after map[string]saleEntry
 	taken         []takenSeat
+	lost          map[string]lostSeat // by user and key
+	made          map[string]bool     // the keys that this request has created
 }
+
+type lostSeat struct{ expires, at int64 }
 
 // takenSeat has the lines of which one must allow the number of seats in the end.
 type takenSeat struct {
@@ -98,6 +102,9 @@ func (r *saleRequest) operation(op *Operation) (refusal string) {
 	case exists && old.owner != r.user:
 		return "no line"
 	default:
+		if old.expires != 0 && !r.made[op.Key] {
+			r.lost[r.user+op.Key] = lostSeat{old.expires, r.now}
+		}
 		delete(r.after, op.Key)
 	}
 	return ""
@@ -116,11 +123,21 @@ func (r *saleRequest) claim(op *Operation) (refusal string) {
 	if op.TTL > 0 {
 		asked = r.now + op.TTL
 	}
+	deadline := had.expires
+	if lost, ok := r.lost[r.user+op.Key]; ok && had.owner != r.user && r.now < lost.at+5000 {
+		deadline = lost.expires
+		if deadline <= r.now && !slices.ContainsFunc(lines, func(l naiveClaim) bool { return l.seconds == 0 }) {
+			return "max_ttl"
+		}
+	}
+	if _, exists := r.after[op.Key]; !exists {
+		r.made[op.Key] = true
+	}
 	latest := func(l naiveClaim) int64 {
 		if l.seconds == 0 {
 			return never
 		}
-		return min(r.now+int64(l.seconds)*1000, cmp.Or(had.expires, never))
+		return min(r.now+int64(l.seconds)*1000, cmp.Or(deadline, never))
 	}
 	ends := min(asked, latest(slices.MaxFunc(lines, func(a, b naiveClaim) int { return cmp.Compare(latest(a), latest(b)) })))
 	r.after[op.Key] = saleEntry{1, op.Bind, r.user, ends % never}
@@ -178,6 +195,7 @@ func TestState_ModelOfQuotaRules_NoRace(t *testing.T) {
 	seen := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		w, policy, entries := newWorld(t), drawNaiveSale(t), map[string]saleEntry{}
+		lost := map[string]lostSeat{}
 		w.setPolicy("*", policy.text())
 		w.must(openLasting("r", Caller{}, 0))
 		var peers []Caller
@@ -190,6 +208,7 @@ func TestState_ModelOfQuotaRules_NoRace(t *testing.T) {
 		write := func(t *rapid.T) {
 			caller := rapid.SampledFrom(peers).Draw(t, "peer")
 			r := &saleRequest{policy: policy, user: caller.User, now: w.now, before: entries, after: maps.Clone(entries)}
+			r.lost, r.made = maps.Clone(lost), map[string]bool{}
 			ops, want := make([]Operation, rapid.SampledFrom([]int{1, 1, 2, 3}).Draw(t, "operations")), ""
 			for i := range ops {
 				ops[i] = drawSaleOperation(t, caller)
@@ -205,7 +224,7 @@ func TestState_ModelOfQuotaRules_NoRace(t *testing.T) {
 				t.Fatalf("%s under %s: %+v: got %q, want %q", caller.User, policy.text(), ops, got, want)
 			}
 			if seen[got]++; want == "" {
-				entries = r.after
+				entries, lost = r.after, r.lost
 			}
 		}
 		t.Repeat(map[string]func(*rapid.T){
@@ -214,7 +233,12 @@ func TestState_ModelOfQuotaRules_NoRace(t *testing.T) {
 			"time": func(t *rapid.T) {
 				w.now += rapid.SampledFrom([]int64{1, 999, 1000, 3000}).Draw(t, "ms")
 				w.due()
-				maps.DeleteFunc(entries, func(_ string, e saleEntry) bool { return e.expires != 0 && e.expires <= w.now })
+				for key, e := range entries {
+					if e.expires != 0 && e.expires <= w.now {
+						lost[e.owner+key] = lostSeat{e.expires, w.now}
+						delete(entries, key)
+					}
+				}
 			},
 			"": func(t *rapid.T) {
 				got, s := map[string]saleEntry{}, w.s.Publish().Session("r")
@@ -236,7 +260,7 @@ func TestState_ModelOfQuotaRules_NoRace(t *testing.T) {
 		})
 	})
 	t.Log(seen)
-	for _, what := range []string{"", "no line", "exists", "value", "step", "max_keys", "max_total"} {
+	for _, what := range []string{"", "no line", "exists", "value", "step", "max_keys", "max_total", "max_ttl"} {
 		if !t.Failed() && !testing.Short() && seen[what] < 3 {
 			t.Errorf("%q has occurred %d times", what, seen[what])
 		}

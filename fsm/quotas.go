@@ -67,29 +67,39 @@ func (c *change) isClaim(op *Operation) bool {
 
 // limitClaim shortens the TTL of the entry that a put makes to the longest hold, and notes the limits of which one must
 // hold for its key. The rights to write may allow the put too, with their own limits.
-func (c *change) limitClaim(op *Operation, e, old *Entry) {
+func (c *change) limitClaim(op *Operation, e, old *Entry) *Refusal {
 	r := &c.rights
 	c.touched += len(op.Value)
 	limits, writes := r.policy.ClaimLimits(r.Who, op.Store, op.Key, op.Value, c), c.mayWriteOver(op, old) == nil
 	held := c.heldBefore(op.Store, op.Key)
+	deadline, pause := c.endedHold(op.Store, op.Key)
+	if held != nil {
+		deadline, pause = held.Expires, 0
+	}
 	if ttl := longestHold(limits); ttl > 0 && !writes {
-		e.Expires = earlier(e.Expires, c.latestEnd(ttl, held))
+		if pause > 0 && deadline <= c.s.now {
+			no := forbiddenBy(access.MemberMaxTTL, access.Claim, op.Store, op.Key)
+			no.Details.RetryAfter = pause
+			return no
+		}
+		e.Expires = earlier(e.Expires, earlier(c.s.now+ttl, deadline))
 		e.ExpiresAt = c.wall + max(e.Expires-c.s.now, 0) // so that ExpiresAt - At is the time left
 	}
 	if held != nil && earlier(e.Expires, held.Expires) == e.Expires {
-		return // the user has no more than before
+		return nil // the user has no more than before
 	}
 	limits = slices.DeleteFunc(limits, func(limit access.KeyLimit) bool {
-		return limit.TTL > 0 && earlier(e.Expires, c.latestEnd(limit.TTL, held)) != e.Expires
+		return limit.TTL > 0 && earlier(e.Expires, earlier(c.s.now+limit.TTL, deadline)) != e.Expires
 	})
 	if writes {
 		creates := r.policy.KeyLimits(r.Who, op.Store, op.Key, op.Value, c)
 		if old != nil || creates == nil {
-			return
+			return nil
 		}
 		limits = append(limits, creates...)
 	}
 	c.created = append(c.created, createdKey{op.Store, op.Key, limits, c.operationAt, op.Bind})
+	return nil
 }
 
 // heldBefore returns the entry of a key if it was a claim of the caller's user before the request.
@@ -100,12 +110,34 @@ func (c *change) heldBefore(store, key string) *Entry {
 	return nil
 }
 
-// latestEnd returns when a claim under a line with this max_ttl must end. held is the result of heldBefore.
-func (c *change) latestEnd(ttl int64, held *Entry) int64 {
-	if held == nil {
-		return c.s.now + ttl
+// holdPause is for how many ms a user's deadline outlasts the claim. Otherwise a holder could give a claim back and take
+// it again before anybody else has seen it free.
+const holdPause = 5000
+
+// holdName names an ended hold among the records of slow mode, whose At is then the deadline. No topic has this form.
+func holdName(store, key, user string) string { return place("\x01"+store+"\x01"+key, user) }
+
+// noteEndedHold remembers the deadline of an entry that is being deleted, if max_ttl may have set it.
+func (c *change) noteEndedHold(store string, e *Entry) {
+	if e.Bound == "" || e.Expires == 0 || e.CreatedRev == c.rev || c.policy.policyOrNil().QuotaRule() == "" {
+		return
 	}
-	return earlier(c.s.now+ttl, held.Expires)
+	user := e.By.User
+	if holder := c.ses.Peer(e.Bound); holder != nil {
+		user = holder.User
+	}
+	c.setLastSend(holdName(store, e.Key, user), lastSend{e.Expires, c.s.now + holdPause, e.Address})
+	c.dropLastSends(dropsPerSend)
+	c.touched += entryCost
+}
+
+// endedHold returns the deadline of a claim that the caller's user has just lost, and for how many more ms it counts.
+func (c *change) endedHold(store, key string) (deadline, pause int64) {
+	x, _ := c.ses.lastSends.byName.get(holdName(store, key, c.rights.Who.User))
+	if x.Until <= c.s.now {
+		return 0, 0
+	}
+	return x.At, x.Until - c.s.now
 }
 
 // longestHold returns the greatest max_ttl, 0 if a line has none.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -130,6 +131,73 @@ func TestTry_KnowsTheQuotaRules(t *testing.T) {
 		why := v.WhyRefused("r", &ada, c.do.String(), c.reason, DefaultStore, c.key)
 		if !c.allowed && !strings.Contains(why, c.reason) {
 			t.Errorf("%s %s: the console says %q", c.key, c.value, why)
+		}
+	}
+}
+
+// Otherwise a writer without read could try its guesses with requests that are certain to be undone.
+func TestLasting_IsRefusedBeforeTheWrite(t *testing.T) {
+	for rules, tells := range map[int]bool{SixthRules: true, NewestRules: false} {
+		w := newWorldAt(t, rules)
+		w.setPolicy("*", guestPolicy(`"write":true`))
+		w.joinedAs("r", "ada", "guest")
+		w.must(single("r", Caller{}, putOp("secret", "7")))
+		guess := func(op Operation) string {
+			cmd := single("r", withToken("ada", "guest"), op)
+			cmd.Open = &Open{Limits: standardLimits, Lasting: true, AlsoLive: true}
+			return whyRefused(w.one(cmd))
+		}
+		number := guess(Operation{Kind: OpAdd, Key: "secret", Value: []byte("1")})
+		list := guess(Operation{Kind: OpAppend, Key: "secret", Value: []byte("[1]")})
+		if number != "open" || (list != number) != tells {
+			t.Errorf("rules %d: a right guess gets %q, and a wrong one %q", rules, number, list)
+		}
+	}
+}
+
+func TestClaim_AnotherRequestOrTabExtendsNoHold(t *testing.T) {
+	w := newWorld(t)
+	w.setPolicy("*", guestPolicy(`"claim":{"key":"seat","max_ttl":"1m"}`))
+	ada, tab, bob := w.joinedAs("r", "ada", "guest"), w.joinedAs("r", "ada", "guest"), w.joinedAs("r", "bob", "guest")
+	take := func(who Caller) (string, *Entry) {
+		op := putOp("seat", "1")
+		op.Bind = who.Peer
+		return whyRefused(w.one(single("r", who, op))), w.s.Publish().Session("r").Entry(DefaultStore, "seat")
+	}
+	_, first := take(ada)
+	w.now += 1000
+	w.must(single("r", ada, Operation{Kind: OpDelete, Store: DefaultStore, Key: "seat"}))
+	_, second := take(ada)
+	w.must(Command{Kind: CommandLeave, Room: "r", Target: ada.Peer})
+	if _, third := take(tab); second.Expires != first.Expires || third.Expires != first.Expires {
+		t.Errorf("the deadlines are %d, %d and %d", first.Expires, second.Expires, third.Expires)
+	}
+	w.now = first.Expires
+	w.due()
+	if why, _ := take(tab); why != "max_ttl" {
+		t.Errorf("the last holder gets %q at once", why)
+	}
+	if why, e := take(bob); why != "" || e.Expires != w.now+60_000 {
+		t.Errorf("another user gets %q and %+v", why, e)
+	}
+}
+
+func TestCost_CountsTheSearchOfEachStep(t *testing.T) {
+	w := newWorld(t)
+	fields := make([]string, 5000)
+	for i := range fields {
+		fields[i] = fmt.Sprintf(`"%x":1`, i)
+	}
+	w.joinedAs("r", "ada", "host")
+	w.must(single("r", Caller{}, putOp("wide", "{"+strings.Join(fields, ",")+"}")))
+	steps := []byte("[" + strings.Repeat(`{"op":"absent","path":"/x"},`, 499) + `{"op":"absent","path":"/y"}]`)
+	for _, txn := range []*Txn{
+		{If: []Condition{{Store: DefaultStore, Key: "wide", Tests: steps}}},
+		{Then: []Operation{{Kind: OpPatch, Steps: true, Store: DefaultStore, Key: "wide", Value: steps}}},
+	} {
+		estimate := w.s.Publish().Session("r").Cost(txn, func(_, _ string) int { return 0 })
+		if cost := w.one(Command{Kind: CommandTxn, Room: "r", Txn: txn}).Cost; cost < 2_000_000 || cost > 2*estimate {
+			t.Errorf("the cost is %d, and its estimate %d", cost, estimate)
 		}
 	}
 }

@@ -171,6 +171,7 @@ var memberMessages = map[string]string{
 	access.MemberExists: "the caller's role allows this key only for an item that exists",
 	access.MemberEvery:  "slow mode: the user has to wait before the next message on this topic",
 	access.MemberStep:   "the caller's role does not allow this number to change by this amount",
+	access.MemberMaxTTL: "the user's hold on this key has just ended, so others may take it first",
 	access.MemberOwn:    "the caller's role may only delete the user's own messages",
 
 	access.BypassTo:        "this topic takes no messages with to from the caller's role, because they are not kept",
@@ -367,7 +368,7 @@ func (c *change) redact(no *Refusal, op *Operation) *Refusal {
 		return no
 	}
 	d := &no.Details
-	if d.Limit != access.MemberMaxKeys { // see overMaxKeys
+	if d.Limit != access.MemberMaxKeys && d.Limit != access.MemberMaxTotal { // see overMaxKeys
 		d.Actual = 0 // it may be the size of what others have written
 	}
 	store, key := op.Store, op.Key

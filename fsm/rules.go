@@ -97,7 +97,9 @@ const (
 	boundsNeedNotSkip  = 7 // see Txn.PassesBounds
 	valuesCanBeOmitted = 7 // see Txn.SumsOnly
 
-	quotaRules = 7 // in policies: see access.Policy.QuotaRule
+	quotaRules        = 7 // in policies: see access.Policy.QuotaRule
+	bansEndLeases     = 7 // once the linger is over
+	lastingComesFirst = 7 // before the write that asks for it
 
 	waitsKeepTheirStart = 7 // a waiter over HTTP that asks again while it is in the queue
 )

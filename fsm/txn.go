@@ -216,7 +216,9 @@ func (c *change) opPut(op *Operation, r *OpResult) *Refusal {
 	e := c.newEntry(op.Key, op.Value, old)
 	c.setEnds(e, op)
 	if c.isClaim(op) {
-		c.limitClaim(op, e, old)
+		if no := c.limitClaim(op, e, old); no != nil {
+			return no
+		}
 	}
 	c.store(op.Store, e, old)
 	r.Version, r.Rev, r.Created = e.Version, e.Rev, old == nil
@@ -354,6 +356,7 @@ func (c *change) opDelete(op *Operation, r *OpResult) *Refusal {
 
 // delete deletes an entry and emits the event with the reason.
 func (c *change) delete(store string, e *Entry, reason string) {
+	c.noteEndedHold(store, e)
 	c.remove(store, e)
 	c.addChurn(0)
 	c.emit((&Event{Type: EventDelete, Store: store, Key: e.Key, Reason: reason}).replacing(e))

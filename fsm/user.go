@@ -110,6 +110,9 @@ func (c *change) barAs(user string, u userRecord) *Refusal {
 	for _, p := range c.peersOf(user) {
 		c.leaveSoon(p)
 	}
+	if c.ses.leasesUntil != 0 {
+		c.breakBarredLeases()
+	}
 	return nil
 }
 

@@ -39,6 +39,9 @@ const (
 	unchargedTime   = 150 * time.Millisecond
 )
 
+// burst is the only shape of listLoads, whose requests are large already.
+const burst = "a burst"
+
 // loadShapes are the ways to use an entry.
 var loadShapes = map[string]func(*generatedLoad){
 	"many sockets": func(l *generatedLoad) {
@@ -105,6 +108,10 @@ func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 		t.Skip("it needs the CPU time of a node without the race detector, from Linux")
 	}
 	var names []string
+	lists := listLoads()
+	for _, name := range slices.Sorted(maps.Keys(lists)) {
+		names = append(names, name+", "+burst)
+	}
 	for _, shape := range slices.Sorted(maps.Keys(loadShapes)) {
 		for _, verb := range slices.Sorted(maps.Keys(verbLoads)) {
 			names = append(names, verb+", "+shape)
@@ -124,7 +131,7 @@ func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 		names = append(names[:3], // and those that have exhausted a node
 			"hello watch, filling and emptying", "hello interval_ms, filling and emptying", "tally, many rooms",
-			"hello deltas, the largest frame", "tally by item, many rooms at once")
+			"hello deltas, the largest frame", "tally by item, many rooms at once", "writes with long set, "+burst)
 	}
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
@@ -140,20 +147,27 @@ func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 				l.policy = new(policyLoads[word])
 				l.verb, l.entry = l.policy.verb, l.policy.loadEntry
 			}
+			if shape == burst {
+				l.verb, l.entry = strings.Fields(entry)[0], lists[entry]
+				l.method, l.path = loadRoute(entry)
+				l.run(func(l *generatedLoad) { l.crowd("r", 16, 2, false) })
+				return
+			}
 			l.run(loadShapes[shape])
 		})
 	}
 }
 
 type generatedLoad struct {
-	t        *testing.T
-	node     *testNode
-	verb     string
-	entry    loadEntry
-	padding  int               // spaces in each request
-	sessions map[string]string // by room
-	sockets  int
-	full     bool // the cluster admits no more peers
+	t            *testing.T
+	node         *testNode
+	verb         string
+	method, path string // of a route, in place of verb
+	entry        loadEntry
+	padding      int               // spaces in each request
+	sessions     map[string]string // by room
+	sockets      int
+	full         bool // the cluster admits no more peers
 
 	policy *policyLoad // if it is set, each hostile socket has the token of another guest
 	keys   string
@@ -321,6 +335,10 @@ func (l *generatedLoad) request(i int) string {
 
 // crowd opens sockets, each of which sends some requests. Stalled ones read nothing after the response to their hello.
 func (l *generatedLoad) crowd(room string, sockets, requests int, stalled bool) {
+	if l.method != "" {
+		l.flood(room, sockets, requests)
+		return
+	}
 	var all []*generatedSocket
 	began := time.Now()
 	for i := range sockets {
@@ -367,9 +385,10 @@ func (l *generatedLoad) crowd(room string, sockets, requests int, stalled bool) 
 
 // generatedSocket ignores errors: the node may close it.
 type generatedSocket struct {
-	conn    *websocket.Conn
-	id      int
-	timeout time.Duration // of a write
+	conn     *websocket.Conn
+	id       int
+	reserved int           // the further ids of the last request
+	timeout  time.Duration // of a write
 }
 
 func (l *generatedLoad) dial(room, role string, stalled bool) *generatedSocket {
@@ -398,7 +417,11 @@ func (l *generatedLoad) dial(room, role string, stalled bool) *generatedSocket {
 }
 
 func (s *generatedSocket) send(request string) {
-	s.id++
+	s.id += 1 + s.reserved
+	s.reserved = 0
+	if strings.HasPrefix(request, `"do":"writes"`) {
+		s.reserved = 127
+	}
 	_ = s.conn.SetWriteDeadline(time.Now().Add(s.timeout))
 	_ = s.conn.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, `{"id":%d,%s}`, s.id, request))
 }

@@ -44,6 +44,24 @@ func (w *Window) ReserveAhead(ctx context.Context, bytes int) *wire.Error {
 	return w.reserve(ctx, bytes)
 }
 
+// ExtendAhead makes the room of ReserveAhead, if there is any, at least so large. It returns false if that needs a wait.
+func (w *Window) ExtendAhead(bytes int) bool {
+	if w.ahead == 0 || bytes <= w.ahead {
+		return true
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	more := max(w.needed(w.bytes+bytes-w.ahead)-w.taken, 0)
+	if more > 0 && !w.budget.TryTake(w.from, more) {
+		return false
+	}
+	w.bytes, w.taken, w.ahead = w.bytes+bytes-w.ahead, w.taken+more, bytes
+	return true
+}
+
+// needed returns how much of the budget so many bytes take. A request that is larger than a caller's share takes all of it.
+func (w *Window) needed(bytes int) int { return min(max(bytes-limit.FreeBytes, 0), w.budget.Each) }
+
 // Open counts a request.
 func (w *Window) Open(ctx context.Context, bytes int) *wire.Error {
 	bytes -= w.ahead
@@ -127,7 +145,7 @@ func (w *Window) reserve(ctx context.Context, bytes int) *wire.Error {
 	w.mu.Lock()
 	w.bytes += bytes
 	w.returnSpare()
-	more := w.bytes - limit.FreeBytes - w.taken
+	more := w.needed(w.bytes) - w.taken
 	w.mu.Unlock()
 	if more <= 0 {
 		return nil
@@ -144,7 +162,7 @@ func (w *Window) reserve(ctx context.Context, bytes int) *wire.Error {
 
 // returnSpare returns to the budget what the window no longer needs. Callers hold mu.
 func (w *Window) returnSpare() {
-	if spare := w.taken - max(w.bytes-limit.FreeBytes, 0); spare > 0 {
+	if spare := w.taken - w.needed(w.bytes); spare > 0 {
 		w.taken -= spare
 		w.budget.Give(w.from, spare)
 	}

@@ -34,6 +34,7 @@ const (
 	countBytesOut = "bytes_out" // what one address reads
 
 	CountRefunds = "refunds" // see Server.refund; it refuses nothing
+	countReserve = "reserve" // see Draw.reserve; neither does this
 )
 
 // limitNames are the names of the limits in refusals.
@@ -100,6 +101,26 @@ type Draw struct {
 	From  Bucket
 	Quota Quota
 	Work  int
+	// User may draw from the reserve of a room whose bucket is empty. "" for all other buckets.
+	User string
+}
+
+// When a room's bucket is empty, each of its users can still do a little work, so that one cannot starve the others. That
+// work also goes to the room's bucket, so those who have emptied it wait longer.
+var (
+	roomReserve = Quota{PerS: 8 << 20, Burst: 4 << 20}
+	userReserve = Quota{PerS: 512 << 10, Burst: 1 << 20}
+)
+
+// reserve returns the draws that stand in for this one, nil if there are none.
+func (d *Draw) reserve() []Draw {
+	if d.User == "" || d.Work > userReserve.Burst {
+		return nil
+	}
+	return []Draw{
+		{From: Bucket{Kind: countReserve, In: d.From.In}, Quota: roomReserve, Work: d.Work},
+		{From: Bucket{Kind: countReserve, In: d.From.In, Who: d.User}, Quota: userReserve, Work: d.Work},
+	}
 }
 
 // MaxDraws is the largest number of buckets for one request: two for writes, and four for work.
@@ -115,6 +136,7 @@ type Meter struct {
 	mu           sync.Mutex // guards the fields below
 	levels       map[Bucket]Level
 	pendingBytes map[valueKey]int // how many bytes the submitted writes may add to each value
+	pendingAdds  map[fieldKey]pendingAdd
 	sweepAt      time.Duration
 	sweepSize    int // the number of buckets at which sweep removes full ones
 }
@@ -133,7 +155,7 @@ func NewMeter(clock func() time.Duration, refused *prometheus.CounterVec) *Meter
 	}
 	return &Meter{
 		clock: clock, refused: refused, Max: maxBuckets,
-		levels: map[Bucket]Level{}, pendingBytes: map[valueKey]int{},
+		levels: map[Bucket]Level{}, pendingBytes: map[valueKey]int{}, pendingAdds: map[fieldKey]pendingAdd{},
 	}
 }
 
@@ -145,12 +167,16 @@ func (m *Meter) Take(slack int, draws ...Draw) *wire.Error {
 	var next [MaxDraws]Level
 	var longest time.Duration
 	var empty Draw
+	var reserve []Draw
 	for i, d := range draws {
 		slack := slack
 		if d.Work > 0 && slack > 0 {
 			slack = d.Quota.Burst
 		}
 		after, wait := m.levels[d.From].Take(now, d.Quota, slack)
+		if wait > 0 && m.allHave(now, d.reserve()) {
+			reserve, wait = d.reserve(), 0
+		}
 		if next[i] = after + Level(d.Quota.every())*Level(max(d.Work-1, 0)); wait > longest {
 			longest, empty = wait, d
 		}
@@ -160,12 +186,23 @@ func (m *Meter) Take(slack int, draws ...Draw) *wire.Error {
 		for i, d := range draws {
 			m.levels[d.From] = next[i]
 		}
+		m.correct(Level(now), reserve)
 	}
 	m.mu.Unlock()
 	if longest == 0 {
 		return nil
 	}
 	return m.Refuse(empty.From.Kind, empty.Quota, longest)
+}
+
+// allHave reports whether there are draws, and none of their buckets is empty. Callers hold mu.
+func (m *Meter) allHave(now time.Duration, draws []Draw) bool {
+	for _, d := range draws {
+		if _, wait := m.levels[d.From].Take(now, d.Quota, 0); wait > 0 {
+			return false
+		}
+	}
+	return draws != nil
 }
 
 // TryTake takes one token out of a bucket, and reports whether there was one.
@@ -183,6 +220,10 @@ func (m *Meter) Correct(draws ...Draw) {
 	now := Level(m.clock())
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.correct(now, draws)
+}
+
+func (m *Meter) correct(now Level, draws []Draw) {
 	for _, d := range draws {
 		l := m.levels[d.From]
 		if d.Work > 0 {
@@ -235,6 +276,14 @@ func QuotaOf(sess *fsm.Session) Quota {
 // valueKey names an entry of a room.
 type valueKey struct{ room, store, key string }
 
+// fieldKey names a number in a value. Of all the adds to it, only the first can make the value grow.
+type fieldKey struct {
+	valueKey
+	field string
+}
+
+type pendingAdd struct{ count, bytes int }
+
 // untrackedBytes is the size up to which the value of a single put is not noted. An operation on such a value may be
 // estimated at half of its cost, until settle corrects that.
 const untrackedBytes = 400
@@ -247,12 +296,31 @@ func (m *Meter) TrackPending(room string, t *fsm.Txn, sign int) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t.Brings(func(store, key string, bytes int) {
+	t.BringsTo(func(store, key, field string, bytes int) {
 		at := valueKey{room, store, key}
+		if field != "" {
+			bytes = m.trackAdd(fieldKey{at, field}, bytes, sign)
+		}
 		if m.pendingBytes[at] += sign * bytes; m.pendingBytes[at] == 0 {
 			delete(m.pendingBytes, at)
 		}
 	})
+}
+
+// trackAdd counts an add, and returns its bytes if it is the first to come or the last to go. Callers hold mu.
+func (m *Meter) trackAdd(at fieldKey, bytes, sign int) int {
+	adds, known := m.pendingAdds[at]
+	if !known {
+		adds.bytes = bytes
+	}
+	adds.count += sign
+	m.pendingAdds[at] = adds
+	if adds.count == 0 {
+		delete(m.pendingAdds, at)
+	} else if known {
+		return 0
+	}
+	return adds.bytes
 }
 
 // PendingValues returns to how many values the submitted transactions may add.

@@ -49,7 +49,7 @@ func (r Remote) Charge(bytes int) {
 }
 
 func (r Remote) draw(bytes int) Draw {
-	return Draw{Bucket{Kind: countBytesOut, Who: r.Addr.String()}, r.limits.readQuota, bytes}
+	return Draw{From: Bucket{Kind: countBytesOut, Who: r.Addr.String()}, Quota: r.limits.readQuota, Work: bytes}
 }
 
 // Reserve waits for a place in the budget for an answer of up to so many bytes. Call it before the answer is made: then

@@ -23,3 +23,25 @@ func TestMeter_NotesAllValuesButThatOfASmallPut(t *testing.T) {
 		}
 	}
 }
+
+func TestMeter_AddsToOneNumberGrowItOnce(t *testing.T) {
+	m := &Meter{pendingBytes: map[valueKey]int{}, pendingAdds: map[fieldKey]pendingAdd{}}
+	add := func(field string, sign int) int {
+		options := &fsm.ComputeOptions{Path: []string{field}, Initial: make([]byte, 200)}
+		m.TrackPending("r", protocol.SingleOp(fsm.Operation{Kind: fsm.OpAdd, Store: "s", Key: "k", Options: options}), sign)
+		return m.Pending("r", "s", "k")
+	}
+	one := add("a", 1)
+	for range 499 {
+		add("a", 1)
+	}
+	if both := add("b", 1); one < 200 || both != 2*one {
+		t.Errorf("one add brings %d bytes, and 501 adds to two fields %d", one, both)
+	}
+	for range 500 {
+		add("a", -1)
+	}
+	if add("b", -1) != 0 || len(m.pendingBytes)+len(m.pendingAdds) != 0 {
+		t.Error("a note stays")
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"conclave/client/wire"
+	"conclave/fsm"
 	"conclave/fsm/jsontext"
 )
 
@@ -70,6 +71,9 @@ func (s *ObjectSpace) Parse(data []byte, what string) (*Object, *wire.Error) {
 	}
 	s.Fault, s.Members, s.Asked = &s.fault, s.few[:0], s.names[:0]
 	s.parseMembers(compact)
+	if s.fault.Err != nil {
+		return nil, s.fault.Err
+	}
 	return &s.Object, nil
 }
 
@@ -81,21 +85,16 @@ func newObject(raw []byte, path string, f *Fault) *Object {
 }
 
 // parseMembers splits a compact object into its members. It skips over the values, so each value is
-// checked and copied once, however deeply it is nested.
+// checked and copied once, however deeply it is nested. It stops when there are more than any request may have.
 func (o *Object) parseMembers(raw []byte) {
-	for i := 1; raw[i] != '}'; {
-		start := i
-		i = jsontext.End(raw, i)
-		name, _ := jsontext.Unquote(raw[start:i])
-		i++ // the colon
-		start = i
-		i = jsontext.End(raw, i)
+	for name, value := range parts(raw) {
 		if len(o.Members) == cap(o.Members) { // append alone would copy a long list more often
 			o.Members = slices.Grow(o.Members, len(o.Members))
 		}
-		o.Members = append(o.Members, rawMember{Name: name, Raw: raw[start:i:i]})
-		if raw[i] == ',' {
-			i++
+		o.Members = append(o.Members, rawMember{Name: name, Raw: value})
+		if len(o.Members) > fsm.MaxStoreKeys {
+			o.Refuse(string(o.Members[0].Name), "is one of too many keys; at most %d are allowed", fsm.MaxStoreKeys)
+			return
 		}
 	}
 }
@@ -151,14 +150,9 @@ func (o *Object) Count(name, except string) (n int) {
 	if at < 0 || o.Members[at].Raw[0] != '{' {
 		return 0
 	}
-	for raw, i := o.Members[at].Raw, 1; raw[i] != '}'; {
-		start := i
-		i = jsontext.End(raw, i)
-		if name, _ := jsontext.Unquote(raw[start:i]); string(name) != except {
+	for name := range parts(o.Members[at].Raw) {
+		if string(name) != except {
 			n++
-		}
-		if i = jsontext.End(raw, i+1); raw[i] == ',' {
-			i++
 		}
 	}
 	return n
@@ -283,17 +277,12 @@ func (o *Object) Array(name string, max int) (items [][]byte) {
 		o.Refuse(name, "must be an array")
 		return nil
 	}
-	for i := 1; raw[i] != ']'; {
-		start := i
-		i = jsontext.End(raw, i)
-		items = append(items, raw[start:i:i])
-		if raw[i] == ',' {
-			i++
+	for _, item := range parts(raw) {
+		if len(items) == max {
+			o.Refuse(name, "must have at most %d items", max)
+			return nil
 		}
-	}
-	if len(items) > max {
-		o.Refuse(name, "must have at most %d items", max)
-		return nil
+		items = append(items, item)
 	}
 	return items
 }

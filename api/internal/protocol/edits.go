@@ -159,6 +159,7 @@ func (o *Object) entries(name string) []fsm.KeyValue {
 
 // AsEntries takes all members as keys with their values, in the order that the state machine needs.
 func (o *Object) AsEntries() (set []fsm.KeyValue) {
+	set = slices.Grow(set, len(o.Members))
 	for _, m := range o.asKeys() {
 		set = append(set, fsm.KeyValue{Key: string(m.Name), Value: m.Raw})
 	}
@@ -192,10 +193,6 @@ func (o *Object) asKeys() []rawMember {
 		if wrong := BadKey(string(m.Name)); wrong != "" {
 			o.Refuse(string(m.Name), "the name of a key %s", wrong)
 		}
-	}
-	if len(o.Members) > fsm.MaxStoreKeys {
-		o.Refuse(string(o.Members[0].Name), "is one of %d keys; at most %d are allowed", len(o.Members),
-			fsm.MaxStoreKeys)
 	}
 	slices.SortFunc(o.Members, func(a, b rawMember) int { return bytes.Compare(a.Name, b.Name) })
 	return o.Members

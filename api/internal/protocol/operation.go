@@ -1,6 +1,8 @@
 package protocol
 
 import (
+	"fmt"
+
 	"conclave/client/wire"
 	"conclave/fsm"
 )
@@ -185,20 +187,22 @@ func (o *Object) Transaction(by fsm.Caller) *fsm.Txn {
 }
 
 func (o *Object) operations(branch string, by fsm.Caller) (ops []fsm.Operation) {
+	named := 0 // by merge and replace, which could otherwise write the same keys again and again
 	for _, item := range o.objects(branch, MaxOperations) {
 		do, ok := item.Str("do")
 		if !ok {
 			item.Refuse("do", "is missing")
 		}
-		ops = append(ops, item.Operation(do, by))
+		op := item.Operation(do, by)
 		item.Done()
-	}
-	named := 0 // by merge and replace, which could otherwise write the same keys again and again
-	for i := range ops {
-		named += len(ops[i].Set) + len(ops[i].Delete) + len(ops[i].Fences)
-	}
-	if named > fsm.MaxStoreKeys {
-		o.Refuse(branch, "names %d keys in all its operations together; at most %d are allowed", named, fsm.MaxStoreKeys)
+		named += len(op.Set) + len(op.Delete) + len(op.Fences)
+		if named > fsm.MaxStoreKeys {
+			o.Refuse(branch, "names too many keys in all its operations together; at most %d are allowed", fsm.MaxStoreKeys)
+		}
+		if o.Fault.Err != nil {
+			return nil
+		}
+		ops = append(ops, op)
 	}
 	return ops
 }
@@ -263,7 +267,8 @@ func OverLimit(limit string, max, actual int64) *wire.Error {
 // MaxWrites is the most writes of one request. The log remembers twice as many answers for each client.
 const MaxWrites = 128
 
-// Write is one of several independent writes of a request. It has either Txn or Fault.
+// Write is one of several independent writes of a request. It has either Txn or Fault, unless it is left to a later
+// request, because those before it take enough memory.
 type Write struct {
 	Txn            *fsm.Txn
 	Fault          *wire.Error // what is wrong with its form
@@ -272,15 +277,23 @@ type Write struct {
 
 // Writes takes the list of the request `writes`. A malformed item does not make the request malformed.
 func (o *Object) Writes(by fsm.Caller) []Write {
-	items := o.objects("writes", MaxWrites)
+	items := o.Array("writes", MaxWrites)
 	if len(items) == 0 {
 		o.Refuse("writes", "must have at least one item")
 	}
 	sumsOnly := o.Flag("sums_only")
 	writes := make([]Write, len(items))
-	for i, item := range items {
-		item.Path, item.Fault = "", new(Fault) // its error reads as if it had been sent alone
-		w := &writes[i]
+	decoded := 0
+	for i, raw := range items {
+		if raw[0] != '{' {
+			o.Refuse(fmt.Sprintf("writes[%d]", i), "must be an object")
+			return nil
+		}
+		if decoded >= decodedWrites {
+			continue
+		}
+		decoded += objectBytes(raw)
+		w, item := &writes[i], newObject(raw, "", new(Fault)) // its error reads as if it had been sent alone
 		always, unlessBound := item.Flag("stop_on_conflict"), item.Flag("stop_unless_bound")
 		w.StopOnConflict = always || unlessBound
 		switch do, _ := item.Str("do"); do {
@@ -302,6 +315,9 @@ func (o *Object) Writes(by fsm.Caller) []Write {
 	}
 	return writes
 }
+
+// IsLeft reports whether the write is left to a later request.
+func (w *Write) IsLeft() bool { return w.Txn == nil && w.Fault == nil }
 
 // AppendResult appends what the write would have got as "ok" if it had been sent alone.
 func (w *Write) AppendResult(b []byte, r *fsm.Result) []byte {

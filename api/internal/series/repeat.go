@@ -23,10 +23,18 @@ func (s *Series) recall(ctx context.Context) *wire.Error {
 		}
 	}
 	session := v.Session(s.Room)
+	for i := range s.steps { // the first one may have been forbidden
+		if st := &s.steps[i]; session.Answered(st.command) {
+			if no := session.OtherRequest(st.command); no != nil && session.OtherRequest(st.skipped()) != nil {
+				return protocol.Refusal(no) // before its further writes, whose ids may be unused, are applied
+			}
+			break
+		}
+	}
 	for i := len(s.steps) - 1; i >= 0; i-- {
 		if st := &s.steps[i]; session.Answered(st.command) {
 			s.decided = max(s.decided, i+1)
-		} else if i < s.decided && st.refusal == nil {
+		} else if i < s.decided && st.refusal == nil && !st.IsLeft() {
 			st.wasForbidden = true
 			st.command.Txn, st.command.Client, st.command.Request, st.command.Hash = dryRun(st.Txn), "", 0, nil
 		}
@@ -65,9 +73,7 @@ func forbiddenAgain(t *fsm.Txn, now *fsm.Refusal) *fsm.Refusal {
 func (s *Series) skipRest(ctx context.Context) *wire.Error {
 	var commands []*fsm.Command
 	for _, st := range s.steps[s.next:] {
-		c := *st.command
-		c.Txn, c.Hash = &fsm.Txn{}, []byte{^c.Hash[0], c.Hash[1], c.Hash[2], c.Hash[3]}
-		commands = append(commands, &c)
+		commands = append(commands, st.skipped())
 	}
 	s.Service.ChargeWork(commands[0], len(commands)*itemBytes)
 	results, errs := s.submit(ctx, commands)
@@ -78,6 +84,13 @@ func (s *Series) skipRest(ctx context.Context) *wire.Error {
 	}
 	s.steps = s.steps[:s.next]
 	return nil
+}
+
+// skipped returns the command that uses up the step's id.
+func (st *step) skipped() *fsm.Command {
+	c := *st.command
+	c.Txn, c.Hash = &fsm.Txn{}, []byte{^c.Hash[0], c.Hash[1], c.Hash[2], c.Hash[3]}
+	return &c
 }
 
 func idIsTaken(no *fsm.Refusal) bool { return no != nil && no.Details.Reason == "request_id" }

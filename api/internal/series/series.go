@@ -27,7 +27,7 @@ const (
 	groupBytes = 128 << 10
 	// maxReturned is the size of returned values after which no further write is attempted.
 	maxReturned = 1 << 20
-	// itemBytes is about the memory of an operation or a condition, and the work of an empty command.
+	// itemBytes is about the work of an empty command.
 	itemBytes = 512
 	// outcomeBytes is about the size of one outcome without its values.
 	outcomeBytes = 64
@@ -75,12 +75,12 @@ type groupLane interface {
 	SubmitGroup(span string, commands []*fsm.Command, done func(int, *fsm.Result, error))
 }
 
-// Add appends a write with its command, which lacks the transaction. It returns about how much memory the write and its
-// result take.
+// Add appends a write with its command, which lacks the transaction. It returns about how much memory its result
+// takes.
 func (s *Series) Add(w protocol.Write, c *fsm.Command) (bytes int) {
 	st := step{Write: w, command: c, refusal: w.Fault}
 	if c.Txn = w.Txn; w.Txn != nil {
-		bytes = itemBytes*(len(w.Txn.If)+len(w.Txn.Then)+len(w.Txn.Else)) + protocol.AnswerSize(w.Txn)
+		bytes = protocol.AnswerSize(w.Txn)
 		if no := c.Check(); no != nil {
 			st.refusal = protocol.Refusal(no)
 		}
@@ -125,7 +125,7 @@ func (s *Series) run(ctx context.Context) *wire.Error {
 		return bad
 	}
 	for s.next < len(s.steps) {
-		if s.returned >= maxReturned && s.next >= s.decided && s.steps[s.next].refusal == nil {
+		if st := &s.steps[s.next]; st.IsLeft() || s.returned >= maxReturned && s.next >= s.decided && st.refusal == nil {
 			return s.skipRest(ctx)
 		}
 		group, bad := s.gather(ctx)
@@ -150,7 +150,7 @@ func (s *Series) gather(ctx context.Context) (group []int, _ *wire.Error) {
 	for ; s.next < len(s.steps); s.next++ {
 		st := &s.steps[s.next]
 		size := st.command.Size()
-		if s.next > first && s.next >= s.decided && returned >= maxReturned {
+		if st.IsLeft() || s.next > first && s.next >= s.decided && returned >= maxReturned {
 			break
 		}
 		if len(group) > 0 {
@@ -164,7 +164,7 @@ func (s *Series) gather(ctx context.Context) (group []int, _ *wire.Error) {
 		}
 		var err error
 		arrival := s.Arrival
-		arrival.Pipelined, arrival.Place = true, s.admitted+1
+		arrival.Pipelined, arrival.Place, arrival.Parts = true, s.admitted+1, len(s.steps)
 		if st.ticket, err = s.Service.Admit(ctx, st.command, arrival); err != nil {
 			bad := s.Translate(err)
 			if bad.Retry != wire.RetryNever {

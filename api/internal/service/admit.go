@@ -18,16 +18,18 @@ type Arrival struct {
 	// Pipelined: earlier writes of its connection are under way, and may change what it may do.
 	Pipelined bool
 	// Place counts the commands of a request that has several, from 1. Together they count as one write, so each is
-	// charged for all of its work. Those after the first get slack, so that a request is rarely refused halfway.
-	Place int
+	// charged for all of its work, unless there are few Parts. Those after the first get slack, so that a request is rarely
+	// refused halfway.
+	Place, Parts int
 }
 
 // Ticket goes with an admitted command, until settle has its result.
 type Ticket struct {
 	session string
-	work    int // that it was charged for
-	logWork int // the part of that for its bytes in the log
-	used    int // of PlainWork, which a request gets only once
+	work    int  // that it was charged for
+	logWork int  // the part of that for its bytes in the log
+	used    int  // of PlainWork, which a request gets only once
+	part    bool // of a request with several commands
 }
 
 // Admit checks a well-formed command of HTTP or of a socket before the log, in this order: feature, size, rights,
@@ -50,8 +52,8 @@ func (s *Service) admit(ctx context.Context, c *fsm.Command, a Arrival) (Ticket,
 	if size > fsm.MaxCommandBytes {
 		return Ticket{}, protocol.CheckSize(c)
 	}
-	t := Ticket{session: a.Session, logWork: max(size-plainBytes, 0) / 2}
-	if a.Place > 0 {
+	t := Ticket{session: a.Session, logWork: max(size-plainBytes, 0) / 2, part: a.Place > 0}
+	if a.Parts > fewParts {
 		t.logWork, t.used = size/2, PlainWork
 	}
 	if !a.Repeat && !a.Pipelined {

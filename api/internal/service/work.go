@@ -22,6 +22,9 @@ var (
 // limited already, and to the node: so a plain write is never refused because of what other rooms do.
 const PlainWork = 2 << 10
 
+// fewParts is how many commands a request may have for each of them to fare like a write of its own.
+const fewParts = 4
+
 // plainBytes is what a plain write takes in the log. Half of what is beyond counts as work, even if the command changes
 // nothing: every node writes it to its disk.
 const plainBytes = 1 << 10
@@ -74,7 +77,7 @@ func (s *Service) Settle(c *fsm.Command, t Ticket, r *fsm.Result) {
 	if charged == 0 || r == nil || r.Cost == 0 {
 		return
 	}
-	if r.Refusal != nil && r.Refusal.Code == fsm.CodeForbidden && t.used == 0 {
+	if r.Refusal != nil && r.Refusal.Code == fsm.CodeForbidden && !t.part {
 		s.refund(c, session)
 	}
 	if work := r.Cost + t.logWork; work != charged {
@@ -139,7 +142,7 @@ func (s *Service) AppendWork(draws []limit.Draw, by *fsm.Caller, room, session s
 	}
 	return append(draws, limit.Draw{
 		From: limit.Bucket{Kind: limit.CountRoomWork, In: room}, Quota: RoomWork,
-		Work: work - before,
+		Work: work - before, User: by.User,
 	})
 }
 

@@ -198,7 +198,7 @@ func (rd *reader) receive(data []byte) {
 	}
 	r := &request{ID: uint64(id), O: o, weight: len(data), sum: crc32.Checksum(data, castagnoli), at: time.Now()}
 	r.do, _ = o.Str("do")
-	rd.dispatch(rd.open(r))
+	rd.dispatch(rd.openDecoded(r))
 	r.O = nil
 }
 
@@ -254,6 +254,11 @@ func (rd *reader) dispatch(r *request) {
 		return
 	}
 	k.ids.Begin(r.ID, r.sum)
+	if r.noMemory != nil {
+		r.writes = true // only writes have that many names
+		k.refuse(r, k.clientError(r, r.noMemory))
+		return
+	}
 	verb(k, r)
 }
 
@@ -270,6 +275,17 @@ func (rd *reader) open(r *request) *request {
 	r.weight += requestBytes
 	rd.closeIfRefused(rd.k.window.Open(rd.ctx, r.weight))
 	return r
+}
+
+// openDecoded is open for a request that is about to be decoded. A large message has a place in the budget already, and
+// must not wait for a larger one, or many of them would wait for each other.
+func (rd *reader) openDecoded(r *request) *request {
+	decoded := r.O.DecodedBytes()
+	if decoded > 0 && !rd.k.window.ExtendAhead(r.weight+requestBytes+decoded) {
+		r.noMemory, decoded = rd.k.handler.limits.Requests.Refusal(), 0
+	}
+	r.weight += decoded
+	return rd.open(r)
 }
 
 // expectAnswer adds the expected size of its answer to an open request. It blocks while the window is full.

@@ -27,6 +27,7 @@ type request struct {
 	sum         uint32           // checksum of the message, which tells a repeat from another request with the same id
 	repeat      bool             // the client has sent it before, so the log may have applied it
 	writes      bool             // it is a command for the log
+	noMemory    *wire.Error      // the budget has no room to decode it
 	ticket      service.Ticket
 	at          time.Time // when it arrived
 	known       bool      // there is such a verb
@@ -167,6 +168,10 @@ func (k *Socket) writeOne(r *request) {
 func (k *Socket) txn(r *request) {
 	c := k.command(r, fsm.CommandTxn)
 	c.Txn = r.O.Transaction(k.caller)
+	if bad := r.O.Done(); bad != nil {
+		k.refuse(r, bad)
+		return
+	}
 	k.reader.expectAnswer(r, protocol.AnswerSize(c.Txn))
 	k.submit(r, c, func(res *fsm.Result) {
 		k.answer(r, func(b []byte) []byte { return protocol.AppendTxnResult(b, c.Txn, res) })

@@ -11,6 +11,7 @@ import (
 
 	"conclave/api/internal/limit"
 	"conclave/api/internal/protocol"
+	"conclave/client/wire"
 )
 
 // readBody reads the body, which is bounded in size and time. If it breaks a bound, the rest is not read. A body of
@@ -59,6 +60,27 @@ func (in *Input) readBody() ([]byte, error) {
 	_ = deadline.SetReadDeadline(time.Time{})
 	w.Header().Del("Connection") // see EndUnread
 	return body, nil
+}
+
+// holdDecoded extends the request's place in the budget to the memory of its decoded body. A request that has a place
+// must not wait for a larger one, or many of them would wait for each other.
+func (in *Input) holdDecoded(bytes int) *wire.Error {
+	requests := in.limits.Requests
+	more := min(bytes, requests.Each) - in.Held
+	switch {
+	case bytes <= limit.FreeBytes || more <= 0:
+		return nil
+	case requests.TryTake(in.Remote.Addr, more):
+	case in.Held > 0:
+		return requests.Refusal()
+	default:
+		in.endTurn()
+		if bad := requests.Take(in.Request().Context(), in.Remote.Addr, more); bad != nil {
+			return bad
+		}
+	}
+	in.Held += more
+	return nil
 }
 
 // EndUnread ends the connection after a request whose body was not read. net/http would wait for the body, without a

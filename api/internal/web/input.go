@@ -353,6 +353,9 @@ func (in *Input) Object() *protocol.Object {
 		return o
 	}
 	parsed, err := protocol.ParseObject(body, "body")
+	if err == nil {
+		err = in.holdDecoded(len(body) + parsed.DecodedBytes())
+	}
 	if err != nil {
 		in.Fault.Err = err
 		return o
