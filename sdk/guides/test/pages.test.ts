@@ -55,6 +55,7 @@ const clicks = {
   queue: ['Add', '1 waiting, 0 done', 'Work', '0 waiting, 1 done'],
   spotlight: ['Show Ada', 'Ada is in the spotlight'],
   stage: ['Ask for the stage', 'On stage: Ada', 'Clear', 'Ask for the stage'],
+  tickets: ['Hold A1', 'Pay for A1', 'Give back', 'Hold A1'],
   timer: ['Start', /\d+ seconds left/],
 }
 
@@ -67,6 +68,9 @@ test.skipIf(!hasBrowser)('the components work', async () => {
   const host = await joinRoom<any>('show', { servers: cluster.servers, keep: { chat: 99 }, WebSocket })
   onTestFinished(() => host.leave())
   await Promise.all([host.set('q/1', 'Why?'), ...Array.from({ length: 51 }, (_, i) => host.send('chat', `Message ${i}`))])
+  const shop = await joinRoom<any>('concert', { servers: cluster.servers, WebSocket })
+  onTestFinished(() => shop.leave())
+  await shop.set('map/A1', { price: 20 })
   const browser = await startBrowser()
   onTestFinished(() => browser.close())
   const names = Object.keys(clicks)

@@ -8,7 +8,7 @@ roles:
     join: true
     peers: true
     read: [phase, round, result/*, seat/*, voted/*, vote/$user]   # not the votes of the others
-    claim: seat/*
+    claim: {key: seat/*, max_keys: 1}   # one seat for each user, in all tabs together
     write:
       - {key: vote/$user, value: ['1', '2', '3', '5', '8', '13', '21', '?'], while: {phase: voting}}
       - {key: voted/$user, value: true, while: {phase: voting}}

@@ -9,6 +9,6 @@ roles:
     read: true
     send: ~presence   # for usePresence: publish one's own cursor,
     receive: ~presence   # and see those of the others
-    claim: seat/*   # take a free seat, and give it back
+    claim: {key: seat/*, max_keys: 1}   # take one free seat, and give it back
     write:
       - {key: vote/$user, value: [Pizza, Soup, Salad]}   # only one's own vote, and only one of these

@@ -34,8 +34,10 @@ function Seat({ number, tell }: { number: number; tell: (notice: string) => void
     const { mine, holder } = await seat.take()
     if (!mine) tell(`${holder?.name ?? 'Somebody'} was faster.`)
   }
+  const explain = (e: Error & { code?: string }) =>
+    tell(e.code === 'limit_exceeded' ? 'You have a seat already.' : e.message)
   return (
-    <button type="button" aria-pressed={seat.mine} onClick={() => toggle().catch(e => tell(e.message))}>
+    <button type="button" aria-pressed={seat.mine} onClick={() => toggle().catch(explain)}>
       Seat {number} {seat.holder ? <b>{seat.mine ? 'Yours' : (seat.holder.name ?? 'Taken')}</b> : <span>Free</span>}
     </button>
   )
