@@ -1,10 +1,12 @@
+import { now } from './clock.js'
 import type { Core } from './core.js'
 import { badRequest, type ConclaveError, isHiddenConflict } from './errors.js'
 import { copy, equal } from './json.js'
-import type { KeyDraft } from './key-draft.js'
+import type { KeyDraft, SetOptions } from './key-draft.js'
 import { type Entry, isSamePerson } from './replica.js'
 import type { PeerOf } from './room-type.js'
 import { type Place, placeId } from './transaction.js'
+import { warnOfShortTtl } from './ttl.js'
 
 /** Who has a claim, as the servers have confirmed it. */
 export interface ClaimState<S = object> {
@@ -24,11 +26,14 @@ const isUnreadable = (e: ConclaveError) => isHiddenConflict(e) || (e.code === 'f
 
 /**
  * A key that only one person has at a time: a seat, a turn, a role. It is an entry that is bound to its holder. So it
- * stays through a reload, and is free when the holder has left the room.
+ * stays through a reload, and is free when the holder has left the room or its deadline has passed. To make it
+ * permanent, as for a paid seat, `set` the key: `change` and `transact` keep the binding and the deadline.
  */
 export class Claim<S = object> implements ClaimState<S> {
   private last: ClaimState<any> = free
   private recovered = false
+  /** The deadline after the last `take`, and when it ends by this client's clock. */
+  private counted?: { expiry: string; until: number }
 
   /** @internal Use `room.claim`. */
   constructor(
@@ -36,13 +41,39 @@ export class Claim<S = object> implements ClaimState<S> {
     private readonly at: Place,
     private readonly attempt: <T>(make: () => Promise<T>) => Promise<T>,
   ) {
+    core.on(`entry ${placeId(at)}`, this.follow)
+    queueMicrotask(this.follow) // React makes claims while it renders, when no listener may be called
+  }
+
+  private follow = () => {
+    const { core, at } = this
     const name = `claim ${placeId(at)}`
-    const follow = () => {
-      if (core.self && core.entryAt(at)?.bound_to === core.self) core.lease.hold(name, { body: { do: 'locks', ...at } })
-      else core.lease.drop(name)
-    }
-    core.on(`entry ${placeId(at)}`, follow)
-    queueMicrotask(follow) // React makes claims while it renders, when no listener may be called
+    if (core.self && core.entryAt(at)?.bound_to === core.self)
+      core.lease.hold(name, { body: { do: 'locks', ...at }, left: () => this.left })
+    else core.lease.drop(name)
+  }
+
+  /** For how many more milliseconds the entry is certain not to expire. */
+  private get left() {
+    const expiry = this.core.entryAt(this.at)?.expires_at
+    if (!expiry) return Infinity
+    const { ahead, roundTrip } = this.core.connection
+    const counted = this.counted?.expiry === expiry ? this.counted.until : Infinity
+    return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now()
+  }
+
+  /** Counts the entry's time to live from before its write was sent. Unlike the room's clock, that cannot be late. */
+  private count(sentAt: number) {
+    const { at, expires_at: expiry } = this.core.entryAt(this.at) ?? {}
+    if (expiry && expiry !== this.counted?.expiry)
+      this.counted = { expiry, until: sentAt + (Date.parse(expiry) - Date.parse(at!)) * 0.999 }
+    this.follow()
+  }
+
+  /** Writes the claim as this peer's. It keeps its deadline, unless `ttl` ends sooner. */
+  private bind(key: KeyDraft, value: unknown, ttl = Infinity) {
+    const ttl_ms = Math.min(ttl, Math.max(1, Math.floor(key.exists ? this.left : Infinity)))
+    key.set(value, { bind: true, ...(ttl_ms !== Infinity && { ttl_ms }) } as SetOptions)
   }
 
   get mine() {
@@ -57,7 +88,7 @@ export class Claim<S = object> implements ClaimState<S> {
   getState = (): ClaimState<S> => {
     const holder = this.holderOf(this.core.entryAt(this.at))
     const mine = !!holder?.peer && holder.peer === this.core.self
-    const now = mine && this.core.lease.over ? free : { mine, holder }
+    const now = mine && (this.core.lease.over || this.left <= 0) ? free : { mine, holder }
     if (!equal(now, this.last)) this.last = now
     return this.last as ClaimState<S>
   }
@@ -65,28 +96,35 @@ export class Claim<S = object> implements ClaimState<S> {
   /**
    * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
    * no error. `value` is stored under the key. Default: the token's user, or `true`.
+   *
+   * With `ttl`, the claim ends after so many milliseconds. Taking it again never postpones a deadline.
    */
-  take = (value?: unknown): Promise<ClaimState<S>> =>
+  take = (value?: unknown, options?: { ttl?: number }): Promise<ClaimState<S>> =>
     this.attempt(async () => {
       // `onClick={take}` passes an event, which is not meant as the value.
       const isEvent = typeof (value as Event | undefined)?.preventDefault === 'function'
       const own = value === undefined || isEvent ? undefined : copy(value, this.at.key)
+      const ttl = options?.ttl
+      if (ttl !== undefined && !(Number.isInteger(ttl) && ttl > 0))
+        throw badRequest('ttl must be a positive whole number of milliseconds')
+      warnOfShortTtl(ttl)
+      const sentAt = now()
       const taken = await this.write((key): ClaimState => {
         const { self } = this
         if (!self) throw badRequest('an observer cannot take a claim')
         const mine = key.isBoundTo(self.peer)
         const holder = this.holderOf(key.entry)
         if (key.exists && !mine && !isSamePerson(this.self, holder)) return { mine, holder }
-        if (own !== undefined) key.set(own, { bind: true })
-        else if (!mine) key.set(key.exists ? key.result() : (self.user ?? true), { bind: true })
+        if (own !== undefined) this.bind(key, own, ttl)
+        else if (!mine || ttl) this.bind(key, key.exists ? key.result() : (self.user ?? true), ttl)
         return { mine: true, holder: self }
       }).catch(e => {
         if (!isUnreadable(e)) throw e
         return this.mine ? this.getState() : { mine: false, holder: {} }
       })
-      // The response may have taken longer than the grace period.
-      const lost = taken.mine && (this.core.lease.over || taken.holder?.peer !== this.core.self)
-      return lost ? this.getState() : (taken as ClaimState<S>)
+      this.count(sentAt)
+      // The response may have taken longer than the grace period or the claim.
+      return taken.mine && !this.mine ? this.getState() : (taken as ClaimState<S>)
     })
 
   /** Gives the claim back. Does nothing if this client does not have it. */
@@ -125,7 +163,7 @@ export class Claim<S = object> implements ClaimState<S> {
     this.recovered = true
     const { mine, holder } = this
     if (mine || holder?.state !== 'detached' || !isSamePerson(this.self, holder)) return
-    void this.write(key => key.isBoundTo(holder.peer, this.core.self) && key.set(key.result(), { bind: true }))
+    void this.write(key => key.isBoundTo(holder.peer, this.core.self) && this.bind(key, key.result()))
   }
 
   /** The write is not shown before its answer: both people in a race would see that they have won. */

@@ -72,7 +72,7 @@ export class Connection {
   /** How far the servers' clock is ahead of `now`. */
   ahead = Date.now() - now()
   /** The round trip of the sample that `ahead` comes from. It is wrong by up to half of that. */
-  private roundTrip = Infinity
+  roundTrip = Infinity
   private socket?: WebSocketLike
   /** Set while sockets are being opened. */
   private endRace?: () => void

@@ -8,6 +8,8 @@ interface Probe {
   body: RequestOf<'validate' | 'locks'>
   /** Called if `validate` says that the grant is over. */
   invalid?(): void
+  /** The milliseconds until a claim's deadline. It is removed when the listeners know that it has passed. */
+  left?(): number
 }
 
 /**
@@ -118,6 +120,14 @@ export class Lease {
     const askAt = () => this.askedAt + this.third
     if (time >= askAt()) this.ask()
     this.dueAt = Math.min(this.lapsed ? Infinity : this.until, askAt() > time ? askAt() : Infinity)
+    for (const probe of [...this.probes.values()]) {
+      const left = probe.left?.() ?? Infinity
+      if (left > 0) this.dueAt = Math.min(this.dueAt, time + left)
+      else {
+        probe.left = undefined
+        this.changed()
+      }
+    }
     clearTimeout(this.timer) // a listener may have called this method again
     if (this.dueAt < Infinity && !this.ended) this.timer = setTimeout(() => this.check(), this.dueAt - time)
   }

@@ -25,6 +25,8 @@ interface Call extends Traits {
   conflicts: number
   /** A conflict or a refusal has held it up, its own or that of an earlier write. */
   wasDelayed?: boolean
+  /** It is atomic, and a policy's `step` has refused it together with others. */
+  isStep?: boolean
   optimistic: boolean
   settled: boolean
   resolve(value: unknown): void
@@ -227,8 +229,8 @@ export class Writer {
     // Writes of the same moment go together.
     queueMicrotask(() => {
       // After a refusal, calls that are likely to meet a bound too go one by one, but all in the same round trip.
-      while (this.company && this.flights.length < waryCompany && this.expectsRefusal(this.unsent[0]))
-        void this.sendNext(true)
+      const isWary = (call?: Call) => call?.isStep || (this.company && this.expectsRefusal(call))
+      while (this.flights.length < waryCompany && isWary(this.unsent[0])) void this.sendNext(true)
       if (!this.flights.length) void this.sendNext()
     })
   }
@@ -367,6 +369,7 @@ export class Writer {
       if (bad.length) this.company = passed || Math.min(calls.length - bad.length, waryCompany) || undefined
       else if (/^(result|work)_bytes$/.test(e.details.limit as string)) this.company = calls.length >> 1
       else this.alone = open.length
+      if (e.details.reason === 'step') for (const c of open) c.isStep = c.isAtomic
       this.splits = maxSplits
       this.fail(bad, e)
     } else {
@@ -471,9 +474,9 @@ function condemned(flight: Flight, e: ConclaveError): Call[] {
   const isOfOneWrite =
     code === 'limit_exceeded'
       ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit as string)
-      : // The servers may judge a policy's `while` and `exists` without the writes before it.
+      : // The servers may judge a policy's `while` and `exists` without the writes before it, and a `step` with them.
         /^(forbidden|locked|stale_fence|bad_request)$/.test(code) &&
-        !/^(condition|exists)$/.test(details.reason as string)
+        !/^(condition|exists|step)$/.test(details.reason as string)
   if (!op || !isOfOneWrite) return []
   const place = placeId(op as unknown as Place)
   const users = calls.filter((_, i) => uses[i]!.some(used => used === op || used === place))

@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
-import { Cluster } from '../../test/cluster.js'
+import { Cluster, sleep } from '../../test/cluster.js'
 import { Network } from '../../test/flaky.js'
 import { type BaseOptions, joinRoom, type Room } from '../src/index.js'
 
@@ -128,4 +128,35 @@ test('a moderator breaks a lock', async () => {
   const speech = ada.fenced('stage', async () => (wasHeld = await bob.breakLock('stage')))
   await expect(speech).rejects.toMatchObject({ code: 'stale_fence' })
   expect(wasHeld).toBe(true)
+})
+
+test('another tab keeps the deadline, and is told of it without a connection', async () => {
+  const network = new Network()
+  const first = await enter('deadline', { ref: 'ada' })
+  const second = await enter('deadline', { ref: 'ada', WebSocket: network.WebSocket })
+  const deadline = () => Date.parse(second.entries('seat')[0]?.expires_at ?? '')
+  await first.claim('seat').take(undefined, { ttl: 8_000 })
+  await vi.waitUntil(deadline, 30_000)
+  const before = deadline()
+  const seat = second.claim('seat')
+  expect((await seat.take(undefined, { ttl: 600_000 })).mine).toBe(true)
+  expect(deadline() - before).toBeLessThan(8_000)
+
+  network.down = true
+  network.goSilent()
+  await new Promise<void>(done => seat.subscribe(({ mine }) => mine || done()))
+  expect((second as any).core.lease.over).toBe(false)
+  network.down = false
+  await expect(first.claim('seat').take(true, { ttl: 0.5 })).rejects.toMatchObject({ code: 'bad_request' })
+})
+
+test('a deadline counts from sending, even if the clock of the node is late', async () => {
+  const network = new Network()
+  const room = await enter('late-clock', { WebSocket: network.WebSocket })
+  const seat = room.claim('seat')
+  await seat.take(undefined, { ttl: 1_500 })
+  network.goSilent()
+  ;(room as any).core.connection.ahead -= 600_000
+  await sleep(1_510)
+  expect(seat.mine).toBe(false)
 })

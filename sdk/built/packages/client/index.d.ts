@@ -51,7 +51,8 @@ export type KeyOf<S> = keyof S & string;
 export type UpdateFor<V> = V extends readonly unknown[] ? V : V extends object ? Partial<V> : Exclude<V, undefined>;
 /**
  * A key that only one person has at a time: a seat, a turn, a role. It is an entry that is bound to its holder. So it
- * stays through a reload, and is free when the holder has left the room.
+ * stays through a reload, and is free when the holder has left the room or its deadline has passed. To make it
+ * permanent, as for a paid seat, `set` the key: `change` and `transact` keep the binding and the deadline.
  */
 declare class Claim<S = object> implements ClaimState<S> {
     get mine(): boolean;
@@ -61,8 +62,12 @@ declare class Claim<S = object> implements ClaimState<S> {
     /**
      * Takes the claim if it is free, or if the same person has it in another page. Resolves to who has it: a lost race is
      * no error. `value` is stored under the key. Default: the token's user, or `true`.
+     *
+     * With `ttl`, the claim ends after so many milliseconds. Taking it again never postpones a deadline.
      */
-    take: (value?: unknown) => Promise<ClaimState<S>>;
+    take: (value?: unknown, options?: {
+        ttl?: number;
+    }) => Promise<ClaimState<S>>;
     /** Gives the claim back. Does nothing if this client does not have it. */
     release: () => Promise<void>;
     /** Calls the listener soon, and when `mine` or `holder` changes. Returns a function that ends this. */

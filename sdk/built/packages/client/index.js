@@ -166,7 +166,7 @@ async function ask(core, body) {
   const error = new ConclaveError("unavailable", "no server has responded in time", "unknown");
   try {
     return await core.s.request(body, {
-      ke: {
+      Oe: {
         signal: stop.signal,
         error
       }
@@ -177,13 +177,13 @@ async function ask(core, body) {
 }
 
 async function askInOrder(core, body) {
-  return checkOptions(body), await core.r.call(() => {}), ask(core, body);
+  return checkOptions(body), await core.i.call(() => {}), ask(core, body);
 }
 
 async function askAsWrite(core, body) {
   let response;
-  checkOptions(body), await core.r.call(() => {}, {}, {
-    Cs: () => (response = ask(core, body)).catch(() => {})
+  checkOptions(body), await core.i.call(() => {}, {}, {
+    _s: () => (response = ask(core, body)).catch(() => {})
   }), await response;
 }
 
@@ -203,48 +203,48 @@ function now() {
 
 var Liveness = class {
   constructor(watched) {
-    this.Je = watched, this.Et = 0, this._t = 0, this.K = 1 / 0, this.te = 1 / 0, this.Oe = -1 / 0, 
-    this.Es = 0, this._s = -1 / 0;
-  }
-  get Mt() {
-    return now() - this._t < 1.25 * this.Et;
-  }
-  get Rs() {
-    return now() < this._s + 6e4 ? this.Es : 0;
+    this.Je = watched, this._t = 0, this.Rt = 0, this.A = 1 / 0, this.ie = 1 / 0, this.xe = -1 / 0, 
+    this.Rs = 0, this.Ms = -1 / 0;
   }
   get $t() {
-    return Math.min(3e3, Math.max(400, 4 * this.Je.se()) * 2 ** this.Rs);
+    return now() - this.Rt < 1.25 * this._t;
   }
-  qt(pingEvery) {
-    this.Et = pingEvery, this.Oe = 1 / 0, this.Ms();
+  get $s() {
+    return now() < this.Ms + 6e4 ? this.Rs : 0;
   }
-  At() {
-    this.$s(), this.Oe = -1 / 0, clearTimeout(this.p);
+  get qt() {
+    return Math.min(3e3, Math.max(400, 4 * this.Je.U()) * 2 ** this.$s);
   }
-  $s() {
-    this._t = now(), this.K = this.te = 1 / 0, this.Rt?.(), this.Rt = void 0;
+  At(pingEvery) {
+    this._t = pingEvery, this.xe = 1 / 0, this.qs();
   }
-  Ms() {
-    this.Ue(now() + this.$t);
+  Kt() {
+    this.As(), this.xe = -1 / 0, clearTimeout(this.p);
   }
-  xe(timeout2) {
-    const leavesAt = now() + this.Je.Kt();
-    this.K === 1 / 0 && (this.te = leavesAt + this.$t, this.Je.Wn()), this.K = Math.min(this.K, leavesAt + timeout2), 
-    this.Ue(Math.min(this.te, this.K));
+  As() {
+    this.Rt = now(), this.A = this.ie = 1 / 0, this.Mt?.(), this.Mt = void 0;
   }
-  Fn() {
-    this.Es = this.Rs + 1, this._s = now();
+  qs() {
+    this.Ue(now() + this.qt);
+  }
+  Se(timeout2) {
+    const leavesAt = now() + this.Je.Lt();
+    this.A === 1 / 0 && (this.ie = leavesAt + this.qt, this.Je.Nn()), this.A = Math.min(this.A, leavesAt + timeout2), 
+    this.Ue(Math.min(this.ie, this.A));
+  }
+  Dn() {
+    this.Rs = this.$s + 1, this.Ms = now();
   }
   Ue(time) {
-    time >= this.Oe || (clearTimeout(this.p), this.Oe = time, this.p = setTimeout(() => this.x(), Math.ceil(time - now())));
+    time >= this.xe || (clearTimeout(this.p), this.xe = time, this.p = setTimeout(() => this.O(), Math.ceil(time - now())));
   }
-  x() {
-    const {_t: heardAt, Je: watched} = this;
+  O() {
+    const {Rt: heardAt, Je: watched} = this;
     const time = now();
-    if (this.Oe = 1 / 0, time >= this.K) return watched.Nn();
-    if (time >= this.te && (this.te = 1 / 0, this.Rt = watched.Dn()), this.K < 1 / 0) return this.Ue(Math.min(this.te, this.K));
-    const pingAt = Math.min(Math.max(heardAt, watched.Lt()) + this.$t, heardAt + this.Et + 1e3);
-    time >= pingAt ? this.xe(5e3) : this.Ue(pingAt);
+    if (this.xe = 1 / 0, time >= this.A) return watched.Vn();
+    if (time >= this.ie && (this.ie = 1 / 0, this.Mt = watched.Bn()), this.A < 1 / 0) return this.Ue(Math.min(this.ie, this.A));
+    const pingAt = Math.min(Math.max(heardAt, watched.It()) + this.qt, heardAt + this._t + 1e3);
+    time >= pingAt ? this.Se(5e3) : this.Ue(pingAt);
   }
 };
 
@@ -314,7 +314,7 @@ async function probe(url, servers, signal) {
     const code = e?.cause?.code;
     const answers = url.includes("@") || !!code && !/CONN|SOCKET|TIME|UNREACH/.test(code);
     return {
-      It: answers,
+      Wt: answers,
       error: unreachable(servers, await isDenied())
     };
   }
@@ -325,103 +325,103 @@ async function probe(url, servers, signal) {
     ...problem,
     message: problem.detail
   })), {
-    It: answer.status < 500,
+    Wt: answer.status < 500,
     error
   };
 }
 
 var Requests = class {
   constructor(line) {
-    this.T = line, this.Wt = 0, this.He = 8, this.S = /* @__PURE__ */ new Set;
+    this.j = line, this.Ft = 0, this.He = 8, this.x = /* @__PURE__ */ new Set;
   }
-  Ft() {
-    return ++this.Wt;
+  Nt() {
+    return ++this.Ft;
   }
   add(body, options = {}) {
     return new Promise((resolve, reject) => {
       const r = {
         ...options,
-        J: body,
-        $: 0,
+        H: body,
+        M: 0,
         resolve,
         reject
       };
-      const {ke: stop} = options;
-      this.S.add(r), this.T.Qe() && this.Se(r), stop?.signal.addEventListener("abort", () => {
-        this.S.delete(r) && (reject(stop.error), r.l && "acquire" === body.do && this.add({
+      const {Oe: stop} = options;
+      this.x.add(r), this.j.Qe() && this.Pe(r), stop?.signal.addEventListener("abort", () => {
+        this.x.delete(r) && (reject(stop.error), r.l && "acquire" === body.do && this.add({
           do: "cancel",
           request: r.l.id
         }, {
-          qs: !0
+          Ks: !0
         }).catch(() => {}));
       }, {
         once: !0
       });
     });
   }
-  Nt(body) {
-    this.T.Qe() && this.C(stringify({
-      id: this.Ft(),
+  Dt(body) {
+    this.j.Qe() && this.T(stringify({
+      id: this.Nt(),
       ...body
-    }), e => this.T.m(e));
+    }), e => this.j.m(e));
   }
-  Vn() {
+  zn() {
     this.Ge = void 0, this.He = 8;
-    const order = r => r.l?.id ?? this.Wt + 1;
-    for (const r of [ ...this.S ].sort((a, b) => order(a) - order(b))) this.Se(r);
+    const order = r => r.l?.id ?? this.Ft + 1;
+    for (const r of [ ...this.x ].sort((a, b) => order(a) - order(b))) this.Pe(r);
   }
-  Se(r) {
+  Pe(r) {
     if (r.l) r.l.repeats++; else {
-      const id = this.Ft();
+      const id = this.Nt();
       r.l = {
         id,
         text: stringify({
           id,
-          ...r.J
+          ...r.H
         }),
         repeats: 0
-      }, r.Bn?.(id);
+      }, r.Jn?.(id);
     }
-    r.$ = now(), this.C(r.l.text, e => this.S.delete(r) && r.reject(e));
+    r.M = now(), this.T(r.l.text, e => this.x.delete(r) && r.reject(e));
   }
-  C(text, refuse) {
-    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.T.send(text);
+  T(text, refuse) {
+    byteLength(text) > 2 << 20 ? refuse(new ConclaveError("limit_exceeded", "a request can have at most 2 MiB")) : this.j.send(text);
   }
-  zn(frame) {
-    const r = [ ...this.S ].find(r2 => r2.l?.id === frame.id);
-    if (r) if (frame.waiting) r.$ = 1 / 0, r.waiting?.(); else if (frame.error) {
+  Un(frame) {
+    const r = [ ...this.x ].find(r2 => r2.l?.id === frame.id);
+    if (r) if (frame.waiting) r.M = 1 / 0, r.waiting?.(); else if (frame.error) {
       const e = fromWire(frame.error);
-      if (this.Pe(r, e), "unavailable" !== e.code || r.once || !this.T.Qe()) return;
-      this.Ge ?? (this.Ge = this.Wt), frame.id > this.Ge && this.T.As(e, 0);
-    } else r.once || (this.Ge = void 0), "txn" === r.J.do && (this.He = Math.min(512, Math.max(8, r.l.text.length / (now() - r.$ + 1)))), 
-    this.S.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.T.m(fromWire(frame.error));
+      if (this.je(r, e), "unavailable" !== e.code || r.once || !this.j.Qe()) return;
+      this.Ge ?? (this.Ge = this.Ft), frame.id > this.Ge && this.j.Ls(e, 0);
+    } else r.once || (this.Ge = void 0), "txn" === r.H.do && (this.He = Math.min(512, Math.max(8, r.l.text.length / (now() - r.M + 1)))), 
+    this.x.delete(r), r.resolve(frame.ok); else frame.error && /^(bad|limit|forb)/.test(frame.error.code) && this.j.m(fromWire(frame.error));
   }
-  Pe(r, e) {
+  je(r, e) {
     const {repeats} = r.l;
     const wait = Number(e.details.retry_after_ms ?? 0);
     const undecided = "safe" === e.retry ? repeats > 0 : "unknown" === e.retry && "unknown_outcome" === e.code;
-    if (undecided && !r.once) return this.T.As(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
-    if ("safe" === e.retry && !r.once && "txn" !== r.J.do) {
-      r.l = void 0, r.$ = 1 / 0;
-      const again = () => this.T.Qe() && this.S.has(r) && !r.l && this.Se(r);
-      return this.T.je(again, (50 + wait) * (1 + Math.random()));
+    if (undecided && !r.once) return this.j.Ls(e, wait + Math.random() * Math.min(2e3, 50 * 2 ** repeats));
+    if ("safe" === e.retry && !r.once && "txn" !== r.H.do) {
+      r.l = void 0, r.M = 1 / 0;
+      const again = () => this.j.Qe() && this.x.has(r) && !r.l && this.Pe(r);
+      return this.j.Te(again, (50 + wait) * (1 + Math.random()));
     }
-    this.S.delete(r);
+    this.x.delete(r);
     const isShutOut = "forbidden" === e.code && ("join" === e.details.action || "barred" === e.details.reason);
-    repeats && "txn" === r.J.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
+    repeats && "txn" === r.H.do ? "bad_request" === e.code ? r.reject(new ConclaveError("unknown_outcome", e.message, "unknown", e.details)) : r.reject(isShutOut ? mayBeApplied(e) : e) : r.reject(e);
   }
-  Lt() {
-    return [ ...this.S ].reduce((oldest, r) => Math.min(oldest, r.$), 1 / 0);
+  It() {
+    return [ ...this.x ].reduce((oldest, r) => Math.min(oldest, r.M), 1 / 0);
   }
-  Dt() {
+  Vt() {
     return 2e3 * this.He;
   }
-  Kt() {
-    const length = [ ...this.S ].reduce((sum, r) => sum + (r.l && r.$ < 1 / 0 ? r.l.text.length : 0), 0);
+  Lt() {
+    const length = [ ...this.x ].reduce((sum, r) => sum + (r.l && r.M < 1 / 0 ? r.l.text.length : 0), 0);
     return Math.min(3e4, Math.floor(length / Math.max(8, this.He / 2)));
   }
   y(which, e) {
-    for (const r of this.S) which(r) && this.S.delete(r) && r.reject(e);
+    for (const r of this.x) which(r) && this.x.delete(r) && r.reject(e);
   }
 };
 
@@ -431,32 +431,32 @@ var failed = why => new ConclaveError("unauthenticated", `the app's token functi
 
 var Tokens = class {
   constructor(source) {
-    this.Xe = source, this.Te = !0, this.Vt = !1, this.Ks = !1;
+    this.Xe = source, this.Ce = !0, this.Bt = !1, this.Is = !1;
   }
   async get(resumes) {
     const {Xe: source} = this;
     let token = source;
     if ("function" == typeof source) {
-      if (resumes && !this.Te) return;
+      if (resumes && !this.Ce) return;
       try {
-        token = await (this.U = Promise.race(this.U ? [ this.U, source() ] : [ source() ]));
+        token = await (this.G = Promise.race(this.G ? [ this.G, source() ] : [ source() ]));
       } catch (e) {
         throw failed(e);
       } finally {
-        this.U = void 0;
+        this.G = void 0;
       }
-      if (this.Ks || (this.Ks = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
+      if (this.Is || (this.Is = null != token), "object" == typeof token || "string" == typeof token && token.length > 3e4) return;
     }
     if (null != token && "string" != typeof token) throw badRequest("token: must be a string");
     return token?.trim();
   }
-  Jn() {
-    this.Te = this.Vt = !1;
+  Hn() {
+    this.Ce = this.Bt = !1;
   }
-  Pe(e) {
-    return "function" != typeof this.Xe ? e : this.Te && this.Ks && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
+  je(e) {
+    return "function" != typeof this.Xe ? e : this.Ce && this.Is && /^(missing|malformed)$/.test(String(e.details.reason)) ? Object.assign(failed(`its result is not a token (${e.message})`), {
       details: e.details
-    }) : this.Vt ? e : (this.Vt = this.Te, void (this.Te = !0));
+    }) : this.Bt ? e : (this.Bt = this.Ce, void (this.Ce = !0));
   }
 };
 
@@ -474,64 +474,64 @@ var percentEncoded = byte => `%${byte.charCodeAt(0).toString(16).padStart(2, "0"
 
 var Connection = class {
   constructor(options, handler) {
-    this.options = options, this.I = handler, this.status = "connecting", this.client = randomId(), 
-    this.Ee = 0, this._e = Date.now() - now(), this.se = 1 / 0, this.Re = 0, this.Ze = 0, 
-    this.Ls = !0, this.Is = now(), this.Bt = /* @__PURE__ */ new Set, this.tt = !1, 
-    this.er = () => {
+    this.options = options, this.L = handler, this.status = "connecting", this.client = randomId(), 
+    this._e = 0, this.re = Date.now() - now(), this.U = 1 / 0, this.Re = 0, this.Ze = 0, 
+    this.Ws = !0, this.Fs = now(), this.zt = /* @__PURE__ */ new Set, this.tt = !1, 
+    this.si = () => {
       "connected" === this.status && this.Me(1006, "the browser is offline");
     }, this.wake = () => {
       const {status} = this;
-      "connected" === status ? this.L.xe(2e3) : ("reconnecting" === status ? this.H || this.Ye : "connecting" !== status || !this.tr) || this.Jt();
-    }, this.Ce = new Tokens(options.token), this.w = new Requests({
+      "connected" === status ? this.K.Se(2e3) : ("reconnecting" === status ? this.Q || this.Ye : "connecting" !== status || !this.ni) || this.Ut();
+    }, this.Ee = new Tokens(options.token), this.w = new Requests({
       Qe: () => "connected" === this.status,
       send: text => this.send(text),
-      As: (e, pause) => this.tt || this.retry(e, pause),
-      je: (f, ms) => this.je(f, ms),
+      Ls: (e, pause) => this.tt || this.retry(e, pause),
+      Te: (f, ms) => this.Te(f, ms),
       m: e => handler.m(e)
-    }), this.L = new Liveness({
-      se: () => this.se,
+    }), this.K = new Liveness({
+      U: () => this.U,
+      It: () => this.w.It(),
       Lt: () => this.w.Lt(),
-      Kt: () => this.w.Kt(),
-      Wn: () => this.Fs(0),
-      Dn: () => this.race(this.ne + 1, socket => this.Un(socket)),
-      Nn: () => this.Me()
-    }), this.ne = Math.floor(Math.random() * options.servers.length), this.Ws = setInterval(() => this.x(), 1e3), 
+      Nn: () => this.Ds(0),
+      Bn: () => this.race(this.oe + 1, socket => this.Gn(socket)),
+      Vn: () => this.Me()
+    }), this.oe = Math.floor(Math.random() * options.servers.length), this.Ns = setInterval(() => this.O(), 1e3), 
     queueMicrotask(() => {
       this.st();
     });
   }
   request(body, options = {}) {
-    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.G ?? roomLeft) : this.w.add(body, options);
+    return "closed" === this.status || options.once && "connected" !== this.status ? Promise.reject(this.X ?? roomLeft) : this.w.add(body, options);
   }
-  Nt(body) {
-    this.w.Nt(body);
+  Dt(body) {
+    this.w.Dt(body);
   }
-  get Mt() {
-    return "connected" === this.status && this.L.Mt;
+  get $t() {
+    return "connected" === this.status && this.K.$t;
   }
   send(text) {
-    const {H: socket} = this;
-    this.L.Ms();
+    const {Q: socket} = this;
+    this.K.qs();
     try {
       socket?.send(text);
     } catch {
-      queueMicrotask(() => this.H === socket && this.Me());
+      queueMicrotask(() => this.Q === socket && this.Me());
     }
   }
-  Ns(server) {
-    const {Hn: room, servers} = this.options;
+  Vs(server) {
+    const {Qn: room, servers} = this.options;
     return `${servers[server % servers.length]}/v1/rooms/${encodeURIComponent(room)}/socket`;
   }
   async st(opened) {
     if ("closed" === this.status) return;
     const {options} = this;
     const {servers} = options;
-    opened ? this.Ds(opened) : this.ne++;
-    const url = this.Ns(this.ne);
+    opened ? this.Bs(opened) : this.oe++;
+    const url = this.Vs(this.oe);
     this.o = new AbortController;
     const {signal} = this.o;
     let found = {
-      It: !0,
+      Wt: !0,
       error: unreachable(servers)
     };
     if (this.Ze >= 3) {
@@ -541,44 +541,44 @@ var Connection = class {
       if ("never" === found.error.retry && "connecting" === this.status) return this.close(found.error);
     }
     const tries = ++this.Ze;
-    if (!found.It && this.Ls && 7 !== tries && tries % 16) return this.retry(found.error);
+    if (!found.Wt && this.Ws && 7 !== tries && tries % 16) return this.retry(found.error);
     let token;
     const failed2 = e => (this.Ze--, "safe" === e.retry ? this.retry(e) : this.close(e));
     this.after(1e4, () => failed2(unavailable("the app's token function has not returned")));
     try {
-      token = await this.Ce.get(!!this.resume?.key);
+      token = await this.Ee.get(!!this.resume?.key);
     } catch (e) {
       return signal.aborted || failed2(e);
     }
     if (signal.aborted) return;
-    if (this.resume ?? (this.resume = options.Vs?.(token)), options.Vs = void 0, opened) return this.Bs(token);
+    if (this.resume ?? (this.resume = options.zs?.(token)), options.zs = void 0, opened) return this.Js(token);
     this.after(1e4, () => this.retry(found.error));
-    const endRace = this.race(this.ne, socket => {
-      this.Ds(socket), this.Bs(token);
+    const endRace = this.race(this.oe, socket => {
+      this.Bs(socket), this.Js(token);
     }, e => e ? this.close(badRequest(`cannot connect to ${url}: ${e}`)) : this.retry(found.error));
     signal.aborted || (this.Ye = endRace);
   }
   race(first, won, failed2 = _ => {}) {
     const {servers, WebSocket} = this.options;
-    return race(servers.length, index => new WebSocket(this.Ns(first + index).replace(/^http/, "ws")), (socket, index) => {
-      this.ne = first + index, won(socket);
+    return race(servers.length, index => new WebSocket(this.Vs(first + index).replace(/^http/, "ws")), (socket, index) => {
+      this.oe = first + index, won(socket);
     }, failed2);
   }
-  Un(socket) {
+  Gn(socket) {
     if (this.tt) return socket.close(4e3);
-    this.L.Fn(), this.y(), this.st(socket), this.zs(unavailable("the server has stopped responding"));
+    this.K.Dn(), this.y(), this.st(socket), this.Us(unavailable("the server has stopped responding"));
   }
-  Bs(token) {
+  Js(token) {
     const {options, client, resume} = this;
     this.after(this.Re ? 1e4 : 5e3, () => this.Me()), this.Ze = 0, this.hello ?? (this.hello = {
-      id: this.w.Ft(),
+      id: this.w.Nt(),
       ...resume && {
         resume: {
           ...resume,
-          rev: this.I.rev()
+          rev: this.L.rev()
         }
       }
-    }), this.Ee = now(), this.send(JSON.stringify({
+    }), this._e = now(), this.send(JSON.stringify({
       do: "hello",
       v: 1,
       agent: "js/0.7.0",
@@ -588,15 +588,15 @@ var Connection = class {
       token
     }));
   }
-  Ds(socket) {
-    this.H = socket;
-    const isCurrent = () => this.H === socket;
+  Bs(socket) {
+    this.Q = socket;
+    const isCurrent = () => this.Q === socket;
     socket.onmessage = e => {
       if (isCurrent()) {
-        this.I.zt(), this.L.$s();
+        this.L.Jt(), this.K.As();
         try {
           const frame = parse(String(e.data));
-          void 0 === frame.id ? this.I.Gn(frame) : frame.id === this.hello?.id ? this.Qn(frame) : this.w.zn(frame);
+          void 0 === frame.id ? this.L.Xn(frame) : frame.id === this.hello?.id ? this.Yn(frame) : this.w.Un(frame);
         } catch (e2) {
           this.retry(unavailable(`the server has sent something that is not a frame of Conclave: ${e2}`));
         }
@@ -606,12 +606,12 @@ var Connection = class {
   after(ms, f) {
     clearTimeout(this.et), this.et = setTimeout(f, ms);
   }
-  Qn(frame) {
-    if (clearTimeout(this.et), frame.error) return this.Xn(fromWire(frame.error));
-    this.hello = void 0, this.Ce.Jn();
+  Yn(frame) {
+    if (clearTimeout(this.et), frame.error) return this.Zn(fromWire(frame.error));
+    this.hello = void 0, this.Ee.Hn();
     const ok = frame.ok;
     const anew = !ok.peer_resumed;
-    anew && "connecting" !== this.status && this.w.y(r => r.qs, new ConclaveError("lock_timeout", "this peer was away for too long"));
+    anew && "connecting" !== this.status && this.w.y(r => r.Ks, new ConclaveError("lock_timeout", "this peer was away for too long"));
     const asPeer = ok.peer && {
       peer: ok.peer,
       key: ok.resume_key ?? this.resume?.key
@@ -619,31 +619,31 @@ var Connection = class {
     this.resume = ok.session ? {
       session: ok.session,
       ...asPeer
-    } : void 0, this.L.qt(ok.ping_ms ?? 2e4), this.Re = 0, this.G = void 0, this.status = "connected", 
-    this.w.Vn(), this.Js(ok.now, this.Ee, 5), this.I.Yn(ok, anew), this.I.status("connected");
+    } : void 0, this.K.At(ok.ping_ms ?? 2e4), this.Re = 0, this.X = void 0, this.status = "connected", 
+    this.w.zn(), this.Hs(ok.now, this._e, 5), this.L.ei(ok, anew), this.L.status("connected");
   }
-  Js(time, sentAt, more) {
+  Hs(time, sentAt, more) {
     if (!time) return;
     const took = now() - sentAt;
     const most = Date.parse(time) - sentAt;
-    (most - took > this._e || most < this._e || took < this.se) && (this.se = took, 
-    this._e = most - took / 2), more && this.se > 250 && this.Fs(more - 1);
+    (most - took > this.re || most < this.re || took < this.U) && (this.U = took, this.re = most - took / 2), 
+    more && this.U > 250 && this.Ds(more - 1);
   }
-  Fs(more) {
+  Ds(more) {
     const sentAt = now();
     this.request({
       do: "ping"
     }, {
       once: !0
-    }).then(ok => this.Js(ok.now, sentAt, more), () => {});
+    }).then(ok => this.Hs(ok.now, sentAt, more), () => {});
   }
-  Xn(e) {
+  Zn(e) {
     const {resume} = this.hello;
     if ("never" === e.retry && "unauthenticated" !== e.code && (this.hello = void 0), 
     resume && ("session_ended" === e.code || "forbidden" === e.code && "barred" !== e.details.reason)) return this.resume = void 0, 
-    this.w.y(() => !0, sessionEnded), this.I.Zn(sessionEnded), this.Jt();
-    const error = "unauthenticated" === e.code ? this.Ce.Pe(e) : e;
-    if (!error) return this.Jt();
+    this.w.y(() => !0, sessionEnded), this.L.ti(sessionEnded), this.Ut();
+    const error = "unauthenticated" === e.code ? this.Ee.je(e) : e;
+    if (!error) return this.Ut();
     const mayBeBack = "call" === e.details.action && !resume && this.Re < 7;
     return "never" !== error.retry || mayBeBack ? this.retry(error) : this.close(error);
   }
@@ -657,47 +657,47 @@ var Connection = class {
     const pause = this.Re++ ? Math.min(3300, 50 * 2 ** this.Re) * (.5 + Math.random()) : 50 * Math.random();
     this.after(Math.max(pause, atLeast), () => {
       this.st();
-    }), this.zs(e);
+    }), this.Us(e);
   }
-  zs(e) {
-    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.G?.message;
-    this.G = e, "connected" === this.status && (this.status = "reconnecting"), this.w.y(r => r.once, unavailable(e.message)), 
-    isNew && this.I.status(this.status, e);
+  Us(e) {
+    const isNew = "connected" === this.status || "connecting" === this.status && e.message !== this.X?.message;
+    this.X = e, "connected" === this.status && (this.status = "reconnecting"), this.w.y(r => r.once, unavailable(e.message)), 
+    isNew && this.L.status(this.status, e);
   }
   y(code = 4e3) {
-    const {H: socket} = this;
-    this.H = void 0, this.L.At(), this.Ye?.(), this.Ye = void 0, this.o?.abort(), clearTimeout(this.et), 
+    const {Q: socket} = this;
+    this.Q = void 0, this.K.Kt(), this.Ye?.(), this.Ye = void 0, this.o?.abort(), clearTimeout(this.et), 
     socket?.close(code);
   }
-  Jt() {
+  Ut() {
     this.y(), this.st();
   }
-  get tr() {
+  get ni() {
     return !!this.o?.signal.aborted;
   }
-  x() {
+  O() {
     const time = now();
-    const slept2 = time > this.Is + 3e3;
-    this.Is = time, slept2 && "connected" === this.status && this.wake();
+    const slept2 = time > this.Fs + 3e3;
+    this.Fs = time, slept2 && "connected" === this.status && this.wake();
   }
-  je(f, ms) {
+  Te(f, ms) {
     const timer = setTimeout(() => {
-      this.Bt.delete(timer), f();
+      this.zt.delete(timer), f();
     }, ms);
-    this.Bt.add(timer);
+    this.zt.add(timer);
   }
   async leave() {
     if (this.tt = !0, "connected" === this.status) {
       const left = this.request({
         do: "leave"
       }).catch(() => {});
-      await Promise.race([ left, new Promise(done => this.je(done, 1e3)) ]);
+      await Promise.race([ left, new Promise(done => this.Te(done, 1e3)) ]);
     }
     this.close();
   }
   close(error) {
-    "closed" !== this.status && (this.status = "closed", clearInterval(this.Ws), this.Bt.forEach(clearTimeout), 
-    this.y(1e3), this.G = error, this.w.y(() => !0, error ?? roomLeft), this.I.status("closed", error));
+    "closed" !== this.status && (this.status = "closed", clearInterval(this.Ns), this.zt.forEach(clearTimeout), 
+    this.y(1e3), this.X = error, this.w.y(() => !0, error ?? roomLeft), this.L.status("closed", error));
   }
 };
 
@@ -734,66 +734,70 @@ var Emitter = class {
 
 var Lease = class {
   constructor(connection, changed, isDetached) {
-    this.s = connection, this.j = changed, this.rr = isDetached, this.re = !1, this.grace = 15e3, 
-    this.k = 0, this.nt = -1 / 0, this.qe = -1 / 0, this.Ae = 1 / 0, this.Q = /* @__PURE__ */ new Map, 
-    this.E = !1;
+    this.s = connection, this.S = changed, this.oi = isDetached, this.ae = !1, this.grace = 15e3, 
+    this.until = 0, this.nt = -1 / 0, this.qe = -1 / 0, this.Y = 1 / 0, this.I = /* @__PURE__ */ new Map, 
+    this.C = !1;
   }
-  get rt() {
+  get it() {
     return this.grace < 1e3 ? 3e3 : .9 * this.grace;
   }
-  get ie() {
-    return this.re || now() >= this.k && !this.sr;
+  get Ae() {
+    return this.ae || now() >= this.until && !this.ii;
   }
-  get sr() {
-    return this.qe <= this.nt && this.s.Mt;
+  get ii() {
+    return this.qe <= this.nt && this.s.$t;
   }
-  nr(sentAt) {
-    return now() - sentAt < this.rt / 2;
+  ri(sentAt) {
+    return now() - sentAt < this.it / 2;
   }
-  get Ut() {
-    return this.rt / 3;
+  get Ht() {
+    return this.it / 3;
   }
-  it(name, probe2) {
-    this.Q.size || (this.qe = Math.max(this.qe, this.nt)), this.Q.set(name, probe2), 
-    this.x();
+  rt(name, probe2) {
+    this.I.size || (this.qe = Math.max(this.qe, this.nt)), this.I.set(name, probe2), 
+    this.O();
   }
   y(name) {
-    this.Q.delete(name) && this.x();
+    this.I.delete(name) && this.O();
   }
   ot(sentAt) {
-    this.E || sentAt <= this.nt || this.rr() || (this.nt = sentAt, this.k = Math.max(this.k, sentAt + this.rt), 
-    this.Ht(this.re && now() >= this.k), this.x());
+    this.C || sentAt <= this.nt || this.oi() || (this.nt = sentAt, this.until = Math.max(this.until, sentAt + this.it), 
+    this.Gt(this.ae && now() >= this.until), this.O());
   }
-  qt(helloSentAt, grace = this.grace) {
-    this.grace = grace, this.re && this.Q.size || this.ot(helloSentAt), this.Us(), this.x();
+  At(helloSentAt, grace = this.grace) {
+    this.grace = grace, this.ae && this.I.size || this.ot(helloSentAt), this.Gs(), this.O();
   }
-  At() {
-    this.k = Math.min(this.k, now() + this.grace), this.x();
+  Kt() {
+    this.until = Math.min(this.until, now() + this.grace), this.O();
   }
   end(forGood = !1) {
-    this.E || (this.E = forGood), this.k = 0, this.Ht(!0), this.x();
+    this.C || (this.C = forGood), this.until = 0, this.Gt(!0), this.O();
   }
-  zt() {
-    now() >= this.Ae && this.x();
+  Jt() {
+    now() >= this.Y && this.O();
   }
-  x() {
-    if (clearTimeout(this.p), this.Ae = 1 / 0, this.E || !this.Q.size) return;
+  O() {
+    if (clearTimeout(this.p), this.Y = 1 / 0, this.C || !this.I.size) return;
     const time = now();
-    this.ie ? this.Ht(!0) : time >= this.k && (this.k = time + Math.min(2e3, this.rt));
-    const askAt = () => this.qe + this.Ut;
-    time >= askAt() && this.Us(), this.Ae = Math.min(this.re ? 1 / 0 : this.k, askAt() > time ? askAt() : 1 / 0), 
-    clearTimeout(this.p), this.Ae < 1 / 0 && !this.E && (this.p = setTimeout(() => this.x(), this.Ae - time));
+    this.Ae ? this.Gt(!0) : time >= this.until && (this.until = time + Math.min(2e3, this.it));
+    const askAt = () => this.qe + this.Ht;
+    time >= askAt() && this.Gs(), this.Y = Math.min(this.ae ? 1 / 0 : this.until, askAt() > time ? askAt() : 1 / 0);
+    for (const probe2 of [ ...this.I.values() ]) {
+      const left = probe2.he?.() ?? 1 / 0;
+      left > 0 ? this.Y = Math.min(this.Y, time + left) : (probe2.he = void 0, this.S());
+    }
+    clearTimeout(this.p), this.Y < 1 / 0 && !this.C && (this.p = setTimeout(() => this.O(), this.Y - time));
   }
-  Us() {
-    if ("connected" !== this.s.status || !this.Q.size) return;
+  Gs() {
+    if ("connected" !== this.s.status || !this.I.size) return;
     const sentAt = this.qe = now();
-    for (const probe2 of this.Q.values()) this.xe(probe2.J, {
+    for (const probe2 of this.I.values()) this.Se(probe2.H, {
       once: !0
     }).then(valid => {
-      valid || probe2.ir?.(), this.ot(sentAt);
+      valid || probe2.ai?.(), this.ot(sentAt);
     }, () => {});
   }
-  async xe(body, options, unreadable) {
+  async Se(body, options, unreadable) {
     try {
       const ok = await this.s.request(body, options);
       return !("valid" in ok) || ok.valid;
@@ -811,8 +815,8 @@ var Lease = class {
       return !1;
     }
   }
-  Ht(lapsed) {
-    lapsed !== this.re && (this.re = lapsed, this.j());
+  Gt(lapsed) {
+    lapsed !== this.ae && (this.ae = lapsed, this.S());
   }
 };
 
@@ -845,8 +849,8 @@ var keptMessage = ({id, data, from, name, at}) => freeze({
 var Replica = class {
   constructor() {
     this.session = null, this.entries = /* @__PURE__ */ new Map, this.peers = /* @__PURE__ */ new Map, 
-    this.locks = /* @__PURE__ */ new Map, this.W = /* @__PURE__ */ new Map, this.X = /* @__PURE__ */ new Map, 
-    this.Hs = (a, b) => {
+    this.locks = /* @__PURE__ */ new Map, this.W = /* @__PURE__ */ new Map, this.Z = /* @__PURE__ */ new Map, 
+    this.Qs = (a, b) => {
       const [x, y] = [ this.entries.get(a), this.entries.get(b) ];
       return x && y ? x.created_rev - y.created_rev || (a < b ? -1 : 1) : Number(!x) - Number(!y);
     };
@@ -865,44 +869,44 @@ var Replica = class {
       next: l.queue.slice(0, 10).map(w => w.owner)
     });
   }
-  or(last2) {
-    for (const [topic, list] of this.W) list.length === last2 && this.X.set(topic, {
+  hi(last2) {
+    for (const [topic, list] of this.W) list.length === last2 && this.Z.set(topic, {
       before: list[0].id
     });
   }
-  Gt(e) {
+  Qt(e) {
     const at = "key" in e ? `${e.store}\0${e.key}` : "";
     switch (e.type) {
      case "put":
-      return this.ar(at, e);
+      return this.ci(at, e);
 
      case "message":
       return void (e.id && this.W.set(e.topic, [ ...this.ht(e.topic), keptMessage(e) ]));
 
      case "message_deleted":
-      return this.X.get(e.topic)?.Qt?.add(e.id), void this.W.set(e.topic, this.ht(e.topic).filter(m => m.id !== e.id));
+      return this.Z.get(e.topic)?.Xt?.add(e.id), void this.W.set(e.topic, this.ht(e.topic).filter(m => m.id !== e.id));
 
      case "delete":
       return void this.entries.delete(at);
 
      case "lock":
-      return this.hr(at, e);
+      return this.li(at, e);
 
      case "session":
-      return this.W.clear(), this.X.clear(), void (this.session = "started" === e.state ? e.session : null);
+      return this.W.clear(), this.Z.clear(), void (this.session = "started" === e.state ? e.session : null);
 
      case "peer":
       "left" === e.state ? this.peers.delete(e.peer.peer) : this.peers.set(e.peer.peer, e.peer);
     }
   }
-  ar(at, e) {
+  ci(at, e) {
     e.delta && (e.value = patched(this.entries.get(at).value, e.delta), delete e.delta), 
     this.entries.set(at, e);
   }
   ht(topic) {
     return this.W.get(topic) ?? none;
   }
-  hr(at, e) {
+  li(at, e) {
     const old = this.locks.get(at);
     const lock = {
       holders: old?.holders ?? [],
@@ -919,13 +923,13 @@ var Replica = class {
 
 var Assigned = class {
   constructor(own, name) {
-    this._ = own, this.name = name, this.value = copy(own, name), this.q = copy(own, name);
+    this.E = own, this.name = name, this.value = copy(own, name), this.$ = copy(own, name);
   }
-  A() {
-    const own = copy(this._, this.name);
-    const changed = !equal(own, this.q);
-    if (changed && !equal(this.value, this.q)) throw badRequest(`${this.name} was changed both in the draft and outside`);
-    this.value = changed ? own : copy(this.value, this.name), this._ = this.q = 0;
+  q() {
+    const own = copy(this.E, this.name);
+    const changed = !equal(own, this.$);
+    if (changed && !equal(this.value, this.$)) throw badRequest(`${this.name} was changed both in the draft and outside`);
+    this.value = changed ? own : copy(this.value, this.name), this.E = this.$ = 0;
   }
 };
 
@@ -937,9 +941,9 @@ function checkRead(holder, member) {
 
 var Draft = class _Draft {
   constructor(base, beforeWrite) {
-    this.h = base, this.es = beforeWrite, this.i = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
-    this.Yt = /* @__PURE__ */ new Set, this.oe = /* @__PURE__ */ new Map, this.Zt = /* @__PURE__ */ new Map, 
-    this.Gs = !1, this.Xt = new Proxy({}, {
+    this.h = base, this.ts = beforeWrite, this.r = /* @__PURE__ */ new Map, this.read = /* @__PURE__ */ new Set, 
+    this.Zt = /* @__PURE__ */ new Set, this.ce = /* @__PURE__ */ new Map, this.es = /* @__PURE__ */ new Map, 
+    this.Xs = !1, this.Yt = new Proxy({}, {
       get: (_, k) => "symbol" == typeof k ? void 0 : this.get(k),
       set: (_, k, v) => this.set(k, v),
       has: (_, k) => "string" == typeof k && void 0 !== this.get(k),
@@ -958,47 +962,47 @@ var Draft = class _Draft {
     });
   }
   get(k, onlyOwn) {
-    if (this.i.has(k)) return this.i.get(k)?.value;
-    if (!has(this.h, k)) return this.Yt.add(k), onlyOwn ? void 0 : Object.prototype[k];
+    if (this.r.has(k)) return this.r.get(k)?.value;
+    if (!has(this.h, k)) return this.Zt.add(k), onlyOwn ? void 0 : Object.prototype[k];
     const v = this.h[k];
-    return isObject(v) ? getOrMake(this.oe, k, () => new _Draft(v, this.es)).Xt : (checkRead(this.h, k), 
-    this.read.add(k), Array.isArray(v) ? getOrMake(this.Zt, k, () => new Assigned(v, k)).value : v);
+    return isObject(v) ? getOrMake(this.ce, k, () => new _Draft(v, this.ts)).Yt : (checkRead(this.h, k), 
+    this.read.add(k), Array.isArray(v) ? getOrMake(this.es, k, () => new Assigned(v, k)).value : v);
   }
   set(k, v) {
     if ("symbol" == typeof k) throw badRequest("a key cannot be a symbol");
-    return void 0 === v ? this.delete(k) : (this.es?.(), this.i.set(k, new Assigned(v, k)), 
+    return void 0 === v ? this.delete(k) : (this.ts?.(), this.r.set(k, new Assigned(v, k)), 
     !0);
   }
   delete(k) {
-    return "symbol" == typeof k || (this.es?.(), has(this.h, k) ? this.i.set(k, void 0) : (this.i.delete(k), 
-    this.Yt.add(k))), !0;
+    return "symbol" == typeof k || (this.ts?.(), has(this.h, k) ? this.r.set(k, void 0) : (this.r.delete(k), 
+    this.Zt.add(k))), !0;
   }
   keys() {
-    this.Gs = !0;
-    const all = /* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.i.keys() ]);
-    return [ ...all ].filter(k => !this.i.has(k) || this.i.get(k));
+    this.Xs = !0;
+    const all = /* @__PURE__ */ new Set([ ...Object.keys(this.h), ...this.r.keys() ]);
+    return [ ...all ].filter(k => !this.r.has(k) || this.r.get(k));
   }
-  ts() {
-    const all = new Map([ ...this.i ].map(([k, v]) => [ k, v?.value ]));
-    for (const [k, {value}] of this.Zt) all.has(k) || equal(value, this.h[k]) || all.set(k, value);
+  ss() {
+    const all = new Map([ ...this.r ].map(([k, v]) => [ k, v?.value ]));
+    for (const [k, {value}] of this.es) all.has(k) || equal(value, this.h[k]) || all.set(k, value);
     return all;
   }
-  A() {
-    for (const part of [ this.oe, this.Zt, this.i ]) part.forEach(v => v?.A());
+  q() {
+    for (const part of [ this.ce, this.es, this.r ]) part.forEach(v => v?.q());
   }
-  get j() {
-    return this.ts().size > 0 || [ ...this.oe ].some(([k, d]) => !this.i.has(k) && d.j);
+  get S() {
+    return this.ss().size > 0 || [ ...this.ce ].some(([k, d]) => !this.r.has(k) && d.S);
   }
   value() {
-    if (!this.j) return this.h;
+    if (!this.S) return this.h;
     const result = {
       ...this.h
     };
-    for (const [k, d] of this.oe) put(result, k, d.value());
-    for (const [k, v] of this.ts()) void 0 === v ? delete result[k] : put(result, k, copy(v));
+    for (const [k, d] of this.ce) put(result, k, d.value());
+    for (const [k, v] of this.ss()) void 0 === v ? delete result[k] : put(result, k, copy(v));
     return result;
   }
-  Qs(patch, path, tested = !1, isReplaced = !1) {
+  Ys(patch, path, tested = !1, isReplaced = !1) {
     const test = (path2, value) => {
       tested || (isInexact(value) ? patch.Ke = !0 : patch.tests.push({
         op: "test",
@@ -1006,18 +1010,18 @@ var Draft = class _Draft {
         value
       }));
     };
-    const changes = isReplaced ? [] : [ ...this.ts() ];
-    const used = [ ...this.read, ...this.oe.keys(), ...changes.map(([k]) => k) ];
-    const missing = [ ...this.Yt ];
-    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Gs || missing.length > patch.Xs || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Ke = !0, 
+    const changes = isReplaced ? [] : [ ...this.ss() ];
+    const used = [ ...this.read, ...this.ce.keys(), ...changes.map(([k]) => k) ];
+    const missing = [ ...this.Zt ];
+    !missing.length && used.every(k => /^(\d+|-)$/.test(k)) && missing.push(""), (this.Xs || missing.length > patch.Zs || missing.some(k => has(this.h, k))) && (path ? test(path, this.h) : patch.Ke = !0, 
     tested = !0);
-    for (const k of tested ? [] : missing) patch.Xs--, patch.tests.push({
+    for (const k of tested ? [] : missing) patch.Zs--, patch.tests.push({
       op: "absent",
       path: pointer(path, k)
     });
     for (const k of this.read) test(pointer(path, k), unround(this.h, k));
-    for (const [k, d] of this.oe) d.Qs(patch, pointer(path, k), tested, isReplaced || this.i.has(k));
-    for (const [k, value] of changes) patch.Ys.push({
+    for (const [k, d] of this.ce) d.Ys(patch, pointer(path, k), tested, isReplaced || this.r.has(k));
+    for (const [k, value] of changes) patch.en.push({
       op: void 0 === value ? "remove" : "add",
       path: pointer(path, k),
       value
@@ -1093,100 +1097,100 @@ var keyExists = key => new ConclaveError("conflict", `the key ${key} exists`, "n
 var KeyDraft = class {
   constructor(place, entry, fallback) {
     this.d = place, this.entry = entry, this.ft = fallback, this.options = {}, this.read = !1, 
-    this.Le = !1, this.ct = !1, this.ae = [], this.ss = 0, this.lt = !1, this.ut = !1;
+    this.Le = !1, this.ct = !1, this.le = [], this.ns = 0, this.lt = !1, this.ut = !1;
   }
-  get ns() {
+  get is() {
     return this.entry ? this.entry.value : this.ft;
   }
-  en(own) {
+  sn(own) {
     const op = {
       initial: initialFor(own, this.ft),
       ...own,
       ...this.d,
       fence: this.fence
     };
-    return "remove" === own.do && checkRemoval(own, this.ns), 1 === this.ae.push(op) && (this.Zs = this.rs()), 
-    this.ss++, op;
+    return "remove" === own.do && checkRemoval(own, this.is), 1 === this.le.push(op) && (this.tn = this.rs()), 
+    this.ns++, op;
   }
-  get cr() {
-    return this.ss && this.ss * byteLength(JSON.stringify([ this.R() ]));
+  get di() {
+    return this.ns && this.ns * byteLength(JSON.stringify([ this._() ]));
   }
-  is() {
-    if (this.ae.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
+  os() {
+    if (this.le.length) throw badRequest(`${this.d.key} cannot be used after an atomic operation on it`);
   }
   N() {
-    if (this.is(), !this.he) return;
-    const {value} = this.he;
-    this.he = void 0, this.ut = !0, void 0 !== value && this.assign(value);
+    if (this.os(), !this.de) return;
+    const {value} = this.de;
+    this.de = void 0, this.ut = !0, void 0 !== value && this.assign(value);
   }
   get() {
-    this.N(), "deleted" === this.i && "deleted" === this.dt && void 0 !== this.ft && (this.i = this.dt = this.entry = this.F = void 0, 
+    this.N(), "deleted" === this.r && "deleted" === this.dt && void 0 !== this.ft && (this.r = this.dt = this.entry = this.F = void 0, 
     this.ut = !0);
-    const {entry, ns: old} = this;
-    if (this.read || (this.read = "deleted" === this.i && void 0 !== this.ft), !this.i) {
+    const {entry, is: old} = this;
+    if (this.read || (this.read = "deleted" === this.r && void 0 !== this.ft), !this.r) {
       const beforeWrite = () => {
-        refuseLate(), this.is();
+        refuseLate(), this.os();
       };
-      if (entry && isObject(old)) return (this.F ?? (this.F = new Draft(old, beforeWrite))).Xt;
+      if (entry && isObject(old)) return (this.F ?? (this.F = new Draft(old, beforeWrite))).Yt;
       this.read = !0, entry && checkRead(entry, "value"), void 0 !== old && (this.value ?? (this.value = new Assigned(old, this.d.key)));
     }
     return this.value?.value;
   }
-  lr() {
-    return this.N(), this.entry && !this.i && (this.ct = !0), this.exists;
+  ui() {
+    return this.N(), this.entry && !this.r && (this.ct = !0), this.exists;
   }
   set(value, options) {
     if (this.N(), options.absent) {
       if (this.exists) throw keyExists(this.d.key);
       this.read = !0;
     }
-    this.i = "set", this.value = new Assigned(value, this.d.key), this.options = options;
+    this.r = "set", this.value = new Assigned(value, this.d.key), this.options = options;
   }
   assign(value, dependOnAll = !1) {
-    this.N(), this.read || (this.read = dependOnAll), "set" !== this.i && (this.i = this.entry && "deleted" !== this.i ? "changed" : "set"), 
+    this.N(), this.read || (this.read = dependOnAll), "set" !== this.r && (this.r = this.entry && "deleted" !== this.r ? "changed" : "set"), 
     this.value = new Assigned(value, this.d.key);
   }
   delete(dependOnAll = !1) {
-    this.N(), this.read || (this.read = dependOnAll), this.i = "deleted", this.value = void 0, 
+    this.N(), this.read || (this.read = dependOnAll), this.r = "deleted", this.value = void 0, 
     this.options = {};
   }
-  A(hasOperations) {
-    this.ut || (this.ut = hasOperations && !this.entry && "set" === this.dt), this.dt = this.i, 
-    this.ae.length && !equal(this.Zs, this.rs()) && this.is(), this.F?.A(), this.value?.A(), 
-    this.ae.length && (this.he = {
-      value: this.R()
-    }), this.ae = [];
+  q(hasOperations) {
+    this.ut || (this.ut = hasOperations && !this.entry && "set" === this.dt), this.dt = this.r, 
+    this.le.length && !equal(this.tn, this.rs()) && this.os(), this.F?.q(), this.value?.q(), 
+    this.le.length && (this.de = {
+      value: this._()
+    }), this.le = [];
   }
   get exists() {
-    return void 0 !== this.R();
+    return void 0 !== this._();
   }
-  dr(time) {
+  expiry(time) {
     const {ttl} = this.options;
-    return "set" !== this.i ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
+    return "set" !== this.r ? this.entry?.expires_at : ttl ? new Date(time + ttl).toJSON() : void 0;
   }
-  os(peer, self = peer) {
+  as(peer, self = peer) {
     this.N(), this.read = !0;
-    const bound = "set" === this.i ? this.options.bind : this.entry?.bound_to;
+    const bound = "set" === this.r ? this.options.bind : this.entry?.bound_to;
     return !!peer && this.exists && peer === (!0 === bound ? self : bound);
   }
-  get tn() {
-    return !this.i && (this.F ? this.F.j : !!this.value && !equal(this.value.value, this.ns));
+  get nn() {
+    return !this.r && (this.F ? this.F.S : !!this.value && !equal(this.value.value, this.is));
   }
-  R() {
-    let value = this.he ? this.he.value : this.rs();
-    for (const op of this.ae) {
+  _() {
+    let value = this.de ? this.de.value : this.rs();
+    for (const op of this.le) {
       const next = predict(op, void 0 === value ? op.initial : value);
       void 0 !== next ? value = next : this.lt || (this.lt = "remove" !== op.do);
     }
     return value;
   }
   rs() {
-    if (this.F && !this.i) return this.F.value();
-    const value = this.i || this.tn ? this.value?.value : this.entry?.value;
+    if (this.F && !this.r) return this.F.value();
+    const value = this.r || this.nn ? this.value?.value : this.entry?.value;
     return value && copy(value);
   }
-  as(ifs, then, peeks, absentLeft) {
-    const {entry, F: draft, options, fence, i: written, tn: changedInPlace} = this;
+  hs(ifs, then, peeks, absentLeft) {
+    const {entry, F: draft, options, fence, r: written, nn: changedInPlace} = this;
     const value = this.value?.value;
     const unchanged = entry ? entry.rev ? {
       rev: entry.rev
@@ -1198,11 +1202,11 @@ var KeyDraft = class {
     const dependsOnRevision = this.read || this.Le || !(!written || !draft);
     const patch = {
       tests: [],
-      Ys: [],
+      en: [],
       Ke: dependsOnRevision,
-      Xs: absentLeft
+      Zs: absentLeft
     };
-    if (draft?.Qs(patch, "", patch.Ke), !written && !changedInPlace) {
+    if (draft?.Ys(patch, "", patch.Ke), !written && !changedInPlace) {
       const {tests} = patch;
       const fits = tests.length && JSON.stringify([ ifs, tests ]).length < 40 * absentLeft;
       return void (fits && !patch.Ke ? ifs.push({
@@ -1230,7 +1234,7 @@ var KeyDraft = class {
     };
     if (!written && draft) then.push({
       do: "patch",
-      ops: [ ...patch.tests, ...patch.Ys ],
+      ops: [ ...patch.tests, ...patch.en ],
       ...rest
     }); else if ("deleted" === written) then.push({
       do: "delete",
@@ -1267,35 +1271,35 @@ function placeOf(store2, key) {
 }
 
 function refuseLate() {
-  if (!Transaction.O) throw badRequest("the transaction is over; use it only inside its function");
+  if (!Transaction.k) throw badRequest("the transaction is over; use it only inside its function");
 }
 
 var _Transaction = class _Transaction {
   constructor(base) {
     this.h = base, this.keys = /* @__PURE__ */ new Map, this.D = /* @__PURE__ */ new Set, 
-    this.Y = [], this.pt = /* @__PURE__ */ new Map, this.mt = /* @__PURE__ */ new Map, 
-    this.q = /* @__PURE__ */ new Map, this.ur = /* @__PURE__ */ new Map, this.sn = !1, 
-    this.nn = 0;
+    this.ee = [], this.pt = /* @__PURE__ */ new Map, this.mt = /* @__PURE__ */ new Map, 
+    this.$ = /* @__PURE__ */ new Map, this.fi = /* @__PURE__ */ new Map, this.rn = !1, 
+    this.on = 0;
   }
   key(at, fence) {
     const id = placeId(at);
-    this.D.has(id) || this.q.set(id, this.yt(at)), this.D.add(id);
-    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.ce(at), this.h.hs(at)));
+    this.D.has(id) || this.$.set(id, this.yt(at)), this.D.add(id);
+    const k = getOrMake(this.keys, id, () => new KeyDraft(at, this.h.V(at), this.h.cs(at)));
     return k.fence = fence ?? k.fence, k;
   }
   yt(at) {
     const id = placeId(at);
-    return this.D.has(id) ? this.q.get(id) : this.rn(at);
+    return this.D.has(id) ? this.$.get(id) : this.an(at);
   }
-  rn(at) {
+  an(at) {
     const key = this.keys.get(placeId(at));
-    return key ? key.R() : this.h.ce(at)?.value;
+    return key ? key._() : this.h.V(at)?.value;
   }
-  on(at) {
+  hn(at) {
     const key = this.key(at);
     return key.N(), key.Le = !0, freeze(this.yt(at));
   }
-  fr(at) {
+  pi(at) {
     for (const [id, k] of this.keys) id.startsWith(placeId(at)) && k.N();
     const entries = this.h.gt(at);
     const max_rev = entries.reduce((max, e) => Math.max(max, e.rev), 0);
@@ -1322,43 +1326,43 @@ var _Transaction = class _Transaction {
       fences: fences[0] && Object.fromEntries(fences)
     });
   }
-  Z(call) {
-    this.D.clear(), this.q.clear(), _Transaction.O = !0;
+  te(call) {
+    this.D.clear(), this.$.clear(), _Transaction.k = !0;
     try {
-      const {length} = this.Y;
+      const {length} = this.ee;
       const result = call(this);
-      for (const id of this.D) this.keys.get(id).A(this.Y.length > length);
-      return this.pr(), result;
+      for (const id of this.D) this.keys.get(id).q(this.ee.length > length);
+      return this.mi(), result;
     } finally {
-      _Transaction.O = !1;
+      _Transaction.k = !1;
     }
   }
-  pr() {
-    const {ur: created} = this;
-    const made = [ ...this.D ].filter(id => void 0 === this.q.get(id)).map(id => this.keys.get(id));
+  mi() {
+    const {fi: created} = this;
+    const made = [ ...this.D ].filter(id => void 0 === this.$.get(id)).map(id => this.keys.get(id));
     const keys = made.filter(k => k.exists);
-    this.sn || (this.sn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
+    this.rn || (this.rn = keys.some(k => k.entry || k.d.key < (created.get(k.d.store) ?? "")));
     for (const {d: place} of keys) place.key > (created.get(place.store) ?? "") && created.set(place.store, place.key);
   }
   add(op) {
-    this.Y.push(op);
+    this.ee.push(op);
   }
-  get an() {
+  get cn() {
     return [ ...this.keys.values() ].some(k => k.ut);
   }
-  mr() {
+  yi() {
     const {h: base, keys} = this;
     return {
-      hs: at => base.hs(at),
-      V: base.V,
+      cs: at => base.cs(at),
+      B: base.B,
       gt: at => base.gt(at).map(e => ({
         ...e,
         rev: 0
       })),
-      ce: at => {
+      V: at => {
         const key = keys.get(placeId(at));
-        if (!key) return base.ce(at);
-        const value = key.R();
+        if (!key) return base.V(at);
+        const value = key._();
         return void 0 === value ? void 0 : {
           value
         };
@@ -1366,15 +1370,15 @@ var _Transaction = class _Transaction {
     };
   }
   get size() {
-    return this.keys.size + this.Y.length + this.pt.size + this.mt.size;
+    return this.keys.size + this.ee.length + this.pt.size + this.mt.size;
   }
-  get hn() {
-    return this.h.V?.includes("sums_only");
+  get ln() {
+    return this.h.B?.includes("sums_only");
   }
-  get yr() {
-    return (this.hn ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.cr, 0);
+  get gi() {
+    return (this.ln ? 4 << 20 : 1 << 20) / [ ...this.keys.values() ].reduce((sum, k) => sum + k.di, 0);
   }
-  as() {
+  hs() {
     const ifs = [ ...this.pt.values() ];
     const then = [ ...this.mt.values() ];
     const peeks = [];
@@ -1382,123 +1386,123 @@ var _Transaction = class _Transaction {
       const isUnder = prefixes => [ ...prefixes.keys() ].some(start => id.startsWith(start));
       const [ownIfs, ownPeeks] = isUnder(this.pt) ? [ [], [] ] : [ ifs, peeks ];
       const ops = [];
-      k.as(ownIfs, ops, ownPeeks, this.h.V?.includes("absent_fields") ? 100 : 0);
+      k.hs(ownIfs, ops, ownPeeks, this.h.B?.includes("absent_fields") ? 100 : 0);
       for (const op of ops) isUnder(this.mt) && (op.if && ownIfs.push({
         ...k.d,
         ...op.if
       }), op.if = void 0, "delete" === op.do) || then.push(op);
     }
-    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.nn = peeks.length, then.push(...this.Y), 
+    return ifs.push(...peeks.splice(0, 128 - ifs.length)), this.on = peeks.length, then.push(...this.ee), 
     {
       ...ifs.length && {
         if: ifs
       },
       then,
-      ...this.hn && {
+      ...this.ln && {
         sums_only: !0
       }
     };
   }
 };
 
-_Transaction.O = !1;
+_Transaction.k = !1;
 
 var Transaction = _Transaction;
 
 var Answer = class _Answer extends Promise {
   constructor() {
-    super(...arguments), this.cn = !1;
+    super(...arguments), this.dn = !1;
   }
   static get [Symbol.species]() {
     return Promise;
   }
   then(ok, failed2) {
-    return this.cn = !0, super.then(ok, failed2);
+    return this.dn = !0, super.then(ok, failed2);
   }
   static of(start, report) {
     const answer = new _Answer(start);
     return Promise.prototype.then.call(answer, void 0, e => {
-      setTimeout(() => answer.cn || report(e));
+      setTimeout(() => answer.dn || report(e));
     }), answer;
   }
 };
 
 var Writer = class {
   constructor(base, link) {
-    this.h = base, this.M = link, this.c = [], this.Ie = [], this.We = !1, this.ee = !1, 
-    this.le = 0, this.Fe = 0, this.vt = 0, this.ln = [], this.u = new Transaction(base);
+    this.h = base, this.R = link, this.c = [], this.Ie = [], this.We = !1, this.se = !1, 
+    this.ue = 0, this.Fe = 0, this.vt = 0, this.un = [], this.u = new Transaction(base);
   }
-  get dn() {
-    return this.ee;
+  get fn() {
+    return this.se;
   }
-  get U() {
-    return this.ee || this.c.length > 0;
+  get G() {
+    return this.se || this.c.length > 0;
   }
   get l() {
     return this.Ie.flatMap(f => f.Ne);
   }
-  cs(place) {
+  ls(place) {
     return this.u.keys.get(place);
   }
   call(run, {deadline = 1e4, optimistic = !0} = {}, traits) {
     return Answer.of((resolve, reject) => {
-      const refused = Transaction.O ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.E;
+      const refused = Transaction.k ? badRequest("the function that changes the state must not be async, or write elsewhere") : this.C;
       if (refused) return reject(refused);
       const call = {
         ...traits,
-        Z: run,
-        un: 0,
+        te: run,
+        pn: 0,
         optimistic,
-        fe: !1,
-        k: performance.now() + deadline,
+        me: !1,
+        until: performance.now() + deadline,
         resolve,
         reject
       };
-      deadline < 2 ** 31 && (call.p = setTimeout(() => this.ls(), deadline)), this.U || (this.vt = 0), 
-      this.c.push(call), optimistic && this.ds(call), call.fe || this.pe();
-    }, e => this.M.m(e));
+      deadline < 2 ** 31 && (call.p = setTimeout(() => this.ds(), deadline)), this.G || (this.vt = 0), 
+      this.c.push(call), optimistic && this.us(call), call.me || this.ye();
+    }, e => this.R.m(e));
   }
-  Z(tx, call) {
-    for (const {me: loss} of call.g ?? []) if (loss) throw loss;
-    this.O = tx;
+  te(tx, call) {
+    for (const {ge: loss} of call.g ?? []) if (loss) throw loss;
+    this.k = tx;
     try {
-      return tx.Z(call.Z);
+      return tx.te(call.te);
     } finally {
-      this.O = void 0;
+      this.k = void 0;
     }
   }
-  ds(call) {
+  us(call) {
     try {
-      this.Z(this.u, call);
+      this.te(this.u, call);
     } catch (e) {
-      return this.P([ call ], e), this.ye();
+      return this.P([ call ], e), this.ve();
     }
-    this.M.j(this.u.D);
+    this.R.S(this.u.D);
   }
-  ye() {
+  ve() {
     const before2 = this.u;
-    this.u = this.fn([ ...this.l, ...this.c ].filter(c => c.optimistic)).ge, this.M.j(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.u.keys.keys() ]));
+    this.u = this.mn([ ...this.l, ...this.c ].filter(c => c.optimistic)).be, this.R.S(/* @__PURE__ */ new Set([ ...before2.keys.keys(), ...this.u.keys.keys() ]));
   }
-  fn(calls, enough = 1 / 0, base = this.h) {
+  mn(calls, enough = 1 / 0, base = this.h) {
     for (;;) {
       const tx = new Transaction(base);
       const results = [];
       const uses = [];
       try {
         const splits = enough < 1 / 0 && this.vt < 10;
-        const mustSplit = () => splits && tx.sn || enough < 1 / 0 && tx.an;
+        const mustSplit = () => splits && tx.rn || enough < 1 / 0 && tx.cn;
         for (;results.length < calls.length && tx.size < enough && !mustSplit(); ) {
-          const before2 = tx.Y.length;
-          results.push(this.Z(tx, calls[results.length])), uses.push([ ...tx.D, ...tx.Y.slice(before2) ]);
+          const before2 = tx.ee.length;
+          results.push(this.te(tx, calls[results.length])), uses.push([ ...tx.D, ...tx.ee.slice(before2) ]);
         }
         if (calls.length = results.length, !mustSplit() || calls.length < 2) return {
-          ge: tx,
+          be: tx,
           results,
-          pn: uses
+          yn: uses
         };
         this.vt++, calls.pop();
       } catch (e) {
-        if (enough < 1 / 0 && tx.an) {
+        if (enough < 1 / 0 && tx.cn) {
           calls.length = results.length;
           continue;
         }
@@ -1507,53 +1511,54 @@ var Writer = class {
       }
     }
   }
-  pe() {
-    if (this.M.us() && this.c.length) return this.We ? queueMicrotask(() => this.fs(this.We)) : void (this.ee || this.ue || (this.ee = !0, 
+  ye() {
+    if (this.R.fs() && this.c.length) return this.We ? queueMicrotask(() => this.ps(this.We)) : void (this.se || this.pe || (this.se = !0, 
     queueMicrotask(() => {
-      for (;this.de && this.Ie.length < 32 && this.lt(this.c[0]); ) this.ps(!0);
-      this.Ie.length || this.ps();
+      const isWary = call => call?.vi || this.fe && this.lt(call);
+      for (;this.Ie.length < 32 && isWary(this.c[0]); ) this.ms(!0);
+      this.Ie.length || this.ms();
     })));
   }
   lt(call) {
     const tx = new Transaction(this.h);
     try {
-      call && this.Z(tx, call);
+      call && this.te(tx, call);
     } catch {
       return !1;
     }
     return [ ...tx.keys.values() ].some(k => k.lt);
   }
-  fs(on) {
-    for (this.We = on; on && this.M.us() && this.c.length; ) this.ps();
-    this.bt(), this.pe();
+  ps(on) {
+    for (this.We = on; on && this.R.fs() && this.c.length; ) this.ms();
+    this.bt(), this.ye();
   }
-  async ps(expectsRefusal) {
+  async ms(expectsRefusal) {
     const {Ie: flights} = this;
-    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.ge.mr();
-    let calls = this.c.slice(0, expectsRefusal || this.le > flights.length ? 1 : this.de);
+    const base = expectsRefusal ? void 0 : flights[flights.length - 1]?.be.yi();
+    let calls = this.c.slice(0, expectsRefusal || this.ue > flights.length ? 1 : this.fe);
     const guards = calls[0]?.g;
     const otherAt = calls.findIndex(c => c.g !== guards);
     otherAt > 0 && (calls.length = otherAt);
-    const requestAt = calls.findIndex(c => c.Cs);
+    const requestAt = calls.findIndex(c => c._s);
     let body;
     let flight;
     for (requestAt >= 0 && (calls.length = requestAt || 1); ;) {
       flight = {
         Ne: calls,
-        ...this.fn(calls, 100, base)
-      }, body = flight.ge.as();
-      const size = flight.ge.size + (guards?.length ?? 0);
+        ...this.mn(calls, 100, base)
+      }, body = flight.be.hs();
+      const size = flight.be.size + (guards?.length ?? 0);
       const isDivisible = !this.We && 2 * body.then.length > calls.length;
-      const length = isDivisible && this.M.Dt?.() || 1048576;
-      const fits = Math.min(length / JSON.stringify(body).length, flight.ge.yr);
+      const length = isDivisible && this.R.Vt?.() || 1048576;
+      const fits = Math.min(length / JSON.stringify(body).length, flight.be.gi);
       if (calls.length < 2 || size <= 128 && fits >= 1) break;
       calls = calls.slice(0, Math.max(1, calls.length * Math.min(fits, size > 128 ? .5 : .9)));
     }
-    this.ee = !0, flight.mn = body.then, flights.push(flight);
+    this.se = !0, flight.gn = body.then, flights.push(flight);
     const sent = new Set(calls);
     this.c = this.c.filter(c => !sent.has(c));
     try {
-      if (0 === requestAt) await calls[0].Cs(); else if (body.then.length || body.if) {
+      if (0 === requestAt) await calls[0]._s(); else if (body.then.length || body.if) {
         const hasRead = body.if;
         guards && (body.if = [ ...guards.map(({at, fence}) => ({
           ...at,
@@ -1561,128 +1566,129 @@ var Writer = class {
         })), ...hasRead ?? [] ]);
         const writesTooMuch = body.then.length > 128;
         if (writesTooMuch || (body.if ?? []).length > 128) throw badRequest(`a transaction can ${writesTooMuch ? "write" : "read"} at most 128 keys`);
-        const answer = await this.M.send({
+        const answer = await this.R.send({
           do: "txn",
           ...body
         });
         if (!1 === answer.applied) throw guards && !hasRead ? new ConclaveError("stale_fence", "the servers have refused the fence of the lock") : new ConclaveError("conflict", "others have changed what this write depends on");
         for (const [i, c] of calls.entries()) {
-          const result = c.ve && answer.results[body.then.indexOf(flight.pn[i][1])];
+          const result = c.ne && answer.results[body.then.indexOf(flight.yn[i][1])];
           result && !isRounded(result, "value", unsafe) && (flight.results[i] = result.value);
         }
-        flight.ge.nn && this.M.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
+        flight.be.on && this.R.m(badRequest("a write was applied, but has read too many keys to check all: use tx.entries"));
       }
     } catch (e) {
       flight.error = e;
     }
-    flight.ms = !0, flights.every(f => f.ms) && this.gr();
+    flight.ys = !0, flights.every(f => f.ys) && this.bi();
   }
-  gr() {
+  bi() {
     const flights = this.Ie.splice(0);
-    flights.some(f => !f.error) && (this.de = void 0);
+    flights.some(f => !f.error) && (this.fe = void 0);
     for (const {Ne: calls, results} of flights.filter(f => !f.error)) {
-      this.Fe = 0, this.le = Math.max(0, this.le - 1);
-      for (const [i, c] of calls.entries()) this.A(c, () => c.resolve(results[i]));
+      this.Fe = 0, this.ue = Math.max(0, this.ue - 1);
+      for (const [i, c] of calls.entries()) this.q(c, () => c.resolve(results[i]));
     }
     let overtaken = !1;
     for (const flight of flights.reverse()) {
       const {Ne: calls, error} = flight;
       error && overtaken ? (this.P(isAtomicRefusal(flight, error) ? condemned(flight, error) : calls, error), 
-      this.P(calls, notApplied())) : error && this.Pe(flight, error), overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
+      this.P(calls, notApplied())) : error && this.je(flight, error), overtaken || (overtaken = !error || "unknown" === error.retry || "unknown_outcome" === error.code);
     }
-    this.ee = !1, this.M.ms(), this.c.some(c => c.ys) && this.ls(), this.pe(), this.bt();
+    this.se = !1, this.R.ys(), this.c.some(c => c.gs) && this.ds(), this.ye(), this.bt();
   }
-  Pe(flight, e) {
+  je(flight, e) {
     const {Ne: calls} = flight;
-    const open = calls.filter(c => !c.fe);
+    const open = calls.filter(c => !c.me);
     const isFinal = isAtomicRefusal(flight, e);
     const isStale = "conflict" === e.code && !isHiddenConflict(e) && !isFinal;
     if (isStale || "safe" === e.retry || "wrong_type" === e.code && !isFinal && this.Fe < 3) {
       if (this.c.unshift(...open), this.Fe++, isStale) {
-        for (const c of open) c.yn || c.ve || c.un++;
-        for (const c of this.c) c.ys = !0;
-        const atomics = open.findIndex(c => !c.ve);
-        atomics > 0 && (this.de = atomics);
+        for (const c of open) c.vn || c.ne || c.pn++;
+        for (const c of this.c) c.gs = !0;
+        const atomics = open.findIndex(c => !c.ne);
+        atomics > 0 && (this.fe = atomics);
       }
       const wait = "safe" === e.retry ? Number(e.details.retry_after_ms ?? 50) : 0;
       const more = this.Fe > 3 || wait ? Math.random() * Math.min(1e3, 5 * 2 ** this.Fe) : 0;
       if (!(wait + more)) return;
-      clearTimeout(this.ue), this.ue = setTimeout(() => {
-        this.ue = void 0, this.pe();
+      clearTimeout(this.pe), this.pe = setTimeout(() => {
+        this.pe = void 0, this.ye();
       }, wait + more);
     } else if (calls.length > 1 && "never" === e.retry && "session_ended" !== e.code && "unknown_outcome" !== e.code) {
       this.c.unshift(...open);
-      for (const c of this.c) c.ys = !0;
+      for (const c of this.c) c.gs = !0;
       const bad = condemned(flight, e);
       const passed = isFinal && calls.indexOf(bad[0]);
-      bad.length ? this.de = passed || Math.min(calls.length - bad.length, 32) || void 0 : /^(result|work)_bytes$/.test(e.details.limit) ? this.de = calls.length >> 1 : this.le = open.length, 
+      if (bad.length ? this.fe = passed || Math.min(calls.length - bad.length, 32) || void 0 : /^(result|work)_bytes$/.test(e.details.limit) ? this.fe = calls.length >> 1 : this.ue = open.length, 
+      "step" === e.details.reason) for (const c of open) c.vi = c.ne;
       this.vt = 10, this.P(bad, e);
-    } else this.le = Math.max(0, this.le - 1), this.P(open, e);
+    } else this.ue = Math.max(0, this.ue - 1), this.P(open, e);
   }
-  A(call, how) {
-    call.fe || (call.fe = !0, clearTimeout(call.p), how());
+  q(call, how) {
+    call.me || (call.me = !0, clearTimeout(call.p), how());
   }
   P(calls, e) {
-    for (const c of calls) this.A(c, () => c.reject(e));
-    this.c = this.c.filter(c => !c.fe), this.bt();
+    for (const c of calls) this.q(c, () => c.reject(e));
+    this.c = this.c.filter(c => !c.me), this.bt();
   }
-  ls() {
-    const due = c => performance.now() + 5 >= c.k;
-    const isHealthy = this.M.us();
+  ds() {
+    const due = c => performance.now() + 5 >= c.until;
+    const isHealthy = this.R.fs();
     this.P(this.l.filter(due).filter(c => {
-      const left = c.k + 2e3 - performance.now();
-      return !(!c.fe && c.ys && isHealthy && !(left <= 5) && (clearTimeout(c.p), c.p = setTimeout(() => this.ls(), left), 
+      const left = c.until + 2e3 - performance.now();
+      return !(!c.me && c.gs && isHealthy && !(left <= 5) && (clearTimeout(c.p), c.p = setTimeout(() => this.ds(), left), 
       1));
     }), new ConclaveError("unknown_outcome", "no server has responded in time; the write may be applied", "unknown"));
     const waiting = this.c.filter(due);
-    waiting.length && (this.P(waiting.filter(c => c.un > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
-    this.P(waiting, notApplied()), this.ye());
+    waiting.length && (this.P(waiting.filter(c => c.pn > (isHealthy ? 0 : 3)), new ConclaveError("conflict", "others keep changing what it reads; use an atomic operation such as add, or a lock, whose queue is fair", "safe")), 
+    this.P(waiting, notApplied()), this.ve());
   }
   y(e) {
-    this.P(this.c, e), this.ye();
+    this.P(this.c, e), this.ve();
   }
   end(e) {
-    this.E = e, clearTimeout(this.ue), this.ue = void 0, this.P(this.l, "session_ended" === e.code ? e : mayBeApplied(e)), 
-    this.P(this.c, e), this.ye();
+    this.C = e, clearTimeout(this.pe), this.pe = void 0, this.P(this.l, "session_ended" === e.code ? e : mayBeApplied(e)), 
+    this.P(this.c, e), this.ve();
   }
-  vr() {
+  wi() {
     return new Promise(done => {
-      this.ln.push(done), this.bt();
+      this.un.push(done), this.bt();
     });
   }
   bt() {
-    !this.We && this.ee || this.c.length || this.ln.splice(0).forEach(done => done());
+    !this.We && this.se || this.c.length || this.un.splice(0).forEach(done => done());
   }
 };
 
 var notApplied = () => unavailable("no server has applied the write in time");
 
-var isAtomicRefusal = ({mn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
+var isAtomicRefusal = ({gn: operations}, {code, details}) => /^(conflict|wrong_type)$/.test(code) && /^(add|append|remove|update)$/.test(operations?.[details.index]?.do);
 
 function condemned(flight, e) {
-  const {Ne: calls, pn: uses, mn: operations} = flight;
+  const {Ne: calls, yn: uses, gn: operations} = flight;
   const {code, details} = e;
   const op = operations?.[details.index];
   if (isAtomicRefusal(flight, e)) {
     const first = uses.findIndex(used => used.includes(op));
     let end = first + 1;
-    for (;calls[first].ve && calls[end]?.ve && equal(uses[end], uses[first]); ) end++;
+    for (;calls[first].ne && calls[end]?.ne && equal(uses[end], uses[first]); ) end++;
     return calls.slice(first, end);
   }
-  const isOfOneWrite = "limit_exceeded" === code ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists)$/.test(details.reason);
+  const isOfOneWrite = "limit_exceeded" === code ? /^((value|message|session)_bytes|keys_per_store)$/.test(details.limit) : /^(forbidden|locked|stale_fence|bad_request)$/.test(code) && !/^(condition|exists|step)$/.test(details.reason);
   if (!op || !isOfOneWrite) return [];
   const place = placeId(op);
   const users = calls.filter((_, i) => uses[i].some(used => used === op || used === place));
-  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.ve ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.yn);
+  return users.length < 2 ? users : !/^(locked|stale_fence)$/.test(code) || operations.some(other => "release" === other.do) ? [] : users.filter(c => c.ne ? uses[calls.indexOf(c)][1].fence === op.fence : "locked" === code && c.vn);
 }
 
 var Core = class extends Emitter {
   constructor(options, watch, defaultAt) {
-    super(), this.watch = watch, this.hs = defaultAt, this.t = new Replica, this.B = /* @__PURE__ */ new Map, 
-    this.wt = /* @__PURE__ */ new Map, this.node = "", this.V = [], this.kt = 0, this.u = /* @__PURE__ */ new Map, 
-    this.De = /* @__PURE__ */ new Map, this.vn = 0, this.Ve = [], this.Ot = !1, this.z = !1, 
-    this.xt = {}, this.r = new Writer(this, {
-      Dt: () => this.s.w.Dt(),
+    super(), this.watch = watch, this.cs = defaultAt, this.t = new Replica, this.z = /* @__PURE__ */ new Map, 
+    this.wt = /* @__PURE__ */ new Map, this.node = "", this.B = [], this.kt = 0, this.u = /* @__PURE__ */ new Map, 
+    this.De = /* @__PURE__ */ new Map, this.wn = 0, this.Ve = [], this.Ot = !1, this.J = !1, 
+    this.xt = {}, this.i = new Writer(this, {
+      Vt: () => this.s.w.Vt(),
       send: async body => {
         try {
           const sentAt = now();
@@ -1693,22 +1699,22 @@ var Core = class extends Emitter {
           if (/\.(initial|path|min|max|max_length)$/.test(e.details?.field)) throw this.St(e, "bounds");
           throw lists ? this.St(e, "prefix_conditions") : e;
         } finally {
-          this.z || await new Promise(done => {
+          this.J || await new Promise(done => {
             const stop = this.n("complete", () => done(stop()));
           });
         }
       },
-      us: () => "connected" === this.s?.status && this.z,
+      fs: () => "connected" === this.s?.status && this.J,
       m: e => this.m(e),
-      j: places => this.update(() => {
-        for (const p of places) this.ds(p);
+      S: places => this.update(() => {
+        for (const p of places) this.us(p);
       }),
-      ms: () => this.update(() => {
-        this.Ot = !1, this.bn(), this.r.ye();
+      ys: () => this.update(() => {
+        this.Ot = !1, this.kn(), this.i.ve();
       })
     }), this.s = new Connection(options, this), this.f = new Lease(this.s, () => this.a("lease"), () => "detached" === this.t.peers.get(this.self)?.state);
   }
-  ce(at) {
+  V(at) {
     return this.t.entries.get(placeId(at));
   }
   gt({store: store2, key}) {
@@ -1717,32 +1723,32 @@ var Core = class extends Emitter {
   value(place) {
     return this.u.has(place) ? this.u.get(place) : this.t.entries.get(place)?.value;
   }
-  wn(peer) {
+  On(peer) {
     const self = this.t.peers.get(this.self);
     return peer?.peer !== this.self && !("detached" === peer?.state && isSamePerson(self, peer));
   }
-  ds(place) {
-    this.vs(place);
-    const written = this.r.cs(place);
-    written ? this.u.set(place, written.R()) : this.u.delete(place);
+  us(place) {
+    this.bs(place);
+    const written = this.i.ls(place);
+    written ? this.u.set(place, written._()) : this.u.delete(place);
   }
-  vs(place) {
+  bs(place) {
     this.De.has(place) || this.De.set(place, [ this.value(place), this.t.entries.get(place) ]), 
-    this.kn(place);
+    this.xn(place);
   }
-  kn(place) {
+  xn(place) {
     const store2 = storeOf(place);
     this.wt.set(store2, (this.wt.get(store2) ?? 0) + 1);
   }
   update(change) {
-    this.vn++;
+    this.wn++;
     try {
       change();
     } finally {
-      --this.vn || this.br();
+      --this.wn || this.ki();
     }
   }
-  br() {
+  ki() {
     const changed = [];
     const rewritten = /* @__PURE__ */ new Set;
     for (const [place, [old, entry]] of this.De) {
@@ -1750,7 +1756,7 @@ var Core = class extends Emitter {
       const value = reuse(old, fresh);
       value !== fresh && (this.u.has(place) ? this.u.set(place, value) : this.t.entries.get(place).value = value), 
       freeze(value), value !== old ? changed.push(place) : entry?.rev !== this.t.entries.get(place)?.rev && rewritten.add(storeOf(place)), 
-      this.kn(place);
+      this.xn(place);
     }
     const touched = [ ...this.De.keys() ];
     this.De.clear();
@@ -1760,14 +1766,14 @@ var Core = class extends Emitter {
     for (const s of stores) this.a(`store ${s}`);
     for (const s of rewritten) stores.has(s) || this.a(`metadata ${s}`);
   }
-  On(what) {
+  Sn(what) {
     if ("connected" !== this.s.status) return Promise.resolve();
     let stop;
     const disconnected = new Promise(done => stop = this.n("status", done));
     return Promise.race([ what, disconnected ]).then(stop);
   }
   St(e, feature) {
-    return "bad_request" !== e.code || this.V.includes(feature) ? e : this.Pt(feature);
+    return "bad_request" !== e.code || this.B.includes(feature) ? e : this.Pt(feature);
   }
   Pt(feature) {
     return badRequest(`node ${this.node} is too old for ${feature}; upgrade the cluster`);
@@ -1776,61 +1782,61 @@ var Core = class extends Emitter {
     this.$e.has("error") ? this.a("error", e) : console.error(e);
   }
   rev() {
-    return this.z ? this.gs : void 0;
+    return this.J ? this.vs : void 0;
   }
-  Yn(ok, anew) {
+  ei(ok, anew) {
     const before2 = this.self;
-    this.self = ok.peer, this.node = ok.node, this.V = ok.features ?? [], this.gn = ok.ignored?.includes("kept_last") ? void 0 : this.watch.be.messages, 
+    this.self = ok.peer, this.node = ok.node, this.B = ok.features ?? [], this.bn = ok.ignored?.includes("kept_last") ? void 0 : this.watch.we.messages, 
     this.kt++, ok.options?.includes("peer_count") || (this.peerCount = void 0), ok.peer && ok.ignored?.includes("keep") && this.m(this.Pt("kept_messages")), 
     ok.peer && ok.ignored?.some(member => /^(lasting|grace_ms|linger_ms)$/.test(member)) && this.m(this.Pt("lasting, grace and linger")), 
-    anew && before2 && (this.xt.newPeer = !0, this.a("locks lost")), ok.stream_resumed || (this.z = !1, 
+    anew && before2 && (this.xt.newPeer = !0, this.a("locks lost")), ok.stream_resumed || (this.J = !1, 
     this.Ve.push({
       reset: "reconnected"
-    })), this.Ot = this.r.dn, this.f.qt(this.s.Ee, ok.grace_ms);
+    })), this.Ot = this.i.fn, this.f.At(this.s._e, ok.grace_ms);
   }
-  zt() {
-    this.f.zt();
+  Jt() {
+    this.f.Jt();
   }
-  Zn(e) {
-    this.xt.newSession = !0, this.f.end(), this.r.y(e), this.z = !1, this.Ve = [], this.Ot = !1;
+  ti(e) {
+    this.xt.newSession = !0, this.f.end(), this.i.y(e), this.J = !1, this.Ve = [], this.Ot = !1;
   }
   status(status, error) {
-    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.f.At() : this.f.end("closed" === status), 
-    "closed" === status && this.r.end(error ?? roomLeft);
+    "closed" !== status && this.s.resume?.peer ? "reconnecting" === status && this.f.Kt() : this.f.end("closed" === status), 
+    "closed" === status && this.i.end(error ?? roomLeft);
     const detail = this.xt;
     "connecting" !== status && (this.xt = {}), this.a("status", status, {
       ...detail,
       ...error && {
         error
       }
-    }), this.r.pe();
+    }), this.i.ye();
   }
-  Gn(frame) {
+  Xn(frame) {
     if (frame.tally) return this.a("tally", frame);
     if (void 0 !== frame.peer_count) return null === frame.peer_count && null !== this.peerCount && this.m(new ConclaveError("forbidden", "peerCount needs the right peers")), 
     this.peerCount = frame.peer_count, this.a("peers");
     for (const e of frame.events ?? []) "lock" === e.type && this.a("lock received", e);
-    this.Ve.push(frame), frame.reset && (this.z = !1), "number" != typeof frame.rev || frame.more || (this.gs = frame.rev, 
-    frame.snapshot && (this.z = !0)), this.update(() => this.bn()), frame.snapshot && this.z && (this.a("complete"), 
-    this.r.pe());
+    this.Ve.push(frame), frame.reset && (this.J = !1), "number" != typeof frame.rev || frame.more || (this.vs = frame.rev, 
+    frame.snapshot && (this.J = !0)), this.update(() => this.kn()), frame.snapshot && this.J && (this.a("complete"), 
+    this.i.ye());
   }
-  wr(frame) {
-    return !!this.r.dn && (this.Ot || this.watch.xn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
+  Oi(frame) {
+    return !!this.i.fn && (this.Ot || this.watch.Pn || !!frame.events?.some(e => ("put" === e.type || "delete" === e.type) && e.by?.peer === this.self));
   }
-  bn() {
+  kn() {
     let frame;
     let below = !1;
-    for (;(frame = this.Ve[0]) && !this.wr(frame); ) this.Ve.shift(), below = this.Gt(frame) || below;
-    below && this.r.ye();
+    for (;(frame = this.Ve[0]) && !this.Oi(frame); ) this.Ve.shift(), below = this.Qt(frame) || below;
+    below && this.i.ve();
   }
-  Gt(frame) {
+  Qt(frame) {
     if (frame.reset) this.snapshot = void 0; else {
       if (frame.snapshot) {
         const next = this.snapshot ?? (this.snapshot = new Replica);
         if (next.add(frame.snapshot), frame.more) return !1;
         this.snapshot = void 0;
-        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.vs(at);
-        return this.t = next, next.or(this.gn), this.kt++, this.a("replaced", frame.rev), 
+        for (const at of [ ...this.t.entries.keys(), ...next.entries.keys() ]) this.bs(at);
+        return this.t = next, next.hi(this.bn), this.kt++, this.a("replaced", frame.rev), 
         this.a("peers"), this.a("locks"), this.a("snapshot"), !0;
       }
       if (frame.ephemeral) for (const m of frame.ephemeral) this.message(m);
@@ -1841,9 +1847,9 @@ var Core = class extends Emitter {
       let before2;
       if ("put" === e.type || "delete" === e.type) {
         const at = placeId(e);
-        before2 = this.t.entries.get(at), this.vs(at), below || (below = !!this.r.cs(at));
+        before2 = this.t.entries.get(at), this.bs(at), below || (below = !!this.i.ls(at));
       }
-      return "peer" === e.type && this.kt++, this.t.Gt(e), before2;
+      return "peer" === e.type && this.kt++, this.t.Qt(e), before2;
     });
     for (const [i, e] of events.entries()) "message" !== e.type || e.id && !e.echo && this.self && e.from.peer === this.self || this.message(e), 
     "topic" in e && e.id && this.a(`kept ${e.topic}`), "session" === e.type && this.a("session"), 
@@ -1875,39 +1881,39 @@ var endsGrant = e => "acquired" !== e.state && "queue" !== e.state;
 
 var Locks = class {
   constructor(core) {
-    this.e = core, this.Be = /* @__PURE__ */ new Map, this.we = /* @__PURE__ */ new Map, 
-    this.Sn = 0, core.n("locks lost", () => this.Pn(notInRoom)), core.n("lease", () => {
+    this.e = core, this.Be = /* @__PURE__ */ new Map, this.ke = /* @__PURE__ */ new Map, 
+    this.jn = 0, core.n("locks lost", () => this.Tn(notInRoom)), core.n("lease", () => {
       const {status} = core.s;
-      core.f.ie && this.Pn("closed" === status || core.r.E ? notInRoom : unconfirmed);
+      core.f.Ae && this.Tn("closed" === status || core.i.C ? notInRoom : unconfirmed);
     }), core.n("lock received", e => {
-      const held = this.we.get(placeId(e));
+      const held = this.ke.get(placeId(e));
       endsGrant(e) && held?.fence === e.fence && held.lose(`the lock was ${e.state}`);
     }), core.n("replaced", rev => {
-      this.Sn = rev;
-      for (const [place, held] of this.we) this.jn(place, held) && held.lose(gone);
-      for (const place of core.t.locks.keys()) this.bs(place);
-    }), core.n("locks", e => e && this.bs(placeId(e)));
+      this.jn = rev;
+      for (const [place, held] of this.ke) this.Cn(place, held) && held.lose(gone);
+      for (const place of core.t.locks.keys()) this.ws(place);
+    }), core.n("locks", e => e && this.ws(placeId(e)));
   }
-  Tn(place, fence) {
+  En(place, fence) {
     return !!this.e.t.locks.get(place)?.holders.some(h => h.fence === fence);
   }
-  jn(place, grant) {
-    return grant.kr && grant.fence <= this.Sn && !this.Tn(place, grant.fence);
+  Cn(place, grant) {
+    return grant.xi && grant.fence <= this.jn && !this.En(place, grant.fence);
   }
-  Pn(why) {
-    for (const h of this.we.values()) h.lose(why);
+  Tn(why) {
+    for (const h of this.ke.values()) h.lose(why);
   }
-  bs(place) {
+  ws(place) {
     const {t: replica, self} = this.e;
     const stray = !this.Be.has(place) && replica.locks.get(place)?.holders.find(h => h.owner === self);
-    stray && this.Cn(place, this.release(place, stray.fence));
+    stray && this._n(place, this.release(place, stray.fence));
   }
-  async Cn(place, turn) {
+  async _n(place, turn) {
     this.Be.set(place, turn), await turn, this.Be.get(place) === turn && this.Be.delete(place);
   }
   release(place, fence, wasLost) {
     const [store2, key] = place.split("\0");
-    return this.e.r.call(tx => tx.add({
+    return this.e.i.call(tx => tx.add({
       do: "release",
       store: store2,
       key,
@@ -1918,20 +1924,20 @@ var Locks = class {
       "not_holder" === e.code && wasLost?.();
     });
   }
-  async En(at, work, {wait = 1 / 0, signal}, lends) {
+  async Rn(at, work, {wait = 1 / 0, signal}, lends) {
     const place = placeId(at);
     const begun = now();
     const before2 = this.Be.get(place);
     let release;
     const turn = new Promise(done => release = done);
-    const turnOver = this.Cn(place, (before2 ?? Promise.resolve()).then(() => turn));
+    const turnOver = this._n(place, (before2 ?? Promise.resolve()).then(() => turn));
     const stop = new AbortController;
     const abort = () => stop.abort();
     const abortIn = ms => wait < 864e5 ? setTimeout(abort, ms) : void 0;
     signal?.addEventListener("abort", abort);
     let timer = abortIn(wait);
     const aborted = new Promise(done => stop.signal.addEventListener("abort", () => done()));
-    const {s: connection, r: writer} = this.e;
+    const {s: connection, i: writer} = this.e;
     let grant;
     let endedFence = 0;
     const stopListening = this.e.n("lock received", e => {
@@ -1940,15 +1946,15 @@ var Locks = class {
     try {
       if (before2 && !signal?.aborted) {
         let queued = wait >= 864e5 && !signal && "closed" !== connection.status;
-        queued && connection.je(() => queued && this.Or(at), 5e3), await Promise.race([ before2, aborted ]), 
+        queued && connection.Te(() => queued && this.Si(at), 5e3), await Promise.race([ before2, aborted ]), 
         queued = !1;
       }
-      clearTimeout(timer), writer.U && !signal?.aborted && await Promise.race([ writer.call(() => {}, {
+      clearTimeout(timer), writer.G && !signal?.aborted && await Promise.race([ writer.call(() => {}, {
         deadline: wait + 1e3
       }).catch(() => {}), aborted ]);
       const left = () => Math.min(864e5, Math.max(0, Math.round(wait - now() + begun)));
       let replica;
-      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.jn(place, grant); ) {
+      for (timer = abortIn(left() + 2e3); !grant || endedFence >= grant.fence || replica !== this.e.t && this.Cn(place, grant); ) {
         if (signal?.aborted || stop.signal.aborted) throw timeout;
         endedFence = 0, replica = this.e.t;
         const askedAt = now();
@@ -1957,20 +1963,20 @@ var Locks = class {
         });
       }
     } catch (e) {
-      throw release(), turnOver.then(() => this.bs(place)), e;
+      throw release(), turnOver.then(() => this.ws(place)), e;
     } finally {
       clearTimeout(timer), stopListening(), signal?.removeEventListener("abort", abort);
     }
-    return this.it(at, grant, stop, work, release, lends);
+    return this.rt(at, grant, stop, work, release, lends);
   }
-  Or(at) {
-    this.we.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
+  Si(at) {
+    this.ke.has(placeId(at)) && console.warn(`conclave: this room waits for its own lock ${JSON.stringify(at.key)}; locks are not reentrant`);
   }
   async acquire(at, wait_ms, signal) {
     const {s: connection, f: lease} = this.e;
     const options = {
-      qs: !0,
-      ke: {
+      Ks: !0,
+      Oe: {
         signal,
         error: timeout
       }
@@ -1979,7 +1985,7 @@ var Locks = class {
     let visible = !0;
     let probes;
     let aliveAt = sentAt;
-    const {Ee: helloSentAt} = connection;
+    const {_e: helloSentAt} = connection;
     const probe2 = () => {
       const askedAt = now();
       "connected" === connection.status && connection.request({
@@ -1990,7 +1996,7 @@ var Locks = class {
         once: !0
       }).then(() => aliveAt = askedAt, () => {});
     };
-    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Ut));
+    const waiting = () => probes ?? (probes = setInterval(probe2, .75 * lease.Ht));
     let fence;
     try {
       fence = (await connection.request({
@@ -2005,11 +2011,11 @@ var Locks = class {
       clearInterval(probes);
     }
     sentAt = aliveAt;
-    const isOldWait = !!probes && (helloSentAt !== connection.Ee || now() - sentAt > lease.Ut);
-    let unsure = isOldWait || !this.Tn(placeId(at), fence);
-    for (;unsure || !lease.nr(sentAt); ) {
+    const isOldWait = !!probes && (helloSentAt !== connection._e || now() - sentAt > lease.Ht);
+    let unsure = isOldWait || !this.En(placeId(at), fence);
+    for (;unsure || !lease.ri(sentAt); ) {
       if (signal.aborted) throw timeout;
-      if (sentAt = now(), !await lease.xe({
+      if (sentAt = now(), !await lease.Se({
         do: "validate",
         ...at,
         fence
@@ -2018,10 +2024,10 @@ var Locks = class {
     }
     return lease.ot(sentAt), {
       fence,
-      kr: visible
+      xi: visible
     };
   }
-  async it(at, grant, stop, work, endTurn, lends) {
+  async rt(at, grant, stop, work, endTurn, lends) {
     const {e: core} = this;
     const {fence} = grant;
     const place = placeId(at);
@@ -2030,51 +2036,51 @@ var Locks = class {
       fence
     };
     let released;
-    const release = () => (this.we.delete(place), core.f.y(place), released ?? (released = this.release(place, fence, () => guard.me ?? (guard.me = new ConclaveError("stale_fence", gone)))));
+    const release = () => (this.ke.delete(place), core.f.y(place), released ?? (released = this.release(place, fence, () => guard.ge ?? (guard.ge = new ConclaveError("stale_fence", gone)))));
     const lose = why => {
       if (released) return;
       const reason = new ConclaveError("stale_fence", why);
-      guard.me = reason, "reason" in stop.signal || Object.assign(stop.signal, {
+      guard.ge = reason, "reason" in stop.signal || Object.assign(stop.signal, {
         reason
       }), stop.abort(reason), release();
     };
     let result;
-    this.we.set(place, {
+    this.ke.set(place, {
       ...grant,
       lose
-    }), lends && core.B.set(place, fence), core.f.it(place, {
-      J: {
+    }), lends && core.z.set(place, fence), core.f.rt(place, {
+      H: {
         do: "validate",
         ...at,
         fence
       },
-      ir: () => lose(gone)
-    }), core.f.ie && lose(unconfirmed);
+      ai: () => lose(gone)
+    }), core.f.Ae && lose(unconfirmed);
     try {
       if (stop.signal.aborted) throw stop.signal.reason;
       result = await work({
         fence,
         signal: stop.signal
-      }, guard), !lends && core.f.ie && lose(unconfirmed);
+      }, guard), !lends && core.f.Ae && lose(unconfirmed);
     } catch (e) {
-      throw !lends && guard.me || e;
+      throw !lends && guard.ge || e;
     } finally {
-      guard.xr = !0, core.B.delete(place), await core.On(release().then(endTurn));
+      guard.Pi = !0, core.z.delete(place), await core.Sn(release().then(endTurn));
     }
-    if (!lends && guard.me) throw guard.me;
+    if (!lends && guard.ge) throw guard.ge;
     return result;
   }
 };
 
 var timeout = new ConclaveError("lock_timeout", "the wait for the lock is over");
 
-async function loadOlder(core, topic, limit = core.watch.be.messages) {
-  const older = core.t.X.get(topic);
-  older && await (older._n ?? (older._n = loadPage(core, topic, older, limit)));
+async function loadOlder(core, topic, limit = core.watch.we.messages) {
+  const older = core.t.Z.get(topic);
+  older && await (older.Mn ?? (older.Mn = loadPage(core, topic, older, limit)));
 }
 
 async function loadPage(core, topic, older, limit = 50) {
-  const deleted = older.Qt = /* @__PURE__ */ new Set;
+  const deleted = older.Xt = /* @__PURE__ */ new Set;
   const request = {
     do: "messages",
     topic,
@@ -2082,13 +2088,13 @@ async function loadPage(core, topic, older, limit = 50) {
     limit: Math.min(limit, 1e3)
   };
   const {messages, next} = await ask(core, request).catch(e => {
-    throw older._n = older.Qt = void 0, e;
+    throw older.Mn = older.Xt = void 0, e;
   });
-  older._n = older.Qt = void 0;
+  older.Mn = older.Xt = void 0;
   const {t: replica} = core;
-  if (replica.X.get(topic) !== older) return loadOlder(core, topic, limit);
+  if (replica.Z.get(topic) !== older) return loadOlder(core, topic, limit);
   const page = messages.map(keptMessage).filter(m => !deleted.has(m.id));
-  replica.W.set(topic, [ ...page, ...replica.ht(topic) ]), next ? older.before = next : replica.X.delete(topic), 
+  replica.W.set(topic, [ ...page, ...replica.ht(topic) ]), next ? older.before = next : replica.Z.delete(topic), 
   core.a(`kept ${topic}`);
 }
 
@@ -2152,7 +2158,7 @@ function recall(room, self) {
 }
 
 function watchPage(room, core, self) {
-  const {s: connection, r: writer} = core;
+  const {s: connection, i: writer} = core;
   if (void 0 === globalThis.document || !globalThis.addEventListener) return () => {};
   const joinedAs = {
     ...self
@@ -2165,26 +2171,26 @@ function watchPage(room, core, self) {
       self,
       joinedAs,
       user
-    }, !writer.E);
+    }, !writer.C);
   };
   const stop = new AbortController;
   const {signal} = stop;
   return addEventListener("pagehide", () => {
-    writer.fs(!0), save();
+    writer.ps(!0), save();
   }, {
     signal
   }), addEventListener("pageshow", () => {
-    writer.fs(!1), takeStored(room), connection.wake();
+    writer.ps(!1), takeStored(room), connection.wake();
   }, {
     signal
   }), addEventListener("online", connection.wake, {
     signal
-  }), addEventListener("offline", connection.er, {
+  }), addEventListener("offline", connection.si, {
     signal
   }), document.addEventListener("visibilitychange", () => "visible" === document.visibilityState && connection.wake(), {
     signal
   }), document.addEventListener("securitypolicyviolation", e => {
-    "connect-src" === e.effectiveDirective && (connection.Ls = !1);
+    "connect-src" === e.effectiveDirective && (connection.Ws = !1);
   }, {
     signal
   }), () => {
@@ -2194,50 +2200,50 @@ function watchPage(room, core, self) {
 
 var Presence = class {
   constructor(core) {
-    this.e = core, this.values = /* @__PURE__ */ new Map, this.$ = -1 / 0, this.ze = [], 
+    this.e = core, this.values = /* @__PURE__ */ new Map, this.M = -1 / 0, this.ze = [], 
     this.jt = !1, core.n("message ~presence", (data, {peer}) => {
       peer && core.t.peers.has(peer) && (this.values.set(peer, reuse(this.values.get(peer), data)), 
-      this.j());
+      this.S());
     }), core.n("peers", () => {
       for (const peer of this.values.keys()) core.t.peers.has(peer) || this.values.delete(peer);
       const {list} = this;
       const shown = this.u();
-      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.j();
-    }), core.n("status", status => "connected" === status ? this.send("all") : "closed" === status && this.ke()), 
+      (list ? list.size !== shown.size || [ ...shown.keys() ].some(p => !list.has(p)) : shown.size) && this.S();
+    }), core.n("status", status => "connected" === status ? this.send("all") : "closed" === status && this.Oe()), 
     core.n("snapshot", () => this.retry()), core.n("event", e => {
-      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.V.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
+      "peer" === e.type && (e.peer.peer === core.self ? this.retry() : /^(joined|attached)$/.test(e.state) && !core.B.includes("presence") && core.t.peers.size <= 100 && this.send([ e.peer.peer ]));
     });
   }
   get others() {
     return this.list ?? (this.list = this.u());
   }
   u() {
-    return new Map([ ...this.values ].filter(([peer]) => this.e.wn(this.e.t.peers.get(peer))));
+    return new Map([ ...this.values ].filter(([peer]) => this.e.On(this.e.t.peers.get(peer))));
   }
-  j() {
+  S() {
     this.list = void 0, this.e.a("presence");
   }
   set(value) {
     const own = copy(value, "presence");
-    equal(own, this._) || (this._ = own, this.send("all"));
+    equal(own, this.E) || (this.E = own, this.send("all"));
   }
   retry() {
     this.jt && this.send("all");
   }
-  send(to, pause = this.$ + 50 - now()) {
-    void 0 !== this._ && "connected" === this.e.s.status && (this.ze = "all" === to || "all" === this.ze ? "all" : [ ...this.ze, ...to ], 
-    this.p ?? (this.p = setTimeout(() => this.Se(), Math.max(0, pause))));
+  send(to, pause = this.M + 50 - now()) {
+    void 0 !== this.E && "connected" === this.e.s.status && (this.ze = "all" === to || "all" === this.ze ? "all" : [ ...this.ze, ...to ], 
+    this.p ?? (this.p = setTimeout(() => this.Pe(), Math.max(0, pause))));
   }
-  Se() {
+  Pe() {
     const {ze: audience, e: core} = this;
-    this.ke(), this.$ = now();
+    this.Oe(), this.M = now();
     const to = "all" === audience ? void 0 : {
       peers: audience
     };
     const body = {
       do: "send",
       topic: "~presence",
-      data: this._,
+      data: this.E,
       to,
       ephemeral: !0
     };
@@ -2249,7 +2255,7 @@ var Presence = class {
       this.jt || (this.jt = "forbidden" === e.code));
     });
   }
-  ke() {
+  Oe() {
     clearTimeout(this.p), this.p = void 0, this.ze = [];
   }
 };
@@ -2263,27 +2269,38 @@ var isUnreadable = e => isHiddenConflict(e) || "forbidden" === e.code && "read" 
 
 var Claim = class {
   constructor(core, at, attempt) {
-    this.e = core, this.at = at, this.o = attempt, this.ws = free, this.Rn = !1, this.getState = () => {
-      const holder = this.Mn(this.e.ce(this.at));
+    this.e = core, this.at = at, this.o = attempt, this.ks = free, this.$n = !1, this.Os = () => {
+      const {e: core, at} = this;
+      const name = `claim ${placeId(at)}`;
+      core.self && core.V(at)?.bound_to === core.self ? core.f.rt(name, {
+        H: {
+          do: "locks",
+          ...at
+        },
+        he: () => this.he
+      }) : core.f.y(name);
+    }, this.getState = () => {
+      const holder = this.qn(this.e.V(this.at));
       const mine = !!holder?.peer && holder.peer === this.e.self;
-      const now2 = mine && this.e.f.ie ? free : {
+      const now2 = mine && (this.e.f.Ae || this.he <= 0) ? free : {
         mine,
         holder
       };
-      return equal(now2, this.ws) || (this.ws = now2), this.ws;
-    }, this.take = value => this.o(async () => {
+      return equal(now2, this.ks) || (this.ks = now2), this.ks;
+    }, this.take = (value, options) => this.o(async () => {
       const isEvent = "function" == typeof value?.preventDefault;
       const own = void 0 === value || isEvent ? void 0 : copy(value, this.at.key);
-      const taken = await this.C(key => {
+      const ttl = options?.ttl;
+      if (void 0 !== ttl && !(Number.isInteger(ttl) && ttl > 0)) throw badRequest("ttl must be a positive whole number of milliseconds");
+      warnOfShortTtl(ttl);
+      const sentAt = now();
+      const taken = await this.T(key => {
         const {self} = this;
         if (!self) throw badRequest("an observer cannot take a claim");
-        const mine = key.os(self.peer);
-        const holder = this.Mn(key.entry);
-        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? key.set(own, {
-          bind: !0
-        }) : mine || key.set(key.exists ? key.R() : self.user ?? !0, {
-          bind: !0
-        }), {
+        const mine = key.as(self.peer);
+        const holder = this.qn(key.entry);
+        return !key.exists || mine || isSamePerson(this.self, holder) ? (void 0 !== own ? this.bind(key, own, ttl) : mine && !ttl || this.bind(key, key.exists ? key._() : self.user ?? !0, ttl), 
+        {
           mine: !0,
           holder: self
         }) : {
@@ -2297,33 +2314,45 @@ var Claim = class {
           holder: {}
         };
       });
-      const lost = taken.mine && (this.e.f.ie || taken.holder?.peer !== this.e.self);
-      return lost ? this.getState() : taken;
-    }), this.release = () => this.o(() => this.C(key => {
-      key.os(this.e.self) && key.delete();
+      return this.count(sentAt), taken.mine && !this.mine ? this.getState() : taken;
+    }), this.release = () => this.o(() => this.T(key => {
+      key.as(this.e.self) && key.delete();
     }).catch(e => {
       if (!isUnreadable(e)) throw e;
     })), this.subscribe = listener => {
       let told;
       const tell = () => {
-        stops.length && (this.Sr(), told !== this.getState() && (told = this.getState(), 
+        stops.length && (this.ji(), told !== this.getState() && (told = this.getState(), 
         listener(told)));
       };
       const stops = [ `entry ${placeId(this.at)}`, "peers", "status", "lease" ].map(topic => this.e.n(topic, tell));
       return queueMicrotask(tell), () => {
         for (const stop of stops.splice(0)) stop();
       };
-    };
-    const name = `claim ${placeId(at)}`;
-    const follow = () => {
-      core.self && core.ce(at)?.bound_to === core.self ? core.f.it(name, {
-        J: {
-          do: "locks",
-          ...at
-        }
-      }) : core.f.y(name);
-    };
-    core.n(`entry ${placeId(at)}`, follow), queueMicrotask(follow);
+    }, core.n(`entry ${placeId(at)}`, this.Os), queueMicrotask(this.Os);
+  }
+  get he() {
+    const expiry = this.e.V(this.at)?.expires_at;
+    if (!expiry) return 1 / 0;
+    const {re: ahead, U: roundTrip} = this.e.s;
+    const counted = this.Tt?.expiry === expiry ? this.Tt.until : 1 / 0;
+    return Math.min(counted, Date.parse(expiry) - ahead - roundTrip / 2) - now();
+  }
+  count(sentAt) {
+    const {at, expires_at: expiry} = this.e.V(this.at) ?? {};
+    expiry && expiry !== this.Tt?.expiry && (this.Tt = {
+      expiry,
+      until: sentAt + .999 * (Date.parse(expiry) - Date.parse(at))
+    }), this.Os();
+  }
+  bind(key, value, ttl = 1 / 0) {
+    const ttl_ms = Math.min(ttl, Math.max(1, Math.floor(key.exists ? this.he : 1 / 0)));
+    key.set(value, {
+      bind: !0,
+      ...ttl_ms !== 1 / 0 && {
+        ttl_ms
+      }
+    });
   }
   get mine() {
     return this.getState().mine;
@@ -2331,24 +2360,22 @@ var Claim = class {
   get holder() {
     return this.getState().holder;
   }
-  Sr() {
-    if (this.Rn || !this.self) return;
-    this.Rn = !0;
+  ji() {
+    if (this.$n || !this.self) return;
+    this.$n = !0;
     const {mine, holder} = this;
-    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.C(key => key.os(holder.peer, this.e.self) && key.set(key.R(), {
-      bind: !0
-    }));
+    !mine && "detached" === holder?.state && isSamePerson(this.self, holder) && this.T(key => key.as(holder.peer, this.e.self) && this.bind(key, key._()));
   }
-  C(run) {
-    const fence = this.e.B.get(placeId(this.at));
-    return this.e.r.call(tx => run(tx.key(this.at, fence)), {
+  T(run) {
+    const fence = this.e.z.get(placeId(this.at));
+    return this.e.i.call(tx => run(tx.key(this.at, fence)), {
       optimistic: !1
     });
   }
   get self() {
     return this.e.t.peers.get(this.e.self ?? "");
   }
-  Mn(entry) {
+  qn(entry) {
     if (!entry?.bound_to) return entry && {};
     const {kind: kind2, ...author} = entry.by;
     const peer = entry.bound_to;
@@ -2370,7 +2397,7 @@ function watchTally(core, scope, listener) {
     if (clearTimeout(timer), id || !stops.length || "connected" !== connection.status) return;
     const options = {
       once: !0,
-      Bn: given => id = given
+      Jn: given => id = given
     };
     connection.request({
       ...scope,
@@ -2417,7 +2444,7 @@ function txArguments(core, tx, store2, defaults, fences, list) {
   const toWrite = key => (refuseLate(), draftOf(key));
   const toRead = key => {
     const draft = draftOf(key);
-    return core.watch.ks(draft.d), draft;
+    return core.watch.xs(draft.d), draft;
   };
   const under = prefix => {
     if ("string" != typeof prefix || prefix.includes("*")) throw badRequest(`${JSON.stringify(prefix)} is not a prefix: it must be a string without *`);
@@ -2426,8 +2453,8 @@ function txArguments(core, tx, store2, defaults, fences, list) {
       key: prefix
     };
   };
-  const entries = prefix => (tx.fr(under(prefix)), freeze(list(prefix)));
-  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).en(operation(verb, operand, options)));
+  const entries = prefix => (tx.pi(under(prefix)), freeze(list(prefix)));
+  const atomic = verb => (key, operand, options) => tx.add(toWrite(placeOf(store2, key).key).sn(operation(verb, operand, options)));
   const state = new Proxy({}, {
     get: (_, k) => "symbol" == typeof k || "toJSON" === k ? void 0 : toRead(k).get(),
     set: (_, k, v) => (void 0 === v ? toWrite(k).delete() : toWrite(k).assign(v), !0),
@@ -2470,14 +2497,14 @@ var DELETE = Symbol.for("conclave.delete");
 var Store = class _Store {
   constructor(core, locks, storeName, defaults, guards) {
     this.e = core, this.locks = locks, this.b = storeName, this.defaults = defaults, 
-    this.g = guards, this.Os = /* @__PURE__ */ new Map, this.Pr = /* @__PURE__ */ new Map;
+    this.g = guards, this.Ss = /* @__PURE__ */ new Map, this.Ti = /* @__PURE__ */ new Map;
   }
   at(key) {
-    return this.e.watch.ks(placeOf(this.b, key));
+    return this.e.watch.xs(placeOf(this.b, key));
   }
   get(key) {
-    const {O: running} = this.e.r;
-    const value = running ? running.on(this.at(key)) : this.e.value(placeId(this.at(key)));
+    const {k: running} = this.e.i;
+    const value = running ? running.hn(this.at(key)) : this.e.value(placeId(this.at(key)));
     return void 0 === value ? this.defaults?.[key] : value;
   }
   read(key) {
@@ -2493,7 +2520,7 @@ var Store = class _Store {
     });
   }
   getState() {
-    const {O: running} = this.e.r;
+    const {k: running} = this.e.i;
     const version = this.e.wt.get(this.b) ?? 0;
     if (!running && this.state?.version === version) return this.state.value;
     const state = {
@@ -2501,7 +2528,7 @@ var Store = class _Store {
     };
     const items = this.list("");
     if (running) {
-      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.$n(state, key, key);
+      for (const key of [ ...Object.keys(state), ...items.map(i => i.key) ]) this.An(state, key, key);
       return state;
     }
     for (const {key, value} of items) put(state, key, value);
@@ -2517,9 +2544,9 @@ var Store = class _Store {
     return this.getState();
   }
   entries(prefix) {
-    if (this.e.r.O) return this.list(prefix).map(item2 => this.$n(item2, "value", item2.key));
+    if (this.e.i.k) return this.list(prefix).map(item2 => this.An(item2, "value", item2.key));
     const version = this.e.wt.get(this.b) ?? 0;
-    const old = this.Os.get(prefix);
+    const old = this.Ss.get(prefix);
     if (old?.version === version) return old.items;
     const before2 = new Map(old?.items.map(i => [ i.key, i ]));
     const items = this.list(prefix).map(item2 => {
@@ -2527,19 +2554,19 @@ var Store = class _Store {
       return i && i.value === item2.value && equal(i, item2) ? i : item2;
     });
     const same = old && items.length === old.items.length && items.every((item2, i) => item2 === old.items[i]);
-    return this.Os.set(prefix, {
+    return this.Ss.set(prefix, {
       version,
       items: same ? old.items : items
     }), same ? old.items : items;
   }
   list(prefix, withOwnWrites = !1) {
     const {e: core, b: store2} = this;
-    core.watch.ks({
+    core.watch.xs({
       store: store2,
       key: `${prefix}*`
     });
-    const {entries, Hs: byAge} = core.t;
-    const {O: running} = core.r;
+    const {entries, Qs: byAge} = core.t;
+    const {k: running} = core.i;
     const start = placeId({
       store: store2,
       key: prefix
@@ -2553,9 +2580,9 @@ var Store = class _Store {
           peer: core.self
         }
       };
-      const draft = running ? running.keys.get(place) : core.r.cs(place);
-      const expires_at = draft ? draft.dr(now() + core.s._e) : entry?.expires_at;
-      const pending = withOwnWrites ? running?.rn({
+      const draft = running ? running.keys.get(place) : core.i.ls(place);
+      const expires_at = draft ? draft.expiry(now() + core.s.re) : entry?.expires_at;
+      const pending = withOwnWrites ? running?.an({
         store: store2,
         key
       }) : running?.yt({
@@ -2573,26 +2600,26 @@ var Store = class _Store {
       };
     }).filter(item2 => void 0 !== item2.value);
   }
-  $n(holder, field, key) {
-    const {r: writer} = this.e;
-    const tx = writer.O;
+  An(holder, field, key) {
+    const {i: writer} = this.e;
+    const tx = writer.k;
     const at = {
       store: this.b,
       key
     };
     const value = tx.yt(at);
     return Object.defineProperty(holder, field, {
-      get: () => (writer.O === tx && tx.on(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
+      get: () => (writer.k === tx && tx.hn(at), void 0 === value ? this.defaults?.[key] : freeze(value)),
       enumerable: !0,
       configurable: !0
     });
   }
   subscribe(key, listener) {
     const place = placeId(this.at(key));
-    return this.qn(`key ${place}`, () => listener(this.get(key)));
+    return this.Kn(`key ${place}`, () => listener(this.get(key)));
   }
   subscribeAll(listener) {
-    const stops = [ this.qn(`store ${this.b}`, listener), this.e.n(`metadata ${this.b}`, () => this.Os.size && listener()) ];
+    const stops = [ this.Kn(`store ${this.b}`, listener), this.e.n(`metadata ${this.b}`, () => this.Ss.size && listener()) ];
     return () => stops.forEach(stop => stop());
   }
   onTally(prefix, listener, options) {
@@ -2602,7 +2629,7 @@ var Store = class _Store {
       by: options?.by
     }, listener);
   }
-  qn(topic, listener) {
+  Kn(topic, listener) {
     let first = !0;
     const call = () => {
       first = !1, listener();
@@ -2616,66 +2643,66 @@ var Store = class _Store {
     return this.o(async () => {
       const own = copy(value, key);
       checkOptions(options), options.absent && this.at(key);
-      const taken = await this.C(key, tx => options.absent && tx.lr() || tx.set(own, options), options, !options.absent);
+      const taken = await this.T(key, tx => options.absent && tx.ui() || tx.set(own, options), options, !options.absent);
       if (taken) throw keyExists(key);
     });
   }
   delete(key, options) {
-    return this.C(key, tx => tx.delete(), options, !0);
+    return this.T(key, tx => tx.delete(), options, !0);
   }
   change(key, change, options) {
-    return this.C(key, tx => {
+    return this.T(key, tx => {
       this.at(key);
-      const before2 = tx.R();
+      const before2 = tx._();
       const old = tx.get();
       const returned = refusePromise(change(old));
       if (returned === DELETE) return tx.delete(!0);
       if (void 0 !== returned && (returned !== old || exactNumber(tx.entry, "value"))) {
-        if (!equal(before2, tx.R())) throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
+        if (!equal(before2, tx._())) throw badRequest(`the function has changed ${key} and returned another value; do one of them`);
         if (null != old && null !== returned && kind(old) !== kind(returned)) throw badRequest(`the function has returned a value of type ${kind(returned)} for ${key}, which is of type ${kind(old)}; use set`);
         tx.assign(returned, !0);
       }
     }, options);
   }
   add(key, by, options) {
-    return this.Tt("add", key, by, options);
+    return this.Ct("add", key, by, options);
   }
   append(key, items, options) {
-    return this.Tt("append", key, items, options);
+    return this.Ct("append", key, items, options);
   }
   remove(key, items, options) {
-    return this.Tt("remove", key, items, options);
+    return this.Ct("remove", key, items, options);
   }
   update(key, fields, options) {
-    return this.Tt("update", key, fields, options);
+    return this.Ct("update", key, fields, options);
   }
-  Tt(verb, key, operand, options) {
+  Ct(verb, key, operand, options) {
     return this.o(async () => {
       const at = placeOf(this.b, key);
       const op = operation(verb, operand, options);
-      const fence = this.B().get(placeId(at));
-      const value = await this.e.r.call(tx => tx.add(tx.key(at, fence).en(op)), options, {
+      const fence = this.z().get(placeId(at));
+      const value = await this.e.i.call(tx => tx.add(tx.key(at, fence).sn(op)), options, {
         g: this.g,
-        ve: !0
+        ne: !0
       });
       return "add" === verb ? value ?? Number.NaN : void 0;
     });
   }
-  C(key, run, options, isBlind) {
+  T(key, run, options, isBlind) {
     return this.o(() => {
       const at = placeOf(this.b, key);
       const place = placeId(at);
-      const fence = this.B().get(place);
+      const fence = this.z().get(place);
       const traits = {
         g: this.g,
-        yn: isBlind ? place : void 0
+        vn: isBlind ? place : void 0
       };
-      return this.e.r.call(tx => run(tx.key(at, fence)), options, traits);
+      return this.e.i.call(tx => run(tx.key(at, fence)), options, traits);
     });
   }
-  B() {
-    const fences = new Map(this.e.B);
-    for (const {at, fence, me: loss, xr: hasEnded} of this.g ?? []) {
+  z() {
+    const fences = new Map(this.e.z);
+    for (const {at, fence, ge: loss, Pi: hasEnded} of this.g ?? []) {
       if (hasEnded) throw loss ?? new ConclaveError("stale_fence", `the lock of ${at.key} is no longer held`);
       fences.set(placeId(at), fence);
     }
@@ -2688,8 +2715,8 @@ var Store = class _Store {
   }
   transact(change, options) {
     return this.o(() => {
-      const fences = this.B();
-      return this.e.r.call(tx => {
+      const fences = this.z();
+      return this.e.i.call(tx => {
         const [state, more] = txArguments(this.e, tx, this.b, this.defaults ?? {}, fences, prefix => this.list(prefix, !0));
         const result = refusePromise(change(state, more));
         return isContainer(result) ? copy(result) : result;
@@ -2700,7 +2727,7 @@ var Store = class _Store {
   }
   claim(key) {
     if (this.g) throw badRequest("the handle of a lock has no claims; use the room");
-    return getOrMake(this.Pr, key, () => new Claim(this.e, this.at(key), make => this.o(make)));
+    return getOrMake(this.Ti, key, () => new Claim(this.e, this.at(key), make => this.o(make)));
   }
   fenced(key, work, options = {}) {
     const {e: core, locks, b: storeName, defaults} = this;
@@ -2713,10 +2740,10 @@ var Store = class _Store {
         storeNamed: name => name === storeName ? store2 : new _Store(core, locks, name, void 0, guards)
       });
     };
-    return this.o(() => locks.En(this.An(key), run, options, !1));
+    return this.o(() => locks.Rn(this.Ln(key), run, options, !1));
   }
   lock(key, work, options = {}) {
-    return this.o(() => this.locks.En(this.An(key), lock => work(lock), options, !0));
+    return this.o(() => this.locks.Rn(this.Ln(key), lock => work(lock), options, !0));
   }
   breakLock(key) {
     return this.o(async () => {
@@ -2733,7 +2760,7 @@ var Store = class _Store {
       }
     });
   }
-  An(key) {
+  Ln(key) {
     const at = this.at(key);
     const isHeld = this.g?.some(g => placeId(g.at) === placeId(at));
     if (isHeld) throw badRequest(`the lock of ${key} is already held here`);
@@ -2753,8 +2780,8 @@ var matches = (patterns, name) => patterns?.some(p => p.endsWith("*") ? name.sta
 
 var Watch = class {
   constructor(options = {}) {
-    this.be = copy(options, "watch");
-    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.be;
+    this.we = copy(options, "watch");
+    const {keys, stores, topics, messages, peers, locks, interval: interval2, ...unknown} = this.we;
     const lists = [ keys ?? [], topics ?? [], ...Object.values(stores ?? {}) ];
     const valid = lists.every(Array.isArray) && "count" === (peers ?? "count") && "own" === (locks ?? "own");
     if (!valid || Object.keys(unknown).length) {
@@ -2780,7 +2807,7 @@ var Watch = class {
     0 !== topics?.length && filters.push({
       types: [ "message" ],
       topics
-    }), this.xs = patterns, this.xn = !!interval2, this.hello = {
+    }), this.Ps = patterns, this.Pn = !!interval2, this.hello = {
       watch: patterns || topics ? filters : [ {} ],
       deltas: !0,
       kept: !0,
@@ -2790,19 +2817,19 @@ var Watch = class {
       own_locks: locks && !0
     };
   }
-  ks(at) {
-    if (!this.xs || matches(this.xs[at.store], at.key)) return at;
+  xs(at) {
+    if (!this.Ps || matches(this.Ps[at.store], at.key)) return at;
     const option = "default" === at.store ? "keys" : `stores.${at.store}`;
     throw badRequest(`${JSON.stringify(at.key)} is not watched: add it to watch.${option}, or fetch a key with read`);
   }
-  Ct(topic) {
-    if (!matches(this.be.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
+  Et(topic) {
+    if (!matches(this.we.topics ?? [ "*" ], topic)) throw badRequest(`${JSON.stringify(topic)} is not watched: add it to watch.topics`);
   }
-  Kn() {
-    if (this.be.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
+  In() {
+    if (this.we.peers) throw badRequest("the other peers are not watched: remove watch.peers, or use peerCount");
   }
-  jr() {
-    this.Kn(), this.Ct("~presence");
+  Ci() {
+    this.In(), this.Et("~presence");
   }
 };
 
@@ -2833,7 +2860,7 @@ var Room = class extends Store {
     });
     const savedFor = recall(name, self);
     const core = new Core({
-      Hn: name,
+      Qn: name,
       servers,
       WebSocket,
       token: options.token,
@@ -2842,38 +2869,38 @@ var Room = class extends Store {
         ...lifetime,
         ...watch.hello
       }),
-      Vs: token => {
+      zs: token => {
         const saved = savedFor(token);
         return saved && !equal(saved.self, self) && core.a("self differs"), saved?.resume;
       }
     }, watch, at => "default" === at.store ? defaults[at.key] : void 0);
     super(core, new Locks(core), "default", defaults), this.name = name, this.stores = /* @__PURE__ */ new Map, 
-    this._ = self, this.Ts = copy({
+    this.E = self, this.Es = copy({
       name: options.name,
       ref,
       data
-    }), this.Ps = new Presence(core), this.ready = new Promise((resolve, reject) => {
+    }), this.Ts = new Presence(core), this.ready = new Promise((resolve, reject) => {
       core.n("complete", () => resolve(this)), core.n("status", (s, {error}) => "closed" === s && reject(error ?? roomLeft));
-    }), this.ready.catch(() => {}), this.js = watchPage(name, core, self), core.n("self differs", () => this.Ln({
+    }), this.ready.catch(() => {}), this.Cs = watchPage(name, core, self), core.n("self differs", () => this.Wn({
       name: "",
       data: null,
-      ...this.Ts
+      ...this.Es
     }).catch(() => {}));
   }
   get status() {
     return this.e.s.status;
   }
   get error() {
-    return this.e.s.G;
+    return this.e.s.X;
   }
   get node() {
     return this.e.node;
   }
   get rev() {
-    return this.e.gs ?? 0;
+    return this.e.vs ?? 0;
   }
   get time() {
-    return Math.round(now() + this.e.s._e);
+    return Math.round(now() + this.e.s.re);
   }
   onStatus(listener) {
     return this.e.n("status", listener);
@@ -2888,25 +2915,25 @@ var Room = class extends Store {
     return getOrMake(this.stores, name, () => new Store(this.e, this.locks, name));
   }
   get peers() {
-    return this.In().peers;
+    return this.Fn().peers;
   }
   get others() {
-    return this.e.watch.Kn(), this.In().others;
+    return this.e.watch.In(), this.Fn().others;
   }
   get peerCount() {
     return this.e.peerCount ?? this.e.t.peers.size;
   }
-  In() {
+  Fn() {
     const {kt: version, t: replica} = this.e;
-    if (this.Ss?.version !== version) {
+    if (this.js?.version !== version) {
       const peers = [ ...replica.peers.values() ].sort((a, b) => a.joined_rev - b.joined_rev);
-      this.Ss = {
+      this.js = {
         version,
         peers,
-        others: peers.filter(p => this.e.wn(p))
+        others: peers.filter(p => this.e.On(p))
       };
     }
-    return this.Ss;
+    return this.js;
   }
   get self() {
     return this.e.t.peers.get(this.e.self);
@@ -2921,7 +2948,7 @@ var Room = class extends Store {
     return this.e.t.session;
   }
   allEntries() {
-    const {entries, Hs: byAge} = this.e.t;
+    const {entries, Qs: byAge} = this.e.t;
     return [ ...entries.keys() ].sort(byAge).map(place => entries.get(place));
   }
   onEvent(listener) {
@@ -2931,14 +2958,14 @@ var Room = class extends Store {
     return this.e.n("snapshot", listener);
   }
   setSelf(self) {
-    return this.o(() => this.Ln(self));
+    return this.o(() => this.Wn(self));
   }
-  async Ln(self) {
+  async Wn(self) {
     const own = copy(self, "self");
-    Object.assign(this.Ts, own), await ask(this.e, {
+    Object.assign(this.Es, own), await ask(this.e, {
       ...own,
       do: "set_self"
-    }), Object.assign(this._, own);
+    }), Object.assign(this.E, own);
   }
   auth(token) {
     return this.o(async () => {
@@ -2947,7 +2974,7 @@ var Room = class extends Store {
         do: "auth",
         token: token.trim()
       });
-      const {Ce: tokens2} = this.e.s;
+      const {Ee: tokens2} = this.e.s;
       return "string" == typeof tokens2.Xe && (tokens2.Xe = token), role;
     });
   }
@@ -2990,32 +3017,32 @@ var Room = class extends Store {
         to,
         echo
       };
-      ephemeral ? this.e.s.Nt({
+      ephemeral ? this.e.s.Dt({
         ...op,
         ephemeral
-      }) : await this.e.r.call(tx => tx.add(op), rest);
+      }) : await this.e.i.call(tx => tx.add(op), rest);
     });
   }
   onMessage(topic, listener) {
-    return this.e.watch.Ct(topic), this.e.n(`message ${topic}`, listener);
+    return this.e.watch.Et(topic), this.e.n(`message ${topic}`, listener);
   }
   messages(topic) {
-    return this.e.watch.Ct(topic), this.e.t.ht(topic);
+    return this.e.watch.Et(topic), this.e.t.ht(topic);
   }
   keptTopics() {
     return [ ...this.e.t.W ].filter(([, list]) => list.length).map(([topic]) => topic);
   }
   hasOlder(topic) {
-    return this.e.t.X.has(topic);
+    return this.e.t.Z.has(topic);
   }
   loadOlder(topic, limit) {
     return this.o(() => loadOlder(this.e, topic, limit));
   }
   onMessages(topic, listener) {
     const {e: core} = this;
-    core.watch.Ct(topic);
+    core.watch.Et(topic);
     const stops = [ `kept ${topic}`, "snapshot", "session" ].map(event => core.n(event, listener));
-    return this.ready.then(() => core.V.includes("kept_messages") || core.m(core.Pt("kept_messages")), () => {}), 
+    return this.ready.then(() => core.B.includes("kept_messages") || core.m(core.Pt("kept_messages")), () => {}), 
     () => stops.forEach(stop => stop());
   }
   deleteMessage(topic, id, options) {
@@ -3025,26 +3052,26 @@ var Room = class extends Store {
         topic,
         message: id
       });
-      await this.e.r.call(tx => tx.add(op), options).catch(e => {
+      await this.e.i.call(tx => tx.add(op), options).catch(e => {
         throw this.e.St(e, "kept_messages");
       });
     });
   }
   setPresence(value) {
-    this.Ps.set(value);
+    this.Ts.set(value);
   }
   get presence() {
-    return this.e.watch.jr(), this.Ps.others;
+    return this.e.watch.Ci(), this.Ts.others;
   }
   onPresence(listener) {
     return this.e.n("presence", listener);
   }
   giveUp() {
     const {s: connection} = this.e;
-    connection.close(connection.G ?? unreachable(connection.options.servers)), this.js();
+    connection.close(connection.X ?? unreachable(connection.options.servers)), this.Cs();
   }
   async leave() {
-    this.e.r.E = roomLeft, await this.e.On(this.e.r.vr()), this.e.f.end(!0), this.js(), 
+    this.e.i.C = roomLeft, await this.e.Sn(this.e.i.wi()), this.e.f.end(!0), this.Cs(), 
     await this.e.s.leave();
   }
 };

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from ._arguments import segment
+from ._arguments import millis, present, segment
 from ._batch import Write
 from ._draft import Draft
 from ._errors import ConclaveError, is_hidden_conflict
@@ -12,10 +12,15 @@ from ._json import Object
 from ._model import Place
 from ._operations import conditional, operation
 from ._scope import Scope
+from ._time import now
 
 
 class Claim:
-    """A key that only one peer has at a time, such as a seat. It becomes free when its holder leaves the room."""
+    """A key that only one peer has at a time, such as a seat.
+
+    It becomes free when its holder leaves the room, or at its deadline. To make it permanent, as for a paid seat, `set`
+    the key: `change` keeps the binding and the deadline.
+    """
 
     def __init__(self, scope: Scope, place: Place) -> None:
         segment("key", place[1])
@@ -32,26 +37,32 @@ class Claim:
     @property
     def mine(self) -> bool:
         """Whether this client has the claim. In an outage, it turns false before anybody else can take the claim."""
-        return self._is_bound() and not self._core.lease.over
+        return self._is_bound() and not self._core.lease.over and self._core.lease.deadlines.left(self._place) > 0
 
     def _is_bound(self) -> bool:
         return self.holder is not None and self.holder == self._core.peer
 
-    async def take(self, value: object = True) -> bool:
-        """Take the claim if it is free, store `value` under its key, and return `mine`. A lost race is not an error."""
+    async def take(self, value: object = True, *, ttl: float | None = None) -> bool:
+        """Take the claim if it is free, store `value` under its key, and return `mine`. A lost race is not an error.
+
+        With `ttl`, the claim ends after this many seconds. Taking it again never postpones a deadline.
+        """
         core = self._core
         core.home.check("a claim")
         put = operation("put", self._place, {}, self._scope.fences().get(self._place), {"value": value, "bind": True})
+        ttl_ms, deadlines, sent_at = millis("ttl", ttl), core.lease.deadlines, now()
 
         def build(draft: Draft) -> None:
             entry = core.replica.entries.get(self._place)
             if not entry or self._is_bound():
-                draft.write(conditional(put, entry["rev"] if entry else 0))
+                timed = put | present(ttl_ms=deadlines.shortened(self._place, ttl_ms))
+                draft.write(conditional(timed, entry["rev"] if entry else 0))
 
         try:
             await self._write(build)
         finally:
             if not core.closed:  # the write may also be applied after a timeout
+                deadlines.count(self._place, sent_at)
                 probe = {"do": "locks", "store": self._place[0], "key": self._place[1]}
                 core.lease.hold(self._place, probe, self._probed)
         return self.mine
@@ -66,6 +77,7 @@ class Claim:
     def _probed(self, _: Object) -> None:
         if not self._is_bound() and not self._core.writer.busy:
             self._core.lease.drop(self._place)
+            self._core.lease.deadlines.forget(self._place)
 
     async def release(self) -> None:
         """Give the claim back. This does nothing if this client does not have it."""

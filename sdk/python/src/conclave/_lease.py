@@ -12,6 +12,7 @@ import math
 from collections.abc import Callable, Hashable
 from typing import TYPE_CHECKING
 
+from ._deadlines import Deadlines
 from ._errors import ConclaveError
 from ._json import Object, dumps
 from ._time import now
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 class Lease:
     def __init__(self, core: Core) -> None:
         self._core = core
+        self.deadlines = Deadlines(core)
         self._grace = 15.0
         self._until = self._asked_at = -math.inf
         self._probes: dict[Hashable, tuple[Object, Callable[[Object], None]]] = {}
@@ -94,7 +96,7 @@ class Lease:
             for body, on_response in self._probes.values():
                 self._probe(body, on_response)
         due = min(self._asked_at + self._term / 3, self._until if self._until > time else math.inf)
-        self._timer = asyncio.get_running_loop().call_later(due - time, self.check)
+        self._timer = asyncio.get_running_loop().call_later(min(due - time, self.deadlines.until_next()), self.check)
 
     def _probe(self, body: Object, on_response: Callable[[Object], None]) -> None:
         sent_at = now()

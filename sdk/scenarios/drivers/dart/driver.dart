@@ -150,7 +150,8 @@ class Client {
       case 'cancel':
         cancels.remove(key)?.complete();
       case 'claim':
-        return {'mine': await room.claim(key).take()};
+        final ttl = duration('ttl_ms');
+        return {'mine': await (ttl == null ? room.claim(key).take() : room.claim(key).takeFor(ttl))};
       case 'unclaim':
         await room.claim(key).release();
       case 'mine':

@@ -150,7 +150,10 @@ internal class Handle(private val client: String, private val scope: CoroutineSc
 
             "cancel" -> newestLocks[key]?.cancel()
 
-            "claim" -> return fields("mine" to room.claim(key).take())
+            "claim" -> {
+                val ttl = call.long("ttl_ms")?.milliseconds
+                return fields("mine" to if (ttl == null) room.claim(key).take() else room.claim(key).takeFor(ttl))
+            }
 
             "unclaim" -> room.claim(key).release()
 

@@ -251,7 +251,8 @@ class Client:
         self._waits[c["key"]].cancel()
 
     async def claim(self, c: Fields) -> Fields:
-        return {"mine": await self.room.claim(c["key"]).take()}
+        ttl = c["ttl_ms"] / 1000 if "ttl_ms" in c else None
+        return {"mine": await self.room.claim(c["key"]).take(ttl=ttl)}
 
     async def unclaim(self, c: Fields) -> None:
         await self.room.claim(c["key"]).release()

@@ -122,7 +122,9 @@ final class Client {
       scope.unlock.finish()
       await scope.task?.value
     case "cancel": scopes[key]?.last?.task?.cancel()
-    case "claim": return ["mine": JSONValue(try await room.claim(key))]
+    case "claim":
+      let ttl = call["ttl_ms"]?.double.map { $0 / 1000 }
+      return ["mine": JSONValue(try await room.claim(key, ttl: ttl))]
     case "unclaim": try await room.releaseClaim(key)
     case "mine": return ["mine": JSONValue(room.claimState(key) == .mine)]
     case "time_writes": return ["p50_us": JSONValue(try await timeWrites(room, key, count: call["count"]?.int ?? 1))]

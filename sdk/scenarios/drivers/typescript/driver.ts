@@ -33,6 +33,7 @@ interface Call {
   ephemeral?: boolean
   deadline_ms?: number
   wait_ms?: number
+  ttl_ms?: number
   fenced?: boolean
   factor: number
   under?: string
@@ -237,7 +238,7 @@ class Client {
     lock: c => this.lock(c),
     unlock: async c => void (await this.held.get(c.key)?.()),
     cancel: c => this.waits.get(c.key)?.abort(),
-    claim: async c => ({ mine: (await this.room.claim(c.key).take()).mine }),
+    claim: async c => ({ mine: (await this.room.claim(c.key).take(undefined, { ttl: c.ttl_ms })).mine }),
     unclaim: c => this.room.claim(c.key).release(),
     mine: c => ({ mine: this.room.claim(c.key).mine }),
 

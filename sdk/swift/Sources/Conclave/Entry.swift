@@ -12,6 +12,8 @@ extension ConclaveStore {
     let createdRev: Int
     private let by: JSONValue?
     private let expiry: JSONValue?
+    /// When an entry with a deadline was last written.
+    let writtenAt: JSONValue?
 
     /// Who has made the last write.
     public var author: Author {
@@ -34,6 +36,7 @@ extension ConclaveStore {
       createdRev = wire["created_rev"]?.int ?? 0
       by = wire["by"]
       expiry = wire["expires_at"]
+      writtenAt = wire["expires_at"].flatMap { _ in wire["at"] }
     }
   }
 

@@ -16,6 +16,10 @@ final class Lease {
   private var timer: Monitor.Timer?
   /// The keys that are bound to this peer.
   private var claims: Set<Place> = []
+  /// Those of them whose deadline has passed, as the listeners know.
+  private var overdue: Set<Place> = []
+  /// The deadline of each claim after it was last taken, and when it ends by this client's clock.
+  private var counted: [Place: (expiry: Date, until: TimeInterval)] = [:]
 
   init(_ core: Core) { self.core = core }
 
@@ -61,13 +65,34 @@ final class Lease {
     check()
   }
 
+  /// Returns for how many more seconds an entry is certain not to expire, or `nil` if it has no deadline.
+  func timeLeft(_ place: Place) -> TimeInterval? {
+    guard let expiry = core.replica[place]?.expiresAt else { return nil }
+    let left = expiry.timeIntervalSince(core.clock.time) - core.clock.roundTrip / 2
+    guard let known = counted[place], known.expiry == expiry else { return left }
+    return min(left, known.until - now())
+  }
+
+  /// Counts a claim's time to live from before its write was sent. Unlike the room's clock, that cannot be late.
+  func count(_ place: Place, sentAt: TimeInterval) {
+    guard claims.contains(place), let entry = core.replica[place], let expiry = entry.expiresAt,
+      let writtenAt = entry.writtenAt.flatMap(Date.init(wire:)), counted[place]?.expiry != expiry
+    else { return }
+    counted[place] = (expiry, sentAt + expiry.timeIntervalSince(writtenAt) * 0.999)
+    check()
+  }
+
   /// Follows the claims of this peer after the local copy has changed.
   func update(_ places: Set<Place>) {
-    let count = claims.count
+    var isAffected = false
     for place in places {
-      if core.replica[place]?.boundTo == core.peerID { claims.insert(place) } else { claims.remove(place) }
+      if core.replica[place]?.boundTo == core.peerID {
+        isAffected = claims.insert(place).inserted || core.replica[place]?.writtenAt != nil || isAffected
+      } else if claims.remove(place) != nil {
+        (counted[place], isAffected) = (nil, true)
+      }
     }
-    if claims.count != count { check() }
+    if isAffected { check() }
   }
 
   /// Reports a lapse, renews the lease if that is due, and sets the timer.
@@ -77,13 +102,20 @@ final class Lease {
       wasOver.toggle()
       core.notify(.lease)
     }
+    let deadlines = claims.compactMap { place in timeLeft(place).map { (place: place, left: $0) } }
+    let passed = Set(deadlines.filter { $0.left <= 0 }.map(\.place))
+    if passed != overdue {
+      overdue = passed
+      core.notify(.lease)
+    }
     timer = nil
     // The request that gets a lock counts as its first probe. Later writes do not show that it is held.
     if !holdsAnything { askedAt = max(askedAt, confirmedAt) }
     guard holdsAnything, !hasEnded else { return }
     if now() >= askedAt + term / 3 { ask() }
     let time = now()
-    let due = [until, askedAt + term / 3].filter { $0 > time }.min()
+    let ends: [TimeInterval] = deadlines.map { time + $0.left }
+    let due = (ends + [until, askedAt + term / 3]).filter { $0 > time }.min()
     timer = due.map { core.after($0 - time) { [self] in check() } }
   }
 

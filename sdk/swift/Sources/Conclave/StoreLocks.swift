@@ -97,13 +97,25 @@ extension ConclaveStore {
   ///
   /// A claim is a key that is bound to its holder, so it becomes free when that peer leaves. `value` is stored in it.
   /// With `takeOver`, the call also takes it from another peer of the same user, such as this app before a restart.
-  /// Without tokens, `ref` identifies the user.
+  /// Without tokens, `ref` identifies the user. To make a claim permanent, as for a paid seat, `set` the key: `change`
+  /// keeps the binding and the deadline.
   @discardableResult
   public func claim(
     _ key: String, value: JSONValue = true, takeOver: Bool = false, timeout: TimeInterval? = nil,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Bool {
+    try await claim(key, ttl: nil, value: value, takeOver: takeOver, timeout: timeout, isolation: isolation)
+  }
+
+  /// Takes a claim that ends after `ttl` seconds. Taking a claim over never postpones its deadline.
+  @discardableResult
+  public func claim(
+    _ key: String, ttl: TimeInterval?, value: JSONValue = true, takeOver: Bool = false, timeout: TimeInterval? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> Bool {
     guard !core.options.observe else { throw ConclaveError(.badRequest, "an observer cannot take a claim") }
+    let wanted: Int? = try JSONValue(ttl: ttl)?.int
+    let sentAt = now()
     let place = try watched(key)
     let fence = fences[place].map { JSONValue($0) }
     try await writeClaim(timeout: timeout, isolation: isolation) { [core] in
@@ -116,8 +128,12 @@ extension ConclaveStore {
         guard takeOver, isSameUser, entry.boundTo != nil, entry.boundTo != core.peerID else { return nil }
       }
       let condition = core.replica.unchanged(place)
-      return place.request("put", [("value", value), ("bind", true), ("if", condition), ("fence", fence)])
+      let kept: Int? = core.lease.timeLeft(place).map { Int(max(1, $0 * 1000)) }
+      let life: JSONValue? = [wanted, kept].compactMap { $0 }.min().map { JSONValue($0) }
+      return place.request(
+        "put", [("value", value), ("bind", true), ("ttl_ms", life), ("if", condition), ("fence", fence)])
     }
+    core.sync { core.lease.count(place, sentAt: sentAt) }
     return claimState(key) == .mine
   }
 
@@ -151,7 +167,7 @@ extension ConclaveStore {
     core.sync {
       guard let entry = core.replica[requireWatched(key)] else { return .free }
       guard entry.boundTo == core.peerID else { return .taken(by: entry.boundTo) }
-      return core.lease.isOver ? .free : .mine
+      return core.lease.isOver || (core.lease.timeLeft(place(key)) ?? 1) <= 0 ? .free : .mine
     }
   }
 

@@ -30,6 +30,9 @@ final class Core {
   /// The keys that the application has used as claims.
   final claims = <Place>{};
 
+  /// The deadline of each claim after its last `take`, and when it ends by this client's clock.
+  final deadlines = <Place, ({DateTime expiry, int until})>{};
+
   /// The default time limit of a write.
   final Duration timeout;
 

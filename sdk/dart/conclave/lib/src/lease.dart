@@ -25,6 +25,7 @@ final class Lease {
   final Replica _replica;
   final Hub _hub;
   final _probes = <Object, ({Json request, void Function()? invalid})>{};
+  final _deadlines = <Object, int? Function()>{};
   Timer? _timer;
   int _until = 0;
   int _askedAt = 0;
@@ -45,13 +46,16 @@ final class Lease {
   bool isRecent(int sentAt) => now() - sentAt <= _term / 3;
 
   /// Keeps the lease alive with [probe] until [drop]. [invalid] is called if a response says that the grant is over.
-  void hold(Object holder, Json probe, [void Function()? invalid]) {
+  /// [left] returns the milliseconds until a claim's deadline, which is announced like the end of the lease.
+  void hold(Object holder, Json probe, [void Function()? invalid, int? Function()? left]) {
+    if (left != null) _deadlines[holder] = left;
     if (_probes.isEmpty) _askedAt = _until - _term;
     _probes[holder] = (request: probe, invalid: invalid);
     _check();
   }
 
   void drop(Object holder) {
+    _deadlines.remove(holder);
     if (_probes.remove(holder) != null) _check();
   }
 
@@ -87,11 +91,15 @@ final class Lease {
       _wasOver = !_wasOver;
       _hub.emit(Topic.lease);
     }
+    final before = _deadlines.length;
+    _deadlines.removeWhere((_, left) => (left() ?? 1) <= 0);
+    if (_deadlines.length < before) _hub.emit(Topic.lease);
     _timer?.cancel();
     if (_ended || _probes.isEmpty) return;
     if (now() >= _askedAt + _term ~/ 3) _ask();
     final askAt = _askedAt + _term ~/ 3;
-    _timer = after((_wasOver ? askAt : min(askAt, _until)) - now(), _check);
+    final wait = (_wasOver ? askAt : min(askAt, _until)) - now();
+    _timer = after(_deadlines.values.fold(wait, (wait, left) => min(wait, left() ?? wait)), _check);
   }
 
   void _ask() {

@@ -11,6 +11,11 @@ final _exactValues = Expando<Object>();
 /// Returns the value of an entry of the local copy with all its digits.
 Object? exactValue(ConclaveEntry entry) => _exactValues[entry] ?? entry.value;
 
+final _writtenAt = Expando<DateTime>();
+
+/// Returns the milliseconds from the last write of an entry of the local copy to its deadline, which it must have.
+int timeToLive(ConclaveEntry entry) => entry.expiresAt!.difference(_writtenAt[entry]!).inMilliseconds;
+
 /// Where the next page of a topic's older messages ends.
 final class _Older {
   _Older(this.before);
@@ -36,6 +41,7 @@ final class _State {
 
   void put(String store, Json json) {
     final entry = (stores[store] ??= {})[json['key'] as String] = ConclaveEntry.fromJson(json);
+    if (entry.expiresAt != null) _writtenAt[entry] = DateTime.parse(json['at'] as String);
     if (unrounded(json) case final exact when !identical(exact, json)) _exactValues[entry] = exact['value'];
   }
 

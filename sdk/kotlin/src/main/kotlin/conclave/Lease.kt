@@ -18,6 +18,7 @@ internal class Lease(private val core: Core) {
 
     /** The keys that the application uses as claims. */
     val claims = HashSet<Place>()
+    val deadlines = Deadlines(core)
 
     /** Reads cannot keep up with a grace period below a second. Such a lease ends when the connection does. */
     private val term get() = if (grace < 1_000) 3_000 else grace * 9 / 10
@@ -66,7 +67,10 @@ internal class Lease(private val core: Core) {
         val over = isOver
         if (over) core.locks.loseAll("the servers have not confirmed it within the grace period")
         if (core.state.value.trusted == over) core.state.value = core.state.value.copy(trusted = !over)
-        if (core.locks.active().isEmpty() && ownClaim() == null) {
+        val own = ownClaims()
+        val overdue = own.filter(deadlines::hasPassed).toSet()
+        if (core.state.value.overdue != overdue) core.state.value = core.state.value.copy(overdue = overdue)
+        if (core.locks.active().isEmpty() && own.isEmpty()) {
             // The request that gets a lock counts as its first probe. Later writes do not show that it is held.
             askedAt = maxOf(askedAt, confirmedAt)
             return
@@ -75,14 +79,15 @@ internal class Lease(private val core: Core) {
         if (now >= askedAt + term / 3) ask()
         val next = minOf(if (over) Long.MAX_VALUE else until, askedAt + term / 3)
         // Timers stand still while the device sleeps, so a long one would be late.
-        timer = core.later(minOf(next - now, 1_000)) { check() }
+        val wait = (own - overdue).mapNotNull(deadlines::left).fold(minOf(next - now, 1_000), ::minOf)
+        timer = core.later(wait) { check() }
     }
 
-    private fun ownClaim() = core.state.value.let { state -> claims.find { state[it]?.boundTo == state.self } }
+    private fun ownClaims() = core.state.value.let { state -> claims.filter { state[it]?.boundTo == state.self } }
 
     private fun ask() {
         val grants = core.locks.active()
-        val claim = ownClaim()
+        val claim = ownClaims().firstOrNull()
         if (grants.isEmpty() && claim == null) return
         askedAt = Clock.now()
         for (grant in grants) probe { if (!grant.isValid(grant.fence) { core.requests.once(it) }) grant.lose(GONE) }

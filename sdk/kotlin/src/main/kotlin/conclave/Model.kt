@@ -32,7 +32,9 @@ public data class Entry(
     val createdRev: Long,
     val by: Author,
     val boundTo: String?,
-)
+) {
+    internal var expiry: Expiry? = null
+}
 
 /** A change of one key. [entry] is `null` if the key was deleted. */
 public data class Change(val store: String, val key: String, val entry: Entry?)
@@ -94,7 +96,7 @@ internal fun JsonObject.toEntry() = Entry(
     createdRev = long("created_rev") ?: 0,
     by = obj("by").toAuthor(),
     boundTo = string("bound_to"),
-)
+).also { entry -> entry.expiry = string("expires_at")?.let { Expiry(it, string("at").orEmpty()) } }
 
 internal fun JsonObject.toPeer() = Peer(
     id = requireNotNull(string("peer")),

@@ -16,6 +16,8 @@ internal data class State(
     val self: String? = null,
     /** Whether this peer may believe that it still has its claims. See [Lease]. */
     val trusted: Boolean = true,
+    /** The claims whose deadline has passed. See [Deadlines]. */
+    val overdue: Set<Place> = emptySet(),
 ) {
     operator fun get(place: Place) = stores[place.store]?.get(place.key)
 }

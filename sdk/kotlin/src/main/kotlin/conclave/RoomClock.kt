@@ -13,7 +13,8 @@ private const val MAX_SAMPLES = 5
 /** The servers' clock. A sample is wrong by up to half of its round trip, so the fastest one counts. */
 internal class RoomClock(private val core: Core) {
     @Volatile private var ahead: Long = System.currentTimeMillis() - Clock.now()
-    var roundTrip: Long = Long.MAX_VALUE
+
+    @Volatile var roundTrip: Long = Long.MAX_VALUE
         private set
 
     val now: Long get() = Clock.now() + ahead
@@ -43,7 +44,7 @@ internal class RoomClock(private val core: Core) {
 }
 
 /** Parses the protocol's form of a time. Android 5 has no `java.time`. */
-private fun parseTime(text: String): Long? = runCatching {
+internal fun parseTime(text: String): Long? = runCatching {
     val format = SimpleDateFormat("yyyy-MM-dd'T'HH:mm:ss.SSS'Z'", Locale.US)
     format.apply { timeZone = TimeZone.getTimeZone("UTC") }.parse(text).time
 }.getOrNull()
