@@ -13,24 +13,38 @@ import (
 // This file and options_structs.go keep programs compiling that were written for version 3b41128.
 
 // HasCode reports whether err is a refusal with that code.
+//
+// Deprecated: Use errors.Is with the matching error, such as [ErrConflict].
 func HasCode(err error, code wire.Code) bool { return errors.Is(err, &wire.Error{Code: code}) }
 
-// IsConflict is errors.Is(err, ErrConflict).
+// IsConflict reports whether err is ErrConflict.
+//
+// Deprecated: Use errors.Is with [ErrConflict].
 func IsConflict(err error) bool { return errors.Is(err, ErrConflict) }
 
-// IsNotFound is errors.Is(err, ErrNotFound).
+// IsNotFound reports whether err is ErrNotFound.
+//
+// Deprecated: Use errors.Is with [ErrNotFound].
 func IsNotFound(err error) bool { return errors.Is(err, ErrNotFound) }
 
-// IsLocked is errors.Is(err, ErrLocked).
+// IsLocked reports whether err is ErrLocked.
+//
+// Deprecated: Use errors.Is with [ErrLocked].
 func IsLocked(err error) bool { return errors.Is(err, ErrLocked) }
 
-// IsStaleFence is errors.Is(err, ErrStaleFence).
+// IsStaleFence reports whether err is ErrStaleFence.
+//
+// Deprecated: Use errors.Is with [ErrStaleFence].
 func IsStaleFence(err error) bool { return errors.Is(err, ErrStaleFence) }
 
-// IsSessionEnded is errors.Is(err, ErrSessionEnded).
+// IsSessionEnded reports whether err is ErrSessionEnded.
+//
+// Deprecated: Use errors.Is with [ErrSessionEnded].
 func IsSessionEnded(err error) bool { return errors.Is(err, ErrSessionEnded) }
 
 // AsConflict returns what the key is now, if err says that a condition failed.
+//
+// Deprecated: Use errors.As with a [*ConflictError].
 func AsConflict(err error) (*ConflictError, bool) {
 	refused, ok := errors.AsType[*wire.Error](err)
 	if !ok {
@@ -42,6 +56,8 @@ func AsConflict(err error) (*ConflictError, bool) {
 // Modify reads a value, calls change with it, and writes the result unless somebody was faster. In that case it begins
 // again, until ctx ends. change gets the zero T if the key is absent; its error ends the call. InStore also counts for
 // the read. Transact does the same for several keys.
+//
+// Deprecated: Use [Transact].
 func Modify[T any](
 	ctx context.Context, r *Room, key string, change func(T) (T, error), opts ...WriteOption,
 ) (value T, err error) {
@@ -66,6 +82,8 @@ func Modify[T any](
 }
 
 // HTTPConfig is an older name of Config.
+//
+// Deprecated: Use [Config].
 type HTTPConfig = Config
 
 // flat returns the Config with what only its member Config has.
@@ -105,11 +123,15 @@ func (q *query) takePlain(i int, argument any) (ok bool) {
 }
 
 // LockState is LockInfo with InStore.
+//
+// Deprecated: Use [HTTP.LockInfo].
 func (h *HTTP) LockState(ctx context.Context, room, store, key string) (*LockInfo, error) {
 	return h.LockInfo(ctx, room, key, InStore(store))
 }
 
 // Events is WatchAfter with one filter.
+//
+// Deprecated: Use [HTTP.WatchAfter].
 func (h *HTTP) Events(room string, p EventsParams) *Stream {
 	orNil := func(list []string) []string { return append([]string(nil), list...) }
 	return h.WatchAfter(room, p.After,
@@ -118,6 +140,8 @@ func (h *HTTP) Events(room string, p EventsParams) *Stream {
 
 // Patch sends a patch of one of the protocol's media types. Update, Append, Remove, Add, MergePatch and JSONPatch make
 // these patches.
+//
+// Deprecated: Use those methods.
 func (h *HTTP) Patch(ctx context.Context, room, key, contentType string, patch any, p WriteParams) (*Computed, error) {
 	change, err := newChange(putOp(key, patch), []WriteOption{p})
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 // Each struct here is several options in one. A member that is zero is left out, except LockParams.Wait.
 
 // RequestParams is a RequestOption: InSession and IdempotencyKey.
+//
+// Deprecated: Pass each option by itself.
 type RequestParams struct {
 	Session        string
 	IdempotencyKey string
@@ -23,6 +25,8 @@ func (p RequestParams) key()                      {}
 func (p RequestParams) list(q *query)             { requestFunc(p.request).list(q) }
 
 // ReadParams is a ReadOption: InStore, Stale and MinRev.
+//
+// Deprecated: Pass each option by itself.
 type ReadParams struct {
 	Store  string
 	Stale  bool
@@ -38,6 +42,8 @@ func (p ReadParams) list(q *query) {
 }
 
 // PageParams is a ListOption: After and Limit.
+//
+// Deprecated: Pass each option by itself.
 type PageParams struct {
 	After string
 	Limit int
@@ -48,6 +54,8 @@ func (p PageParams) list(q *query) {
 }
 
 // ListParams is a ListOption for entries: those of a read, Prefix, After and Limit.
+//
+// Deprecated: Pass each option by itself.
 type ListParams struct {
 	ReadParams
 	Prefix string
@@ -62,6 +70,8 @@ func (p ListParams) list(q *query) {
 }
 
 // StoreParams is a WriteOption for writes of several keys: those of a request, and InStore.
+//
+// Deprecated: Pass each option by itself.
 type StoreParams struct {
 	RequestParams
 	Store string
@@ -73,6 +83,8 @@ func (p StoreParams) write(c *change) error {
 }
 
 // WriteParams is a WriteOption for writes of one key. Set at most one of the four conditions.
+//
+// Deprecated: Pass each option by itself.
 type WriteParams struct {
 	RequestParams
 	Store     string
@@ -118,6 +130,8 @@ func (p WriteParams) write(c *change) error {
 }
 
 // LockParams is a LockOption.
+//
+// Deprecated: Pass each option by itself.
 type LockParams struct {
 	RequestParams
 	Store    string
@@ -147,6 +161,8 @@ func (p LockParams) lock(o *lockOptions) error {
 }
 
 // OpenParams is an OpenOption: Profile, Linger, Grace, IdleTimeout, and the Content of each store.
+//
+// Deprecated: Pass each option by itself.
 type OpenParams struct {
 	Profile string
 	Linger  *time.Duration
@@ -169,6 +185,8 @@ func (p OpenParams) open(o *opening) {
 }
 
 // EventsParams has the Filter and the position of HTTP.Events. An empty list selects everything.
+//
+// Deprecated: Use [HTTP.WatchAfter].
 type EventsParams struct {
 	Store  string
 	Keys   []string

@@ -1,3 +1,4 @@
+//nolint:staticcheck // see the directive below
 package integration
 
 import (
@@ -11,6 +12,8 @@ import (
 	"conclave/client/wire"
 	"conclave/internal/memnet"
 )
+
+//lint:file-ignore SA1019 This file uses the deprecated names as programs for earlier releases do.
 
 // A program in the words of version 3b41128.
 func TestOlderNames_do_what_they_did(t *testing.T) {
