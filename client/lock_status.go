@@ -150,6 +150,8 @@ func (l *Lock) run(ctx context.Context, as heldKey, work func(context.Context, *
 		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.lease)
 		defer cancel()
 		switch refused := l.Unlock(release); {
+		case errors.Is(refused, ErrStaleFence) && err != nil && err.Error() == refused.Error():
+			err = refused // the work has returned its context's cause
 		case errors.Is(refused, ErrStaleFence):
 			err = errors.Join(refused, err)
 		case l.showsLoss(refused, ended.Load()):

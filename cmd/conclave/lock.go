@@ -144,6 +144,10 @@ func underLock(
 	} else if o.owner != "" {
 		o.instance = rand.Text()
 	}
+	if outer.fence != 0 && o.inherited == 0 && o.wait > 0 && !o.shared && o.permits <= 1 {
+		cli.PrintLine(stderr, `warning: this command waits for the lock under which it runs; `+
+			`to share that lock, pass --owner "$CONCLAVE_LOCK_OWNER"`)
+	}
 	lock, err := acquire(ctx, h, room, key, o, signals, stderr)
 	if o.busyCode >= 0 && (errors.Is(err, client.ErrLocked) || errors.Is(err, client.ErrLockTimeout)) {
 		return &exitcode.Error{Code: o.busyCode}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"sync"
+	"time"
 )
 
 func main() {
@@ -27,8 +28,8 @@ func main() {
 	name := fmt.Sprint("process ", os.Getpid())
 	var roles sync.WaitGroup
 	defer roles.Wait()
-	roles.Go(func() { log.Print(register(ctx, h, name)) })
-	log.Print(lead(ctx, h, name, func(ctx context.Context, fence uint64) error {
+	roles.Go(func() { repeat(ctx, func() error { return register(ctx, h, name) }) })
+	work := func(ctx context.Context, fence uint64) error {
 		fmt.Println("leading with the fence", fence)
 		instances, err := holders(ctx, h, "api")
 		if err != nil {
@@ -41,5 +42,18 @@ func main() {
 		fmt.Println("instances:", instances, "checkout:", checkout(), "Ada may call:", allowed)
 		<-ctx.Done()
 		return context.Cause(ctx)
-	}))
+	}
+	repeat(ctx, func() error { return lead(ctx, h, name, work) })
+}
+
+// repeat takes up a role again whenever it is lost, until ctx ends.
+func repeat(ctx context.Context, role func() error) {
+	for {
+		log.Print(role())
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Second):
+		}
+	}
 }
