@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -76,6 +77,10 @@ func TestFaults_followers_take_over_from_a_leader_that_loses_large_packets(t *te
 	t.Parallel()
 	c := prepareCluster(t, 3)
 	n := isolate(t, c)
+	certs := newCertificates(t, "n1,n2,n3") // a handshake of TLS can have large packets too
+	for _, node := range c.nodes {
+		node.args = []string{"--auth", "none", "--tls", "off", "--cert", filepath.Join(certs, node.id+".pem")}
+	}
 	c.found()
 	fence := c.holdLock()
 	leader := c.leader()

@@ -140,6 +140,7 @@ func (o *serveOptions) restoreInTurn(
 			continue
 		case why == nil && !offer.looking:
 			// Keep responding for one round of the others, or they would wait for this node instead of failing too.
+			probes.waitFor("--restore has found no backup that it can use, so the node stops")
 			sleep(ctx, limit+time.Second)
 			return "", offer.unusable
 		}

@@ -33,6 +33,9 @@ func render(name string, values map[string]string) (text []byte, err error) {
 
 // quote returns a value as JSON, which is also YAML.
 func quote[T string | []string](value T) string {
-	text, _ := json.Marshal(value) // it cannot fail for these types
-	return string(text)
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false) // people and scripts copy URLs from these files
+	_ = encoder.Encode(value)    // it cannot fail for these types
+	return strings.TrimSuffix(text.String(), "\n")
 }
