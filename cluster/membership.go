@@ -286,7 +286,8 @@ func (l *leadership) transferThenRetry(ctx context.Context) error {
 	return errNotLeader
 }
 
-// nearlyCaughtUp reports whether a member is healthy or keeps up, and lacked at most caughtUpLag entries at its last heartbeat.
+// nearlyCaughtUp reports whether a member is healthy or keeps up, and lacked at most caughtUpLag entries at its last
+// heartbeat.
 func (l *leadership) nearlyCaughtUp(id raft.ServerID) bool {
 	v := l.health.of(id)
 	return (v.Healthy() || v.KeepsUp()) && v.Lag <= caughtUpLag

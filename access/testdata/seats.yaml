@@ -1,4 +1,4 @@
-# Seats. Guests take a free seat and give it back. They sign up for a talk in their own name only.
+# Seats. Guests take one free seat and give it back. They sign up for a talk in their own name only.
 reserve: 10%
 roles:
   host: {all: true}
@@ -6,7 +6,7 @@ roles:
     join: true
     peers: true
     read: true
-    claim: seat/*
+    claim: {key: seat/*, max_keys: 1}
     create: {key: talk/*, value: $user}
     send: ~presence
     receive: ~presence

@@ -53,14 +53,13 @@ func TestRecipes_ADeadProcessIsNeitherLeaderNorListed(t *testing.T) {
 				t.Errorf("%s: got %v, %v, want %v", key, got, err, names)
 			}
 		}
-		var processes []*client.HTTP
-		for _, name := range []string{"a", "b"} {
-			h := start()
-			processes = append(processes, h)
-			go func() { _ = register(t.Context(), h, name) }()
-			go func() {
-				_ = lead(t.Context(), h, name, func(ctx context.Context, _ uint64) error { <-ctx.Done(); return nil })
-			}()
+		processes := []*client.HTTP{start(), start()}
+		campaign := func(h *client.HTTP, name string) {
+			_ = lead(t.Context(), h, name, func(ctx context.Context, _ uint64) error { <-ctx.Done(); return nil })
+		}
+		go campaign(processes[0], "a")
+		for i, name := range []string{"a", "b"} {
+			go func() { _ = register(t.Context(), processes[i], name) }()
 			time.Sleep(time.Second)
 		}
 		before, err := observer.Room(t.Context(), "services")
@@ -68,11 +67,13 @@ func TestRecipes_ADeadProcessIsNeitherLeaderNorListed(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		want("leader", "a")
-		want("api", "a", "b")
 		if after, err := observer.Room(t.Context(), "services"); err != nil || after.Rev != before.Rev {
 			t.Errorf("renewals have changed the room: %+v, %v", after, err)
 		}
+		go campaign(processes[1], "b") // a waiter asks again from time to time, which does change the queue
+		time.Sleep(time.Minute)
+		want("leader", "a")
+		want("api", "a", "b")
 
 		processes[0].Close() // it renews nothing from now on
 		time.Sleep(25 * time.Second)

@@ -1258,7 +1258,7 @@ export interface components {
             }[];
         };
         WritesResult: {
-            /** @description The outcomes of the first writes, at least one. The others were not attempted, because of a conflict, a limit of work, or 1 MiB of returned values. A repeat gets the same outcomes, but without values that have changed since, and without the details of a `forbidden` that no longer applies. */
+            /** @description The outcomes of the first writes, at least one. The others were not attempted, because of a conflict, a limit of work or memory, or 1 MiB of returned values. A repeat gets the same outcomes, but without values that have changed since, and without the details of a `forbidden` that no longer applies. */
             outcomes: {
                 /** @description The result that the write has as a request of its own. */
                 ok?: {
