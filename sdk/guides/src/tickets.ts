@@ -8,8 +8,11 @@ export interface Sale {
   [ticket: `ticket/${string}`]: true
 }
 
-export const openSale = (room: ServerRoom<Sale>, seats: string[], price: number) =>
-  room.open({ lasting: true, state: Object.fromEntries(seats.map(id => [`map/${id}`, { price }])) })
+export function openSale(room: ServerRoom<Sale>, seats: string[], price: number) {
+  const state: Sale = {}
+  for (const id of seats) state[`map/${id}`] = { price }
+  return room.open({ lasting: true, state })
+}
 
 /** Call this when a payment has succeeded. A repeated notification gets the same answer. */
 export const book = (room: ServerRoom<Sale>, id: string, user: string, payment: string) =>
