@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,18 +30,23 @@ func httpBubble(t *testing.T, answers []http.HandlerFunc, test func(t *testing.T
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		got := &[]heard{}
+		var mu sync.Mutex // the rounds of a wait overlap
 		s := &scripted{t: t, conns: make(chan net.Conn)}
 		s.server = &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/livez" {
 				return
 			}
 			body, _ := io.ReadAll(r.Body)
-			*got = append(*got, heard{r.Host, r.Method, r.RequestURI, r.Header.Get("Idempotency-Key"), string(body)})
-			if len(*got) > len(answers) {
-				t.Errorf("one request too many: %+v", (*got)[len(*got)-1])
+			request := heard{r.Host, r.Method, r.RequestURI, r.Header.Get("Idempotency-Key"), string(body)}
+			mu.Lock()
+			n := len(*got)
+			*got = append(*got, request)
+			mu.Unlock()
+			if n >= len(answers) {
+				t.Errorf("one request too many: %+v", request)
 				return
 			}
-			answers[len(*got)-1](w, r)
+			answers[n](w, r)
 		})}
 		go s.server.Serve(s)
 		defer s.server.Close()

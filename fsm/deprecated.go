@@ -19,3 +19,8 @@ func EncodeProposal(p *LogEntry) ([]byte, error) { return EncodeLogEntry(p) }
 
 // Deprecated: Use [DecodeLogEntry].
 func DecodeProposal(data []byte) (*LogEntry, error) { return DecodeLogEntry(data) }
+
+// Conflicts reports whether this result of a transaction says that one of its conditions did not hold.
+//
+// Deprecated: Use [Txn.StopsAt].
+func (r *Result) Conflicts() bool { return new(Txn).StopsAt(r) }

@@ -13,7 +13,7 @@ func TestConnection_sends_the_token_of_the_older_flag(t *testing.T) {
 		if got := r.Header.Get("Authorization"); got != "Bearer for-the-proxy" {
 			t.Errorf("got %q", got)
 		}
-		w.Write([]byte(`{"rooms":[]}`))
+		_, _ = w.Write([]byte(`{"rooms":[]}`))
 	}))
 	defer server.Close()
 	c := testCluster{t: t}

@@ -64,7 +64,7 @@ func TestRename_makes_the_module_installable(t *testing.T) {
 // command with that setting and an empty module cache, and returns its output.
 func cloneOnLocalHost(t *testing.T) (repository string, run func(dir string, args ...string) string) {
 	t.Helper()
-	if err := exec.Command("git", "ls-files", "--error-unmatch", "go.mod").Run(); err != nil {
+	if err := exec.CommandContext(t.Context(), "git", "ls-files", "--error-unmatch", "go.mod").Run(); err != nil {
 		t.Skip("this test needs git and a checkout")
 	}
 	env := os.Environ()
