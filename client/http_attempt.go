@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -37,10 +38,7 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 	// If a kept connection breaks, net/http itself repeats a request that has an Idempotency-Key.
 	// The answer to the repeat does not say what became of the first one.
 	var unanswered atomic.Int32
-	oldest := sent
-	if c.unsure() {
-		oldest = c.unsureSince
-	}
+	oldest := cmp.Or(c.firstSent, sent)
 	limited = httptrace.WithClientTrace(limited, &httptrace.ClientTrace{
 		GotConn: func(got httptrace.GotConnInfo) {
 			unanswered.Add(1)
@@ -64,6 +62,7 @@ func (h *HTTP) attempt(ctx context.Context, c *call, base serverURL, token strin
 	inTime := responded()
 	for r := resp; r != nil; r = r.Request.Response { // the response, and the redirects before it
 		unanswered.Add(-1)
+		c.firstSent = oldest
 	}
 	if err != nil {
 		if !inTime {

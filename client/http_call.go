@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +12,9 @@ import (
 	"conclave/client/wire"
 )
 
-// repeatLimit is how long a write that may have been applied is repeated. The servers remember its response for ten
-// minutes, and would apply a later copy again.
+// repeatLimit is how long a write is repeated after it was first sent. The servers remember its response for ten
+// minutes, and would apply a later copy again. The limit also holds after "not applied", which may be the response to a
+// proxy's own repeat.
 const repeatLimit = 5 * time.Minute
 
 // call is a request that may be sent several times.
@@ -28,10 +30,11 @@ type call struct {
 	err          error         // the body cannot be encoded
 	lock         *lockWait     // nil unless the call waits for a lock
 
-	unsureSince time.Time // when the first attempt was sent that may have been applied; zero if there is none
-	slow        bool      // an attempt has reached responseLimit, so the cluster may just need longer
-	refusal     error     // the last response that was not a success
-	session     string    // that the last response has named
+	firstSent time.Time // when the first attempt began that had a connection; zero if there is none
+	unsure    bool      // an attempt may have been applied
+	slow      bool      // an attempt has reached responseLimit, so the cluster may just need longer
+	refusal   error     // the last response that was not a success
+	session   string    // that the last response has named
 }
 
 // newCall makes a call; body is encoded as JSON unless it is nil. If that fails, do returns the error.
@@ -58,13 +61,10 @@ func (c *call) write(key string) *call {
 
 func (c *call) name() string { return c.method + " " + c.path }
 
-func (c *call) unsure() bool { return !c.unsureSince.IsZero() }
-
 // doubt records that an attempt may have been applied.
 func (c *call) doubt(sent time.Time) {
-	if c.method != http.MethodGet && !c.unsure() {
-		c.unsureSince = sent
-	}
+	c.firstSent = cmp.Or(c.firstSent, sent)
+	c.unsure = c.method != http.MethodGet
 }
 
 // mayBeForgotten reports whether the servers could take a repeat for a new write. A repeated wait for a lock does no harm.
@@ -123,10 +123,10 @@ func (h *HTTP) do(ctx context.Context, c *call, out any) error {
 		}
 		h.log.Debug("trying again", "call", c.name(), "server", h.base(server).url, "err", err)
 		if sleep(ctx, pause) != nil {
-			return &InterruptedError{Do: c.name(), MayHaveApplied: c.unsure() || c.isQueued(), Err: ctx.Err(), Last: err}
+			return &InterruptedError{Do: c.name(), MayHaveApplied: c.unsure || c.isQueued(), Err: ctx.Err(), Last: err}
 		}
-		if c.mayBeForgotten(c.unsureSince) {
-			return c.verdict(err)
+		if c.mayBeForgotten(c.firstSent) {
+			return c.verdict(c.mostTelling(err))
 		}
 		if c.lock != nil {
 			c.prepareWait(keys)
@@ -140,7 +140,7 @@ func (c *call) mayRetry(err error) bool {
 		return false // see HTTP.acquire
 	}
 	// A waiter outlasts a restart of its proxy. Its own earlier request may be what has filled the queue.
-	if c.lock != nil && (c.unsure() || c.isQueued()) && (!isFinalRefusal(err) || errors.Is(err, ErrLimitExceeded)) {
+	if c.lock != nil && (c.unsure || c.isQueued()) && (!isFinalRefusal(err) || errors.Is(err, ErrLimitExceeded)) {
 		return true
 	}
 	e, ok := errors.AsType[*wire.Error](err)

@@ -59,15 +59,16 @@ func TestH2_the_verdict(t *testing.T) {
 	}
 }
 
-func TestH1_an_unsure_write_is_not_repeated_after_five_minutes(t *testing.T) {
+func TestH1_a_write_is_not_repeated_after_five_minutes(t *testing.T) {
 	outage := slices.Repeat([]http.HandlerFunc{refuses(unavailable)}, 1000)
-	for first, want := range map[string]time.Duration{"lost": repeatLimit, "refused": 15 * time.Minute} {
-		answers := append([]http.HandlerFunc{map[string]http.HandlerFunc{"lost": breaks, "refused": outage[0]}[first]}, outage...)
+	for first, answer := range map[string]http.HandlerFunc{"lost": breaks, "refused": outage[0]} {
+		answers := append([]http.HandlerFunc{answer}, outage...)
 		httpBubble(t, answers, func(t *testing.T, h *HTTP, asked *[]heard) {
 			h.patience = 15 * time.Minute
 			begun := time.Now()
 			_, err := h.Add(t.Context(), "room", "n", 1)
-			if took := time.Since(begun); (took-want).Abs() > backoffCap || MayHaveApplied(err) != (first == "lost") {
+			took := time.Since(begun)
+			if (took-repeatLimit).Abs() > backoffCap || err == nil || MayHaveApplied(err) != (first == "lost") {
 				t.Errorf("the first attempt was %s: after %v: %v", first, took, err)
 			}
 			if slices.ContainsFunc(*asked, func(a heard) bool { return a.Key != (*asked)[0].Key }) {
@@ -75,6 +76,24 @@ func TestH1_an_unsure_write_is_not_repeated_after_five_minutes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestH1_refused_connections_do_not_shorten_the_patience(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, err := NewHTTP(Config{
+			Servers: []string{"http://n1"}, Patience: 15 * time.Minute,
+			DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("refused") },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer h.Close()
+		begun := time.Now()
+		_, err = h.Add(t.Context(), "room", "n", 1)
+		if took := time.Since(begun); (took-h.patience).Abs() > backoffCap || !errors.Is(err, ErrUnavailable) {
+			t.Errorf("after %v: %v", took, err)
+		}
+	})
 }
 
 // The monotonic clock stops while the machine sleeps, so only the wall clock shows that the first attempt is old.

@@ -66,13 +66,17 @@ func (w *world) runBackends(s sim.Storm, p *proxy, outage time.Duration) {
 		time.Sleep(600 * time.Millisecond)
 		w.Mend()
 	}
-	p.set(&p.faulty, true)
+	p.set(true, "")
 	s.Inject(w.Cluster)
 	w.AwaitReady()
 	w.Net.SetConditions(sim.LAN)
-	p.set(&p.faulty, false)
+	p.set(false, "")
 	time.Sleep(time.Second)
-	p.outage(outage)
+	if w.seed%8 == 4 {
+		p.outage("hide", outage)
+	} else {
+		p.outage("lose", outage)
+	}
 	time.Sleep(6 * time.Second) // the longest backoff
 	close(w.calm)
 	w.working.Wait()
@@ -132,15 +136,15 @@ func (b *backend) keepLocking(owner string) {
 }
 
 // checkBackends (H1, H2) is checkOnce behind a proxy. No client can know that the proxy has repeated a request. Such a
-// write may be in the log although it was reported as not applied, and a retry may come too late to be recognised.
+// write may be in the log although it was reported as not applied, but never twice.
 func (r *Record) checkBackends(t *truth, repeated map[string]bool) (wrong []error) {
 	for _, c := range r.calls {
 		revs, hidden := t.written[c.value], repeated[strconv.Quote(c.value)]
 		complaint := ""
 		switch {
-		case len(revs) > 1 && (!hidden || c.ended-c.began < remembers):
+		case len(revs) > 1:
 			complaint = "twice"
-		case c.err == nil && (len(revs) == 0 || revs[len(revs)-1] != c.rev):
+		case c.err == nil && (len(revs) == 0 || revs[0] != c.rev):
 			complaint = "lost"
 		case c.err != nil && len(revs) > 0 && !client.MayHaveApplied(c.err) && !hidden:
 			complaint = "not applied"

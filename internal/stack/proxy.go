@@ -26,7 +26,7 @@ type proxy struct {
 	mu       sync.Mutex // guards all below
 	rng      *rand.Rand
 	faulty   bool            // it loses responses, repeats requests, and responds with its own pages
-	losing   bool            // it loses every response
+	always   string          // the fault of every request, if there is one
 	repeated map[string]bool // the bodies of the requests that it has sent to a second node
 }
 
@@ -50,18 +50,18 @@ func (s *Stack) startProxy(rng *rand.Rand) *proxy {
 	return p
 }
 
-func (p *proxy) set(field *bool, on bool) {
+func (p *proxy) set(faulty bool, always string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	*field = on
+	p.faulty, p.always = faulty, always
 }
 
-// outage loses the responses to the requests under way, and then refuses all connections for a time.
-func (p *proxy) outage(d time.Duration) {
-	p.set(&p.losing, true)
+// outage applies a fault to the requests under way, and then refuses all connections for a time.
+func (p *proxy) outage(fault string, d time.Duration) {
+	p.set(false, fault)
 	time.Sleep(300 * time.Millisecond)
 	p.port.Refuse(true)
-	p.set(&p.losing, false)
+	p.set(false, "")
 	time.Sleep(d)
 	p.port.Refuse(false)
 }
@@ -70,14 +70,11 @@ func (p *proxy) outage(d time.Duration) {
 func (p *proxy) nextFault(body []byte) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.losing {
-		return "lose"
+	fault := p.always
+	if p.faulty && p.rng.IntN(8) == 0 {
+		fault = oneOf(p.rng, "lose", "lose", "repeat", "repeat", "repeat", "404", "429", "502", "silence")
 	}
-	if !p.faulty || p.rng.IntN(8) > 0 {
-		return ""
-	}
-	fault := oneOf(p.rng, "lose", "lose", "repeat", "repeat", "repeat", "404", "429", "502", "silence")
-	if fault == "repeat" {
+	if fault == "repeat" || fault == "hide" {
 		p.repeated[string(body)] = true
 	}
 	return fault
@@ -100,6 +97,8 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case fault == "lose":
 		panic(http.ErrAbortHandler)
+	case fault == "hide": // it has repeated the request at a node without a leader
+		http.Error(w, `{"code":"unavailable","retry":"safe"}`, http.StatusServiceUnavailable)
 	case fault == "silence":
 		<-r.Context().Done()
 	case fault == "502" || res == nil:
