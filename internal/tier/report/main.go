@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// longTest is the message with which tier.Long skips a test.
-const longTest = "a long test"
+// otherTier is in the message with which package tier skips a test.
+const otherTier = " is in another tier: "
 
 // event is a line of `go test -json`.
 type event struct {
@@ -82,11 +82,11 @@ func (r *report) note(e event) {
 			r.passed[e.Package]++
 		}
 	case e.Action == "fail":
-		fmt.Fprint(r.to, r.take(e))
+		fmt.Fprintf(r.to, "=== NAME  %s\n%s", e.Test, r.take(e)) // as go test -v does; .ci/failures reads it
 		r.failed = append(r.failed, e.Package+" "+e.Test)
 	case e.Action == "skip":
 		output := r.take(e)
-		if strings.Contains(output, longTest) {
+		if strings.Contains(output, e.Test+otherTier) {
 			r.long++
 			return
 		}
