@@ -16,6 +16,7 @@ import (
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // strangers are callers without a valid token, by the reason of their refusal.
@@ -161,7 +162,10 @@ func (s *testServer) furnish() (peer string) {
 
 // TestG13_EachRoute sends a request to each route that gin knows, as each caller. A new route must be added to the
 // table.
-func TestG13_EachRoute(t *testing.T) { memnet.Bubble(t, testG13_EachRoute) }
+func TestG13_EachRoute(t *testing.T) {
+	tier.LongWithRace(t)
+	memnet.Bubble(t, testG13_EachRoute)
+}
 
 func testG13_EachRoute(t *testing.T) {
 	s, keys := newGuarded(t)
@@ -285,7 +289,10 @@ var verbRules = map[string]struct {
 var peersOnly = []string{"guest", "host", "server"}
 
 // TestG13_EachVerb sends each verb that the server knows, as each caller. A new verb must be added to the table.
-func TestG13_EachVerb(t *testing.T) { memnet.Bubble(t, testG13_EachVerb) }
+func TestG13_EachVerb(t *testing.T) {
+	tier.LongWithRace(t)
+	memnet.Bubble(t, testG13_EachVerb)
+}
 
 func testG13_EachVerb(t *testing.T) {
 	s, keys := newGuarded(t)

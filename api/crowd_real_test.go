@@ -79,6 +79,7 @@ func heapAfterGC() uint64 {
 // more peer is refused, and after all have left nothing of them stays in memory.
 func TestRoom_full_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	useRealSockets(t)
 	const most = 2500
 	cfg := unhurried()

@@ -10,6 +10,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/api/internal/watch"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // nowhere takes all frames.
@@ -25,6 +26,7 @@ func (nowhere) FrameInParts(_ uint64, _ int, parts iter.Seq[[]byte]) error {
 
 // A watch that finds nothing has a short answer, which does not count as reading. So it must not look at a whole room.
 func TestG12_Regression_AWatchOfFewKeysIsCheap(t *testing.T) {
+	tier.LongWithRace(t)
 	useRealSockets(t)
 	s := newTestServer(t, Config{})
 	took := func(room string, keys int) time.Duration {
@@ -60,6 +62,7 @@ func fastest(f func()) time.Duration {
 
 // Every event of a room is matched for each watcher. So one client with many filters must not cost more than others.
 func TestG12_Regression_ManyFiltersCostLikeOne(t *testing.T) {
+	tier.LongWithRace(t)
 	e := &fsm.Event{Type: fsm.EventPut, Store: protocol.DefaultStore, Key: "other"}
 	took := func(fs protocol.Filters) time.Duration {
 		m := fs.Matcher()

@@ -10,6 +10,7 @@ import (
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 func TestSocket_SpeaksTheSamplesOfMessagePages(t *testing.T) {
@@ -64,6 +65,7 @@ func TestKept_LastCutsEachTopicOfASnapshot(t *testing.T) {
 }
 
 func TestKept_PagesBackwardsHaveEachMessageOnce(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, func(t *testing.T) {
 		h := newTestServer(t, unhurried())
 		s := h.sockets()

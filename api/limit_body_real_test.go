@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"conclave/api/internal/protocol"
+	"conclave/internal/tier"
 )
 
 // heap is how much memory is in use, of the server and of the test.
@@ -23,6 +24,7 @@ func heap() int {
 // Requests that stop before their last byte hold no more than their caller's share, and
 // delay nobody else.
 func TestG12_StalledBodiesHoldAShare(t *testing.T) {
+	tier.LongWithRace(t)
 	useRealSockets(t)
 	s := newTestServer(t, proxied())
 	s.open("r")
@@ -57,6 +59,7 @@ func TestG12_StalledBodiesHoldAShare(t *testing.T) {
 
 // A message may wait for a slow watcher, which is charged only for its data.
 func TestEphemeral_DoesNotKeepItsRequestInMemory(t *testing.T) {
+	tier.LongWithRace(t)
 	useRealSockets(t)
 	s := newSocketServer(t, unhurried())
 	c := s.join("r", "")

@@ -17,6 +17,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // proxied is a configuration that believes the header X-Forwarded-For of this test.
@@ -27,6 +28,7 @@ func proxied() Config {
 // A body that nobody reads may never arrive. The client gets its answer all the same, and cannot keep the
 // connection.
 func TestG12_Regression_ABodyThatNobodyReadsIsNotAwaited(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testG12_Regression_ABodyThatNobodyReadsIsNotAwaited)
 }
 
@@ -58,6 +60,7 @@ func testG12_Regression_ABodyThatNobodyReadsIsNotAwaited(t *testing.T) {
 // Sockets that stall in a large frame do not keep those of other callers from sending
 // theirs.
 func TestG12_StalledFramesHoldAShare(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testG12_StalledFramesHoldAShare)
 }
 
@@ -105,6 +108,7 @@ func testSocket_largeFramesComeAfterHello(t *testing.T) {
 // Hundreds of large texts that were parsed at the same time kept the processors from the goroutines that write the log,
 // and the cluster lost its leader.
 func TestG12_Regression_LargeTextsAreParsedInTurns(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testG12_Regression_LargeTextsAreParsedInTurns)
 }
 

@@ -10,6 +10,7 @@ import (
 	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 func repeated(n int, item func(i int) string) string {
@@ -21,6 +22,7 @@ func repeated(n int, item func(i int) string) string {
 }
 
 func TestG12_OneUserCannotStarveItsRoom_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	memnet.Bubble(t, func(t *testing.T) {
 		clock, keys := &testClock{}, newKeyFile(t)
 		s := newTestServer(t, clock.of(Config{Auth: keys.Verifier}))
@@ -76,6 +78,7 @@ func TestWrites_ARepeatWithOneMoreAppliesNothing(t *testing.T) {
 
 // A released client may send more than a node decodes at once. It sends the rest again.
 func TestWrites_LongListsEndTheRequest_AlsoInARepeat_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	onEachLane(t, func(t *testing.T, s *socketServer, keys *keyFile) {
 		c := s.joinToRepeat(keys.hello("ada", "host"))
 		long := `"do":"merge","delete":[` + repeated(9000, func(i int) string { return fmt.Sprintf(`"%d"`, i) }) + `]`

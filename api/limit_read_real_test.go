@@ -13,10 +13,12 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // Clients that ask for much and read nothing hold no more memory than their address has.
 func TestG12_UnreadAnswersHoldAShare(t *testing.T) {
+	tier.LongWithRace(t)
 	useRealSockets(t)
 	s := newTestServer(t, proxied())
 	s.full("r")
@@ -60,6 +62,7 @@ func TestG12_UnreadAnswersHoldAShare(t *testing.T) {
 
 // Each page of 900 kB was made in memory of its own: 4 MB of garbage. Collecting it took the time of others.
 func TestG12_Regression_LargeAnswersMakeNoGarbage(t *testing.T) {
+	tier.LongWithRace(t)
 	useRealSockets(t)
 	s := newTestServer(t, Config{})
 	s.full("r")
@@ -79,6 +82,7 @@ func TestG12_Regression_LargeAnswersMakeNoGarbage(t *testing.T) {
 // holders had, and an answer about a single lock did not count at all. So clients that read nothing held a megabyte for
 // each request.
 func TestRegression_AnswersAboutALockHoldAShare(t *testing.T) {
+	tier.LongWithRace(t)
 	useRealSockets(t)
 	s := newTestServer(t, proxied())
 	s.open("r")

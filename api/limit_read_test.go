@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // full is a room with 15 values of 60 kB.
@@ -22,6 +23,7 @@ func (s *testServer) full(room string) {
 
 // Reads in a loop are limited by the bytes of their answers.
 func TestG12_AnAddressReadsAtItsRate(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testG12_AnAddressReadsAtItsRate)
 }
 

@@ -15,6 +15,7 @@ import (
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // wide is a list of about 45 kB, and costly a transaction of 2.5 kB that looks through it
@@ -28,6 +29,7 @@ var (
 // forty times. What they cost counts, not how many they are, and it is their sender who
 // pays.
 func TestG12_Regression_CostlyWritesAreCharged(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testG12_Regression_CostlyWritesAreCharged)
 }
 
@@ -93,6 +95,7 @@ func testG12_WorkIsChargedOnValuesThatAreComing(t *testing.T) {
 
 // No number of peers takes more than their room's share, and other rooms have theirs.
 func TestG12_ARoomHasItsShareOfWork_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	memnet.Bubble(t, testG12_ARoomHasItsShareOfWork_NoRace)
 }
 
@@ -222,6 +225,7 @@ func TestMeter_CorrectsWhatWorkCost(t *testing.T) {
 // A transaction whose condition fails changes nothing. It is in the log of every node all the same, and a flood of such
 // transactions would fill their disks.
 func TestG12_Regression_WhatChangesNothingFillsNoDisk_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	memnet.Bubble(t, testG12_Regression_WhatChangesNothingFillsNoDisk_NoRace)
 }
 
@@ -245,6 +249,7 @@ func testG12_Regression_WhatChangesNothingFillsNoDisk_NoRace(t *testing.T) {
 
 // However many rooms a caller works in, the node has one budget for what is costly. Plain writes go on.
 func TestG12_Regression_NewRoomsHaveNoBudgetOfTheirOwn(t *testing.T) {
+	tier.LongWithRace(t)
 	m, _ := newTestMeter()
 	by, spent := fsm.Caller{}, 0
 	for i := range 1000 {
@@ -263,6 +268,7 @@ func TestG12_Regression_NewRoomsHaveNoBudgetOfTheirOwn(t *testing.T) {
 
 // A flood of messages and rooms that are refused for their size filled the log of every node.
 func TestG12_Regression_WhatHasNoRoomIsNotLogged(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testG12_Regression_WhatHasNoRoomIsNotLogged)
 }
 

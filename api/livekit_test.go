@@ -18,6 +18,7 @@ import (
 
 	"conclave/client/wire"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 const liveKitPath = "/v1/livekit/webhook"
@@ -61,6 +62,7 @@ func recordedCall(t *testing.T) map[int][]string {
 // Seed 0 is the call as it was. With the others, webhooks are late by up to a minute and doubled, and from the middle
 // on also dropped. A second call begins in the same room while they still arrive.
 func TestLiveKit_ARecordedCallInAnyOrderHarmsNobody(t *testing.T) {
+	tier.LongWithRace(t)
 	const seeds, end = 40, 101
 	call := recordedCall(t)
 	for seed := range uint64(seeds) {

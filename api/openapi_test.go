@@ -21,11 +21,13 @@ import (
 	"conclave/api/internal/service"
 	"conclave/client/wire"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // The document is one by OpenAPI's own schema (spec.openapis.org/oas/3.1/schema), and
 // its schemas are ones of JSON Schema 2020-12.
 func TestOpenAPI_isValid_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	if err := validDocument(t, openapiJSON()); err != nil {
 		t.Errorf("openapi.yaml: %v", err)
 	}
@@ -86,6 +88,7 @@ func validDocument(t *testing.T, text []byte) error {
 
 // Every route has its description, and every description its route. HEAD goes with GET.
 func TestOpenAPI_describesTheRoutes(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testOpenAPI_describesTheRoutes)
 }
 
@@ -138,6 +141,7 @@ func testOpenAPI_describesTheRoutes(t *testing.T) {
 // A comma ends a text that is not quoted, and what follows becomes a member without a
 // value.
 func TestOpenAPI_textsAreWhole(t *testing.T) {
+	tier.LongWithRace(t)
 	var look func(place string, node any)
 	look = func(place string, node any) {
 		switch node := node.(type) {
@@ -312,6 +316,7 @@ func (s *testServer) stage() *strings.Replacer {
 // Each operation is asked once so that it succeeds, and in each situation in which it
 // says that it may fail. testServer holds all answers to the document.
 func TestOpenAPI_answersAreAsDescribed(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, func(t *testing.T) { askOperations(t, func(id string) bool { return id != "getDebugReport" }) })
 }
 
@@ -370,7 +375,10 @@ func askOperations(t *testing.T, wanted func(id string) bool) {
 }
 
 // The two routes that stay open. What a stream carries are frames as described.
-func TestOpenAPI_streams(t *testing.T) { memnet.Bubble(t, testOpenAPI_streams) }
+func TestOpenAPI_streams(t *testing.T) {
+	tier.LongWithRace(t)
+	memnet.Bubble(t, testOpenAPI_streams)
+}
 
 func testOpenAPI_streams(t *testing.T) {
 	c, err := theContract()
@@ -424,6 +432,7 @@ func testOpenAPI_streams(t *testing.T) {
 
 // The samples of what the server sends to watchers are frames and shapes as described.
 func TestOpenAPI_describesTheSamples(t *testing.T) {
+	tier.LongWithRace(t)
 	c, err := theContract()
 	if err != nil {
 		t.Fatal(err)
@@ -445,6 +454,7 @@ func TestOpenAPI_describesTheSamples(t *testing.T) {
 
 // The lists that the document repeats are those of the program.
 func TestOpenAPI_listsTheCodes(t *testing.T) {
+	tier.LongWithRace(t)
 	c, err := theContract()
 	if err != nil {
 		t.Fatal(err)
@@ -467,6 +477,7 @@ func TestOpenAPI_listsTheCodes(t *testing.T) {
 
 // A check that cannot fail is none: what is not described is found.
 func TestOpenAPI_findsWhatIsNotDescribed(t *testing.T) {
+	tier.LongWithRace(t)
 	c, err := newContract(openapiJSON())
 	if err != nil {
 		t.Fatal(err)

@@ -20,6 +20,7 @@ import (
 	"conclave/api/internal/web"
 	"conclave/client/wire"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // roomRequest is a request to a route of the room r. Its path and headers may have :peer.
@@ -89,6 +90,7 @@ func (s *testServer) joinOverHTTP(headers ...string) []string {
 // A valid peer key decides alone: each route answers as it does without the token, whatever the token is. With a wrong
 // key nothing succeeds.
 func TestG13_EachPairOfTokenAndPeer(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testG13_EachPairOfTokenAndPeer)
 }
 

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"conclave/api/internal/admin"
+	"conclave/internal/tier"
 )
 
 // One profile is recorded at a time, for a limited time. It ends when its client goes.
 func TestProfile_IsBounded(t *testing.T) {
+	tier.LongWithRace(t)
 	useRealSockets(t)
 	s := newTestServer(t, Config{})
 	for _, name := range admin.ProfileNames {
@@ -42,6 +44,7 @@ func TestProfile_IsBounded(t *testing.T) {
 
 // The CPU profiler waits in a system call, which stops the clock of a bubble.
 func TestOpenAPI_theDebugReportIsAsDescribed(t *testing.T) {
+	tier.LongWithRace(t)
 	useRealSockets(t)
 	askOperations(t, func(id string) bool { return id == "getDebugReport" })
 }

@@ -13,6 +13,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 func TestRooms_openShowEnd(t *testing.T) { memnet.Bubble(t, testRooms_openShowEnd) }
@@ -256,6 +257,7 @@ func testStores_listAndPages(t *testing.T) {
 
 // A page ends at a megabyte, and the pages together are the store.
 func TestStores_pagesAreBoundedInBytes(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testStores_pagesAreBoundedInBytes)
 }
 

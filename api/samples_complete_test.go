@@ -15,6 +15,7 @@ import (
 
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
+	"conclave/internal/tier"
 )
 
 // The samples are the contract, so they are read here as a client in another language
@@ -503,6 +504,7 @@ func wanted(t *testing.T, c *contract) (want []string) {
 
 // Every message of the protocol has a sample, and every sample is understood.
 func TestSamples_areComplete(t *testing.T) {
+	tier.LongWithRace(t)
 	c, err := newContract(openapiJSON())
 	if err != nil {
 		t.Fatal(err)
@@ -520,6 +522,7 @@ func TestSamples_areComplete(t *testing.T) {
 
 // A file that no test says any more would be a contract that nobody keeps.
 func TestSamples_areAllSaid(t *testing.T) {
+	tier.LongWithRace(t)
 	var text strings.Builder
 	tests, err := filepath.Glob("*_test.go")
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // namedWeb joins a room as a page does that calls every one of its clients "web", with this id for its hello.
@@ -185,6 +186,7 @@ func testRegression_AReloadedPageWithTheOldClientName(t *testing.T) {
 // A caller that has filled its share of the memory for answers is refused new idempotency keys. Callers at other
 // addresses, and peers, are not.
 func TestRegression_AFullShareOfKeysIsTheCallersOwn_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	memnet.Bubble(t, testRegression_AFullShareOfKeysIsTheCallersOwn_NoRace)
 }
 

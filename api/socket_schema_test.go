@@ -13,6 +13,7 @@ import (
 
 	"conclave/client/wire"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // Limits that keep the schema checks out of the way of load tests.
@@ -151,6 +152,7 @@ func socketVerbs(t *testing.T) map[string]any {
 }
 
 func TestOpenAPI_describesEveryVerb(t *testing.T) {
+	tier.LongWithRace(t)
 	want := slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(socketVerbs(t))), "hello")))
 	if d := cmp.Diff(want, slices.Sorted(maps.Keys(mustContract(t).requestSchemas()))); d != "" {
 		t.Errorf("SocketRequest (-server +schema):\n%s", d)
@@ -174,6 +176,7 @@ var smallestRequests = map[string][]string{
 
 // When the server refuses an unknown field, it lists the fields that the verb has. They must be those of the schema.
 func TestOpenAPI_describesEveryFieldOfARequest(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testOpenAPI_describesEveryFieldOfARequest)
 }
 
@@ -202,6 +205,7 @@ func testOpenAPI_describesEveryFieldOfARequest(t *testing.T) {
 
 // TestSocket_SpeaksTheSamplesOfCloses compares closes.json with the constants of client/wire.
 func TestOpenAPI_listsTheCloseCodes(t *testing.T) {
+	tier.LongWithRace(t)
 	c := mustContract(t)
 	want, got := map[string]any{"1000": "left"}, map[string]any{}
 	for _, sample := range readSamples[closing](t, sampleDir+"/closes.json") {
@@ -216,6 +220,7 @@ func TestOpenAPI_listsTheCloseCodes(t *testing.T) {
 }
 
 func TestOpenAPI_findsFramesThatAreNotDescribed(t *testing.T) {
+	tier.LongWithRace(t)
 	c := mustContract(t)
 	const put, written = `{"id":2,"do":"put","key":"k","value":1}`, `{"id":2,"ok":{"version":1,"rev":3}}`
 	for _, tc := range []struct {

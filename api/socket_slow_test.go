@@ -58,6 +58,7 @@ func (l *link) Frame(rev uint64, payload []byte) error {
 // takes than a small room's ring would last.
 func TestG12_ASlowReaderMakesProgress_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	nothing := func(*fsm.View, *fsm.Session) error { return nil }
 	for _, tc := range []struct {
 		name       string

@@ -17,6 +17,7 @@ import (
 	"conclave/fsm"
 	"conclave/internal/ledger"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // stalledRoom is a room of 8 MB whose observers stop reading, one after the other.
@@ -69,6 +70,7 @@ func (s *stalledRoom) checkMemory(t *testing.T) {
 }
 
 func TestG12_StalledResponsesKeepFewOldStates(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, func(t *testing.T) {
 		s := newStalledRoom(t)
 		for range stalledStates {
@@ -80,6 +82,7 @@ func TestG12_StalledResponsesKeepFewOldStates(t *testing.T) {
 }
 
 func TestG12_UnreadCountsKeepFewEndedSessions(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, func(t *testing.T) {
 		s := newStalledRoom(t)
 		for i := range stalledStates {
@@ -95,6 +98,7 @@ func TestG12_UnreadCountsKeepFewEndedSessions(t *testing.T) {
 }
 
 func TestG12_QueuedReadsKeepFewOldStates_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for do, fields := range map[string]string{
 		"get": `"key":"none"`, "list": `"limit":1`, "peers": "", "locks": "", "messages": `"topic":"chat"`,
 		"validate": `"key":"none","fence":1`,
@@ -119,6 +123,7 @@ func TestG12_QueuedReadsKeepFewOldStates_NoRace(t *testing.T) {
 
 // A small write can have a large response: the computed value, or the one that it conflicts with.
 func TestG12_QueuedResultsKeepFewOldValues_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for do, fields := range map[string]string{
 		"append": `"key":"list","values":[1]`,
 		"put":    `"key":"list","value":1,"if":{"absent":true}`,
@@ -153,6 +158,7 @@ func TestG12_QueuedResultsKeepFewOldValues_NoRace(t *testing.T) {
 }
 
 func TestG12_StalledResponsesKeepFewOldMessages(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, func(t *testing.T) {
 		const messages, messageBytes = 70, 60_000 // more than the topic keeps, so states share none
 		s := newStalledRoom(t)
@@ -177,6 +183,7 @@ func TestG12_StalledResponsesKeepFewOldMessages(t *testing.T) {
 }
 
 func TestG12_UnreadValuesAreInTheBudgetOfResponses(t *testing.T) {
+	tier.LongWithRace(t)
 	const key, list = "/v1/rooms/r/stores/default/keys/list", `"key":"list"`
 	overHTTP := func(request, header, body string) func(*stalledRoom) {
 		return func(s *stalledRoom) { s.ask(request, header, body) }

@@ -19,6 +19,7 @@ import (
 	"conclave/access/token"
 	"conclave/fsm"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 const stalledStore = "/v1/rooms/r/stores/default"
@@ -63,6 +64,7 @@ func countAlive[T any](pointers []weak.Pointer[T]) int {
 }
 
 func TestG12_WaitingReadsKeepNoOldStates_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for _, path := range []string{stalledStore, stalledStore + "/keys/0", "/v1/rooms/r/peers"} {
 		memnet.Run(t, path, func(t *testing.T) {
 			s := newStalledRoom(t)
@@ -88,6 +90,7 @@ func TestG12_WaitingReadsKeepNoOldStates_NoRace(t *testing.T) {
 }
 
 func TestG12_UnreadPagesKeepNoOldStates_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	memnet.Bubble(t, func(t *testing.T) {
 		s := newStalledRoom(t)
 		s.newState("r")
@@ -137,6 +140,7 @@ func TestG12_RequestsWithoutAPlaceAreRefusedAndChangeNothing(t *testing.T) {
 }
 
 func TestG12_WaitingResultsKeepFewOldValues_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	const key = stalledStore + "/keys/list"
 	for _, test := range []struct {
 		name, request, header, body string

@@ -17,6 +17,7 @@ import (
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // AwaitLeadership implements webhook.Node: the store always leads.
@@ -195,6 +196,7 @@ func testWebhooks_TheStatusNamesAKeyThatIsGone(t *testing.T) {
 }
 
 func TestWebhooks_TenThousandEndsForAReceiverThatHangs(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testWebhooks_TenThousandEndsForAReceiverThatHangs)
 }
 

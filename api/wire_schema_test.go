@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"conclave/client/wire"
+	"conclave/internal/tier"
 )
 
 // wireComparison walks Go types and their schemas side by side. One struct often stands for several schemas, as
@@ -107,6 +108,7 @@ func (w *wireComparison) differences(pkg string) []string {
 
 // The structs of client/wire have the fields of their schemas and no others, with the same types.
 func TestOpenAPI_matchesPackageWire(t *testing.T) {
+	tier.LongWithRace(t)
 	w := newWireComparison(mustContract(t))
 	w.walk(reflect.TypeFor[wire.Frame](), w.named("SocketFrame"))
 	w.walk(reflect.TypeFor[wire.Problem](), w.named("Problem"))
@@ -146,6 +148,7 @@ func TestOpenAPI_matchesPackageWire(t *testing.T) {
 }
 
 func TestOpenAPI_findsAStructThatHasDrifted(t *testing.T) {
+	tier.LongWithRace(t)
 	type drifted struct {
 		Peers  []string `json:"peers"`
 		Refs   []int    `json:"refs"`

@@ -14,6 +14,7 @@ import (
 	"conclave/api/internal/protocol"
 	"conclave/client/wire"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // Each route of a room gives a caller without the right the same answer, whether the room is in use or not.
@@ -78,6 +79,7 @@ func testG13_Regression_NobodyWithoutRightsLearnsOfASession(t *testing.T) {
 
 // Writes that a policy refuses must not use up the rate for the caller's allowed writes.
 func TestG12_Regression_ForbiddenWritesDoNotCount(t *testing.T) {
+	tier.LongWithRace(t)
 	memnet.Bubble(t, testG12_Regression_ForbiddenWritesDoNotCount)
 }
 

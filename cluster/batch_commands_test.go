@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // queued gives a lane commands of these sizes.
@@ -75,6 +76,7 @@ func TestBatcher_everyCommandHasItsTurn(t *testing.T) {
 
 // After 950 clients had sent a command each, and nothing more, the next writes of others waited for them for 20 ms.
 func TestG12_Regression_NobodyWaitsForClientsThatDoNotReturn(t *testing.T) {
+	tier.LongWithRace(t)
 	n := &Node{deadline: time.Minute, machine: fsm.NewMachine(nil)}
 	b := newBatcher(n)
 	submit := func(l *Lane) *pendingCommand {

@@ -11,6 +11,7 @@ import (
 
 	"conclave/fsm"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // join starts an empty node that nobody told about the cluster.
@@ -279,6 +280,7 @@ func testG15_aWipedNodeComesBackAsANewMember(t *testing.T) {
 }
 
 func TestG15_aMemberThatMovesKeepsItsPlace_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	memnet.Bubble(t, testG15_aMemberThatMovesKeepsItsPlace_NoRace)
 }
 

@@ -3,6 +3,8 @@ package fsm
 import (
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 const seatsPolicy = `{"roles":{"host":{"all":true},"guest":{"join":true,"peers":true,"read":["seat/*","n","list"],
@@ -144,6 +146,7 @@ func TestG13_ALostClaimInATransaction(t *testing.T) {
 }
 
 func TestView_TooNew_keeps_claims_values_and_lasting_rooms_from_old_nodes(t *testing.T) {
+	tier.RaceSample(t)
 	policy := func(line string) Command {
 		text := []byte(`{"roles":{"a":{` + line + `}}}`)
 		return Command{Kind: CommandPolicy, Policy: &SetPolicy{Rooms: "*", Text: text}}

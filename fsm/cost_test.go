@@ -36,6 +36,7 @@ func BenchmarkCost(b *testing.B) {
 // held up the writes of all rooms.
 func TestRegression_NoMemoryPerMember_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	for _, test := range costly() {
 		t.Run(test.name, func(t *testing.T) {
 			w := newWorld(t)
@@ -68,6 +69,7 @@ func TestRegression_NoMemoryPerMember_NoRace(t *testing.T) {
 // bytes that it touches, and known before it is applied.
 func TestCost_IsWhatIsTouched_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	plain := costlyTest{"put", "1", &Txn{Then: []Operation{putOp("k", "2"), putOp("l", "["+strings.Repeat("0,", 30_000)+"0]")}}}
 	edits := costlyTest{"edits", "1", &Txn{Then: []Operation{
 		{Kind: OpMerge, Store: DefaultStore, Set: []KeyValue{{"a", []byte("1")}, {"b", []byte("2")}}},

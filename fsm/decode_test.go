@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // decodesAlike fails unless what the decoder takes is what the library takes; it
@@ -71,6 +73,7 @@ func FuzzDecoder(f *testing.F) {
 
 // TestDecoder_mutated_NoRace is FuzzDecoder for a while, on what is nearly an entry.
 func TestDecoder_mutated_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	r := rand.New(rand.NewPCG(seed, 0))

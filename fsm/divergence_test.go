@@ -13,6 +13,7 @@ import (
 // parts together are the whole state.
 func TestHashRequest_Parts_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	const rooms = 200
 	state := func(different int) *View {
 		w, open := newWorld(t), make([]Command, rooms)
@@ -59,6 +60,7 @@ func TestHashRequest_Parts_NoRace(t *testing.T) {
 // A request to hash is about the state before the batches of its entry, and
 // changes nothing: who does not know it stays equal.
 func TestMachine_HashRequest(t *testing.T) {
+	tier.RaceSample(t)
 	m := NewMachine(func(err error) { t.Error(err) })
 	var requests []HashRequest
 	m.Observe(func(p *Published) { requests = append(requests, p.Hashes...) })

@@ -140,6 +140,7 @@ func TestOperation_Check(t *testing.T) {
 // Size is not below the encoding, whatever the operation is made of.
 func TestSize_IsAnUpperBound_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	rapid.Check(t, func(t *rapid.T) {
 		var cmd Command
 		draw(t, reflect.ValueOf(&cmd).Elem())

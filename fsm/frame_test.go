@@ -7,10 +7,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // A put has the same event whether it is alone in its frame or the first of several, and all readers get the same one.
 func TestFrame_OfAPut(t *testing.T) {
+	tier.RaceSample(t)
 	d := newDriven(t)
 	d.m.Apply(d.commands(openRoom("r")))
 	opened := d.m.View().Rev()
@@ -48,6 +51,7 @@ func TestFrame_OfAPut(t *testing.T) {
 
 // A ring treats a frame alike before and after its event is made.
 func TestFrame_CountsAsMuchUnread(t *testing.T) {
+	tier.RaceSample(t)
 	put := stored{DefaultStore, &Entry{Key: "key", Value: []byte("12345"), Rev: 7, At: 123_456}, nil}
 	unread, plain := newRing("s", 0), newRing("s", 0)
 	unread.append(&Frame{Rev: 7, only: put}, 0, 0, false)
@@ -59,6 +63,7 @@ func TestFrame_CountsAsMuchUnread(t *testing.T) {
 }
 
 func TestFrame_AnUnreadPutHasNoEvent(t *testing.T) {
+	tier.RaceSample(t)
 	const puts = 4000
 	d := newDriven(t)
 	d.m.Apply(d.commands(openRoom("r")))
@@ -75,6 +80,7 @@ func TestFrame_AnUnreadPutHasNoEvent(t *testing.T) {
 
 // A ring is as large as its session, but no longer when that has ended: then nothing counts its memory.
 func TestMachine_RingShrinksAtTheEnd(t *testing.T) {
+	tier.RaceSample(t)
 	d := newDriven(t)
 	open := openRoom("r")
 	open.Open.Limits.SessionBytes = 4 * ringBytes

@@ -85,6 +85,7 @@ var wasteful = map[OpKind]func(key, pad string) [][]Operation{
 // wasteful requests of every kind, changes peer data, and fills an outbox.
 func TestState_HeapFollowsCountedBytes_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	var kinds []OpKind
 	for kind := OpKind(1); ; kind++ {
 		cmd := single("r", Caller{}, Operation{Kind: kind, Key: "k"})

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/tier"
 )
 
 // at is a log entry of a cluster time.
@@ -29,6 +31,7 @@ func (d *driven) at(now int64, cmds ...Command) *raft.Log {
 // last goes on, who has not gets a snapshot. One in which something happens keeps
 // all of them.
 func TestMachine_SilentRingsLetGo(t *testing.T) {
+	tier.RaceSample(t)
 	d := newDriven(t)
 	d.m.Apply(d.at(1000, openRoom("silent"), openRoom("busy"), openRoom("ended")))
 	silent, busy := d.m.Ring("silent"), d.m.Ring("busy")
@@ -73,6 +76,7 @@ func TestMachine_SilentRingsLetGo(t *testing.T) {
 
 // Rings that fall silent together are relieved by several publications.
 func TestMachine_SilentRingsAreBoundedPerPublication(t *testing.T) {
+	tier.RaceSample(t)
 	d := newDriven(t)
 	const rooms = maxIdleDropped + 10
 	for at := 0; at < rooms; at += 47 {
@@ -154,6 +158,7 @@ func TestRegression_RingsOfBusyRoomsAreBounded(t *testing.T) {
 }
 
 func TestMachine_APersistentRoomKeepsItsLastEventsWhileItIsSilent(t *testing.T) {
+	tier.RaceSample(t)
 	defer func(before int) { minFrameBytes = before }(minFrameBytes)
 	minFrameBytes = 1 << 20 // all tails together may have an eighth of it
 	d := newDriven(t)

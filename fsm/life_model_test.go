@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"conclave/internal/tier"
 )
 
 // lifeModel is what becomes of a room's sessions and peers, written without thought
@@ -342,6 +344,7 @@ func (l *lives) agrees() {
 // leaving, removal, ends by linger, idle timeout, grace, TTL and by request, and
 // repeats. All of it must have occurred.
 func TestState_LifeModel_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	seen := map[string]int{}
 	rounds := 6
 	if testing.Short() {

@@ -14,6 +14,7 @@ import (
 // copied all of them for each grant, and held up all rooms for half a second.
 func TestG6_ALineCostsItsLength_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	shared := LockRequest{TTL: 5000, Shared: true}
 	for name, c := range map[string]struct {
 		line func(w *world, n int) *line

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"conclave/internal/tier"
 )
 
 // driven is a machine fed as raft feeds it.
@@ -55,6 +57,7 @@ func revs(frames []*Frame) (list []uint64) {
 }
 
 func TestMachine_PublishesOnce(t *testing.T) {
+	tier.RaceSample(t)
 	d := newDriven(t)
 	published := len(d.published)
 	logs := []*raft.Log{d.commands(joinCommand("a")), d.commands(joinCommand("b"), joinCommand("a"))}
@@ -77,6 +80,7 @@ func TestMachine_PublishesOnce(t *testing.T) {
 
 // TestMachine_RingBeforeObservers: whoever is woken finds its frames.
 func TestMachine_RingBeforeObservers(t *testing.T) {
+	tier.RaceSample(t)
 	d := newDriven(t)
 	checked := 0
 	d.m.Observe(func(p *Published) {
@@ -97,6 +101,7 @@ func TestMachine_RingBeforeObservers(t *testing.T) {
 }
 
 func TestMachine_RingOfASession(t *testing.T) {
+	tier.RaceSample(t)
 	d := newDriven(t)
 	d.m.Apply(d.commands(joinCommand("a")))
 	first := d.m.Ring("a")
@@ -125,6 +130,7 @@ func TestMachine_RingOfASession(t *testing.T) {
 }
 
 func TestMachine_Restore(t *testing.T) {
+	tier.RaceSample(t)
 	d := newDriven(t)
 	d.m.Apply(d.commands(joinCommand("a"), joinCommand("b")))
 	ahead := newDriven(t)
@@ -193,6 +199,7 @@ func (s *sink) Cancel() error { s.cancelled = true; return nil }
 func (s *sink) Close() error  { return nil }
 
 func TestMachine_StopsAtWhatItCannotRead(t *testing.T) {
+	tier.RaceSample(t)
 	for name, data := range map[string][]byte{
 		"nonsense":       []byte("nonsense"),
 		"a later format": must(encMode.Marshal(&LogEntry{V: FormatVersion + 1})),
@@ -227,6 +234,7 @@ func must[T any](data T, err error) T {
 // TestMachine_ReadersNeedNoLock has readers of views and rings beside a writer;
 // the race detector is the judge, and a view must agree with itself.
 func TestMachine_ReadersNeedNoLock(t *testing.T) {
+	tier.RaceSample(t)
 	d := newDriven(t)
 	d.m.Apply(d.commands(joinCommand("a")))
 	by := Caller{Kind: CallerPeer, Peer: "p1"}

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"conclave/internal/tier"
 )
 
 // This is the naive model of the words of quotaRules. It applies a request to a copy of all entries, and then compares the
@@ -192,6 +194,7 @@ func drawSaleOperation(t *rapid.T, caller Caller) Operation {
 }
 
 func TestState_ModelOfQuotaRules_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	seen := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		w, policy, entries := newWorld(t), drawNaiveSale(t), map[string]saleEntry{}

@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"conclave/internal/tier"
 )
 
 // Random policies with every word of an app's rules, and random requests of their users, give what the naive model says:
 // the same refusals, the same keys, and the same notices of key.ended.
 func TestState_ModelOfAppRules_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	seen := map[string]int{}
 	for i := range 2 {
 		t.Run(fmt.Sprint(i), rapid.MakeCheck(func(t *rapid.T) { showHistory(t, seen) }))

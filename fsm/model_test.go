@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"conclave/internal/tier"
 	"conclave/lock"
 )
 
@@ -150,6 +151,7 @@ func (c *checked) learn(out *Outcome) {
 // a snapshot, gives the same hash; that views published on the way are as they
 // were; that a leader was told of every deadline.
 func TestState_Model_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	rounds := 11
 	if testing.Short() {
 		rounds = 1

@@ -10,6 +10,8 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 	"github.com/google/go-cmp/cmp"
+
+	"conclave/internal/tier"
 )
 
 // oldStep is a log entry as a released version has answered it. Some steps have its snapshot after the entry; the last
@@ -22,6 +24,7 @@ type oldStep struct {
 // TestOldLogs_NoRace applies the logs of released versions, from the beginning and from each of their snapshots. Every answer
 // and every state is as it was. When the newest rules begin, all these replicas are equal to the last byte.
 func TestOldLogs_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	folder := os.Getenv("OLD_LOGS")
 	if folder == "" {
 		folder = "testdata/logs"

@@ -32,6 +32,7 @@ func (w *world) exam(students, answers int, by func(student int) Caller) {
 
 func TestKeyEnded_ManyTimersShareOneState_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	const students, answers = 300, 10
 	for name, by := range map[string]func(int) Caller{
 		"set by the backend":  func(int) Caller { return Caller{} },
@@ -105,6 +106,7 @@ func TestKeyEnded_CopiesOfTreesAreCounted(t *testing.T) {
 
 func TestKeyEnded_AGuestPushesOutOnlyItsOwn_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	mallory := guestOf("mallory")
 	for name, host := range map[string]Caller{"a host": guestOf("host"), "the backend": {}} {
 		for _, state := range []int{10_000, 400_000, 800_000} {
@@ -134,6 +136,7 @@ func TestKeyEnded_AGuestPushesOutOnlyItsOwn_NoRace(t *testing.T) {
 // A replica that has read a snapshot has the same states, counts the same bytes, and drops the same notices.
 func TestKeyEnded_ARestoredReplicaHasTheSameSeries_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	rapid.Check(t, func(t *rapid.T) {
 		both := [2]*world{newWorld(t), newWorld(t)}
 		set := WebhookSettings{MaxBytes: MinOutboxBytes, Events: []NoticeType{NoticeKeyEnded, NoticeEmpty}, Watch: []string{"w*"}}

@@ -62,6 +62,7 @@ var emptyAndEnded = []NoticeType{NoticeEmpty, NoticeEnded}
 
 func TestOutbox_OneGuestPushesOutNobodyElse_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	mallory := guestOf("mallory")
 	floods := map[string]func(w *world){
 		"its own large room": func(w *world) {
@@ -194,6 +195,8 @@ func TestOutbox_NewRulesBringFullOutboxesDownToTheirShare(t *testing.T) {
 // The indices of an outbox are not in snapshots. A replica that has read one must drop the same notices as the others.
 func TestOutbox_ARestoredReplicaDropsTheSame_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.NoRace(t)
 	rapid.Check(t, func(t *rapid.T) {
 		both := [2]*world{newWorld(t), newWorld(t)}
 		for _, w := range both {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // largest returns a command that opens room r with the limits of the profile "large".
@@ -88,6 +90,7 @@ func TestRegression_APeerWithAllLocks(t *testing.T) {
 
 // TestLocks_HaveAPlaceLimit_NoRace: one room could be filled with places in the queues of its locks without an end.
 func TestLocks_HaveAPlaceLimit_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	w := newWorld(t)
 	app := openFrom("10.0.0.1", "r")
 	w.must(app)
@@ -106,6 +109,7 @@ func TestLocks_HaveAPlaceLimit_NoRace(t *testing.T) {
 
 // TestLocks_AllCanBeHeld_NoRace: the limit of all places leaves one for each lock that a session may have.
 func TestLocks_AllCanBeHeld_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	w := newWorld(t)
 	app := openFrom("10.0.0.1", "r")
 	app.Open.Limits.Locks = 10_010

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // allocated is how many bytes a function allocates. Tests count work in them, so that
@@ -51,6 +53,7 @@ func lockKey(by Caller, i int, wait int64) Command {
 // of a client with many waiting acquires or large results, and each repeat of a waiting
 // acquire copied the idempotency keys of its session.
 func TestRegression_WhatIsRememberedIsNotCopied_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	put := func(by Caller, id int) Command {
 		cmd := single("r", by, putOp("a", "1"))
 		cmd.Client, cmd.Request = "c", uint64(id)
@@ -123,6 +126,7 @@ func TestRegression_WhatIsRememberedIsNotCopied_NoRace(t *testing.T) {
 // have more waiting acquires than a snapshot's record may have answers. No replica could
 // read such a snapshot.
 func TestRegression_ASnapshotOfManyWaits_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	w := newWorld(t)
 	ada := waiting(w, maxClientWaits, 10)
 	more := lockKey(ada, 0, 60_000)
@@ -225,6 +229,7 @@ func TestRegression_OneCallerFillsTheMemoryForAnswers(t *testing.T) {
 // TestRegression_ManyJoinsAndLeavesCloseNoRoom_NoRace: each join was remembered for ten minutes, and a room that remembered
 // 6,000 of them took no newcomers.
 func TestRegression_ManyJoinsAndLeavesCloseNoRoom_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	w := newWorld(t)
 	w.joined("r")
 	for i := range 7000 {
@@ -261,6 +266,7 @@ func TestRegression_LargeAnswersAreNotForgotten(t *testing.T) {
 // TestRegression_ClientsThatHaveGoneGiveWay_NoRace: the answers of clients that no peer uses any more leave room for those of
 // others, also in a small room that lasts long.
 func TestRegression_ClientsThatHaveGoneGiveWay_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	defer func(before int) { rememberedBytes = before }(rememberedBytes)
 	rememberedBytes = 4 << 20
 	w := newWorld(t)

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"conclave/access"
+	"conclave/internal/tier"
 	"conclave/lock"
 )
 
@@ -20,6 +21,7 @@ import (
 //
 // Once more with a short memory of requests, so that clients have forgotten answers.
 func TestState_Replicas_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	t.Run("as in production", func(t *testing.T) { rapid.Check(t, func(t *rapid.T) { replicasAgree(t, false) }) })
 	t.Run("with a short memory", func(t *testing.T) {
 		defer func(before int) { rememberedResults = before }(rememberedResults)

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 func ringFrame(rev uint64, size int) *Frame {
@@ -12,6 +14,7 @@ func ringFrame(rev uint64, size int) *Frame {
 }
 
 func TestRing_Bounds(t *testing.T) {
+	tier.RaceSample(t)
 	t.Run("of small frames", func(t *testing.T) {
 		r := newRing("s", 5)
 		size := ringFrame(1, 0).Size()
@@ -63,6 +66,7 @@ func TestRing_Bounds(t *testing.T) {
 }
 
 func TestRing_After(t *testing.T) {
+	tier.RaceSample(t)
 	r := newRing("s", 10)
 	for _, rev := range []uint64{11, 15, 16, 30} {
 		r.append(ringFrame(rev, 1000), 0, 0, false)

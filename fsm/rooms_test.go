@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"conclave/internal/tier"
 )
 
 // manyRooms is a state of rooms that servers have opened, with ten entries each,
@@ -64,6 +66,7 @@ func heapBytes() uint64 {
 // TestState_ManyRooms_NoRace prints what rooms cost in memory, in a snapshot and in
 // reading it again: with ROOMS=100000 the figures of docs/memory.md.
 func TestState_ManyRooms_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	rooms := 2000
 	if n, err := strconv.Atoi(os.Getenv("ROOMS")); err == nil {
 		rooms = n
@@ -102,6 +105,7 @@ func TestState_ManyRooms_NoRace(t *testing.T) {
 // TestMachine_ManyRooms prints what rooms cost with the rings of recent events,
 // when they were just opened and when nothing has happened in them for long.
 func TestMachine_ManyRooms(t *testing.T) {
+	tier.RaceSample(t)
 	rooms := 2000
 	if n, err := strconv.Atoi(os.Getenv("ROOMS")); err == nil {
 		rooms = n

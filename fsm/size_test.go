@@ -3,10 +3,13 @@ package fsm
 import (
 	"reflect"
 	"testing"
+
+	"conclave/internal/tier"
 )
 
 // Each member, found by reflection, is long alone: one that Size leaves out makes the encoding longer than the bound.
 func TestSize_IsAnUpperBoundForEachMember_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for _, thing := range []interface{ Size() int }{new(Command), new(Batch), new(Control)} {
 		v := reflect.ValueOf(thing).Elem()
 		members := 0

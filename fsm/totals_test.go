@@ -82,6 +82,7 @@ func TestTotals_ACallerHasAShare(t *testing.T) {
 
 // What Excess refuses, the log refuses too, and in the same words. All else is up to the log.
 func TestView_Excess(t *testing.T) {
+	tier.RaceSample(t)
 	w := limited(t, Totals{Rooms: 8, Bytes: 1 << 20, Peers: 8})
 	by := Caller{Address: "10.0.0.1"}
 	value := `"` + strings.Repeat("x", 60_000) + `"`
@@ -198,6 +199,7 @@ func TestRegression_VisitorsUseUpTheShareOfAnOpener(t *testing.T) {
 // refused, and measures the memory. docs/memory.md, "Memory", says how much a counted byte takes at most.
 func TestTotals_CountWhatTakesMemory_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	const most = 2_000_000
 	long := `"` + strings.Repeat("x", 1000) + `"`
 	acquire := Operation{Kind: OpAcquire, Lock: &LockRequest{TTL: 60_000, Data: []byte(long)}}

@@ -6,10 +6,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"conclave/internal/tier"
 	"conclave/lock"
 )
 
 func TestView_Lease(t *testing.T) {
+	tier.RaceSample(t)
 	w := newWorld(t)
 	ada := w.joined("r")
 	http := Caller{User: "u", Owner: "o"}
@@ -124,6 +126,7 @@ func TestState_WaitByKey(t *testing.T) {
 }
 
 func TestView_Nodes(t *testing.T) {
+	tier.RaceSample(t)
 	w := newWorld(t)
 	w.propose(&LogEntry{
 		Controls: []Control{{Kind: ControlGenesis, Cluster: "c1"}, {Kind: ControlGenesis, Cluster: "c2"}, {Kind: ControlReplica, Node: "n0"}},
@@ -151,6 +154,7 @@ func TestView_Nodes(t *testing.T) {
 
 // TestView_Pages: lists go on after a name, within a prefix, sorted.
 func TestView_Pages(t *testing.T) {
+	tier.RaceSample(t)
 	w := newWorld(t)
 	ada := w.joined("r")
 	for _, room := range []string{"rb", "ra", "s"} {

@@ -168,6 +168,7 @@ func TestWebhook_TheListOfUsersIsBounded(t *testing.T) {
 
 func TestWebhook_ADeadReceiverStaysWithinItsLimit_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	const sessions = 10_000
 	w := newWorldAt(t, ThirdRules) // outbox_shares_test.go has the later rules
 	w.setWebhook("small", WebhookSettings{MaxBytes: 1 << 20})

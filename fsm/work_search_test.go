@@ -26,6 +26,8 @@ var workScores = [...]struct {
 // The test mutates legal requests in a session of the standard profile. For each verb and score it keeps the worst.
 func TestG12_NoRequestIsTooMuchWork_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.NoRace(t)
 	if stepCounters == nil {
 		runCounted(t, fmt.Sprint("-mutations=", *mutations))
 		return

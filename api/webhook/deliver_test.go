@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // world is a cluster of one state in virtual time, and the receivers of its webhooks, which are told apart by host.
@@ -252,6 +253,7 @@ func TestDeliver_ANoticeThatFailsHoldsUpOnlyItsRoom(t *testing.T) {
 }
 
 func TestDeliver_ADeadReceiverIsSparedAndLosesNothingInADay_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	run(t, func(w *world) {
 		w.answerWith(func(request) int { return http.StatusBadGateway })
 		w.change("h", fsm.WebhookSet)

@@ -171,6 +171,7 @@ func (m *mirror) apply(e *client.Event) error {
 // watcher knows in the end is the state, and no change was missing or came twice.
 func TestG7_G8_pages_cut_and_resumed_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	memnet.Bubble(t, testG7_G8_pages_cut_and_resumed_NoRace)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"conclave/client"
 	"conclave/internal/memnet"
+	"conclave/internal/tier"
 )
 
 // increment adds 1 to a number by reading and writing it.
@@ -25,6 +26,7 @@ func increment(ctx context.Context, key string) func(*client.Tx) error {
 
 // 20 clients on three nodes add to one number, 20 times each: no increment is lost.
 func TestG3_Transact_loses_no_increment_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	memnet.Bubble(t, testG3_Transact_loses_no_increment_NoRace)
 }
 

@@ -23,6 +23,7 @@ import (
 // call; otherwise it is one after every third call.
 func TestG1_FolderOpensAfterAPowerFailure_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	if exec.Command("strace", "-o", "/dev/null", "true").Run() != nil {
 		t.Skip("needs strace")
 	}

@@ -81,6 +81,7 @@ func read(t *rapid.T, d *Folder) model {
 // TestG1_JournalSurvivesCrashes_NoRace: after a crash at any moment, a folder has everything that was acknowledged. It may
 // also have the write that was under way, completely.
 func TestG1_JournalSurvivesCrashes_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	root, runs := memoryDir(t), 0
 	rapid.Check(t, func(t *rapid.T) {
 		runs++
@@ -228,6 +229,7 @@ func TestStore_ALargeValueSurvivesACrash(t *testing.T) {
 // Only the last record can look as if it was never written.
 func TestG1_DamagedJournalIsRefusedOrWhole_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	dir := filepath.Join(t.TempDir(), "d")
 	d := mustOpen(t, dir)
 	for i := range uint64(20) {

@@ -360,6 +360,7 @@ func (r *trial) run(dir string) error {
 // also while the folder is opened. SEEDS=100000 tries that many folders.
 func TestG1_JournalSurvivesPowerFailures_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	folders := 40
 	if n, err := strconv.Atoi(os.Getenv("SEEDS")); err == nil {
 		folders = n

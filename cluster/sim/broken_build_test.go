@@ -15,6 +15,8 @@ import (
 // in this one can be switched off.
 func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.NoRace(t)
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-tags=broken,nomsgpack", "-run=^TestBroken$", "-v")
 	out, err := cmd.CombinedOutput()
 	if err != nil {

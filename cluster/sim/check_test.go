@@ -29,6 +29,7 @@ func calm(t *testing.T) *History {
 // unless every run has plenty of it.
 func TestCheck_Fails_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	healthy := calm(t)
 	if errs := healthy.Check(); len(errs) > 0 {
 		t.Fatal(errs)

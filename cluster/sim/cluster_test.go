@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"conclave/internal/tier"
 )
 
 // TestStart shows that a cluster of three is one line, in virtual and in real time.
@@ -21,6 +23,7 @@ func TestStart(t *testing.T) {
 // TestQuiet_NoRace lets a cluster be idle for ten minutes: nobody is elected, nothing
 // is written but the time, and it logs how much faster than real time that was.
 func TestQuiet_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	const idle = 10 * time.Minute
 	began := time.Now()
 	synctest.Test(t, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 func (c *Cluster) isCutOff(i int) bool {
@@ -169,6 +170,7 @@ func TestCutOff_LastsWhileTheOtherVoterHesitates(t *testing.T) {
 
 // Clients gain nothing by moving during an election, or while the cluster has no majority.
 func TestCutOff_NotWhileNobodyHasALeader_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	inBubble(t, distant(191, 40*time.Millisecond), func(t *testing.T, c *Cluster, h *History) {
 		watch := func(nodes ...int) {
 			for range 600 {

@@ -9,11 +9,13 @@ import (
 
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // What distance between the nodes costs. Times are virtual, so the bounds are exact.
 
 func TestDistance_RoundTripsOfARequest_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for _, test := range []struct {
 		nodes                int
 		trip                 time.Duration
@@ -56,6 +58,7 @@ func TestDistance_RoundTripsOfARequest_NoRace(t *testing.T) {
 
 // A follower syncs once for each request. If it got each entry in a request of its own, it would fall behind.
 func TestDistance_SlowFollowerKeepsUp_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, distant(2, 10*time.Millisecond))
 		leader, followers := c.settled(), c.Followers()
@@ -73,6 +76,7 @@ func TestDistance_SlowFollowerKeepsUp_NoRace(t *testing.T) {
 // pins two facts about hashicorp/raft: it goes on after the entries that were added to a request, and outside a
 // pipeline it sends requests until the follower has everything.
 func TestDistance_FollowerCatchesUp_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for _, busy := range []bool{true, false} {
 		t.Run(fmt.Sprint("busy ", busy), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -103,6 +107,7 @@ func TestDistance_FollowerCatchesUp_NoRace(t *testing.T) {
 
 // Each request must arrive within a timeout. If one is too large for the link, sending it again would never help.
 func TestDistance_FollowerCatchesUpOverASlowLink_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	const bandwidth, missed = 1 << 20, 3 << 20
 	for _, size := range []int{4 << 10, 60 << 10} { // raft's own 16 entries would arrive in time; they would not
 		t.Run(fmt.Sprint("entries of ", size, " bytes"), func(t *testing.T) {
@@ -138,6 +143,7 @@ const perTrip = 12
 // hashicorp/raft#612: a follower refuses a request while the pipeline's window is full. Here its disk stalls, so
 // requests pile up, and then the process starts again without the entry that it was writing.
 func TestRegression_raft612_RefusalWithAFullWindow_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for _, stall := range []time.Duration{150 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second} {
 		t.Run(stall.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -166,6 +172,7 @@ func TestRegression_raft612_RefusalWithAFullWindow_NoRace(t *testing.T) {
 
 // Nodes of 0.4.0 accept a pipeline and promises, and as leaders they serve followers that send their term.
 func TestDistance_MixedWithEarlierRelease_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	opts := distant(5, 10*time.Millisecond)
 	opts.Configure = func(cfg *cluster.Config) {
 		if cfg.ID == "n1" {

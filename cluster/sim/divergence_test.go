@@ -9,6 +9,7 @@ import (
 
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // stops collects who stopped itself and why.
@@ -125,6 +126,7 @@ func entry(n *cluster.Node, key string) string {
 // TestDivergence_NoMajority_NoRace: of two replicas nobody can tell which is right. Both go
 // on, and say that they differ.
 func TestDivergence_NoMajority_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		opts := ordinary(301)
 		opts.Nodes = 2

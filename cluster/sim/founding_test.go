@@ -16,6 +16,8 @@ import (
 // whether it had founded, only an operator knows.
 func TestFounding_WhateverInterruptsTheFirstStart_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.NoRace(t)
 	for _, nodes := range []int{3, 5} { // of five, any three may found
 		founded := 0
 		for seed := range uint64(25) {

@@ -125,6 +125,7 @@ func TestG1_Regression_WipedVoter(t *testing.T) {
 // and batches from the beginning again. What it sends then must not be taken for
 // what it sent in its former life, nor be answered with those answers.
 func TestG1_WipedNodeIsNotItsFormerSelf_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	inBubble(t, ordinary(14), func(t *testing.T, c *Cluster, h *History) {
 		victim := c.Followers()[0]
 		k := c.NewClient(h, "ada").On(victim)
@@ -316,6 +317,7 @@ func TestG9_TwoNodesAtOnce(t *testing.T) {
 // all the time, under faults.
 func TestG10_Sessions_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	inBubble(t, ordinary(100), func(t *testing.T, c *Cluster, h *History) {
 		stop := make(chan struct{})
 		var visitors sync.WaitGroup
@@ -349,6 +351,7 @@ func TestG10_Sessions_NoRace(t *testing.T) {
 // once and by any other with their revision.
 func TestG11_Lanes_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	opts := ordinary(110)
 	opts.Net.Reset, opts.Net.Loss = 0.02, 0.02
 	inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {
@@ -382,6 +385,7 @@ func TestG11_Lanes_NoRace(t *testing.T) {
 
 // TestG12_Flood_NoRace: one lane with thousands of commands does not hold up another's.
 func TestG12_Flood_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, ordinary(120)) // publishes more at a time than rings hold: no history
 		const flood = 16_000         // more than a node has in flight
@@ -514,6 +518,7 @@ func TestG14_GivenUpIsGivenUp(t *testing.T) {
 // TestSnapshotInstalled_NoRace: a follower that missed more than the others kept gets a
 // snapshot, and then has the same state and publishes the same events.
 func TestSnapshotInstalled_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	opts := ordinary(150)
 	opts.Configure = func(cfg *cluster.Config) { cfg.SnapshotThreshold, cfg.TrailingLogs = 50, 10 }
 	inBubble(t, opts, func(t *testing.T, c *Cluster, h *History) {
@@ -549,6 +554,7 @@ func TestSnapshotInstalled_NoRace(t *testing.T) {
 // TestRegression_SwappedAddresses_NoRace: two nodes come back each under the other's address, as pods
 // may. Nobody is taken for another, and the cluster finds itself again.
 func TestRegression_SwappedAddresses_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	if raceDetector {
 		t.Skip("moves members: run without the race detector, see race_on_test.go")
 	}

@@ -13,6 +13,7 @@ import (
 // release then wakes one of them, at once.
 func TestG6_HandOverIsPushed_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	inBubble(t, ordinary(61), func(t *testing.T, c *Cluster, h *History) {
 		first := c.NewClient(h, "first")
 		first.caller.Owner = "first"

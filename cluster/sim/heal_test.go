@@ -159,6 +159,7 @@ func TestAlarm_AHiccupOfAFollowersDisk(t *testing.T) { hiccups(t, 3) }
 
 func TestAlarm_ManyHiccups_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	hiccups(t, 20)
 }
 

@@ -18,6 +18,7 @@ import (
 // TestSim_Limping_NoRace runs storms in which nodes limp. It takes the variables of TestSim.
 func TestSim_Limping_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	manyStorms(t, LimpingStorm, ordinarySeeds)
 }
 
@@ -104,6 +105,7 @@ func TestLimp_ASickNodeStepsAside(t *testing.T) {
 
 func TestLimp_NoFalseAlarms_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	for name, test := range map[string]struct {
 		opts Options
 		all  func(*Cluster, int)
@@ -154,6 +156,7 @@ func TestLimp_NoFalseAlarms_NoRace(t *testing.T) {
 // If it is the leader's work that makes a node sick, no handover helps.
 func TestLimp_LeadershipDoesNotCircle_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	inBubble(t, ordinary(207), func(t *testing.T, c *Cluster, _ *History) {
 		term := c.term(c.settled())
 		defer c.keepWriting()()
@@ -174,6 +177,7 @@ func TestLimp_LeadershipDoesNotCircle_NoRace(t *testing.T) {
 // An entry that follows the request to stand for election costs the successor its votes, and the cluster a timeout.
 func TestLimp_TheSuccessorOfASlowLeaderWins_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	for sync := 300 * time.Millisecond; sync < 400*time.Millisecond; sync += 10 * time.Millisecond {
 		inBubble(t, distant(219, 80*time.Millisecond), func(t *testing.T, c *Cluster, _ *History) {
 			leader := c.settled()

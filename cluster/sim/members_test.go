@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"conclave/cluster"
+	"conclave/internal/tier"
 )
 
 func TestTwin_IsRefusedWhileTheOriginalResponds(t *testing.T) {
@@ -45,6 +46,7 @@ func TestTwin_IsRefusedWhileTheOriginalResponds(t *testing.T) {
 }
 
 func TestKeepVoters_RemovesOnlyAVoterThatWasReplaced_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for keep, want := range map[int]int{0: 4, 3: 3} {
 		opts := ordinary(211)
 		opts.Configure = func(cfg *cluster.Config) { cfg.KeepVoters, cfg.Timeout = keep, 200*time.Millisecond }

@@ -152,6 +152,7 @@ func TestG10_JoinAgainstLinger(t *testing.T) {
 // snapshots amid the changes, while nodes die and come back.
 func TestG7_G8_WatchersMove_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	inBubble(t, ordinary(70), func(t *testing.T, c *Cluster, h *History) {
 		stop := make(chan struct{})
 		var all sync.WaitGroup

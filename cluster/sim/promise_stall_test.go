@@ -10,10 +10,12 @@ import (
 
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // A promised entry cannot commit while the disks of all running followers stall.
 func TestG5_ALeaseOutlivesAStallOfTheFollowersDisks_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for _, other := range []string{"near", "far", "down"} {
 		t.Run("one follower is "+other, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -37,6 +39,7 @@ func TestG5_ALeaseOutlivesAStallOfTheFollowersDisks_NoRace(t *testing.T) {
 }
 
 func TestG5_ALongTimeoutDoesNotDelayRenewalsDuringAStall_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		opts := promiseOptions(3)
 		opts.Configure = func(cfg *cluster.Config) { cfg.Timeout = 8 * time.Second }
@@ -69,6 +72,7 @@ func renewDuringStall(t *testing.T, c *Cluster, leader int, stalled []int) {
 
 // The leader asks its followers for the ends of their logs. Only one has the write, and has acknowledged it.
 func TestG1_ALeaderThatAsksItsFollowersReadsAPromisedWrite_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	withEachFollower(t, func(t *testing.T, c *Cluster, fast int) {
 		op := outrunLaggingLeader(t, c, c.NewClient(NewHistory(), "ada"), fast, putKey(0))
 		requireReadSees(t, c.Node(0), op)
@@ -77,6 +81,7 @@ func TestG1_ALeaderThatAsksItsFollowersReadsAPromisedWrite_NoRace(t *testing.T) 
 
 // The follower that has the write is not in the latest configuration, which is not committed yet.
 func TestG1_ALeaderThatAsksItsFollowersReadsTheWriteOfARemovedOne_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	withEachFollower(t, func(t *testing.T, c *Cluster, fast int) {
 		op := outrunLaggingLeader(t, c, c.NewClient(NewHistory(), "ada"), fast, putKey(0))
 		var removal sync.WaitGroup
@@ -89,6 +94,7 @@ func TestG1_ALeaderThatAsksItsFollowersReadsTheWriteOfARemovedOne_NoRace(t *test
 }
 
 func TestG5_ALeaderThatAsksItsFollowersRenewsNoReleasedLease_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	withEachFollower(t, func(t *testing.T, c *Cluster, fast int) {
 		k := c.NewClient(NewHistory(), "ada").On(0)
 		k.caller.Owner = k.Name

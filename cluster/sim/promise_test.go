@@ -13,6 +13,7 @@ import (
 
 	"conclave/cluster"
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 // With three voters, a leader promises commits to its followers, and answers their reads without a round
@@ -54,6 +55,7 @@ func promiseOptions(nodes int) Options {
 }
 
 func TestG1_Promises_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for _, schedule := range promiseSchedules {
 		t.Run(schedule.guards, func(t *testing.T) {
 			inBubble(t, promiseOptions(schedule.nodes), func(t *testing.T, c *Cluster, h *History) {
@@ -164,6 +166,7 @@ func (c *Cluster) stageLease(i int) fsm.LeaseRef {
 
 // The holder of a lock may know of it before the leader does.
 func TestPromise_LeaseThatTheLeaderHasNotApplied_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for name, ask := range map[string]func(context.Context, *cluster.Node, fsm.LeaseRef) (time.Duration, error){
 		"renewed": func(ctx context.Context, n *cluster.Node, ref fsm.LeaseRef) (time.Duration, error) {
 			return n.Renew(ctx, ref)
@@ -190,6 +193,7 @@ func TestPromise_LeaseThatTheLeaderHasNotApplied_NoRace(t *testing.T) {
 // A follower may acknowledge the end of a lease before the leader has applied it. The next holder may have the lock by
 // then, so the leader must confirm no renewal.
 func TestPromise_ReleaseThatTheLeaderHasNotApplied_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, promiseOptions(3))
 		k := c.NewClient(NewHistory(), "ada").On(c.settled())
@@ -205,6 +209,7 @@ func TestPromise_ReleaseThatTheLeaderHasNotApplied_NoRace(t *testing.T) {
 
 // A leader that does not know of its successor yet must not tell a holder that it has lost its lock.
 func TestRenew_DeposedLeaderRefusesNothing_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, promiseOptions(3))
 		old, follower := c.settled(), c.Followers()[0]
@@ -224,6 +229,7 @@ func TestRenew_DeposedLeaderRefusesNothing_NoRace(t *testing.T) {
 
 // Nor may it answer an operator from its own list of members, or claim to be the leader that the operator wants.
 func TestMembers_DeposedLeaderAnswersNothing_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	type ask func(ctx context.Context, old *cluster.Node, added string, config uint64) error
 	for name, ask := range map[string]ask{
 		"a member that its successor has added": func(ctx context.Context, n *cluster.Node, id string, _ uint64) error {
@@ -262,6 +268,7 @@ func TestMembers_DeposedLeaderAnswersNothing_NoRace(t *testing.T) {
 
 // A follower's read index may be only promised. If the entry is lost with the leader, the log may not grow that far.
 func TestRead_PromisedIndexIsNeverReached_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, promiseOptions(3))
 		leader, followers := c.settled(), c.Followers()

@@ -32,6 +32,7 @@ func (c *Cluster) gapAfterPause(h *History, name string) (write, read time.Durat
 }
 
 func TestG14_SilentLeaderIsReplaced_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for _, test := range []struct {
 		nodes      int
 		trip, most time.Duration
@@ -70,6 +71,7 @@ func (c *Cluster) silentElections() (sum uint64) {
 
 // A node of 0.4.0 does not confirm silence, so raft's own timeouts replace the leader.
 func TestSilentLeader_EarlierReleaseLeavesItToRaft_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	opts := ordinary(180)
 	opts.Configure = func(cfg *cluster.Config) {
 		if cfg.ID == "n1" {
@@ -87,6 +89,7 @@ func TestSilentLeader_EarlierReleaseLeavesItToRaft_NoRace(t *testing.T) {
 // Elections after a death or a transfer are no strikes, and strikes are forgotten after 600 timeouts.
 func TestSilentLeader_Strikes_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	inBubble(t, ordinary(181), func(t *testing.T, c *Cluster, h *History) {
 		for i := range 3 {
 			leader := c.settled()
@@ -112,6 +115,7 @@ func TestSilentLeader_Strikes_NoRace(t *testing.T) {
 // No node fails for good here. The trouble comes back every four seconds, for a minute.
 func TestSilentLeader_FalseAlarms_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	pause := func(who func(*Cluster) int, d time.Duration) func(*Cluster) {
 		return func(c *Cluster) {
 			i := who(c)

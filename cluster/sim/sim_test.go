@@ -25,11 +25,15 @@ const (
 // TestSim runs compact storms, one seed after the other on every core: G1 to G11
 // hold in all of them. SEEDS=n runs n, FIRST_SEED=m begins with the m-th; SEED=n runs that one
 // alone, FAULTS=2,5 with these faults of its schedule only.
-func TestSim(t *testing.T) { manyStorms(t, CompactStorm, ordinarySeeds) }
+func TestSim(t *testing.T) {
+	tier.RaceSample(t)
+	manyStorms(t, CompactStorm, ordinarySeeds)
+}
 
 // TestSim_Distant_NoRace runs storms with distance between the nodes. It takes the same variables.
 func TestSim_Distant_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	manyStorms(t, DistantStorm, ordinarySeeds)
 }
 
@@ -37,6 +41,8 @@ func TestSim_Distant_NoRace(t *testing.T) {
 // crash has left. It takes the same variables.
 func TestSim_Folders_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.Both(t)
 	ordinary := ordinaryFolders
 	if raceDetector { // which makes them five times as dear; make test-long runs all of them without it
 		ordinary /= 20

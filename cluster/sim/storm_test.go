@@ -124,6 +124,7 @@ func storms(t *testing.T, fixed int, s Storm, net Conditions, sync time.Duration
 // TestStorm_NoRace runs everything at once under every fault: G1 to G11 hold.
 func TestStorm_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	storms(t, 3, Storm{}, Rough, time.Millisecond, 0.01)
 }
 
@@ -137,6 +138,7 @@ func TestStorm_Lossy(t *testing.T) {
 // that were never there before.
 func TestStorm_Wipes_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	storms(t, 1, Storm{Wipes: true}, Rough, time.Millisecond, 0.01)
 }
 
@@ -144,12 +146,14 @@ func TestStorm_Wipes_NoRace(t *testing.T) {
 // may lose their disks in turn.
 func TestStorm_Moves_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	storms(t, 1, Storm{Moves: true, Wipes: true}, Rough, time.Millisecond, 0.01)
 }
 
 // TestStorm_Calm_NoRace runs the same workload without a fault.
 func TestStorm_Calm_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	h := storm(t, Storm{Seed: 1, Duration: 10 * time.Second, Calm: true}, Options{Net: LAN, Sync: time.Millisecond})
 	for _, op := range h.Ops {
 		if op.Outcome == Unknown || op.Outcome == NotApplied {

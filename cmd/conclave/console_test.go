@@ -16,6 +16,7 @@ import (
 
 func TestConsole_routes_of_three_nodes_and_the_command_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Both(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	h, ctx := c.http(0), t.Context()

@@ -21,6 +21,7 @@ func needPrometheus(t *testing.T, program string) {
 
 func TestDeploy_the_alert_rules(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	needPrometheus(t, "promtool")
 	for _, args := range []string{"test rules alerts_test.yaml", "check config --syntax-only prometheus.yaml"} {
@@ -35,6 +36,7 @@ func TestDeploy_the_alert_rules(t *testing.T) {
 // The rules are those of deploy, without their delays.
 func TestDeploy_an_alert_fires_while_all_nodes_are_down(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	needPrometheus(t, "prometheus")
 	_, n := one(t, "--timeout", "200ms")
@@ -78,6 +80,7 @@ func TestDeploy_an_alert_fires_while_all_nodes_are_down(t *testing.T) {
 
 // Without them the keys of a login service cannot be fetched. The path is the first at which Go looks.
 func TestDeploy_the_image_has_root_certificates(t *testing.T) {
+	tier.OnlyGo(t)
 	const roots = "/etc/ssl/certs/ca-certificates.crt"
 	_, image, _ := strings.Cut(readFile(t, "../../deploy/docker/Dockerfile"), "\nFROM scratch\n")
 	if !strings.Contains(image, "COPY --from=build "+roots+" "+roots+"\n") {

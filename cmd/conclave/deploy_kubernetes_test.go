@@ -8,10 +8,13 @@ import (
 
 	"github.com/goccy/go-yaml"
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"conclave/internal/tier"
 )
 
 // testdata/kubernetes.json says where its schemas are from.
 func TestDeploy_the_manifests_fit_the_schemas_of_kubernetes(t *testing.T) {
+	tier.OnlyGo(t)
 	compiler := jsonschema.NewCompiler()
 	check := func(manifests string) error {
 		for _, object := range strings.Split(manifests, "\n---\n")[1:] {

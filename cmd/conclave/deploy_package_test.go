@@ -14,6 +14,7 @@ import (
 // The package's scripts run on a temporary folder. Programs that would change this machine only print their arguments.
 func TestDeploy_the_package(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	if _, err := os.Stat("/etc/debian_version"); err != nil {
 		t.Skip("this test needs Debian's tools")

@@ -15,6 +15,7 @@ import (
 // Each sample's settings about access are given to a node on loopback, with the files that deploy/README.md creates.
 func TestDeploy_the_samples_require_tokens_and_their_keys(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("this test needs openssl")

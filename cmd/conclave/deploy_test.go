@@ -19,6 +19,7 @@ import (
 
 // The files in deploy set flags of serve by their variables. A misspelt one would be ignored.
 func TestDeploy_sets_what_there_is(t *testing.T) {
+	tier.OnlyGo(t)
 	known := map[string]bool{}
 	root, _ := newRoot()
 	for name := range cli.FlagNames(root) {
@@ -104,6 +105,7 @@ func readFile(t *testing.T, path string) string {
 
 // Grafana drops a panel whose id another one has, and draws panels that overlap over each other.
 func TestDeploy_the_dashboard_is_well_formed(t *testing.T) {
+	tier.OnlyGo(t)
 	d := readDashboard(t)
 	variables := ""
 	for _, v := range d.Templating.List {
@@ -147,6 +149,7 @@ var metricName = regexp.MustCompile(`\b(conclave|process|go)_\w+`)
 // The metrics of a node that leads are compared with the page for operators, the alert rules and the dashboard.
 func TestDeploy_the_names_of_metrics(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	dir := t.TempDir()
 	secret, url, _ := webhookReceiver(t)

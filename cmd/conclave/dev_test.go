@@ -112,6 +112,7 @@ func (d *devRun) put(h *client.HTTP, value int) {
 // through, dev says who leads and starts the dead node again; Ctrl-C leaves
 // nothing behind.
 func TestDev_survives_the_death_of_the_leader_and_leaves_nothing_behind_Both(t *testing.T) {
+	tier.Both(t)
 	t.Parallel()
 	d := startDev(t, "--restart", "2s")
 	h := newHTTP(t, patience, d.http...)

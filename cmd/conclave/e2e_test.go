@@ -285,6 +285,7 @@ func readBody(t *testing.T, resp *http.Response) string {
 // An orderly stop hands leadership over and exits with 0, and clients go on.
 func TestServe_stops_in_order_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Both(t)
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.open("load")

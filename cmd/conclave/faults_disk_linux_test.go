@@ -82,6 +82,7 @@ func fill(t *testing.T, dir string) (ballast string) {
 // while it is, and goes on from what it has when there is space again.
 func TestG1_faults_of_a_full_disk(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	c := prepareCluster(t, 3)
 	for _, n := range c.nodes {
@@ -281,6 +282,7 @@ func (n *badNode) Read(ctx context.Context, f fs.FileHandle, dest []byte, off in
 // its limit, stops itself, whether it leads or not, and the others go on.
 func TestG1_faults_of_a_bad_disk(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	c := prepareCluster(t, 3)
 	disks := map[string]*badDisk{}
@@ -386,6 +388,7 @@ func TestServe_stops_itself_when_only_raft_db_hangs(t *testing.T) {
 // The bad disk delays and fails operations as it is told.
 func TestFaults_the_bad_disk_is_bad(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "disk")
 	d := mountBad(t, dir)

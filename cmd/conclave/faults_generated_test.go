@@ -104,6 +104,8 @@ var loadShapes = map[string]func(*generatedLoad){
 // has charged. LOADS=all runs them all, as `make faults` does.
 func TestG12_faults_of_generated_hostile_clients(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.Alone(t)
 	if raceEnabled || runtime.GOOS != "linux" {
 		t.Skip("it needs the CPU time of a node without the race detector, from Linux")
 	}

@@ -68,6 +68,7 @@ const (
 // of each node must stay within its bound.
 func TestG12_faults_of_hostile_clients(t *testing.T) {
 	tier.Long(t)
+	tier.Alone(t)
 	if raceEnabled {
 		t.Skip("the race detector makes the nodes ten times slower: make test-hostile runs this one without it")
 	}

@@ -197,6 +197,7 @@ var errAstray = errors.New("the thread cannot go back to its namespace")
 // not answer from what they have.
 func TestG2_G14_faults_of_the_network(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	c := prepareCluster(t, 3)
 	n := isolate(t, c)
@@ -269,6 +270,7 @@ func TestG2_G14_faults_of_the_network(t *testing.T) {
 // netns exec` becomes it, so that signals reach it.
 func TestFaults_a_node_in_a_namespace_is_the_process_started(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	c := prepareCluster(t, 1)
 	isolate(t, c)

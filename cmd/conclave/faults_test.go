@@ -373,18 +373,22 @@ func distribution(d []time.Duration) string {
 // Acknowledged writes, counters, fences and watchers survive SIGKILL of one leader after the other.
 func TestG1_mixed_load_over_killed_leaders_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Both(t)
+	tier.RaceSample(t)
 	t.Parallel()
 	runFaults(t, "killed", rounds(t, 2), 2)
 }
 
 func TestG1_mixed_load_over_paused_leaders(t *testing.T) {
 	tier.Long(t)
+	tier.RaceSample(t)
 	t.Parallel()
 	runFaults(t, "paused", rounds(t, 1), 1)
 }
 
 func TestG1_mixed_load_over_stopped_leaders(t *testing.T) {
 	tier.Long(t)
+	tier.RaceSample(t)
 	t.Parallel()
 	runFaults(t, "stopped", rounds(t, 1), 1)
 }

@@ -21,6 +21,7 @@ func runNew(t *testing.T, args ...string) (code int, output string) {
 
 func TestNew_the_printed_command_leads_to_the_app(t *testing.T) {
 	tier.Long(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "My Projects", "Zoë's $app")
 	if err := os.MkdirAll(filepath.Join(dir, ".git"), 0o700); err != nil {
@@ -41,6 +42,7 @@ func TestNew_the_printed_command_leads_to_the_app(t *testing.T) {
 }
 
 func TestNew_refuses_and_changes_nothing(t *testing.T) {
+	tier.OnlyGo(t)
 	dir := t.TempDir()
 	page := filepath.Join(dir, "index.html")
 	if err := os.WriteFile(page, []byte("mine"), 0o600); err != nil {
@@ -64,6 +66,7 @@ func TestNew_refuses_and_changes_nothing(t *testing.T) {
 }
 
 func TestNew_keeps_the_files_of_a_fresh_repository(t *testing.T) {
+	tier.OnlyGo(t)
 	dir := t.TempDir()
 	t.Chdir(dir)
 	for _, name := range []string{"README.md", "LICENSE", "licence.txt", ".gitignore"} {

@@ -84,6 +84,8 @@ func startBalanced(t *testing.T, name, config string) *balanced {
 
 func TestProduction_behind_one_address_a_node_fails(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	page, err := os.ReadFile("../../docs/proxy.md")
 	if err != nil {
 		t.Fatal(err)

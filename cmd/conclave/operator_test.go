@@ -16,6 +16,7 @@ import (
 // One cluster with tokens, and the questions of a support call.
 func TestOperator_a_support_call_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Both(t)
 	t.Parallel()
 	keys, dir, admin := testKeys(t), t.TempDir(), freeAddr(t)
 	file := func(name, text string) string {

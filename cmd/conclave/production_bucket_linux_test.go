@@ -9,6 +9,8 @@ import (
 
 func TestProduction_a_server_whose_unit_reads_no_credentials_gets_a_bucket(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	_, start, _ := strings.Cut(oneServerPage(t, "Start the server"), "\n")
 	inWorld(t, "install_conclave\n"+start+`

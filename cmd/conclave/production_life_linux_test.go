@@ -58,6 +58,8 @@ touch keys fences
 
 func TestProduction_the_life_of_a_cluster(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	_, start, _ := strings.Cut(oneServerPage(t, "Start the server"), "\n")
 	inWorld(t, lifeChecks+appPolicy+`install_conclave
@@ -253,6 +255,8 @@ test "$(conclave policy unrevoke --key operator --json)" = '{"lifted":true,"unre
 
 func TestProduction_backups_give_way_to_the_data(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	inWorld(t, `install_conclave
 mkdir disk

@@ -61,6 +61,8 @@ const appPolicy = `echo 'roles: {guest: {join: true, read: vote/$user, write: vo
 
 func TestProduction_one_server_from_the_archive_and_its_growth_to_three(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	start := oneServerPage(t, "Start the server")
 	if n := strings.Count(start, "\n"); n > 3 {
@@ -112,6 +114,8 @@ await prints '^"forbidden"' conclave get lobby vote/ada --raw --server https://r
 
 func TestProduction_a_guest_can_try_the_starter_policy(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	_, start, _ := strings.Cut(oneServerPage(t, "Start the server"), "\n")
 	inWorld(t, "install_conclave\n"+start+`
@@ -126,6 +130,8 @@ prints forbidden conclave put demo user/bob/note 1 --token-file ada.token --serv
 
 func TestProduction_a_cluster_of_three(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	inWorld(t, appPolicy+"install_conclave\n"+oneServerPage(t, "Start with three")+`
 for host in a b c; do await public $host.example.com /readyz; done
@@ -149,6 +155,8 @@ test "$(grep -c 'Issued certificate' "$WORK/pebble.log")" = 4
 
 func TestProduction_the_blocks_for_Caddy_and_Traefik_work(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	home, _ := os.UserHomeDir()
 	for name, start := range map[string]string{
@@ -197,6 +205,8 @@ await grep 'action=write_key.*address=192.0.2.2' node.log
 
 func TestProduction_a_wrong_domain_and_a_port_in_use_are_explained(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	inWorld(t, `install_conclave
 conclave init --domain a.example.com
@@ -214,6 +224,8 @@ prints 'address already in use; stop the program that listens there' \
 
 func TestProduction_a_node_with_only_an_ACME_certificate_keeps_it_across_a_restart(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	inWorld(t, `for start in first second; do
   /run/conclave serve --id n1 --data data --bootstrap-expect 1 --timeout 200ms --auth none --http 192.0.2.1:443 \
@@ -228,6 +240,8 @@ test "$(grep -c 'Issued certificate' pebble.log)" = 1
 
 func TestProduction_a_CA_that_requires_an_external_account(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	inWorld(t, `key=$(openssl rand 32 | basenc --base64url | tr -d =)
 sed 's/14000/14001/; s/15000/15001/

@@ -10,6 +10,8 @@ import (
 
 func TestProduction_the_steps_of_each_template(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	script := "install_conclave\nexport LIVEKIT_API_KEY=APIkey LIVEKIT_API_SECRET=$(openssl rand -hex 32)\n"
 	pages, _ := filepath.Glob("../../sdk/templates/*/README.md")

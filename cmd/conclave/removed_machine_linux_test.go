@@ -8,6 +8,8 @@ import (
 
 func TestProduction_a_new_CA_locks_a_removed_machine_out(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.OnlyGo(t)
 	t.Parallel()
 	inWorld(t, lifeChecks+appPolicy+"install_conclave\n"+oneServerPage(t, "Start with three")+`
 says 'may fail +1 more voter'

@@ -154,6 +154,7 @@ func TestServe_second_signal_ends_at_once(t *testing.T) {
 // told, too.
 func TestServe_drains_before_it_stops_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Both(t)
 	t.Parallel()
 	socket := filepath.Join(t.TempDir(), "notify")
 	systemd, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})

@@ -59,6 +59,7 @@ func TestServe_refuses_what_nobody_has_said(t *testing.T) {
 // A client says at once that it does not accept a certificate, and does so for each command.
 func TestTLS_of_a_running_node_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Both(t)
 	t.Parallel()
 	certs := newCertificates(t, "n1")
 	ca := filepath.Join(certs, "ca.crt")
@@ -140,6 +141,7 @@ func TestTLS_certificate_for_clients(t *testing.T) {
 // Operators have a port of their own, also on a node whose clients use TLS.
 func TestServe_admin_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Both(t)
 	t.Parallel()
 	certs := newCertificates(t, "n1")
 	admin := freeAddr(t)

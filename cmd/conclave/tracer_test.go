@@ -64,6 +64,7 @@ func (r *receiver) trace(id string) (spans []receivedSpan) {
 // A write is one trace: its spans come from the node that took the request, and from the leader.
 func TestTracer_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Both(t)
 	var r receiver
 	server := httptest.NewServer(&r)
 	defer server.Close()

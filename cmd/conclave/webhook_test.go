@@ -30,6 +30,7 @@ func webhookReceiver(t *testing.T) (secret, url string, got *lockedBuffer) {
 
 func TestWebhook_a_copy_of_a_cluster_calls_nobody_until_it_is_told_to_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Both(t)
 	t.Parallel()
 	dir := t.TempDir()
 	secret, url, got := webhookReceiver(t)
@@ -108,6 +109,7 @@ func TestWebhook_a_copy_of_a_cluster_calls_nobody_until_it_is_told_to_Both(t *te
 
 func TestDev_sends_webhooks_and_shows_the_answers_Both(t *testing.T) {
 	tier.Long(t)
+	tier.Both(t)
 	secret, url, got := webhookReceiver(t)
 	if code, _, errs := runWithInput(t.Context(), "", "dev", "--webhook", url); code != cli.ExitUsage ||
 		!strings.Contains(errs, "export WEBHOOK_SECRET=") {

@@ -45,6 +45,7 @@ func TestReadme_the_module_comes_from_a_git_URL(t *testing.T) {
 // repository still pass in it.
 func TestRename_makes_the_module_installable(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
 	t.Chdir(root)
 	repository, run := cloneOnLocalHost(t)
 	const module = "git.example.com/conclave.git" // with .git, Go asks no web server where the repository is

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"conclave/client"
+	"conclave/internal/tier"
 )
 
 // TestStorm_Backends_Both takes SEEDS, FIRST_SEED and SEED as TestStorm_Both does.
 func TestStorm_Backends_Both(t *testing.T) {
+	tier.Both(t)
 	first, count := number(t, "FIRST_SEED", 1), number(t, "SEEDS", min(ordinarySeeds, 4))
 	if testing.Short() {
 		count = min(count, 2)

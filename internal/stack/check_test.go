@@ -16,6 +16,8 @@ import (
 // Nothing in an ordinary build can be switched off, so this test makes a build of its own.
 func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.Exhaustive(t)
+	tier.NoRace(t)
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-tags=broken,nomsgpack", "-run=^TestBroken$", "-v")
 	out, err := cmd.CombinedOutput()
 	if err != nil || strings.Count(string(out), "caught without ") != 2 {
@@ -27,6 +29,7 @@ func TestCheckers_CatchBrokenBuilds_NoRace(t *testing.T) {
 // Each checker complains of one mistake in the record of a storm that has passed.
 func TestCheck_Fails_NoRace(t *testing.T) {
 	tier.Long(t)
+	tier.NoRace(t)
 	for name, test := range map[string]struct {
 		checker string
 		spoil   func(r *Record, t *truth, acknowledged *call)

@@ -12,11 +12,13 @@ import (
 	"testing"
 
 	"conclave/cluster/sim"
+	"conclave/internal/tier"
 )
 
 // TestStorm_Both runs a few storms. SEEDS=n runs n, and FIRST_SEED=m begins with seed m. SEED=n runs that one, and
 // with FAULTS=2,5 only these faults of its schedule.
 func TestStorm_Both(t *testing.T) {
+	tier.Both(t)
 	first, count := number(t, "FIRST_SEED", 1), number(t, "SEEDS", ordinarySeeds)
 	if testing.Short() {
 		count = min(count, 10)

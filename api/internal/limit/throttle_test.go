@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"conclave/internal/tier"
 )
 
 // Thirty sockets of one address that always had the next requests ready made the writes of others take 60 times as
 // long.
 func TestG12_Regression_AnAddressIsSlowedDown(t *testing.T) {
+	tier.LongWithRace(t)
 	now := time.Hour
 	clock := func() time.Duration { return now }
 	greedy, modest := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")

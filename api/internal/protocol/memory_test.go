@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"conclave/fsm"
+	"conclave/internal/tier"
 )
 
 func liveHeap() int {
@@ -17,6 +18,7 @@ func liveHeap() int {
 }
 
 func TestG12_ADecodedRequestHoldsNoMoreThanItIsCharged_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	list := func(n int, format string) string {
 		items := make([]string, n)
 		for i := range items {

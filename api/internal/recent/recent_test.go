@@ -9,6 +9,7 @@ import (
 	"conclave/client/wire"
 	"conclave/fsm"
 	"conclave/internal/ledger"
+	"conclave/internal/tier"
 )
 
 func newRecords() *Records { return New("n1", func() int64 { return KeptFor }) }
@@ -65,6 +66,7 @@ func TestRecords_AreBoundedInMemory(t *testing.T) {
 }
 
 func TestRefusals_TakeNoMoreMemoryThanIsCounted_NoRace(t *testing.T) {
+	tier.NoRace(t)
 	for _, perRoom := range []int{1, 3, 20, 100} {
 		before, r := liveHeap(), newRecords()
 		for n := range 30_000 {

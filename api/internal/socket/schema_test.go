@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"conclave/api/internal/protocol"
+	"conclave/internal/tier"
 )
 
 // propertiesOf returns the names of the properties of a schema in openapi.yaml, sorted.
@@ -30,6 +31,7 @@ func propertiesOf(t *testing.T, schema string) []string {
 }
 
 func TestOpenAPI_describesTheResultOfEveryVerb(t *testing.T) {
+	tier.LongWithRace(t)
 	want := slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(verbs)), "hello")))
 	if d := cmp.Diff(want, propertiesOf(t, "SocketResults")); d != "" {
 		t.Errorf("SocketResults (-server +schema):\n%s", d)
@@ -38,6 +40,7 @@ func TestOpenAPI_describesTheResultOfEveryVerb(t *testing.T) {
 
 // A hello is not refused for unknown fields, so ask its parser.
 func TestOpenAPI_describesEveryFieldOfHello(t *testing.T) {
+	tier.LongWithRace(t)
 	o, err := protocol.ParseObject([]byte(`{"v":1}`), "hello")
 	if err != nil {
 		t.Fatal(err)
