@@ -3,33 +3,53 @@ package main
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"conclave/client"
 )
 
-// backendLocks takes and releases locks through the client that a backend would use. etcd has only one.
-func backendLocks(ctx context.Context, r *running, p timing) (figures, error) {
+// backends returns the cluster with the client that a backend would use. etcd and NATS have only one.
+func (r *running) backends() *running {
 	backends := *r
 	if r.dialBackend != nil {
 		backends.dial = r.dialBackend
 	}
-	return closedLoop(64, func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
-		return true, lockUnlock(ctx, s, fmt.Sprintf("order-%d", i))
-	})(ctx, &backends, p)
+	return &backends
 }
 
-// conclaveHTTP is a backend that takes locks through one node.
+func backendPuts(ctx context.Context, r *running, p timing) (figures, error) {
+	return closedLoop(64, func(ctx context.Context, s session, i int, value []byte) (bool, error) {
+		return true, s.put(ctx, roomName(i)+"/key", value)
+	})(ctx, r.backends(), p)
+}
+
+func backendLocks(ctx context.Context, r *running, p timing) (figures, error) {
+	return closedLoop(64, func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
+		return true, lockUnlock(ctx, s, fmt.Sprintf("order-%d", i))
+	})(ctx, r.backends(), p)
+}
+
+// conclaveHTTP is a backend that uses one node.
 type conclaveHTTP struct {
-	session // nil: the workload uses no other method
+	session // nil: the workloads use no other method
 	h       *client.HTTP
 }
 
-func dialConclaveHTTP(servers []string, i int) (session, error) {
-	h, err := client.NewHTTP(client.Config{Servers: []string{servers[i%len(servers)]}})
+func dialConclaveHTTP(cfg client.Config, i int) (session, error) {
+	cfg.Servers = []string{cfg.Servers[i%len(cfg.Servers)]}
+	cfg.TLS = cfg.TLS.Clone() // net/http changes it
+	h, err := client.NewHTTP(cfg)
 	if err != nil {
 		return nil, err
 	}
 	return conclaveHTTP{h: h}, nil
+}
+
+// put takes a path of the form ROOM/KEY.
+func (s conclaveHTTP) put(ctx context.Context, path string, value []byte) error {
+	room, key, _ := strings.Cut(path, "/")
+	_, err := s.h.Put(ctx, room, key, string(value))
+	return err
 }
 
 func (s conclaveHTTP) lock(ctx context.Context, key string) (func() error, error) {

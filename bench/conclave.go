@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -27,6 +28,7 @@ type conclaveShape struct {
 	rooms            int // opened at the start, for the clients that dial
 	flags            []string
 	token            client.TokenSource // of an operator, if the flags ask for tokens
+	secure           bool               // with TLS and tokens; only for dialBackend
 }
 
 // newConclave builds Conclave from the source around this module.
@@ -53,18 +55,34 @@ func buildConclave(bin string) (path string, err error) {
 func conclaveSystem(path string, shape conclaveShape) *system {
 	s := &system{name: "Conclave", version: gitVersion(), nodes: shape.voters + shape.replicas}
 	s.learnsDistance = 4500 * time.Millisecond // the least of eight heartbeats
+	if !shape.secure {
+		secure := shape
+		secure.secure = true
+		s.secure = conclaveSystem(path, secure)
+	}
 	s.plan = func(dir string, clients, peers []int) (*running, error) {
 		r := &running{}
+		r.fill = r.fillRooms
+		scheme, cfg := "http", client.Config{Token: shape.token}
+		if shape.secure {
+			var certErr, keyErr error
+			scheme = "https"
+			cfg.TLS, certErr = writeCertificates(dir)
+			cfg.Token, keyErr = writeKeys(dir)
+			if err := errors.Join(certErr, keyErr); err != nil {
+				return nil, err
+			}
+		}
 		var join []string
 		for i := range s.nodes {
-			r.servers = append(r.servers, fmt.Sprintf("http://127.0.0.1:%d", clients[i]))
+			r.servers = append(r.servers, fmt.Sprintf("%s://127.0.0.1:%d", scheme, clients[i]))
 			join = append(join, fmt.Sprintf("127.0.0.1:%d", peers[i]))
 		}
 		for i := range s.nodes {
 			id := fmt.Sprintf("n%d", i)
 			p := &process{path: path, log: filepath.Join(dir, id+".log"), data: filepath.Join(dir, id), args: []string{
 				"serve", "--id", id, "--data", filepath.Join(dir, id),
-				"--http", strings.TrimPrefix(r.servers[i], "http://"), "--peer", join[i], "--log-level", "warn",
+				"--http", strings.TrimPrefix(r.servers[i], scheme+"://"), "--peer", join[i], "--log-level", "warn",
 				"--profiles", unlimited, "--address-share", "100",
 			}}
 			if i < shape.voters {
@@ -73,10 +91,15 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 			} else {
 				p.args = append(p.args, "--replica", "--join", strings.Join(join, ","))
 			}
+			if shape.secure {
+				p.args = append(p.args, "--cert", certFile(dir, i), "--auth", "jwt", "--keys", keysFile(dir))
+			}
 			p.args = append(p.args, shape.flags...)
 			r.procs = append(r.procs, p)
 		}
-		admin, err := client.NewHTTP(client.Config{Servers: r.servers, Token: shape.token})
+		cfg.Servers = r.servers
+		trust := cfg.TLS.Clone() // without the protocols that the client adds
+		admin, err := client.NewHTTP(cfg)
 		if err != nil {
 			return nil, err
 		}
@@ -92,10 +115,10 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 			}
 			return &conclaveSession{conn: c, name: roomName(i % r.share), seen: map[string]uint64{}}, nil
 		}
-		r.dialBackend = func(_ context.Context, i int) (session, error) { return dialConclaveHTTP(r.servers, i) }
+		r.dialBackend = func(_ context.Context, i int) (session, error) { return dialConclaveHTTP(cfg, i) }
 		r.ready = func(ctx context.Context) error {
 			for i := range r.servers {
-				if err := serves(ctx, r.servers[i]); err != nil {
+				if err := serves(ctx, r.servers[i], trust); err != nil {
 					return err
 				}
 			}
@@ -127,12 +150,13 @@ func conclaveSystem(path string, shape conclaveShape) *system {
 const unlimited = `{"large":{"writes_per_s":10000,"writes_burst":100000}}`
 
 // serves returns an error unless the node is ready.
-func serves(ctx context.Context, server string) error {
+func serves(ctx context.Context, server string, trust *tls.Config) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/readyz", nil)
 	if err != nil {
 		return err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	web := http.Client{Transport: &http.Transport{TLSClientConfig: trust, DisableKeepAlives: true}}
+	resp, err := web.Do(req)
 	if err != nil {
 		return err
 	}

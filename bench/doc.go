@@ -4,6 +4,8 @@
 // All three fsync every write on a majority before they acknowledge it. The clients run on the same machine, and each
 // system is used through its own Go client. The workloads far-* delay the packets between the nodes, and need root.
 //
+// "bench full" compares them with a million entries: memory, latency, throughput and restarts.
+//
 // Three more commands measure Conclave alone. "bench growth" uses more and more rooms, keys, watchers, values and
 // nodes. "bench join" lets all peers join or reconnect at once. "bench ephemeral" moves cursors. See
 // docs/benchmarks.md and results/growth.md.

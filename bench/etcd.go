@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os/exec"
@@ -12,6 +13,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+	"go.uber.org/zap"
+
+	"conclave/cmd/conclave/load"
 )
 
 // newEtcd builds etcd. Its defaults fsync every write.
@@ -20,15 +24,21 @@ func newEtcd(bin string) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan := func(dir string, clients, peers []int) (*running, error) {
+	s := etcdSystem(path, "http")
+	s.version, s.secure = version, etcdSystem(path, "https")
+	return s, nil
+}
+
+func etcdSystem(path, scheme string) *system {
+	plan := func(dir string, clients, peers []int) (r *running, err error) {
 		var endpoints, cluster []string
 		for i := range nodes {
-			endpoints = append(endpoints, fmt.Sprintf("http://127.0.0.1:%d", clients[i]))
-			cluster = append(cluster, fmt.Sprintf("n%d=http://127.0.0.1:%d", i, peers[i]))
+			endpoints = append(endpoints, fmt.Sprintf("%s://127.0.0.1:%d", scheme, clients[i]))
+			cluster = append(cluster, fmt.Sprintf("n%d=%s://127.0.0.1:%d", i, scheme, peers[i]))
 		}
-		r := &running{servers: endpoints}
+		r = &running{servers: endpoints}
 		for i := range nodes {
-			peer := fmt.Sprintf("http://127.0.0.1:%d", peers[i])
+			peer := fmt.Sprintf("%s://127.0.0.1:%d", scheme, peers[i])
 			r.procs = append(r.procs, &process{
 				path: path, log: filepath.Join(dir, fmt.Sprintf("n%d.log", i)),
 				args: []string{
@@ -41,7 +51,17 @@ func newEtcd(bin string) (*system, error) {
 			})
 		}
 		shared := &etcdPool{endpoints: endpoints, conns: map[int]*clientv3.Client{}}
-		r.close, r.leader = shared.close, shared.leader
+		if scheme == "https" {
+			if shared.trust, err = writeCertificates(dir); err != nil {
+				return nil, err
+			}
+			for i, p := range r.procs {
+				own := certFile(dir, i)
+				p.args = append(p.args, "--cert-file", own, "--key-file", own, "--peer-cert-file", own,
+					"--peer-key-file", own, "--peer-trusted-ca-file", caFile(dir), "--peer-client-cert-auth")
+			}
+		}
+		r.close, r.leader, r.fill = shared.close, shared.leader, shared.fill
 		r.dial = func(_ context.Context, i int) (session, error) {
 			return &etcdSession{pool: shared, i: i, at: i % r.share, seen: map[string]int64{}}, nil
 		}
@@ -60,19 +80,22 @@ func newEtcd(bin string) (*system, error) {
 		}
 		return r, nil
 	}
-	return &system{name: "etcd", version: version, nodes: nodes, plan: plan}, nil
+	return &system{name: "etcd", nodes: nodes, plan: plan}
 }
 
 // etcdPool has the connections that clients share. Each uses one node, and the others only if that one fails.
 type etcdPool struct {
 	endpoints []string
+	trust     *tls.Config // nil without TLS
 	mu        sync.Mutex
 	conns     map[int]*clientv3.Client
 }
 
 func (p *etcdPool) open(i int) (*clientv3.Client, error) {
 	at := i % len(p.endpoints)
-	return clientv3.New(clientv3.Config{Endpoints: []string{p.endpoints[at]}, DialTimeout: 5 * time.Second})
+	return clientv3.New(clientv3.Config{
+		Endpoints: []string{p.endpoints[at]}, DialTimeout: 5 * time.Second, TLS: p.trust, Logger: zap.NewNop(),
+	})
 }
 
 func (p *etcdPool) get(i int) (*clientv3.Client, error) {
@@ -100,6 +123,21 @@ func (p *etcdPool) leader(ctx context.Context) (int, error) {
 		}
 	}
 	return 0, errors.New("no leader")
+}
+
+func (p *etcdPool) fill(ctx context.Context, rooms, keys int) error {
+	value := string(valueOf(0))
+	return load.InParallel(rooms, func(room int) error {
+		c, err := p.get(room % nodes)
+		for first := 0; first < keys && err == nil; first += together {
+			var puts []clientv3.Op
+			for k := first; k < min(first+together, keys); k++ {
+				puts = append(puts, clientv3.OpPut(filledKey(room, k), value))
+			}
+			_, err = c.Txn(ctx).Then(puts...).Commit()
+		}
+		return err
+	})
 }
 
 func (p *etcdPool) close() {

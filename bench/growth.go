@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -20,7 +19,6 @@ type growth struct {
 	Version string         `json:"version"`
 	Command string         `json:"command"`
 	Points  []point        `json:"points"`
-	Large   *largeFigures  `json:"large,omitempty"`
 	Idle    []*idleFigures `json:"idle,omitempty"`
 }
 
@@ -40,11 +38,8 @@ type grower struct {
 	res           *growth
 }
 
-// The parts that are not tables.
-const (
-	largePart = "large"
-	idlePart  = "idle"
-)
+// idlePart is the part that is not a table.
+const idlePart = "idle"
 
 // benchGrowth is "bench growth".
 func benchGrowth(ctx context.Context, args []string) error {
@@ -62,7 +57,7 @@ func benchGrowth(ctx context.Context, args []string) error {
 	f.DurationVar(&g.p.measure, "duration", 4*time.Second, "how long each load is measured")
 	f.DurationVar(&g.p.warmUp, "warm-up", time.Second, "how long each runs before that")
 	f.IntVar(&g.most, "most", 1_000_000,
-		"for a trial: leave out measurements with more rooms, keys, watchers, entries or bytes than this `number`")
+		"for a trial: leave out measurements with more rooms, keys, watchers or bytes than this `number`")
 	f.IntVar(&g.sockets, "sockets", 3000, "`number` of idle sockets at each node")
 	_ = f.Parse(args) // it exits
 
@@ -71,12 +66,8 @@ func benchGrowth(ctx context.Context, args []string) error {
 		Command: strings.Join(append([]string{"go run . growth"}, args...), " "),
 	}
 	if *render {
-		b, err := os.ReadFile(*raw)
-		if err != nil {
+		if err := read(g.res, *raw); err != nil {
 			return err
-		}
-		if err := json.Unmarshal(b, g.res); err != nil {
-			return fmt.Errorf("read %s: %w", *raw, err)
 		}
 		return g.res.publish(*page, *plot)
 	}
@@ -120,18 +111,11 @@ func parts() []string {
 	for _, t := range growthTables() {
 		names = append(names, t.name)
 	}
-	return append(names, largePart, idlePart)
+	return append(names, idlePart)
 }
 
 func (g *grower) measure(ctx context.Context, part string) (err error) {
-	switch part {
-	case largePart:
-		l := &largeFigures{}
-		if err = g.large(ctx, l); err == nil {
-			g.res.Large = l
-		}
-		return err
-	case idlePart:
+	if part == idlePart {
 		g.res.Idle, err = g.idle(ctx)
 		return err
 	}

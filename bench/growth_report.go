@@ -54,9 +54,6 @@ func (g *growth) text() string {
 		t.exponents(&b, "growth", points, func(e growthOf) float64 { return e.overall })
 		t.exponents(&b, "steepest step", points, func(e growthOf) float64 { return e.steepest })
 	}
-	if g.Large != nil {
-		b.WriteString("\n" + g.Large.text())
-	}
 	if len(g.Idle) > 0 {
 		b.WriteString("\nIdle sockets, each with a watch of one key, by kind. Memory of a node:\n\n" +
 			"| | sockets per node | RSS before, MB | all open, MB | quiet, MB " +
@@ -126,39 +123,6 @@ func (t table) line(v figuresByName) string {
 		fmt.Fprintf(&b, " %s %s;", number(v[c.key]), c.head)
 	}
 	return strings.TrimSuffix(b.String(), ";")
-}
-
-func (l *largeFigures) text() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s entries of %d bytes in %s rooms, three nodes:\n\n| | |\n| --- | --- |\n",
-		thousands(l.Entries), valueBytes, thousands(l.Rooms))
-	row := func(head, format string, args ...any) {
-		fmt.Fprintf(&b, "| %s | "+format+" |\n", append([]any{head}, args...)...)
-	}
-	row("filled, a hundred entries to a write, 32 writes at a time", "%.1f s", l.FillS)
-	row("RSS of a node, just after", "%.0f MB", l.FilledMB)
-	row("RSS of a node, at most, snapshots included", "%.0f MB", l.MostMB)
-	var took []float64
-	longest := 0.0
-	for _, s := range l.Snapshots {
-		took = append(took, s.Seconds)
-		longest = max(longest, s.Seconds)
-	}
-	row(fmt.Sprintf("snapshot of %.0f MB, under %s puts/s", l.SnapshotMB, thousands(l.Rate)),
-		"%.1f s, median of %d; longest %.1f s", middle(took), len(took), longest)
-	for _, f := range []struct {
-		head string
-		figures
-	}{{"puts while a node wrote one, from when they were due", l.During}, {"all other puts", l.Else}} {
-		row(f.head, "p50 %s ms, p99 %s ms, longest %s ms (%s)",
-			number(f.P50), number(f.P99), number(f.Max), thousands(f.Count))
-	}
-	if l.Else.P99 > 0 {
-		row("p99 while a node wrote one, against all others", "**%.2f ×**", l.During.P99/l.Else.P99)
-	}
-	row("one node killed and started: ready after", "%.1f s", l.RestartOneS)
-	row("all three: ready after", "%.1f s", l.RestartAllS)
-	return b.String()
 }
 
 // thousands writes a number with commas.

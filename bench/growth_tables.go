@@ -135,7 +135,7 @@ func growthTables() []table {
 }
 
 func growRooms(ctx context.Context, g *grower, r *running, at size, v figuresByName) error {
-	if err := r.fill(ctx, at.N, 1); err != nil {
+	if err := r.fillRooms(ctx, at.N, 1); err != nil {
 		return err
 	}
 	now, _, err := r.memory()
@@ -191,7 +191,7 @@ const (
 )
 
 func growKeys(ctx context.Context, g *grower, r *running, at size, v figuresByName) error {
-	if err := r.fill(ctx, keysRooms, at.N); err != nil {
+	if err := r.fillRooms(ctx, keysRooms, at.N); err != nil {
 		return err
 	}
 	r.dial = func(ctx context.Context, i int) (session, error) {
@@ -242,10 +242,7 @@ func growWatchers(ctx context.Context, g *grower, r *running, at size, v figures
 }
 
 func growValue(ctx context.Context, g *grower, r *running, at size, v figuresByName) error {
-	value := bytes.Repeat([]byte{'x'}, at.N-2) // without its quotes
-	f, err := closedLoop(64, func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
-		return true, s.put(ctx, keyName(i), value)
-	})(ctx, r, g.p)
+	f, err := putLarge(at.N)(ctx, r, g.p)
 	v.take("put", f)
 	v["mb_rate"] = f.Rate * float64(at.N) / 1e6
 	return err
@@ -269,9 +266,14 @@ func growNodes(ctx context.Context, g *grower, r *running, _ size, v figuresByNa
 func filledRoom(i int) string { return fmt.Sprintf("filled-%06d", i) }
 func keyName(i int) string    { return fmt.Sprintf("key-%06d", i) }
 
-// fill opens rooms with the given number of entries each.
-func (r *running) fill(ctx context.Context, rooms, keys int) error {
-	const together = 100 // entries of one write, which is about 30 KB
+// filledKey names an entry for the clients of backends.
+func filledKey(room, key int) string { return filledRoom(room) + "/" + keyName(key) }
+
+// together is how many entries one write of a fill has, which is about 30 KB.
+const together = 100
+
+// fillRooms opens rooms with the given number of entries each.
+func (r *running) fillRooms(ctx context.Context, rooms, keys int) error {
 	value := string(valueOf(0))
 	clients := make([]*client.HTTP, len(r.servers))
 	for i := range clients {
@@ -318,7 +320,7 @@ func (r *running) restart(ctx context.Context, which ...int) (time.Duration, err
 	}
 	for _, i := range which {
 		for {
-			err := serves(ctx, r.servers[i])
+			err := serves(ctx, r.servers[i], nil)
 			if err == nil {
 				break
 			}

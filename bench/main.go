@@ -47,6 +47,8 @@ func main() {
 	switch mode {
 	case "growth":
 		err = benchGrowth(ctx, os.Args[2:])
+	case "full":
+		err = benchFull(ctx, os.Args[2:])
 	case "join":
 		err = benchJoin(ctx, os.Args[2:])
 	case "ephemeral":
@@ -93,14 +95,10 @@ func bench(ctx context.Context) error {
 		Command: "go run . " + strings.Join(os.Args[1:], " "),
 	}
 	if *render {
-		b, err := os.ReadFile(*raw)
-		if err != nil {
+		if err := read(res, *raw); err != nil {
 			return err
 		}
-		if err := json.Unmarshal(b, res); err != nil {
-			return fmt.Errorf("read %s: %w", *raw, err)
-		}
-		return res.publish(*page, *plot)
+		return res.publish(*raw, *page, *plot)
 	}
 
 	var err error
@@ -136,7 +134,7 @@ func bench(ctx context.Context) error {
 			return err
 		}
 	}
-	return res.publish(*page, *plot)
+	return res.publish(*raw, *page, *plot)
 }
 
 // measure lets the systems take turns at a workload.
@@ -151,8 +149,15 @@ func (r *results) measure(
 	}()
 	for round := range rounds {
 		for _, s := range systems {
+			variant := s
+			if w.secure {
+				variant = s.secure
+			}
+			if variant == nil {
+				continue
+			}
 			if clusters[s] == nil {
-				clusters[s] = &testCluster{system: s, work: work}
+				clusters[s] = &testCluster{system: variant, work: work}
 			}
 			var f figures
 			// The time limit ends a run that hangs.
@@ -247,6 +252,18 @@ func onConclave(ctx context.Context, f func(context.Context, *running) error) er
 		return err
 	}
 	return once(ctx, work, s, 10*time.Minute, f)
+}
+
+// read reads what save has written.
+func read(results any, path string) error {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(b, results); err != nil {
+		return fmt.Errorf("read %s: %w", path, err)
+	}
+	return nil
 }
 
 // save writes results as JSON.

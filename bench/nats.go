@@ -12,6 +12,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"conclave/cmd/conclave/load"
 )
 
 // newNATS builds NATS. It uses JetStream with a key-value bucket of three replicas, and fsyncs every write before it is
@@ -44,7 +46,7 @@ cluster { name: bench, listen: 127.0.0.1:%d, routes: [%s] }
 			})
 		}
 		shared := &natsPool{urls: urls, conns: map[int]*nats.Conn{}, js: map[int]jetstream.JetStream{}}
-		r.close, r.leader = shared.close, shared.leader
+		r.close, r.leader, r.fill = shared.close, shared.leader, shared.fill
 		r.dial = func(_ context.Context, i int) (session, error) {
 			return &natsSession{pool: shared, i: i, at: i % r.share, seen: map[string]uint64{}}, nil
 		}
@@ -122,6 +124,42 @@ func (p *natsPool) leader(ctx context.Context) (int, error) {
 		}
 	}
 	return 0, errors.New("no leader")
+}
+
+func (p *natsPool) fill(ctx context.Context, rooms, keys int) error {
+	value := valueOf(0)
+	return load.InParallel(rooms, func(room int) error {
+		js, err := p.get(room % nodes)
+		for first := 0; first < keys && err == nil; first += together {
+			// NATS drops messages while a stream changes its leader.
+			err = eventually(ctx, "fill", func(ctx context.Context) error {
+				return publishKeys(ctx, js, room, first, min(first+together, keys), value)
+			})
+		}
+		return err
+	})
+}
+
+// publishKeys sends a range of keys at once, and waits for their acknowledgements.
+func publishKeys(ctx context.Context, js jetstream.JetStream, room, first, end int, value []byte) error {
+	var acks []jetstream.PubAckFuture
+	for k := first; k < end; k++ {
+		ack, err := js.PublishAsync("$KV."+natsBucket+"."+filledKey(room, k), value)
+		if err != nil {
+			return err
+		}
+		acks = append(acks, ack)
+	}
+	for _, ack := range acks {
+		select {
+		case <-ack.Ok():
+		case err := <-ack.Err():
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
 }
 
 func (p *natsPool) close() {

@@ -3,11 +3,13 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"image/color"
 	"os"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 
 	"gonum.org/v1/plot"
@@ -61,31 +63,60 @@ func (r *results) figures(w workload, system string, figure func(figures) float6
 	return values
 }
 
-// ratio compares two systems round by round, so that other load of the machine affects both. It returns the median, the
-// lowest and the highest ratio. Above 1, Conclave is better.
+// systems returns the names in the order of the columns. The first is compared with the others: Conclave, or else the
+// last of the builds that -systems names.
+func (r *results) systems() []string {
+	var names []string
+	for _, run := range r.Runs {
+		if !slices.Contains(names, run.System) {
+			names = append(names, run.System)
+		}
+	}
+	first := slices.Index(names, product)
+	for i, name := range slices.Backward(names) {
+		if first < 0 && name != "etcd" && name != "NATS" {
+			first = i
+		}
+	}
+	if first > 0 {
+		names[0], names[first] = names[first], names[0]
+	}
+	return names
+}
+
+// times returns how many times better one figure is than another, as the report prints them.
+func (j judged) times(ours, theirs float64) float64 {
+	if j == byRate {
+		return printed(ours) / printed(theirs)
+	}
+	return printed(theirs) / printed(ours)
+}
+
+func printed(v float64) float64 {
+	v, _ = strconv.ParseFloat(number(v), 64)
+	return v
+}
+
+// ratio returns the ratio of two systems' medians, and the lowest and highest ratio within one round. Above 1, Conclave
+// is better.
 func (r *results) ratio(w workload, peer string) (median, low, high float64, ok bool) {
-	rounds := map[string]map[int]float64{product: {}, peer: {}}
+	subject := r.systems()[0]
+	rounds := map[string]map[int]float64{subject: {}, peer: {}}
 	for _, run := range r.Runs {
 		if of := rounds[run.System]; of != nil && run.Workload == w.name {
 			of[run.Round] = w.better.value(run.Figures)
 		}
 	}
 	var ratios []float64
-	for round, ours := range rounds[product] {
-		switch theirs := rounds[peer][round]; {
-		case ours == 0 || theirs == 0:
-		case w.better == byRate:
-			ratios = append(ratios, ours/theirs)
-		default:
-			ratios = append(ratios, theirs/ours)
+	for round, ours := range rounds[subject] {
+		if theirs := rounds[peer][round]; ours > 0 && theirs > 0 {
+			ratios = append(ratios, w.better.times(ours, theirs))
 		}
 	}
-	n := len(ratios)
-	if n == 0 {
+	if len(ratios) == 0 {
 		return 0, 0, 0, false
 	}
-	slices.Sort(ratios)
-	return middle(ratios), ratios[0], ratios[n-1], true
+	return w.better.times(middle(r.of(w, subject)), middle(r.of(w, peer))), slices.Min(ratios), slices.Max(ratios), true
 }
 
 func middle(values []float64) float64 {
@@ -97,68 +128,90 @@ func middle(values []float64) float64 {
 	return (sorted[(n-1)/2] + sorted[n/2]) / 2
 }
 
-// table returns the report as Markdown.
+// origin says where and how the results were measured.
+func (r *results) origin() string {
+	var versions []string
+	for _, name := range r.systems() {
+		versions = append(versions, name+" "+r.Versions[name])
+	}
+	return fmt.Sprintf("%s, %s. %s.\n\n```\n%s\n```\n\n", r.Date, r.Machine, strings.Join(versions, ", "), r.Command)
+}
+
+// table returns the comparison as Markdown.
 func (r *results) table() string {
 	var b strings.Builder
-	peers := []string{"etcd", "NATS"}
-	fmt.Fprintf(&b, "%s, %s. ", r.Date, r.Machine)
-	for i, name := range append([]string{product}, peers...) {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		fmt.Fprintf(&b, "%s %s", name, r.Versions[name])
+	names := r.systems()
+	ratioFormat := "**%.1f ×** (%.1f–%.1f)"
+	if slices.ContainsFunc(names[1:], func(name string) bool { return name != "etcd" && name != "NATS" }) {
+		ratioFormat = "**%.2f ×** (%.2f–%.2f)" // two builds differ by little
 	}
-	fmt.Fprintf(&b, ".\n\n```\n%s\n```\n\n", r.Command)
-	b.WriteString("| workload | judged by | Conclave | etcd | NATS | against etcd | against NATS |\n" +
-		"| --- | --- | --- | --- | --- | --- | --- |\n")
+	head := append([]string{"workload", "judged by"}, names...)
+	for _, peer := range names[1:] {
+		head = append(head, "against "+peer)
+	}
+	b.WriteString(r.origin() + tableHead(head...))
 	for _, w := range workloads() {
-		if len(r.of(w, product)) == 0 {
+		if len(r.of(w, names[0])) == 0 {
 			continue
 		}
-		fmt.Fprintf(&b, "| %s | %s |", w.detail, w.better.unit())
-		for _, name := range append([]string{product}, peers...) {
-			if values := r.of(w, name); len(values) > 0 {
-				fmt.Fprintf(&b, " %s |", number(middle(values)))
-			} else {
-				b.WriteString(" – |")
-			}
-		}
-		for _, peer := range peers {
+		cells := append([]string{w.detail, w.better.unit()}, r.medians(w, w.better.value)...)
+		for _, peer := range names[1:] {
+			cell := noFigure
 			if median, low, high, ok := r.ratio(w, peer); ok {
-				fmt.Fprintf(&b, " **%.1f ×** (%.1f–%.1f) |", median, low, high)
-			} else {
-				b.WriteString(" – |")
+				cell = fmt.Sprintf(ratioFormat, median, low, high)
 			}
+			cells = append(cells, cell)
 		}
-		b.WriteString("\n")
+		b.WriteString(tableRow(cells...))
 	}
 	for _, run := range r.Runs {
 		if run.Failure != "" {
 			fmt.Fprintf(&b, "\n%s failed in round %d of %s, which is left out.\n", run.System, run.Round, run.Workload)
 		}
 	}
-	b.WriteString("\nThe same runs, in the order Conclave / etcd / NATS:\n\n" +
-		"| workload | CPU of the nodes per operation, µs | p99, ms |\n" +
-		"| --- | ---: | ---: |\n")
+	return b.String()
+}
+
+// costs returns the CPU time and the tail latency of the same runs as Markdown.
+func (r *results) costs() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "In the order %s:\n\n", strings.Join(r.systems(), " / "))
+	b.WriteString(tableHead("workload", "CPU time of the nodes per operation, µs", "of the client, µs", "p99, ms"))
 	for _, w := range workloads() {
-		if len(r.figures(w, product, figures.cpu)) == 0 {
+		if len(r.figures(w, r.systems()[0], figures.cpu)) == 0 {
 			continue
 		}
-		fmt.Fprintf(&b, "| %s |", w.detail)
-		for _, figure := range []func(figures) float64{figures.cpu, figures.p99} {
-			var cells []string
-			for _, name := range append([]string{product}, peers...) {
-				cell := "–"
-				if values := r.figures(w, name, figure); len(values) > 0 {
-					cell = number(middle(values))
-				}
-				cells = append(cells, cell)
-			}
-			fmt.Fprintf(&b, " %s |", strings.Join(cells, " / "))
+		cells := []string{w.detail}
+		for _, figure := range []func(figures) float64{figures.cpu, figures.client, figures.p99} {
+			cells = append(cells, strings.Join(r.medians(w, figure), " / "))
 		}
-		b.WriteString("\n")
+		b.WriteString(tableRow(cells...))
 	}
 	return b.String()
+}
+
+// medians returns a cell for each system.
+func (r *results) medians(w workload, figure func(figures) float64) (cells []string) {
+	for _, name := range r.systems() {
+		cells = append(cells, measured(middle(r.figures(w, name, figure))))
+	}
+	return cells
+}
+
+const noFigure = "–"
+
+// measured is like number, for a figure that is 0 if it was not measured.
+func measured(v float64) string {
+	if v == 0 {
+		return noFigure
+	}
+	return number(v)
+}
+
+func tableRow(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
+
+func tableHead(cells ...string) string {
+	return tableRow(cells...) + tableRow(slices.Repeat([]string{"---"}, len(cells))...)
 }
 
 func number(v float64) string {
@@ -171,12 +224,23 @@ func number(v float64) string {
 	return fmt.Sprintf("%.2f", v)
 }
 
-// publish writes the report and the plot.
-func (r *results) publish(page, plotFile string) error {
+// publish writes the comparison and the plot. With a page, the costs go into a file beside the raw results.
+func (r *results) publish(raw, page, plotFile string) error {
+	if len(r.Runs) == 0 {
+		return errors.New("no workload has run")
+	}
 	if plotFile != "" {
 		if err := r.plot(plotFile); err != nil {
 			return fmt.Errorf("plot: %w", err)
 		}
+	}
+	if page == "" {
+		fmt.Print(r.table(), "\n", r.costs())
+		return nil
+	}
+	costs := "# CPU time and tail latency\n\n" + r.origin() + r.costs()
+	if err := os.WriteFile(strings.TrimSuffix(raw, ".json")+".md", []byte(costs), 0o644); err != nil {
+		return err
 	}
 	if slices.ContainsFunc(r.Runs, func(r run) bool { return !strings.HasPrefix(r.Workload, "far-") }) {
 		return writePage(page, pageBegin, pageEnd, r.table())

@@ -27,3 +27,17 @@ func TestResults_APeerThatFailsLosesOnlyItsRound(t *testing.T) {
 		t.Error("the run goes on after Conclave has failed")
 	}
 }
+
+func TestResults_ARatioIsThatOfTheFiguresBesideIt(t *testing.T) {
+	r := new(results)
+	for round, p99 := range [][2]float64{{58.3, 99}, {37, 63.7}, {70, 63}} {
+		for i, system := range []string{product, "NATS"} {
+			r.Runs = append(r.Runs, run{
+				Workload: "watch-1000-20", System: system, Round: round, Figures: figures{P99: p99[i]},
+			})
+		}
+	}
+	if want := "| 58.3 | 63.7 | **1.1 ×** (0.9–1.7) |"; !strings.Contains(r.table(), want) {
+		t.Errorf("the report lacks %q:\n%s", want, r.table())
+	}
+}

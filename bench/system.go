@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -31,6 +32,7 @@ type system struct {
 	plan func(dir string, clients, peers []int) (*running, error)
 
 	learnsDistance time.Duration // how long its nodes need to notice a longer round trip
+	secure         *system       // the same with TLS on all connections; nil if that is not compared
 }
 
 // start starts the nodes with their data under dir, and returns once the cluster
@@ -65,8 +67,11 @@ type running struct {
 	share int
 	// dial makes client number i. Subscribers have a connection of their own.
 	dial func(ctx context.Context, i int) (session, error)
-	// dialBackend is nil unless the system has another client for backends, which need only be able to lock.
+	// dialBackend is nil unless the system has another client for backends, which need only be able to put and
+	// to lock.
 	dialBackend func(ctx context.Context, i int) (session, error)
+	// fill writes the entries that filledKey names, as fast as the system allows.
+	fill func(ctx context.Context, rooms, keys int) error
 	// leader is the index of the node that leads.
 	leader  func(ctx context.Context) (int, error)
 	close   func()   // closes what the clients share
@@ -127,6 +132,15 @@ func (p *process) start() error {
 		_ = cmd.Wait() // ignore how it ended
 	}(p.cmd)
 	return nil
+}
+
+func (p *process) ended() bool {
+	select {
+	case <-p.done:
+		return true
+	default:
+		return false
+	}
 }
 
 // kill ends the process with SIGKILL.
@@ -195,4 +209,11 @@ func eventually(ctx context.Context, what string, try func(context.Context) erro
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
+}
+
+// accepts reports whether a node listens at its URL.
+func accepts(server string) bool {
+	_, addr, _ := strings.Cut(server, "://")
+	conn, err := net.DialTimeout("tcp", addr, time.Second)
+	return err == nil && conn.Close() == nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/hex"
@@ -33,8 +34,9 @@ type figures struct {
 	SlowestNode float64 `json:"slowest_node_p50_ms,omitempty"` // the highest of the nodes' medians
 }
 
-func (f figures) cpu() float64 { return f.CPU }
-func (f figures) p99() float64 { return f.P99 }
+func (f figures) cpu() float64    { return f.CPU }
+func (f figures) client() float64 { return f.Client }
+func (f figures) p99() float64    { return f.P99 }
 
 // timing is how long a workload runs.
 type timing struct{ warmUp, measure time.Duration }
@@ -47,6 +49,7 @@ type workload struct {
 	run    func(ctx context.Context, r *running, p timing) (figures, error)
 
 	roundTrip time.Duration // between the nodes
+	secure    bool          // it runs on system.secure
 }
 
 // judged is the figure that the ratio between two systems compares.
@@ -92,6 +95,12 @@ func workloads() []workload {
 			r.share = 256
 			return closedLoop(256, putOwnKey)(ctx, r, p)
 		})
+	add("put-large", "put of 16 kB, 64 clients, each with a connection of its own", byRate, putLarge(16<<10))
+	add("put-http", "put, 64 clients, through the HTTP client", byRate, backendPuts)
+	list = append(list, workload{
+		name: "put-tls", detail: "put, 64 clients, through the HTTP client, with TLS and tokens",
+		better: byRate, run: backendPuts, secure: true,
+	})
 	for _, n := range []int{1, 64} {
 		add(fmt.Sprintf("get-%d", n), "linearizable get, "+someClients(n), byRate, closedLoop(n, getOwnKey,
 			func(ctx context.Context, s session, i int, v []byte) error {
@@ -124,6 +133,17 @@ type operation func(ctx context.Context, s session, i int, value []byte) (bool, 
 
 func putOwnKey(ctx context.Context, s session, i int, value []byte) (bool, error) {
 	return true, s.put(ctx, fmt.Sprintf("key-%d", i), value)
+}
+
+// putLarge lets 64 clients put values that have a size as JSON strings.
+func putLarge(size int) func(context.Context, *running, timing) (figures, error) {
+	value := bytes.Repeat([]byte{'x'}, size-len(`""`))
+	return func(ctx context.Context, r *running, p timing) (figures, error) {
+		r.share = 64 // fewer peers would measure their rate limit
+		return closedLoop(64, func(ctx context.Context, s session, i int, _ []byte) (bool, error) {
+			return true, s.put(ctx, keyName(i), value)
+		})(ctx, r, p)
+	}
 }
 
 func getOwnKey(ctx context.Context, s session, i int, _ []byte) (bool, error) {

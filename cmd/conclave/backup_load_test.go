@@ -18,7 +18,7 @@ import (
 )
 
 // Backups are made while 50 clients write as fast as they can, and no request fails. Then a new cluster begins with the
-// last backup. What the test logs with ROOMS=100000 are the figures of docs/benchmarks.md.
+// last backup. What the test logs with ROOMS=100000 are the figures of bench/results/README.md.
 func TestBackup_under_load(t *testing.T) {
 	tier.Long(t)
 	m := &manyRooms{rooms: sizeOf(t, "ROOMS", 200)}

@@ -13,7 +13,7 @@ import (
 )
 
 // TestTLS_cost compares a put on two clusters, without TLS and with TLS everywhere. They take turns, so that both
-// have the same share of a busy machine. Its figures are in docs/benchmarks.md.
+// have the same share of a busy machine. Its figures are in bench/results/README.md.
 func TestTLS_cost(t *testing.T) {
 	tier.Long(t)
 	turns, err := strconv.Atoi(os.Getenv("ROUNDS"))
